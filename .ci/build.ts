@@ -38,7 +38,7 @@ const external = ["bullmq", "esbuild"];
 const banner = `import { createRequire as requireFrom } from "node:module"; const require = requireFrom(import.meta.url);`;
 
 /** Bundles the entry points with code splitting, so that each command loads only what it needs. */
-export async function bundle(outdir: string): Promise<Metafile> {
+export async function bundleEntryPoints(outdir: string): Promise<Metafile> {
   const { metafile } = await build({
     absWorkingDir: root,
     entryPoints: ["checker/cli.ts", "checker/api.ts", ...workers].map((path) => ({
@@ -103,7 +103,7 @@ function writeLicences({ inputs }: Metafile): void {
 /** Rebuilds `dist/` from the sources. */
 export async function buildPackage(): Promise<void> {
   if (existsSync(dist)) rmSync(dist, { recursive: true });
-  writeLicences(await bundle(dist));
+  writeLicences(await bundleEntryPoints(dist));
   await writeBundles(dist);
   writeFileSync(join(dist, "quorate.html"), await renderFileDropPage(readSampleLog()));
   // `quorate incident` reads this log.

@@ -6,8 +6,8 @@
  * Times are in ticks unless the field name gives a unit.
  */
 
-import type { Budgets } from "../model/cluster/config.ts";
-import { scenarios as namedScenarios } from "../model/cluster/scenarios.ts";
+import type { FaultBudgets } from "../model/cluster/config.ts";
+import { builtInScenarios as namedScenarios } from "../model/cluster/scenarios.ts";
 import type { Explanation } from "../traces/schema/explanation.ts";
 import type {
   SearchStatistics,
@@ -50,12 +50,12 @@ import { exportTrace as renderTrace } from "./commands/export.ts";
 import { traceExporters } from "./commands/exporters.ts";
 import { validateAgainstVariants } from "./commands/validate.ts";
 import type { SearchProgress } from "./explore/explore.ts";
-import { allProperties, findInvariant } from "./properties/properties.ts";
+import { propertyCatalog, findInvariant } from "./properties/properties.ts";
 import { adaptUserProperty, toEnvironmentView, toMemberView } from "./properties/user-property.ts";
 import type { StateView, UserProperty } from "./properties/user-property.ts";
 import { unwrap, UsageError } from "./usage-error.ts";
 
-export type { Budgets, SearchConfig } from "../model/cluster/config.ts";
+export type { FaultBudgets, SearchConfig } from "../model/cluster/config.ts";
 export type { Explanation } from "../traces/schema/explanation.ts";
 export type {
   CheckSummary,
@@ -108,7 +108,7 @@ export const variants: readonly CatalogEntry[] = variantsAndMutants.map(toCatalo
 /** The built-in scenarios: an initial state, with the faults that may follow. */
 export const scenarios: readonly CatalogEntry[] = namedScenarios.map(toCatalogEntry);
 /** The built-in properties. In a name, replace ":k" or ":t" with a number, as in "ElectionRounds:8". */
-export const properties: readonly CatalogEntry[] = allProperties.map(toCatalogEntry);
+export const properties: readonly CatalogEntry[] = propertyCatalog.map(toCatalogEntry);
 /** The formats that {@link exportTrace} can produce. */
 export const exportFormats: readonly CatalogEntry[] = traceExporters.map(toCatalogEntry);
 
@@ -235,7 +235,7 @@ function createContext({ signal, onProgress, ...limits }: SearchOptions): Search
 }
 
 export interface OddsConfig
-  extends InitialStateOptions, Partial<Budgets>, Pick<ModelConfig, "variant"> {
+  extends InitialStateOptions, Partial<FaultBudgets>, Pick<ModelConfig, "variant"> {
   /** Durations for which to compute the probability of taking at least that long. Default: [13]. */
   readonly atLeastSeconds?: readonly number[];
   /** The maximum number of states for each tick order. */

@@ -12,7 +12,7 @@ import { run } from "node:test";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { printResults } from "./support/reporter.ts";
+import { printTestResults } from "./support/reporter.ts";
 
 const testFolder = fileURLToPath(new URL(".", import.meta.url));
 
@@ -28,8 +28,8 @@ function listSuites(file: string): readonly string[] {
 function writeShard(folder: string, index: number, files: readonly string[]): string {
   const path = join(folder, `shard-${index}.mjs`);
   const runner = JSON.stringify(new URL("./support/shard.ts", import.meta.url));
-  const call = `runUnclaimedFiles(${JSON.stringify(files)}, ${JSON.stringify(folder)})`;
-  writeFileSync(path, `import { runUnclaimedFiles } from ${runner};\nawait ${call};\n`);
+  const call = `runUnclaimedTestFiles(${JSON.stringify(files)}, ${JSON.stringify(folder)})`;
+  writeFileSync(path, `import { runUnclaimedTestFiles } from ${runner};\nawait ${call};\n`);
   return path;
 }
 
@@ -58,7 +58,7 @@ const groups =
 const folder = mkdtempSync(join(tmpdir(), "quorate-tests-"));
 try {
   const shards = groups.map((group, i) => writeShard(folder, i, group));
-  const hasPassed = await printResults(run({ files: shards, concurrency }), files, verbose);
+  const hasPassed = await printTestResults(run({ files: shards, concurrency }), files, verbose);
   process.exitCode = hasPassed ? 0 : 1;
 } finally {
   rmSync(folder, { recursive: true });

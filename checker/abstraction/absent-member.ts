@@ -31,12 +31,12 @@ import {
   createMemberTransition,
   noSideEffects,
   summarizeStep,
-} from "../../model/cluster/effect.ts";
+} from "../../model/cluster/member-transition.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { StepCache } from "../../model/cluster/step-cache.ts";
-import { noFaults } from "../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../model/cluster/config.ts";
 import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
-import type { Cluster } from "../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
 import { nextTerm, asNodeId } from "../../model/raft/ids.ts";
 import { searchBoundNames } from "../analysis/progress.ts";
@@ -46,7 +46,7 @@ import type { SearchContext } from "../check/search-context.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { explore } from "../explore/explore.ts";
 import { ModuleError } from "../modules/transition.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import { LimitMonitor } from "./limit-monitor.ts";
 import { TimingAutomaton, toTimingState } from "./timing-automaton.ts";
 
@@ -61,7 +61,7 @@ export interface AbsentMemberProof {
 const maxNodes = 50_000;
 
 /** In the timed search, a suspicious edge is encoded as a step into the next term. */
-const noSuspiciousEdge: ClusterProperty = {
+const noSuspiciousEdge: ClusterInvariant = {
   name: "NoSuspiciousEdge",
   kind: "safety",
   description: "No member takes a suspicious edge of the timing automaton.",
@@ -159,7 +159,7 @@ function startsHealthy(members: readonly Member[], absent: number): boolean {
 function buildTimedCluster(
   { scenario, searchConfig }: ModelSetup,
   automaton: TimingAutomaton,
-): Cluster {
+): ClusterTransitionSystem {
   const { cluster: exact, absent } = automaton;
   const outcomes: StepCache["outcomes"] = (node, input) =>
     automaton.edgesFrom(node, input).map(({ target, sent }) => {
@@ -171,7 +171,7 @@ function buildTimedCluster(
         result: { ...summarizeStep(node, step), node: step.node },
       };
     });
-  const faultless = { ...scenario, budgets: noFaults, targets: [] };
+  const faultless = { ...scenario, budgets: zeroFaultBudgets, targets: [] };
   const timed = createUnreducedCluster(
     exact.name,
     exact.rules,

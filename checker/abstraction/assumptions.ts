@@ -4,20 +4,20 @@
  */
 
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
-import type { Input, Step } from "../../model/raft/inputs.ts";
+import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import {
   entriesAfter,
   lastIndexOfEntries,
   lastIndex,
   lastTerm,
   termAt,
-  truncate,
+  truncateLog,
 } from "../../model/raft/log.ts";
 import type { Message } from "../../model/raft/message.ts";
 import { quorumSize } from "../../model/raft/node.ts";
 import { asIndex, nextIndex, nextTerm, noNode } from "../../model/raft/ids.ts";
-import type { NodeState, Progress } from "../../model/raft/node.ts";
-import type { Index, NodeId, Term } from "../../model/raft/ids.ts";
+import type { NodeState, PeerProgress } from "../../model/raft/node.ts";
+import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
 import {
   abstractNode,
   blankFollower,
@@ -48,8 +48,8 @@ export type Assumption = keyof typeof assumptions;
 export function auditTransition(
   protocol: Protocol,
   before: NodeState,
-  input: Input,
-  step: Step,
+  input: NodeInput,
+  step: RaftStepResult,
 ): Assumption | null {
   const { node, sent } = step;
   if (node.term < before.term || node.term > currentTerm) return "termOrder";
@@ -80,13 +80,13 @@ export function withOppositeErasedState(node: NodeState): NodeState {
   };
 }
 
-const indexesOf = ({ log }: NodeState): Index[] =>
+const indexesOf = ({ log }: NodeState): LogIndex[] =>
   Array.from({ length: lastIndex(log) + 1 }, (_, i) => asIndex(i));
 
 /** Lists copies of a leader that probes, waits or replicates at each position of its log. */
 function listFlowControlStates(leader: NodeState): NodeState[] {
   return indexesOf(leader).flatMap((sent) => {
-    const modes: Partial<Progress>[] = [{}, { paused: true }, { state: "replicate" }];
+    const modes: Partial<PeerProgress>[] = [{}, { paused: true }, { state: "replicate" }];
     return modes.map((mode) => ({
       ...leader,
       progress: leader.progress.map((peer) => ({
@@ -141,12 +141,15 @@ function auditLeader(protocol: Protocol, leader: NodeState): Assumption | null {
   return null;
 }
 
-function hasIrregularAppend({ node: { role, log, commit }, sent }: Step): boolean {
+function hasIrregularAppend({ node: { role, log, commit }, sent }: RaftStepResult): boolean {
   return sent.some((message) => {
     const { type, index } = message;
     if (type !== "MsgApp") return false;
     if (role !== "leader" || index > lastIndex(log)) return true;
-    const entries = entriesAfter(truncate(log, lastIndexOfEntries(message.entries, index)), index);
+    const entries = entriesAfter(
+      truncateLog(log, lastIndexOfEntries(message.entries, index)),
+      index,
+    );
     return !isEqual(message, { ...message, entries, commit, logTerm: termAt(log, index) });
   });
 }
@@ -233,7 +236,7 @@ function listProbes(node: NodeState, from: NodeId, term: Term): Message[] {
 }
 
 /** Expires a node's election timer, grants every pre-vote that it asks for, and returns the last step. */
-export function forceCampaign({ rules, step }: Protocol, node: NodeState): Step {
+export function forceCampaign({ rules, step }: Protocol, node: NodeState): RaftStepResult {
   let last = step(node, timeoutInput);
   for (const peer of peersOf(node, rules)) {
     if (last.node.term !== node.term) break;
@@ -244,7 +247,7 @@ export function forceCampaign({ rules, step }: Protocol, node: NodeState): Step 
 }
 
 /** Tells whether a step sends only ambient messages, and ends in `node` or where its restart would. */
-function isInert(protocol: Protocol, node: NodeState, step: Step): boolean {
+function isInert(protocol: Protocol, node: NodeState, step: RaftStepResult): boolean {
   if (step.panic !== null || !step.sent.every(isAmbient)) return false;
   const after = abstractNode(step.node, protocol.rules);
   return (
@@ -254,7 +257,7 @@ function isInert(protocol: Protocol, node: NodeState, step: Step): boolean {
 }
 
 /** Compares two steps in all that the search retains. Appends are covered by `listAppends`. */
-function isSameOutcome({ rules }: Protocol, a: Step, b: Step): boolean {
+function isSameOutcome({ rules }: Protocol, a: RaftStepResult, b: RaftStepResult): boolean {
   return (
     a.panic === b.panic &&
     isEqual(abstractNode(a.node, rules), abstractNode(b.node, rules)) &&
@@ -271,8 +274,8 @@ const isCompared = (message: Message): boolean => !isAmbient(message) && message
 export function obeysVotingRules(
   { rules }: Protocol,
   before: NodeState,
-  input: Input,
-  { node, sent }: Step,
+  input: NodeInput,
+  { node, sent }: RaftStepResult,
 ): boolean {
   if (node.term < before.term) return false;
   if (node.term === before.term && before.vote !== noNode && node.vote !== before.vote)

@@ -1,15 +1,15 @@
 /** Runs the term-by-term search within limits, and confirms what it suspects with real traces. */
 
 import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
-import type { Input, Step } from "../../model/raft/inputs.ts";
+import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
-import type { Rules } from "../../model/raft/rules.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import { createCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import type { StopReason } from "../explore/explore.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import type { Assumption } from "./assumptions.ts";
 import { CounterexampleSearch, planTerms } from "./counterexample.ts";
@@ -24,19 +24,19 @@ export interface AsyncSafetyRequest {
   /** A cluster with empty logs on an asynchronous network that reorders. Traces start from it. */
   readonly setup: ModelSetup;
   /** The invariants for which counterexamples are wanted. All ten are always checked. */
-  readonly properties: readonly ClusterProperty[];
+  readonly properties: readonly ClusterInvariant[];
   readonly maxEntries: number;
-  readonly step: (node: NodeState, input: Input, rules: Rules) => Step;
+  readonly step: (node: NodeState, input: NodeInput, rules: RaftRules) => RaftStepResult;
 }
 
 export interface AsyncSafetyOutcome {
   /** The search finished, suspected no invariant, and found no assumption broken. */
   readonly isVerified: boolean;
-  readonly counterexamples: ReadonlyMap<ClusterProperty, Trace>;
+  readonly counterexamples: ReadonlyMap<ClusterInvariant, Trace>;
   /** The invariants that are violated in the abstraction, with or without a counterexample. */
-  readonly suspected: readonly ClusterProperty[];
+  readonly suspected: readonly ClusterInvariant[];
   /** The invariants that no abstract state exercises, for example because nobody is ever elected. */
-  readonly vacuous: readonly ClusterProperty[];
+  readonly vacuous: readonly ClusterInvariant[];
   readonly brokenAssumption: Assumption | null;
   readonly stopReason: StopReason | null;
   /** In terms. */
@@ -64,13 +64,13 @@ export async function checkAsyncSafety(
   const { setup, properties, maxEntries } = request;
   const local = new LocalClosures(createProtocol(request, setup), maxEntries, isSingleLeader);
   const search = new TermSearch(local);
-  const counterexamples = new Map<ClusterProperty, Trace>();
-  const attempts = new Map<ClusterProperty, Set<Boundary>>();
+  const counterexamples = new Map<ClusterInvariant, Trace>();
+  const attempts = new Map<ClusterInvariant, Set<Boundary>>();
   const monitor = new LimitMonitor(run, `${setup.variant.name}, any network`);
   let lastState = Infinity;
   let stopReason: StopReason | null = null;
 
-  const examine = (property: ClusterProperty, boundary: Boundary): void => {
+  const examine = (property: ClusterInvariant, boundary: Boundary): void => {
     const tried = attempts.get(property) ?? new Set();
     attempts.set(property, tried);
     if (!properties.includes(property) || counterexamples.has(property)) return;
@@ -131,7 +131,7 @@ function findTrace(
   request: AsyncSafetyRequest,
   local: LocalClosures,
   boundary: Boundary,
-  property: ClusterProperty,
+  property: ClusterInvariant,
   maxStates: number,
 ): Trace | null {
   const goals = planTerms(local, boundary, property);

@@ -8,8 +8,8 @@ import { messageKey, createStateInterners } from "../../model/cluster/member.ts"
 import type { Message } from "../../model/raft/message.ts";
 import { noNode, asNodeId, previousIndex } from "../../model/raft/ids.ts";
 import type { NodeState } from "../../model/raft/node.ts";
-import type { Index, NodeId } from "../../model/raft/ids.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { LogIndex, NodeId } from "../../model/raft/ids.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import { selectInvariants, violatesInvariant } from "./local-closure.ts";
 import type { LocalClosures } from "./local-closure.ts";
 import {
@@ -40,7 +40,7 @@ export interface TermGoal {
   /** The number of abstract transitions to the goal, by state key. Other states cannot reach it. */
   readonly distances: ReadonlyMap<string, number>;
   /** The commit indexes that later terms need; null in the last term, which ends in the violation. */
-  readonly minCommits: readonly Index[] | null;
+  readonly minCommits: readonly LogIndex[] | null;
 }
 
 interface TermEnd {
@@ -52,11 +52,11 @@ interface TermEnd {
 export function planTerms(
   local: LocalClosures,
   last: Boundary,
-  property: ClusterProperty,
+  property: ClusterInvariant,
 ): TermGoal[] {
   const mask = selectInvariants((invariant) => invariant === property);
   const goals: TermGoal[] = [];
-  let minCommits: Index[] | null = null;
+  let minCommits: LogIndex[] | null = null;
   let end: TermEnd | null = { boundary: last };
   while (end !== null) {
     const { boundary, stateKey }: TermEnd = end;
@@ -144,7 +144,7 @@ export class CounterexampleSearch {
   constructor(
     readonly local: LocalClosures,
     readonly protocol: Protocol,
-    readonly property: ClusterProperty,
+    readonly property: ClusterInvariant,
     nodes: readonly NodeState[],
     readonly maxStatesPerTerm: number,
   ) {

@@ -4,16 +4,21 @@
  */
 
 import { listTimerExpiries } from "../../model/cluster/free-timers.ts";
-import { createMember, messageKey, nodeKey, observeMember } from "../../model/cluster/member.ts";
+import {
+  createMember,
+  messageKey,
+  nodeStateKey,
+  observeMember,
+} from "../../model/cluster/member.ts";
 import type { MemberObservation } from "../../model/cluster/member.ts";
-import type { Input, Step } from "../../model/raft/inputs.ts";
+import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { Message } from "../../model/raft/message.ts";
 import { asIndex, noNode, asNodeId } from "../../model/raft/ids.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import { Interner } from "../explore/interner.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import {
   auditNode,
@@ -50,7 +55,7 @@ import type { Protocol, Replica } from "./term-model.ts";
 export type InvariantMask = number;
 
 export function selectInvariants(
-  isSelected: (property: ClusterProperty) => boolean,
+  isSelected: (property: ClusterInvariant) => boolean,
 ): InvariantMask {
   return safetyProperties.reduce(
     (mask, property, i) => (isSelected(property) ? mask | (1 << i) : mask),
@@ -92,9 +97,9 @@ const shared = { campaigns: 0, stepDowns: 0 };
 
 /** Tells whether an invariant is violated by a member's step, or by its new state beside `others`. */
 export function violatesInvariant(
-  property: ClusterProperty,
+  property: ClusterInvariant,
   before: NodeState,
-  { node, panic }: Step,
+  { node, panic }: RaftStepResult,
   others: readonly NodeState[] = [],
 ): boolean {
   const after = { ...observe(node), panic };
@@ -124,7 +129,7 @@ export class LocalClosures {
   readonly #coreByNode: number[] = [];
   readonly #coreIds = new Interner<string>(String);
   readonly #nodeIds = new Interner(
-    nodeKey,
+    nodeStateKey,
     (_id, node) => this.#coreByNode.push(this.coreOf(node)),
     this.#nodes,
   );
@@ -293,12 +298,12 @@ export class LocalClosures {
     return transitions.filter((transition) => transition !== null);
   });
 
-  #apply(source: number, input: Input): LocalTransition | null {
+  #apply(source: number, input: NodeInput): LocalTransition | null {
     return this.#record(source, input, this.protocol.step(this.#nodes[source]!, input));
   }
 
   /** Checks and interns a step. Returns null if there is nothing to explore or check. */
-  #record(source: number, input: Input, step: Step): LocalTransition | null {
+  #record(source: number, input: NodeInput, step: RaftStepResult): LocalTransition | null {
     const { protocol, isSingleLeader } = this;
     const before = this.#nodes[source]!;
     const { node, panic } = step;
@@ -338,7 +343,7 @@ export class LocalClosures {
   #audit(node: NodeState): void {
     const runs = node.log.runs.filter((run) => run.term < currentTerm);
     const rank = createTermRanker([{ ...node, log: { ...node.log, runs } }]);
-    const key = nodeKey({ ...node, log: rank(node.log) });
+    const key = nodeStateKey({ ...node, log: rank(node.log) });
     if (this.#audited.has(key)) return;
     this.#audited.add(key);
     this.brokenAssumption ??= auditNode(this.protocol, node);

@@ -1,8 +1,8 @@
 /** Records a schedule from `counterexample.ts` as a trace of the exact cluster model. */
 
-import type { Action } from "../../model/cluster/actions.ts";
+import type { ClusterAction } from "../../model/cluster/actions.ts";
 import { messageKey } from "../../model/cluster/member.ts";
-import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
@@ -13,7 +13,7 @@ import {
 } from "../check/concretize.ts";
 import { createCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import { maxSilentTimeouts } from "./counterexample.ts";
 import type { ScheduleStep } from "./counterexample.ts";
 
@@ -25,12 +25,12 @@ import type { ScheduleStep } from "./counterexample.ts";
 export function recordSchedule(
   base: ModelSetup,
   schedule: readonly ScheduleStep[],
-  property: ClusterProperty,
+  property: ClusterInvariant,
 ): Trace | null {
   const count = (kind: ScheduleStep["kind"]): number =>
     schedule.filter((step) => step.kind === kind).length;
   const budgets = {
-    ...noFaults,
+    ...zeroFaultBudgets,
     crashes: count("restart"),
     restarts: count("restart"),
     proposals: count("propose"),
@@ -38,7 +38,7 @@ export function recordSchedule(
   const setup: ModelSetup = {
     variant: base.variant,
     scenario: { ...base.scenario, budgets },
-    searchConfig: overrideConfig(base.searchConfig, {
+    searchConfig: overrideSearchConfig(base.searchConfig, {
       dup: schedule.filter((_, i) => isDeliveredAgain(schedule, i)).length,
       capacity: base.searchConfig.bounds.capacity + schedule.length,
     }),
@@ -80,7 +80,7 @@ function expandSchedule(
   const path: MachineStep[] = [];
   let state = machine.initial;
   for (const [i, step] of schedule.entries()) {
-    const take = (matches: (action: Action) => boolean): MachineStep | undefined => {
+    const take = (matches: (action: ClusterAction) => boolean): MachineStep | undefined => {
       const taken = machine
         .successors(state)
         .find(({ action }) => action.member === step.member && matches(action));

@@ -1,22 +1,22 @@
 /** The abstract nodes and messages of the term-by-term search. `term-search.ts` has the argument. */
 
-import type { Input, Step } from "../../model/raft/inputs.ts";
-import { entriesAfter, lastIndex, termAt, truncate } from "../../model/raft/log.ts";
+import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
+import { entriesAfter, lastIndex, termAt, truncateLog } from "../../model/raft/log.ts";
 import { createMessage } from "../../model/raft/message.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import { asIndex, noIndex, noNode, asNodeId, noTerm, asTerm } from "../../model/raft/ids.ts";
-import type { Log, NodeState } from "../../model/raft/node.ts";
+import type { RaftLog, NodeState } from "../../model/raft/node.ts";
 import type { NodeId, Term } from "../../model/raft/ids.ts";
-import { createProgress } from "../../model/raft/progress.ts";
+import { createPeerProgress } from "../../model/raft/progress.ts";
 import { createNode } from "../../model/raft/restart.ts";
-import type { Rules } from "../../model/raft/rules.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
 
 /** The protocol under test. All members are voters and run the same rules. */
 export interface Protocol {
-  readonly rules: Rules;
+  readonly rules: RaftRules;
   /** False for a variant module, which is searched for violations but neither audited nor verified. */
   readonly isBuiltIn: boolean;
-  readonly step: (node: NodeState, input: Input) => Step;
+  readonly step: (node: NodeState, input: NodeInput) => RaftStepResult;
 }
 
 /** What a member carries from one term into the next. */
@@ -31,16 +31,16 @@ export const earlierTerm = asTerm(currentTerm - 1);
 /** The only member that becomes leader in a single-leader search. */
 export const designatedLeader = asNodeId(1);
 
-export const timeoutInput: Input = { kind: "tick", fires: true, draws: "open" };
-export const restartInput: Input = { kind: "restart", advance: 0, draws: "open" };
-export const proposeInput: Input = { kind: "propose", draws: "open" };
-export const deliverInput = (message: Message): Input => ({
+export const timeoutInput: NodeInput = { kind: "tick", fires: true, draws: "open" };
+export const restartInput: NodeInput = { kind: "restart", advance: 0, draws: "open" };
+export const proposeInput: NodeInput = { kind: "propose", draws: "open" };
+export const deliverInput = (message: Message): NodeInput => ({
   kind: "deliver",
   message,
   draws: "open",
 });
 
-export const peersOf = ({ id }: NodeState, { members }: Rules): readonly NodeId[] =>
+export const peersOf = ({ id }: NodeState, { members }: RaftRules): readonly NodeId[] =>
   members.filter((member) => member !== id);
 
 /** Builds a message to `node`, by default of the node's own term. */
@@ -57,7 +57,7 @@ export function incomingMessage(
  * Erases timers, flow control, pre-votes and rejected votes. In the result, the election timer and
  * the lease of a member that does not lead have expired.
  */
-export function abstractNode(node: NodeState, rules: Rules): NodeState {
+export function abstractNode(node: NodeState, rules: RaftRules): NodeState {
   // This is the hottest function of the search, and V8 copies faster if the literal overrides nothing.
   const copy = { ...node };
   copy.timeout = rules.electionTick;
@@ -66,7 +66,7 @@ export function abstractNode(node: NodeState, rules: Rules): NodeState {
   copy.heartbeatElapsed = 0;
   copy.pendingConfIndex = noIndex;
   copy.votes = node.role === "candidate" ? node.votes.filter(({ granted }) => granted) : [];
-  copy.progress = node.progress.map(({ id, match }) => createProgress(id, match, match));
+  copy.progress = node.progress.map(({ id, match }) => createPeerProgress(id, match, match));
   return copy;
 }
 
@@ -75,7 +75,7 @@ export function blankFollower(
   id: NodeId,
   { log, commit }: Replica,
   inTerm: Term,
-  rules: Rules,
+  rules: RaftRules,
 ): NodeState {
   return abstractNode(
     createNode(id, { term: inTerm, vote: noNode, log, commit }, rules, "open"),
@@ -84,12 +84,12 @@ export function blankFollower(
 }
 
 /** Lists every append that flow control could choose: each slice of the log, to each peer. */
-export function listAppends(leader: NodeState, rules: Rules): Message[] {
+export function listAppends(leader: NodeState, rules: RaftRules): Message[] {
   const { log, commit } = leader;
   const appends: Message[] = [];
   for (let start = 0; start <= lastIndex(log); start += 1) {
     for (let end = start; end <= lastIndex(log); end += 1) {
-      const entries = entriesAfter(truncate(log, asIndex(end)), asIndex(start));
+      const entries = entriesAfter(truncateLog(log, asIndex(end)), asIndex(start));
       const fields = {
         index: asIndex(start),
         logTerm: termAt(log, asIndex(start)),
@@ -124,7 +124,7 @@ export function isAmbient(message: Message): boolean {
 }
 
 /** Lists the ambient messages of the current term for a node. Pre-vote requests are probed separately. */
-export function listAmbientMessages(node: NodeState, rules: Rules): Message[] {
+export function listAmbientMessages(node: NodeState, rules: RaftRules): Message[] {
   const refusal = { term: currentTerm, reject: true };
   const peers = peersOf(node, rules);
   const sender = peers[0]!;
@@ -147,7 +147,7 @@ export const isRivalMessage = ({ type, from, to }: Message): boolean =>
   (type === "MsgVoteResp" && to !== designatedLeader);
 
 /** Lists rivals' vote requests, with the oldest and the newest possible log, and votes for a rival. */
-export function listRivalMessages(node: NodeState, rules: Rules): Message[] {
+export function listRivalMessages(node: NodeState, rules: RaftRules): Message[] {
   const newestLog = { logTerm: currentTerm, index: lastIndex(node.log) };
   return peersOf(node, rules)
     .flatMap((peer) => [
@@ -162,7 +162,7 @@ export function listRivalMessages(node: NodeState, rules: Rules): Message[] {
  * Returns a function that numbers the terms in a log by their rank among the entries of `replicas`.
  * Any other term becomes the current term.
  */
-export function createTermRanker(replicas: readonly Replica[]): (log: Log) => Log {
+export function createTermRanker(replicas: readonly Replica[]): (log: RaftLog) => RaftLog {
   const terms = [...new Set(replicas.flatMap(({ log }) => log.runs.map((run) => run.term)))];
   const ranks = new Map(terms.sort((a, b) => a - b).map((value, i) => [value, asTerm(i + 1)]));
   return ({ base, runs }) => ({
@@ -172,7 +172,7 @@ export function createTermRanker(replicas: readonly Replica[]): (log: Log) => Lo
 }
 
 /** Returns a key for a log that has no snapshot and no membership change. */
-export const entriesKey = ({ runs }: Log): string =>
+export const entriesKey = ({ runs }: RaftLog): string =>
   runs.map((run) => `${run.term}.${run.last}`).join();
 
 /** Compares plain data. This is much faster than comparing keys when most fields are shared. */

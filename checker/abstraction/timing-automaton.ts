@@ -1,15 +1,15 @@
 /** Builds the timing automaton of `absent-member.ts`, which has the argument. */
 
-import { crashMember } from "../../model/cluster/effect.ts";
-import { createMember, messageKey, nodeKey } from "../../model/cluster/member.ts";
-import type { InputWithoutDraws } from "../../model/raft/inputs.ts";
+import { crashMember } from "../../model/cluster/member-transition.ts";
+import { createMember, messageKey, nodeStateKey } from "../../model/cluster/member.ts";
+import type { InputWithoutTimeoutDraws } from "../../model/raft/inputs.ts";
 import type { StepOutcome } from "../../model/cluster/step-cache.ts";
-import type { Cluster } from "../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Message } from "../../model/raft/message.ts";
 import { noIndex, noTerm } from "../../model/raft/ids.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
-import { createProgress } from "../../model/raft/progress.ts";
+import { createPeerProgress } from "../../model/raft/progress.ts";
 import { Interner } from "../explore/interner.ts";
 import { memoizeByIds } from "./id-sets.ts";
 import { entriesKey } from "./term-model.ts";
@@ -43,12 +43,12 @@ export const toTimingState = (node: NodeState): NodeState => ({
   log: { base: { term: noTerm, last: noIndex }, runs: [] },
   commit: noIndex,
   progress: node.progress.map(({ id, recentActive }) => ({
-    ...createProgress(id, noIndex, noIndex),
+    ...createPeerProgress(id, noIndex, noIndex),
     recentActive,
   })),
 });
 
-const isProposal = (input: InputWithoutDraws): boolean =>
+const isProposal = (input: InputWithoutTimeoutDraws): boolean =>
   input.kind === "propose" || (input.kind === "deliver" && input.message.type === "MsgProp");
 
 const eraseCommit = (message: Message): Message => ({ ...message, commit: noIndex });
@@ -60,14 +60,18 @@ export class TimingAutomaton {
   /** Edges by source and label, then by their own key. */
   readonly #edges = new Map<string, Map<string, TimingEdge>>();
   readonly #nodes: NodeState[] = [];
-  readonly #inputs: InputWithoutDraws[] = [];
-  readonly #nodeIds = new Interner(nodeKey, undefined, this.#nodes);
-  readonly #inputIds = new Interner<InputWithoutDraws>(JSON.stringify, undefined, this.#inputs);
+  readonly #inputs: InputWithoutTimeoutDraws[] = [];
+  readonly #nodeIds = new Interner(nodeStateKey, undefined, this.#nodes);
+  readonly #inputIds = new Interner<InputWithoutTimeoutDraws>(
+    JSON.stringify,
+    undefined,
+    this.#inputs,
+  );
   readonly #stages = new Map<string, Stage>();
   readonly #queue = new Set<Stage>();
 
   constructor(
-    readonly cluster: Cluster,
+    readonly cluster: ClusterTransitionSystem,
     readonly absent: NodeId,
     readonly maxWrites: number,
   ) {
@@ -88,8 +92,8 @@ export class TimingAutomaton {
   }
 
   /** Lists the edges from a timing state. All inputs that are not timed share the same edges. */
-  edgesFrom(state: NodeState, input: InputWithoutDraws): readonly TimingEdge[] {
-    return [...(this.#edges.get(nodeKey(state) + this.#labelOf(input))?.values() ?? [])];
+  edgesFrom(state: NodeState, input: InputWithoutTimeoutDraws): readonly TimingEdge[] {
+    return [...(this.#edges.get(nodeStateKey(state) + this.#labelOf(input))?.values() ?? [])];
   }
 
   /** Builds the automaton. Yields after each node, so that the caller can enforce limits. */
@@ -160,8 +164,8 @@ export class TimingAutomaton {
     if (sizeOf(known) > size) this.#queue.add(known);
   }
 
-  #listLocalInputs(id: NodeId): InputWithoutDraws[] {
-    const inputs: InputWithoutDraws[] = [
+  #listLocalInputs(id: NodeId): InputWithoutTimeoutDraws[] {
+    const inputs: InputWithoutTimeoutDraws[] = [
       { kind: "tick", fires: false },
       { kind: "tick", fires: true },
     ];
@@ -210,7 +214,7 @@ export class TimingAutomaton {
 
   #isSuspicious(
     before: NodeState,
-    input: InputWithoutDraws,
+    input: InputWithoutTimeoutDraws,
     { step, result: { node, campaigns, isElected } }: StepOutcome,
   ): boolean {
     if (node === null || node.term !== before.term || campaigns > 0 || isElected) return true;
@@ -227,22 +231,22 @@ export class TimingAutomaton {
 
   #addEdge(
     source: number,
-    input: InputWithoutDraws,
+    input: InputWithoutTimeoutDraws,
     targetId: number | null,
     messages: readonly Message[],
   ): void {
     const target = targetId === null ? null : this.#timingState(targetId);
     const sent = messages.filter((message) => this.#isTimed(message)).map(eraseCommit);
-    const key = nodeKey(this.#timingState(source)) + this.#labelOf(input);
+    const key = nodeStateKey(this.#timingState(source)) + this.#labelOf(input);
     if (!this.#edges.has(key)) this.#edges.set(key, new Map());
     this.#edges
       .get(key)!
-      .set([target && nodeKey(target), ...sent.map(messageKey)].join("|"), { target, sent });
+      .set([target && nodeStateKey(target), ...sent.map(messageKey)].join("|"), { target, sent });
   }
 
   readonly #timingState = memoizeByIds((node) => toTimingState(this.#nodes[node]!));
 
-  #labelOf(input: InputWithoutDraws): string {
+  #labelOf(input: InputWithoutTimeoutDraws): string {
     if (input.kind === "tick") return `tick ${input.fires}`;
     return input.kind === "deliver" && this.#isTimed(input.message)
       ? messageKey(eraseCommit(input.message))

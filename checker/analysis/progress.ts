@@ -3,8 +3,8 @@
  * could hide something, what is not refuted is "unknown", never "holds".
  */
 
-import { edgeLabelBits, decodeSenderLabel } from "../../model/cluster/edge-labels.ts";
-import type { Environment } from "../../model/cluster/environment.ts";
+import { edgeLabelBits, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
+import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { SearchResult } from "../explore/explore.ts";
 import type { StateGraph } from "../explore/graph.ts";
@@ -21,10 +21,10 @@ import {
   isLogReplicatedToAll,
 } from "../properties/invariants.ts";
 import { worstCaseMetrics } from "../properties/properties.ts";
-import type { LivenessName, WorstCaseMetric } from "../properties/properties.ts";
+import type { LivenessPropertyName, WorstCaseMetric } from "../properties/properties.ts";
 import type { Verdict } from "../../traces/schema/documents.ts";
 
-export type ClusterSearchResult = SearchResult<Member, Environment>;
+export type ClusterSearchResult = SearchResult<Member, ClusterEnvironment>;
 
 /** The evidence for a finding: a worst-case execution or a lasso. */
 export type WitnessPath =
@@ -53,7 +53,7 @@ export interface WorstCaseFinding {
 }
 
 export interface LivenessFinding {
-  readonly name: LivenessName;
+  readonly name: LivenessPropertyName;
   readonly verdict: Verdict;
   readonly reason: string | null;
   readonly shown: WitnessPath | null;
@@ -72,7 +72,7 @@ export const searchBoundNames = ["capacity", "campaigns", "farGap"] as const;
 export type SearchBoundName = (typeof searchBoundNames)[number];
 
 /** What a counterexample to each liveness property claims. A replay accepts no other text. */
-export const livenessReasons: Readonly<Record<LivenessName, string>> = {
+export const livenessReasons: Readonly<Record<LivenessPropertyName, string>> = {
   EventuallyStableLeader: "livelock: no leader becomes stable",
   StableLeaderReachable: "no stable leader can be reached any more",
   EventuallyFollowed: "a member never follows the leader",
@@ -85,7 +85,7 @@ export const threatenedLeaderReason =
 
 export const deadlockReason = "time cannot pass, because no member can tick within the bounds";
 
-export type FindingName = WorstCaseMetric | LivenessName;
+export type FindingName = WorstCaseMetric | LivenessPropertyName;
 
 /** All findings except those about every member, which must unpack each state. */
 export const standardFindings: readonly FindingName[] = [
@@ -216,8 +216,10 @@ function worstOf(
 function createDisruptionWeights(graph: StateGraph, explored: ClusterSearchResult): EdgeWeights {
   return (edge, source) => {
     const own = graph.edgeLabels[edge] ?? 0;
-    if ((own & edgeLabelBits.stepDown) === 0 || decodeSenderLabel(own) === 0) return 0;
-    return isDisruptiveServer(explored.stateAt(source).localStates, decodeSenderLabel(own)) ? 1 : 0;
+    if ((own & edgeLabelBits.stepDown) === 0 || decodeStepDownSender(own) === 0) return 0;
+    return isDisruptiveServer(explored.stateAt(source).localStates, decodeStepDownSender(own))
+      ? 1
+      : 0;
   };
 }
 
@@ -237,7 +239,7 @@ function worstFinding(
 }
 
 interface AboutEveryone {
-  readonly name: LivenessName;
+  readonly name: LivenessPropertyName;
   readonly isTrue: (members: readonly Member[]) => boolean;
 }
 
@@ -269,7 +271,7 @@ interface AfOptions {
 }
 
 function afOf(
-  name: LivenessName,
+  name: LivenessPropertyName,
   graph: StateGraph,
   good: Uint8Array,
   { isWhole, isTelling }: AfOptions,

@@ -1,6 +1,6 @@
 /** Continues a trace from any of its steps, for interactive exploration in the browser. */
 
-import { uniformBudgets, overrideConfig } from "../../model/cluster/config.ts";
+import { createUniformBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { Trace, TraceStep } from "../../traces/schema/documents.ts";
 import { recordStep } from "../../traces/trace/record.ts";
 import { replaySteps } from "../../traces/trace/replay.ts";
@@ -51,7 +51,7 @@ function replayPrefix(
 }
 
 /** The fault budgets after the branch, if the user enables faults. */
-const faults = uniformBudgets(2);
+const faults = createUniformBudgets(2);
 const losses = 3;
 
 const withFaults = (trace: Trace): TraceSetup => ({
@@ -61,7 +61,7 @@ const withFaults = (trace: Trace): TraceSetup => ({
     budgets: faults,
     targets: trace.members.map((_, processIndex) => processIndex + 1),
   },
-  ...overrideConfig(trace, { loss: losses }),
+  ...overrideSearchConfig(trace, { loss: losses }),
 });
 
 function refillFaultBudgets(

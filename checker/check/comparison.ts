@@ -14,7 +14,7 @@ import {
   worstCaseMetrics,
 } from "../properties/properties.ts";
 import type {
-  LivenessName,
+  LivenessPropertyName,
   WorstCaseMetric,
   RequestedProperties,
 } from "../properties/properties.ts";
@@ -67,7 +67,7 @@ export async function computeProgressRow(
   const worstFinding = (name: WorstCaseMetric) =>
     pickDecidingAnalysis(name, analyses).progress.worst.find((found) => found.name === name);
   const worst = (name: WorstCaseMetric) => worstFinding(name)?.worst ?? null;
-  const liveness = (name: LivenessName) =>
+  const liveness = (name: LivenessPropertyName) =>
     pickDecidingAnalysis(name, analyses).progress.liveness.find((found) => found.name === name)
       ?.verdict ?? "unknown";
   const seconds = (ticks: number | null) =>

@@ -5,8 +5,8 @@ import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import { createReducedCluster } from "../../model/reductions/compose.ts";
-import type { Cluster } from "../../model/cluster/system.ts";
-import type { MemberTransition } from "../../model/cluster/effect.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import type { MemberTransition } from "../../model/cluster/member-transition.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
@@ -19,12 +19,12 @@ import {
   applyRelabelling,
   stateKey,
 } from "../explore/successors.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 
 const digitsOfHash = 12;
 
 /** Creates an unreduced state machine, on which a replay may take any step of the model. */
-export function createStateMachine(cluster: Cluster): StateMachine {
+export function createStateMachine(cluster: ClusterTransitionSystem): StateMachine {
   return {
     members: cluster.members,
     initial: cluster.initial[0],
@@ -40,7 +40,10 @@ export function createStateMachine(cluster: Cluster): StateMachine {
  * Normalizes the state of permanently crashed members. Their terms and logs fall ever further
  * behind, so a livelock would otherwise never repeat a state.
  */
-function withoutDead(cluster: Cluster, { localStates, shared }: MachineState): MachineState {
+function withoutDead(
+  cluster: ClusterTransitionSystem,
+  { localStates, shared }: MachineState,
+): MachineState {
   const alive = localStates.find(({ up }) => up);
   const isDead = (localState: Member, processIndex: number): boolean =>
     !localState.up && cluster.transitions(processIndex, localState).transitions.length === 0;
@@ -63,7 +66,10 @@ interface MarkedStep {
   readonly edgeLabels: number;
 }
 
-export const listEnabledSteps = (cluster: Cluster, state: MachineState): readonly MarkedStep[] =>
+export const listEnabledSteps = (
+  cluster: ClusterTransitionSystem,
+  state: MachineState,
+): readonly MarkedStep[] =>
   computeSuccessors(cluster, state).steps.map(({ transition, edgeLabels, after }) => {
     // A cluster's transitions are member transitions, which also carry events and messages.
     const { action, events, sent } = transition as MemberTransition;
@@ -72,8 +78,8 @@ export const listEnabledSteps = (cluster: Cluster, state: MachineState): readonl
 
 /** Describes how a step or its target state violates a property, or returns null. */
 export function checkStepViolation(
-  cluster: Cluster,
-  { checkState, checkTransition }: ClusterProperty,
+  cluster: ClusterTransitionSystem,
+  { checkState, checkTransition }: ClusterInvariant,
   before: MachineState,
   after: MachineState,
 ): string | null {
@@ -108,7 +114,7 @@ type IsWanted = (before: MachineState, after: MachineState) => boolean;
  * @returns Null if the path is spurious, which can happen only after a far gap (canonical.ts).
  */
 export function concretizePath(
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   states: readonly MachineState[],
   isLast: IsWanted = () => true,
 ): readonly MachineStep[] | null {
@@ -140,7 +146,7 @@ export interface PathEdge {
  * position. An edge includes the ample deliveries that follow it (idle-members.ts).
  */
 export function concretizeGraphPath(
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   edges: readonly PathEdge[],
 ): readonly (readonly MachineStep[])[] | null {
   const real = cluster.unreduced ?? cluster;
@@ -170,7 +176,7 @@ export function concretizeGraphPath(
 }
 
 /** Returns the position of an ample step that has no message or shared effect, or -1. */
-function freeDelivery(cluster: Cluster, state: MachineState): number {
+function freeDelivery(cluster: ClusterTransitionSystem, state: MachineState): number {
   const free = state.localStates.flatMap((localState, processIndex) => {
     const { transitions, ample } = cluster.transitions(processIndex, localState);
     const transition = ample === null ? undefined : transitions[ample];
@@ -190,7 +196,7 @@ function freeDelivery(cluster: Cluster, state: MachineState): number {
  * members with equal sort keys may be in any order (symmetry.ts).
  */
 function isRepresentativeOf(
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   canonical: MachineState,
 ): (state: MachineState) => boolean {
   const target = stateKey(cluster, canonical);
@@ -208,7 +214,10 @@ function isRepresentativeOf(
   };
 }
 
-function sortedSignatures({ canonical }: Cluster, { localStates }: MachineState): string {
+function sortedSignatures(
+  { canonical }: ClusterTransitionSystem,
+  { localStates }: MachineState,
+): string {
   const signatures = localStates.map(
     (localState, processIndex) => canonical?.signature(processIndex, localState) ?? "",
   );
@@ -225,7 +234,7 @@ export const createClusterForTrace = ({
   network,
   bounds,
   reductions,
-}: TraceSetup): Cluster =>
+}: TraceSetup): ClusterTransitionSystem =>
   createReducedCluster(
     variant,
     { ...rules, ...clusterSettingsOf(scenarioSettings) },

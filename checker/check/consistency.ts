@@ -1,11 +1,11 @@
 /** Rejects configurations that are well-formed but would not check what they appear to check. */
 
-import type { Budgets } from "../../model/cluster/config.ts";
+import type { FaultBudgets } from "../../model/cluster/config.ts";
 import {
   clusterSettingsOf,
   createInitialState,
   resolveMemberRules,
-  scenarios,
+  builtInScenarios,
 } from "../../model/cluster/scenarios.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { UsageError } from "../usage-error.ts";
@@ -30,7 +30,7 @@ export function rejectIneffectiveOptions(
   };
 
   const inherited = {
-    ...scenarios.find(({ name }) => name === scenario.start)?.budgets,
+    ...builtInScenarios.find(({ name }) => name === scenario.start)?.budgets,
     ...defaults,
   };
   for (const [name, problem] of findUnusableBudgets(setup)) {
@@ -75,7 +75,7 @@ export function findUnusableBudgets({
   variant,
   scenario,
   searchConfig,
-}: ModelSetup): Map<keyof Budgets, string> {
+}: ModelSetup): Map<keyof FaultBudgets, string> {
   const {
     budgets,
     pauseTicks,
@@ -96,7 +96,7 @@ export function findUnusableBudgets({
     hasRunningTarget && pauseTicks === undefined && (budgets.partitions > 0 || unlimitedFaults);
   const mayHealLink = flappingLinks.length > 0 && budgets.partitions + broken.length > 0;
 
-  const unusable = new Map<keyof Budgets, string>();
+  const unusable = new Map<keyof FaultBudgets, string>();
   if (!hasRunningTarget) {
     const problem = "no running member is a target; choose some with --targets";
     unusable.set("crashes", problem);

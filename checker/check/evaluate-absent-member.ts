@@ -1,6 +1,6 @@
 /** Turns the proof that an absent member disturbs nobody into verdicts with their bounds. */
 
-import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { PropertyResult } from "../../traces/schema/documents.ts";
 import { verifyAbsentMember } from "../abstraction/absent-member.ts";
 import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";
@@ -36,7 +36,7 @@ export async function evaluateAbsentMember(
   const isDisabled =
     requested.searchConfig.reductions.abstraction === "none" || omitsRealExecutions(requested);
   if (consequences.length === 0 || isDisabled) return null;
-  const searchConfig = overrideConfig(requested.searchConfig, {
+  const searchConfig = overrideSearchConfig(requested.searchConfig, {
     termNormalization: false,
     por: false,
     symmetry: false,
@@ -52,7 +52,7 @@ export async function evaluateAbsentMember(
   const explorations = [
     { ...subject, states, transitions, depth, boundHits, frontier, stopReason, actions: {} },
   ];
-  const budgets = { ...noFaults, proposals: scenario.budgets.proposals };
+  const budgets = { ...zeroFaultBudgets, proposals: scenario.budgets.proposals };
   const { pauseTicks: _pause, unlimitedFaults: _unlimited, ...faultless } = scenario;
   const others = describeAssumptions(
     { ...setup, scenario: { ...faultless, budgets, targets: [] } },

@@ -1,7 +1,7 @@
 /** Runs the term-by-term search for a variant, and turns its outcome into verdicts with their bounds. */
 
-import type { Variant } from "../../model/cluster/variants.ts";
-import { stepUnfrozen } from "../../model/raft/step.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
+import { stepNodeUnfrozen } from "../../model/raft/step.ts";
 import type {
   Assumptions,
   PropertyResult,
@@ -11,7 +11,7 @@ import { assumptions } from "../abstraction/assumptions.ts";
 import { checkAsyncSafety } from "../abstraction/async-safety.ts";
 import type { AsyncSafetyOutcome, AsyncSafetyRequest } from "../abstraction/async-safety.ts";
 import { requireModule } from "../modules/load.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import { buildCheckSummary } from "../report/assumptions.ts";
 import type { CheckSection } from "../report/check.ts";
 import { omitsRealExecutions } from "./fidelity.ts";
@@ -23,7 +23,7 @@ const method = "term-by-term";
 
 /** Returns the exact model in which the counterexamples of the term-by-term search are recorded. */
 export function createAsyncSetup(
-  variant: Variant | string,
+  variant: RaftVariant | string,
   options: Pick<SetupOptions, "members" | "tickMs" | "electionTick"> = {},
 ): ModelSetup {
   return resolveSetup(variant, {
@@ -97,9 +97,9 @@ export async function evaluateAsyncSafety(
 }
 
 /** A module needs concrete election timeouts. It gets the shortest, as clocks drift freely anyway. */
-function selectStep(variant: Variant): AsyncSafetyRequest["step"] {
+function selectStep(variant: RaftVariant): AsyncSafetyRequest["step"] {
   const moduleStep = requireModule(variant);
-  if (moduleStep === null) return stepUnfrozen;
+  if (moduleStep === null) return stepNodeUnfrozen;
   return (node, input, rules) =>
     moduleStep(
       { ...node, timeoutOpen: false },
@@ -109,7 +109,7 @@ function selectStep(variant: Variant): AsyncSafetyRequest["step"] {
 }
 
 /** Explains why a search that suspects nothing gives no verdict, or returns null if it gives one. */
-function describeObstacle(variant: Variant, outcome: AsyncSafetyOutcome): string | null {
+function describeObstacle(variant: RaftVariant, outcome: AsyncSafetyOutcome): string | null {
   const { suspected, brokenAssumption, stopReason, states } = outcome;
   if (suspected.length > 0) return null;
   if (brokenAssumption !== null)
@@ -122,7 +122,7 @@ function describeObstacle(variant: Variant, outcome: AsyncSafetyOutcome): string
 }
 
 function decide(
-  property: ClusterProperty,
+  property: ClusterInvariant,
   { counterexamples, suspected, vacuous, isVerified }: AsyncSafetyOutcome,
 ): Pick<PropertyResult, "verdict" | "reason" | "depth"> {
   const trace = counterexamples.get(property);

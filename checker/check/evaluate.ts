@@ -2,9 +2,9 @@
 
 import { basename } from "node:path";
 
-import { overrideConfig } from "../../model/cluster/config.ts";
-import type { Cluster } from "../../model/cluster/system.ts";
-import type { Environment } from "../../model/cluster/environment.ts";
+import { overrideSearchConfig } from "../../model/cluster/config.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import type {
@@ -19,7 +19,7 @@ import { searchBoundNames } from "../analysis/progress.ts";
 import type { ClusterSearchResult, SearchBoundName } from "../analysis/progress.ts";
 import { explore } from "../explore/explore.ts";
 import type { Violation } from "../explore/explore.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import { isUserProperty, withFullStateObservation } from "../properties/user-property.ts";
 import {
   substituteMemberNames,
@@ -145,7 +145,7 @@ export async function runPlannedSearch(
  */
 export async function evaluateInvariants(
   setup: ModelSetup,
-  properties: readonly ClusterProperty[],
+  properties: readonly ClusterInvariant[],
   keepsGraph: boolean,
   run: SearchContext,
 ): Promise<SearchEvaluation> {
@@ -173,7 +173,7 @@ export async function evaluateInvariants(
     explored.violations.some((violation) => violation !== null)
   ) {
     // Search again without the abstraction, to get a concrete trace.
-    const searchConfig = overrideConfig(setup.searchConfig, { abstraction: "none" });
+    const searchConfig = overrideSearchConfig(setup.searchConfig, { abstraction: "none" });
     return await evaluateInvariants({ ...setup, searchConfig }, properties, keepsGraph, run);
   }
   const shortest = await shortestViolations(searched, properties, run);
@@ -200,7 +200,10 @@ export async function evaluateInvariants(
   return { ...searched, exploration: explorationOf(setup, explored), evaluated };
 }
 
-const clusterFor = (setup: ModelSetup, properties: readonly ClusterProperty[]): Cluster =>
+const clusterFor = (
+  setup: ModelSetup,
+  properties: readonly ClusterInvariant[],
+): ClusterTransitionSystem =>
   properties.some(isUserProperty)
     ? withFullStateObservation(createCluster(setup))
     : createCluster(setup);
@@ -210,7 +213,7 @@ const mayBeLonger =
 
 /** A violation, and the search that found it. */
 interface Counterexample extends FinishedSearch {
-  readonly violation: Violation<Member, Environment>;
+  readonly violation: Violation<Member, ClusterEnvironment>;
   /** Whether the counterexample is known to be the shortest. */
   readonly isShortest: boolean;
 }
@@ -225,7 +228,7 @@ const minUnreducedStates = 50_000;
  */
 async function shortestViolations(
   searched: FinishedSearch,
-  properties: readonly ClusterProperty[],
+  properties: readonly ClusterInvariant[],
   run: SearchContext,
 ): Promise<readonly (Counterexample | null)[]> {
   const { setup, explored } = searched;
@@ -239,7 +242,7 @@ async function shortestViolations(
   if (unsure.length === 0) return first;
   const plain: ModelSetup = {
     ...setup,
-    searchConfig: overrideConfig(setup.searchConfig, { por: false }),
+    searchConfig: overrideSearchConfig(setup.searchConfig, { por: false }),
   };
   const cluster = clusterFor(plain, properties);
   const again = await explore(cluster, {
@@ -255,7 +258,7 @@ async function shortestViolations(
     },
   });
   return first.map((one, i) => {
-    const violation = again.violations[unsure.indexOf(properties[i] as ClusterProperty)] ?? null;
+    const violation = again.violations[unsure.indexOf(properties[i] as ClusterInvariant)] ?? null;
     if (one === null || violation === null) return one;
     if (violation.depth === one.violation.depth) return { ...one, isShortest: true };
     return { setup: plain, cluster, explored: again, violation, isShortest: true };
@@ -265,7 +268,7 @@ async function shortestViolations(
 /** Records the trace of a violation. Returns null if the path is spurious because of a far gap. */
 function recordCounterexample(
   { setup, cluster, explored, violation }: Counterexample,
-  property: ClusterProperty,
+  property: ClusterInvariant,
 ): Trace | null {
   let reason: string | null = null;
   const [initial] = cluster.initial;
@@ -290,7 +293,7 @@ function recordCounterexample(
 
 function resultOf(
   { setup, explored }: FinishedSearch,
-  property: ClusterProperty,
+  property: ClusterInvariant,
   trace: Trace | null,
   relevant: number,
   furtherNotes: readonly string[],

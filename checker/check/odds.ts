@@ -1,7 +1,11 @@
 /** The distribution of the time to a stable leader on a synchronous network. */
 
-import type { Cluster } from "../../model/cluster/system.ts";
-import { defaultSearchConfig, noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import {
+  defaultSearchConfig,
+  zeroFaultBudgets,
+  overrideSearchConfig,
+} from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { Odds } from "../../traces/schema/documents.ts";
@@ -221,12 +225,12 @@ const assumptionsOf = (orders: number): readonly string[] => [
  * The chain's schedule keeps the clocks together, so their skew needs no bound. Normalized states forget
  * how many entries a member lacks, so appends of single entries need concrete indexes.
  */
-function createChainCluster(setup: ModelSetup): Cluster {
+function createChainCluster(setup: ModelSetup): ClusterTransitionSystem {
   const oneEntryPerAppend = sendsSingleEntries(setup);
   return createCluster({
     variant: setup.variant,
-    scenario: { ...setup.scenario, budgets: noFaults, oneEntryPerAppend },
-    searchConfig: overrideConfig(defaultSearchConfig, {
+    scenario: { ...setup.scenario, budgets: zeroFaultBudgets, oneEntryPerAppend },
+    searchConfig: overrideSearchConfig(defaultSearchConfig, {
       skew: "async",
       por: false,
       termNormalization: !oneEntryPerAppend,

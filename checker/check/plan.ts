@@ -3,12 +3,19 @@
  * differences that none of a search's properties can see.
  */
 
-import { overrideConfig, maxCampaignsWithConcreteTerms } from "../../model/cluster/config.ts";
-import type { ConfigOverrides, SearchConfig, Reductions } from "../../model/cluster/config.ts";
+import {
+  overrideSearchConfig,
+  defaultMaxCampaignsWithoutNormalization,
+} from "../../model/cluster/config.ts";
+import type {
+  SearchConfigOverrides,
+  SearchConfig,
+  ReductionOptions,
+} from "../../model/cluster/config.ts";
 import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
 import type { ReductionName } from "../../model/reductions/registry.ts";
 import { reductionRegistry, selectReductions } from "../../model/reductions/registry.ts";
-import type { ClusterProperty, InvariantKind } from "../properties/invariants.ts";
+import type { ClusterInvariant, InvariantKind } from "../properties/invariants.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import type { ModelSetup } from "./setup.ts";
@@ -33,8 +40,11 @@ export const withProgressReductions = (searchConfig: SearchConfig): SearchConfig
   enableReductions(searchConfig, { symmetry: false, abstraction: "progress" });
 
 /** A reduction that the user has switched off stays off. */
-const enableReductions = (searchConfig: SearchConfig, reductions: ConfigOverrides): SearchConfig =>
-  overrideConfig(searchConfig, {
+const enableReductions = (
+  searchConfig: SearchConfig,
+  reductions: SearchConfigOverrides,
+): SearchConfig =>
+  overrideSearchConfig(searchConfig, {
     ...reductions,
     ...(searchConfig.reductions.symmetry === false && { symmetry: false }),
     ...(searchConfig.reductions.abstraction === "none" && { abstraction: "none" }),
@@ -42,18 +52,19 @@ const enableReductions = (searchConfig: SearchConfig, reductions: ConfigOverride
 
 /** With concrete terms an endless election has infinitely many states, so its campaigns are bounded. */
 export const withConcreteTerms = (searchConfig: SearchConfig): SearchConfig =>
-  overrideConfig(searchConfig, {
+  overrideSearchConfig(searchConfig, {
     termNormalization: false,
-    maxCampaigns: searchConfig.bounds.maxCampaigns ?? maxCampaignsWithConcreteTerms,
+    maxCampaigns: searchConfig.bounds.maxCampaigns ?? defaultMaxCampaignsWithoutNormalization,
   });
 
 /** Counts one event more than the property allows. A lower `--max-campaigns` stays in force. */
 function withCounter(
   searchConfig: SearchConfig,
-  { counter, max }: NonNullable<ClusterProperty["bound"]>,
+  { counter, max }: NonNullable<ClusterInvariant["bound"]>,
 ): SearchConfig {
-  if (counter === "stepDowns") return overrideConfig(searchConfig, { countedStepDowns: max + 1 });
-  return overrideConfig(searchConfig, {
+  if (counter === "stepDowns")
+    return overrideSearchConfig(searchConfig, { countedStepDowns: max + 1 });
+  return overrideSearchConfig(searchConfig, {
     maxCampaigns: Math.min(max + 1, searchConfig.bounds.maxCampaigns ?? Infinity),
   });
 }
@@ -80,7 +91,7 @@ export function planSearches(
   // The progress abstraction would merge stable clusters whose logs differ.
   add(
     { progress: aboutLogs },
-    overrideConfig(withProgressReductions(searchConfig), { abstraction: "none" }),
+    overrideSearchConfig(withProgressReductions(searchConfig), { abstraction: "none" }),
   );
   // A counter multiplies the number of states, so each gets its own search.
   for (const property of properties) {
@@ -96,7 +107,7 @@ export function planSearches(
 
 /** Disables every reduction that could hide a state from a user's property. */
 export const withoutReductions = (searchConfig: SearchConfig): SearchConfig =>
-  overrideConfig(withConcreteTerms(searchConfig), {
+  overrideSearchConfig(withConcreteTerms(searchConfig), {
     por: false,
     symmetry: false,
     abstraction: "none",
@@ -116,7 +127,7 @@ export function listAppliedReductions({
 }
 
 /** Returns the reduction options of a setup, with those that have no effect on it switched off. */
-export function resolveEffectiveReductions(setup: ModelSetup): Required<Reductions> {
+export function resolveEffectiveReductions(setup: ModelSetup): Required<ReductionOptions> {
   const used = new Set(listAppliedReductions(setup).map((name) => reductionRegistry[name].option));
   const { timeouts, abstraction = "safety" } = setup.searchConfig.reductions;
   return {

@@ -1,6 +1,6 @@
 /** Explores the state graph for liveness properties and worst cases, analyzing it as it grows. */
 
-import { maxDelayTicks, overrideConfig } from "../../model/cluster/config.ts";
+import { maxDelayTicks, overrideSearchConfig } from "../../model/cluster/config.ts";
 import { analyzeProgress, standardFindings } from "../analysis/progress.ts";
 import type { ClusterSearchResult, FindingName, ProgressFindings } from "../analysis/progress.ts";
 import { explore } from "../explore/explore.ts";
@@ -57,7 +57,7 @@ export async function runProgressAnalyses(
   );
   if (open.length === 0 || context.isInterrupted()) return [requested];
   const delay = network.delay === "sync" ? "sync" : 0;
-  const searchConfig = overrideConfig(setup.searchConfig, {
+  const searchConfig = overrideSearchConfig(setup.searchConfig, {
     delay,
     order: "fifo",
     loss: 0,

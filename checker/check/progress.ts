@@ -1,7 +1,7 @@
 /** The result of each progress property, from the analysis of a graph, and the traces that show it. */
 
-import { overrideConfig } from "../../model/cluster/config.ts";
-import type { Cluster } from "../../model/cluster/system.ts";
+import { overrideSearchConfig } from "../../model/cluster/config.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { PropertyResult, Trace, Verdict } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
@@ -19,7 +19,7 @@ import { withholdVacuousProgress } from "./vacuity.ts";
 
 export interface FinishedSearch {
   readonly setup: ModelSetup;
-  readonly cluster: Cluster;
+  readonly cluster: ClusterTransitionSystem;
   readonly explored: ClusterSearchResult;
 }
 
@@ -153,7 +153,7 @@ function traceOf(
   // Traces are replayed without abstraction.
   const whole: ModelSetup = {
     ...setup,
-    searchConfig: overrideConfig(setup.searchConfig, { abstraction: "none" }),
+    searchConfig: overrideSearchConfig(setup.searchConfig, { abstraction: "none" }),
   };
   const header = { ...whole, kind: shown.kind, property, reason };
   const machine = createStateMachine(createCluster(whole));

@@ -1,7 +1,7 @@
 /** Replays a trace in the model and verifies its claim. */
 
-import { edgeLabelBits, decodeSenderLabel } from "../../model/cluster/edge-labels.ts";
-import type { Cluster } from "../../model/cluster/system.ts";
+import { edgeLabelBits, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { replaySteps } from "../../traces/trace/replay.ts";
@@ -15,9 +15,13 @@ import {
 } from "../analysis/progress.ts";
 import { canonicalize, stateKey } from "../explore/successors.ts";
 import { hasLeaderWithQuorum, isDisruptiveServer } from "../properties/invariants.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import { metricUnitNames, findProgressProperty } from "../properties/properties.ts";
-import type { LivenessName, ProgressProperty, WorstCaseMetric } from "../properties/properties.ts";
+import type {
+  LivenessPropertyName,
+  ProgressProperty,
+  WorstCaseMetric,
+} from "../properties/properties.ts";
 import { isUserProperty, withFullStateObservation } from "../properties/user-property.ts";
 import {
   createClusterForTrace,
@@ -28,7 +32,7 @@ import {
 } from "./concretize.ts";
 import { describeUnbounded } from "./progress.ts";
 import { variantsAndMutants } from "./setup.ts";
-import type { Variant } from "../../model/cluster/variants.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { requireModule } from "../modules/load.ts";
 import { UsageError } from "../usage-error.ts";
 
@@ -38,7 +42,7 @@ import { UsageError } from "../usage-error.ts";
  * @param property - The invariant that a counterexample violates. If it is a user's property and
  *   null is passed, the claim is not checked.
  */
-export function verifyTrace(trace: Trace, property: ClusterProperty | null): StepReplayResult {
+export function verifyTrace(trace: Trace, property: ClusterInvariant | null): StepReplayResult {
   requireModule({ name: trace.variant, rules: trace.rules });
   const known = variantsAndMutants.find(({ name }) => name === trace.variant);
   if (
@@ -99,7 +103,7 @@ export function verifyTrace(trace: Trace, property: ClusterProperty | null): Ste
 /** Describes a claim that a lasso or witness does not support, or returns null. */
 function findUnsupportedClaim(
   trace: Trace,
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   states: readonly MachineState[],
 ): string | null {
   const { property: name, kind, loop = 0, loopIterations = 1, steps, reason } = trace;
@@ -137,11 +141,11 @@ function findUnsupportedClaim(
   return reason === expected ? null : `its reason should be "${expected}"`;
 }
 
-const isLiveness = (finding: ProgressProperty["finding"]): finding is LivenessName =>
+const isLiveness = (finding: ProgressProperty["finding"]): finding is LivenessPropertyName =>
   Object.hasOwn(livenessReasons, finding);
 
 /** Follows one fault-free execution that delivers messages first, and tests whether time keeps passing on it. */
-function keepsTicking(cluster: Cluster, from: MachineState): boolean {
+function keepsTicking(cluster: ClusterTransitionSystem, from: MachineState): boolean {
   const maxSteps = 1000;
   let state = from;
   let lastTick = 0;
@@ -160,7 +164,7 @@ function keepsTicking(cluster: Cluster, from: MachineState): boolean {
 /** Removes the time label from steps in stable states. Finding those requires a search. */
 const removeStableTime = (
   taken: readonly number[],
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   states: readonly MachineState[],
 ): readonly number[] =>
   taken.map((own, i) => {
@@ -173,7 +177,7 @@ const removeStableTime = (
 /** Returns the edge labels of each step. */
 function computeEdgeLabels(
   { steps }: Trace,
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   states: readonly MachineState[],
 ): readonly number[] {
   const { hashOf } = createStateMachine(cluster);
@@ -193,8 +197,10 @@ const has =
 
 const disruptions = (taken: readonly number[], states: readonly MachineState[]): number =>
   taken.filter((own, i) => {
-    const isDeposition = (own & edgeLabelBits.stepDown) !== 0 && decodeSenderLabel(own) !== 0;
-    return isDeposition && isDisruptiveServer(states[i]?.localStates ?? [], decodeSenderLabel(own));
+    const isDeposition = (own & edgeLabelBits.stepDown) !== 0 && decodeStepDownSender(own) !== 0;
+    return (
+      isDeposition && isDisruptiveServer(states[i]?.localStates ?? [], decodeStepDownSender(own))
+    );
   }).length;
 
 /** Tests whether the cycle has an election, a step-down, or a state without a working leader. */
@@ -212,7 +218,7 @@ const aboutStability: readonly ProgressProperty["finding"][] = [
 const maxStates = 20_000;
 
 /** Tests whether an election or step-down is reachable without further faults. */
-function canLeaderChange(cluster: Cluster, from: MachineState): boolean {
+function canLeaderChange(cluster: ClusterTransitionSystem, from: MachineState): boolean {
   const found = new Set<string>();
   const open = [canonicalize(cluster, from)];
   for (let i = 0; i < open.length && i < maxStates; i += 1) {
@@ -231,7 +237,7 @@ function canLeaderChange(cluster: Cluster, from: MachineState): boolean {
 type Repeats = (cycle: readonly number[], states: readonly MachineState[]) => boolean;
 
 const neverShared =
-  (name: LivenessName): Repeats =>
+  (name: LivenessPropertyName): Repeats =>
   (_cycle, states) => {
     const property = allMemberLivenessGoals.find((goal) => goal.name === name);
     return states.every(({ localStates }) => property?.isTrue(localStates) === false);
@@ -253,7 +259,7 @@ const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
 
 /** Computes a worst-case metric for one execution. Returns null for a liveness property. */
 function computeMetric(
-  finding: WorstCaseMetric | LivenessName,
+  finding: WorstCaseMetric | LivenessPropertyName,
   taken: readonly number[],
   states: readonly MachineState[],
 ): number | null {
@@ -291,7 +297,7 @@ function findCountMismatch(
 }
 
 /** @throws UsageError unless `variant` is the module with which the trace was recorded. */
-export function assertRecordedWith(trace: Trace, { name, rules }: Variant): void {
+export function assertRecordedWith(trace: Trace, { name, rules }: RaftVariant): void {
   const expected = trace.rules.module;
   if (expected === undefined) {
     throw new UsageError(`--variant ${name}: the trace contains its rules and needs no module.`);

@@ -3,13 +3,13 @@
  * here, so they share one schema and one set of defaults. An option takes effect or is a usage error.
  */
 
-import type { ConfigOverrides } from "../../model/cluster/config.ts";
-import type { Variant } from "../../model/cluster/variants.ts";
+import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { VariantFile } from "../../traces/schema/documents.ts";
 import { budgetFieldSchemas } from "../../traces/schema/model-schema.ts";
 import { modelOptionSchemas } from "../../traces/schema/options.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
-import { defaultProperties } from "../properties/properties.ts";
+import { selectDefaultPropertyNames } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
 import { rejectIneffectiveOptions, rejectUndecidableProperties } from "./consistency.ts";
 import { toFlagName } from "./flags.ts";
@@ -50,7 +50,7 @@ export const pickModelOptions = (options: object): ModelOptions =>
  * @throws UsageError if an option is unknown, malformed, contradictory or without effect.
  */
 export function resolveModel(
-  variant: string | VariantFile | Variant,
+  variant: string | VariantFile | RaftVariant,
   options: ModelOptions,
   defaults: ModelOptions = {},
 ): ModelSetup {
@@ -62,7 +62,7 @@ export function resolveModel(
   }
   const merged = { ...defaults, ...given };
   const delay = given.delay ?? given.network ?? defaults.delay ?? defaults.network;
-  const searchConfig: ConfigOverrides = {
+  const searchConfig: SearchConfigOverrides = {
     ...pickDefined(merged, ["order", "loss", "dup", "skew", "capacity", "maxCampaigns"]),
     ...pickDefined(merged, ["timeouts", "termNormalization", "por", "symmetry"]),
     ...(delay !== undefined && { delay }),
@@ -82,7 +82,7 @@ export function resolveModel(
  * @throws UsageError if the options are invalid, or a property cannot be decided under them.
  */
 export function resolveCheck(
-  variant: string | VariantFile | Variant,
+  variant: string | VariantFile | RaftVariant,
   options: ModelOptions,
   properties: RequestedProperties | null,
 ): CheckRequest[] {
@@ -91,7 +91,7 @@ export function resolveCheck(
     defaults: ModelOptions = {},
   ): CheckRequest => {
     const setup = resolveModel(variant, options, defaults);
-    asked ??= resolveProperties(defaultProperties(setup.searchConfig.network));
+    asked ??= resolveProperties(selectDefaultPropertyNames(setup.searchConfig.network));
     rejectUndecidableProperties(setup, asked);
     rejectUnsoundReductions(asked, setup, options);
     return { setup, asked };

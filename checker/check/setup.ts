@@ -1,29 +1,33 @@
 /** Builds the model to explore from a variant, a scenario and a search configuration. */
 
 import { createReducedCluster } from "../../model/reductions/compose.ts";
-import type { Cluster } from "../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import {
   leaseReadsSuffix,
-  mutants,
+  mutantVariants,
   nonEtcdVariants,
-  variants,
+  etcdVariants,
   withLeaseReads,
 } from "../../model/cluster/variants.ts";
 import {
   defaultSearchConfig,
-  overrideConfig,
-  maxCampaignsWithConcreteTerms,
+  overrideSearchConfig,
+  defaultMaxCampaignsWithoutNormalization,
 } from "../../model/cluster/config.ts";
-import type { Budgets, ConfigOverrides, SearchConfig } from "../../model/cluster/config.ts";
+import type {
+  FaultBudgets,
+  SearchConfigOverrides,
+  SearchConfig,
+} from "../../model/cluster/config.ts";
 import {
   defaultMemberIdentities,
   scenarioNames,
-  scenarios,
+  builtInScenarios,
   clusterSettingsOf,
-  initialStates,
+  initialStateDefinitions,
 } from "../../model/cluster/scenarios.ts";
-import type { FaultConfig, Link, Scenario } from "../../model/cluster/scenarios.ts";
-import type { Variant } from "../../model/cluster/variants.ts";
+import type { FaultConfig, NetworkLink, Scenario } from "../../model/cluster/scenarios.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { ScenarioFile, VariantFile } from "../../traces/schema/documents.ts";
 import type { InitialStateOptions, ModelOptions } from "../../traces/schema/options.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
@@ -43,7 +47,7 @@ import {
 import { isCodeVariantName, loadCodeVariant, requireModule } from "../modules/load.ts";
 
 export interface ModelSetup {
-  readonly variant: Variant;
+  readonly variant: RaftVariant;
   readonly scenario: Scenario;
   readonly searchConfig: SearchConfig;
 }
@@ -53,11 +57,15 @@ export interface SetupOptions
   extends
     InitialStateOptions,
     Pick<ModelOptions, "targets" | "broken" | "flapping" | "pauseTicks" | "changes"> {
-  readonly budgets?: Partial<Budgets>;
-  readonly searchConfig?: ConfigOverrides;
+  readonly budgets?: Partial<FaultBudgets>;
+  readonly searchConfig?: SearchConfigOverrides;
 }
 
-export const variantsAndMutants: readonly Variant[] = [...variants, ...nonEtcdVariants, ...mutants];
+export const variantsAndMutants: readonly RaftVariant[] = [
+  ...etcdVariants,
+  ...nonEtcdVariants,
+  ...mutantVariants,
+];
 
 /**
  * Applies trusted options to a variant and a scenario. User input must go through `resolveModel`,
@@ -68,7 +76,7 @@ export const variantsAndMutants: readonly Variant[] = [...variants, ...nonEtcdVa
  * @throws UsageError if a name is unknown or the options contradict the scenario.
  */
 export function resolveSetup(
-  given: string | VariantFile | Variant,
+  given: string | VariantFile | RaftVariant,
   options: SetupOptions = {},
   defaultDelay = defaultSearchConfig.network.delay,
 ): ModelSetup {
@@ -126,7 +134,7 @@ function parseFaultOptions(
   members: number,
 ): FaultConfig {
   const names = defaultMemberIdentities(members).map(({ name }) => name);
-  const parseLinks = (links: readonly string[], flag: string): readonly Link[] =>
+  const parseLinks = (links: readonly string[], flag: string): readonly NetworkLink[] =>
     links.map((link) => parseLink(link, names, flag));
   return {
     ...(broken && { broken: parseLinks(broken, "--broken") }),
@@ -135,7 +143,11 @@ function parseFaultOptions(
   };
 }
 
-export function createCluster({ variant, scenario, searchConfig }: ModelSetup): Cluster {
+export function createCluster({
+  variant,
+  scenario,
+  searchConfig,
+}: ModelSetup): ClusterTransitionSystem {
   requireModule(variant);
   return createReducedCluster(
     variant.name,
@@ -145,7 +157,7 @@ export function createCluster({ variant, scenario, searchConfig }: ModelSetup): 
   );
 }
 
-function toVariant(given: string | VariantFile | Variant): Variant {
+function toVariant(given: string | VariantFile | RaftVariant): RaftVariant {
   if (typeof given === "string") return resolveVariant(given);
   return "format" in given ? parseVariant(given, "variant") : given;
 }
@@ -154,7 +166,7 @@ const toScenario = (given: string | ScenarioFile): Scenario =>
   typeof given === "string" ? findScenario(given) : parseScenario(given, "scenario");
 
 /** Resolves a variant or mutant name, an etcd version such as 3.5.9, or a variant file. */
-export function resolveVariant(name: string): Variant {
+export function resolveVariant(name: string): RaftVariant {
   if (name.endsWith(leaseReadsSuffix))
     return withLeaseReads(resolveVariant(name.slice(0, -leaseReadsSuffix.length)));
   const found = findBuiltInVariant(name);
@@ -178,7 +190,7 @@ export function resolveVariant(name: string): Variant {
 }
 
 function findScenario(name: string): Scenario {
-  const found = scenarios.find((scenario) => scenario.name === name);
+  const found = builtInScenarios.find((scenario) => scenario.name === name);
   if (found !== undefined) return found;
   if (isJsonFile(name)) return readScenarioFile(name);
   const unknown = formatUnknownName("scenario", name, scenarioNames);
@@ -186,10 +198,10 @@ function findScenario(name: string): Scenario {
 }
 
 /** Switches PreVote on or off. Returns the built-in variant with the resulting rules, if there is one. */
-function withPreVote(variant: Variant, preVote: boolean | undefined): Variant {
+function withPreVote(variant: RaftVariant, preVote: boolean | undefined): RaftVariant {
   if (preVote === undefined || preVote === variant.rules.preVote) return variant;
   const rules = { ...variant.rules, preVote };
-  const known = [...variants, ...nonEtcdVariants].find((variant) =>
+  const known = [...etcdVariants, ...nonEtcdVariants].find((variant) =>
     isJsonEqual(variant.rules, rules),
   );
   return known ?? { ...variant, name: `${variant.name}${preVote ? "+" : "+no-"}prevote`, rules };
@@ -203,7 +215,7 @@ function validateScenarioOptions(
   const refuse = (why: string): never => {
     throw new UsageError(why);
   };
-  const { sizes, minTerm } = initialStates[scenario.start];
+  const { sizes, minTerm } = initialStateDefinitions[scenario.start];
   if (scenario.cluster !== undefined) {
     for (const name of ["members", "term"] as const) {
       if (given[name] !== undefined && given[name] !== scenario[name])
@@ -242,13 +254,14 @@ function validateScenarioOptions(
   }
 }
 
-function buildSearchConfig(given: ConfigOverrides, { expiries }: Budgets): SearchConfig {
-  const maxCampaigns = given.termNormalization === false ? maxCampaignsWithConcreteTerms : null;
+function buildSearchConfig(given: SearchConfigOverrides, { expiries }: FaultBudgets): SearchConfig {
+  const maxCampaigns =
+    given.termNormalization === false ? defaultMaxCampaignsWithoutNormalization : null;
   const skew = given.skew ?? (given.delay === "async" ? "async" : 1);
-  const config = overrideConfig(defaultSearchConfig, { maxCampaigns, ...given, skew });
+  const config = overrideSearchConfig(defaultSearchConfig, { maxCampaigns, ...given, skew });
   // Free timers bound the number of timeouts, so they are used only if that bound was stated.
   const hasFreeTimers = given.delay === "async" && skew === "async" && expiries !== undefined;
-  return hasFreeTimers ? overrideConfig(config, { timers: "free" }) : config;
+  return hasFreeTimers ? overrideSearchConfig(config, { timers: "free" }) : config;
 }
 
 /** Returns a short label for a network, such as "sync, fifo, loss 1". */

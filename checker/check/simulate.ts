@@ -3,7 +3,7 @@
  * nothing.
  */
 
-import type { Action } from "../../model/cluster/actions.ts";
+import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
 
 /** Describes how a step violates a property, or returns null. */
@@ -73,7 +73,7 @@ export async function simulate(
   return { walks: begun, steps: taken, found, stopReason };
 }
 
-type Kind = Action["kind"];
+type Kind = ClusterAction["kind"];
 
 /**
  * How often each kind of action is chosen among those that are enabled. Ticks and messages come before
@@ -198,7 +198,7 @@ const maxLengthForPairs = 40;
  */
 function replayActions(
   machine: StateMachine,
-  actions: readonly Action[],
+  actions: readonly ClusterAction[],
   violation: ViolationCheck,
 ): readonly MachineStep[] | null {
   const taken: MachineStep[] = [];
@@ -218,7 +218,7 @@ function replayActions(
 }
 
 /** Returns an action without its terms, positions and draws. */
-function kindOf(action: Action): string {
+function kindOf(action: ClusterAction): string {
   const start = `${action.kind} ${action.member}`;
   if ("message" in action) return `${start} ${action.message.type} ${action.message.from}`;
   return "to" in action ? `${start} ${action.to}` : start;

@@ -5,21 +5,21 @@ import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 
 import {
-  mutants,
+  mutantVariants,
   nonEtcdVariants,
-  variants,
+  etcdVariants,
   findReleaseVariant,
-  latestKnownPatches,
+  latestKnownPatchVersions,
   leaseReadsSuffix,
   withLeaseReads,
 } from "../../model/cluster/variants.ts";
 import {
   defaultMemberIdentities,
-  scenarios,
-  initialStates,
+  builtInScenarios,
+  initialStateDefinitions,
 } from "../../model/cluster/scenarios.ts";
-import type { Link, Scenario, InitialMemberSpec } from "../../model/cluster/scenarios.ts";
-import type { Variant } from "../../model/cluster/variants.ts";
+import type { NetworkLink, Scenario, InitialMemberSpec } from "../../model/cluster/scenarios.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { asNodeId } from "../../model/raft/ids.ts";
 import type { MemberRuleOverrides } from "../../model/raft/rules.ts";
 import type {
@@ -35,10 +35,10 @@ import {
 import { formatUnknownName } from "../../traces/util/suggest.ts";
 import { describeSystemError } from "../../traces/schema/write.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import {
-  allProperties,
-  livenessGroup,
+  propertyCatalog,
+  livenessGroupPropertyNames,
   findProgressProperty,
   findInvariant,
   safetyProperties,
@@ -50,11 +50,12 @@ import type { RequestedProperties } from "../properties/properties.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
 
-export const readVariantFile = (path: string): Variant => buildVariant(readTextFile(path), path);
+export const readVariantFile = (path: string): RaftVariant =>
+  buildVariant(readTextFile(path), path);
 export const readScenarioFile = (path: string): Scenario => buildScenario(readTextFile(path), path);
 
 /** Validates a variant object as if it were a file. `where` names it in errors. */
-export const parseVariant = (file: VariantFile, where: string): Variant =>
+export const parseVariant = (file: VariantFile, where: string): RaftVariant =>
   buildVariant(JSON.stringify(file), where);
 export const parseScenario = (file: ScenarioFile, where: string): Scenario =>
   buildScenario(JSON.stringify(file), where);
@@ -80,18 +81,18 @@ export function readTextFile(path: string): string {
  *
  * @throws UsageError for a release that is newer than those whose rules are known.
  */
-export function findBuiltInVariant(name: string): Variant | null {
+export function findBuiltInVariant(name: string): RaftVariant | null {
   if (name.endsWith(leaseReadsSuffix)) {
     const base = findBuiltInVariant(name.slice(0, -leaseReadsSuffix.length));
     return base && withLeaseReads(base);
   }
   const fullName = name.replace(/^v?(?=3\.\d)/, "etcd-");
-  const listed = [...variants, ...nonEtcdVariants, ...mutants].find(
+  const listed = [...etcdVariants, ...nonEtcdVariants, ...mutantVariants].find(
     (variant) => variant.name === fullName,
   );
   if (listed !== undefined) return listed;
   const [, minor = "", patch] = /^etcd-(3\.\d+)(?:\.(\d+))?(?:\+[\w+-]+)?$/.exec(fullName) ?? [];
-  const latest = latestKnownPatches[minor];
+  const latest = latestKnownPatchVersions[minor];
   if (latest === undefined) return null;
   if (Number(patch) > latest) {
     throw new UsageError(
@@ -103,14 +104,14 @@ export function findBuiltInVariant(name: string): Variant | null {
   );
 }
 
-function buildVariant(text: string, where: string): Variant {
+function buildVariant(text: string, where: string): RaftVariant {
   const {
     name,
     description,
     extends: extended,
     rules,
   } = unwrap(parseDocument("quorate-variant", text), where);
-  const builtIn = [...variants, ...nonEtcdVariants];
+  const builtIn = [...etcdVariants, ...nonEtcdVariants];
   const known = findBuiltInVariant(extended) ?? named(extended, builtIn, "variant", where);
   refuseTaken(name, findBuiltInVariant(name) === null ? [] : [{ name }], "variant", where);
   return {
@@ -123,8 +124,8 @@ function buildVariant(text: string, where: string): Variant {
 
 function buildScenario(text: string, where: string): Scenario {
   const file = unwrap(parseDocument("quorate-scenario", text), where);
-  const base = named(file.extends, scenarios, "scenario", where);
-  refuseTaken(file.name, scenarios, "scenario", where);
+  const base = named(file.extends, builtInScenarios, "scenario", where);
+  refuseTaken(file.name, builtInScenarios, "scenario", where);
   const size = file.members ?? file.cluster?.length ?? base.members;
   const names = defaultMemberIdentities(size).map(({ name }) => name);
   const cluster = file.cluster === undefined ? null : clusterOf(file.cluster, names, where);
@@ -133,7 +134,10 @@ function buildScenario(text: string, where: string): Scenario {
       `${where}: term: each member in "cluster" has its own; leave it out here.`,
     );
   }
-  if (initialStates[base.start].minTerm === null && (file.term ?? base.term) !== base.term) {
+  if (
+    initialStateDefinitions[base.start].minTerm === null &&
+    (file.term ?? base.term) !== base.term
+  ) {
     throw new UsageError(
       `${where}: term: the initial term of ${base.name} is fixed; leave it out.`,
     );
@@ -202,7 +206,7 @@ export function parseMember(text: string, names: readonly string[], where: strin
 }
 
 /** Parses a two-way link `a--b` or a one-way link `a->b`, with member names or numbers. */
-export function parseLink(text: string, names: readonly string[], where: string): Link {
+export function parseLink(text: string, names: readonly string[], where: string): NetworkLink {
   const [, from = "", arrow = "", to = ""] = /^(.+?)(--|->)(.+)$/.exec(text) ?? [];
   const example = `${names[0] ?? "1"}--${names[1] ?? "2"}`;
   if (arrow === "") {
@@ -347,7 +351,9 @@ export function resolveProperties(
   users: readonly AdaptedUserProperty[] = [],
 ): RequestedProperties {
   const names = [
-    ...new Set(given.flatMap((name) => (name === "liveness" ? livenessGroup : [name]))),
+    ...new Set(
+      given.flatMap((name) => (name === "liveness" ? livenessGroupPropertyNames : [name])),
+    ),
   ];
   const unknown = names.find(
     (name) =>
@@ -360,13 +366,13 @@ export function resolveProperties(
     const text = formatUnknownName("property", unknown, [
       "safety",
       "liveness",
-      ...allProperties.map((property) => property.name),
+      ...propertyCatalog.map((property) => property.name),
     ]);
     throw new UsageError(
       `${text} List them: quorate list properties. Your own is a .ts or .js file.`,
     );
   }
-  const builtIn = names.flatMap((name): readonly (ClusterProperty | null)[] =>
+  const builtIn = names.flatMap((name): readonly (ClusterInvariant | null)[] =>
     name === "safety" ? safetyProperties : [findInvariant(name)],
   );
   return {
@@ -447,7 +453,7 @@ function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknow
     name === "safety" ||
     name === "liveness" ||
     (findInvariant(name) ?? findProgressProperty(name)) !== null;
-  return isTaken || allProperties.some((property) => property.name === name)
+  return isTaken || propertyCatalog.some((property) => property.name === name)
     ? `name: "${name}" is a property that is built in`
     : null;
 }

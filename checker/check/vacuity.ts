@@ -8,7 +8,7 @@ import type {
   ProgressFindings,
   WithheldVerdict,
 } from "../analysis/progress.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import type { ProgressProperty } from "../properties/properties.ts";
 import type { ModelSetup } from "./setup.ts";
 
@@ -25,7 +25,7 @@ const noSteps = "no member ever takes a step";
  * @param relevantStates - The number of states that satisfied the property's `relevant` predicate.
  */
 export function findInvariantVacuity(
-  { kind }: ClusterProperty,
+  { kind }: ClusterInvariant,
   explored: ClusterSearchResult,
   relevantStates: number,
 ): string | null {

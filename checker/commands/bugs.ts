@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 
-import type { Variant } from "../../model/cluster/variants.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type {
   SearchStatistics,
   CheckReport,
@@ -92,7 +92,7 @@ function findKnownBug(name: string): KnownBug {
 const curedName = ({ name }: KnownBug): string => `${name}+fix`;
 
 /** Returns the rules with the bug, then those with the fix, if there is one. */
-export function buildBuggyAndFixedVariants(exhibit: KnownBug): readonly Variant[] {
+export function buildBuggyAndFixedVariants(exhibit: KnownBug): readonly RaftVariant[] {
   const rules = { ...resolveVariant(exhibit.extends).rules, ...exhibit.rules };
   const withBug = {
     name: exhibit.name,
@@ -112,7 +112,7 @@ export function buildBuggyAndFixedVariants(exhibit: KnownBug): readonly Variant[
 
 function setupFor(
   { name, description, start, searchConfig }: KnownBug,
-  variant: Variant,
+  variant: RaftVariant,
 ): ModelSetup {
   const header = {
     format: "quorate-scenario",
@@ -131,7 +131,7 @@ function setupFor(
 /** Checks a known bug's property, and also looks for a lasso and the recovery time. */
 export async function checkKnownBug(
   exhibit: KnownBug,
-  variant: Variant,
+  variant: RaftVariant,
   run: SearchContext,
 ): Promise<KnownBugResult> {
   const { property } = exhibit;
@@ -176,7 +176,7 @@ async function writeAll(
   shown: readonly KnownBugResult[],
   missing: readonly KnownBug[],
   folder: string,
-  own: Variant | null,
+  own: RaftVariant | null,
 ): Promise<readonly KnownBugResult[]> {
   const { renderKnownBugsPage, renderTracePage } = await import("../../traces/viewer/page.tsx");
   const pairs = pairsOf(shown);
@@ -208,21 +208,21 @@ function frameOf(result: KnownBugResult, { bug, fix }: Pair): PageFrame {
     return { title: `${title}: the fix`, description: fixDescription, links };
   }
   const toCure = (fix === null ? null : pageOf(fix)) ?? `index.html#${name}`;
-  return { title, description: description, links: [back, { text: "The fix", href: toCure }] };
+  return { title, description, links: [back, { text: "The fix", href: toCure }] };
 }
 
-function onPage({ bug, fix }: Pair, own: Variant | null): KnownBugEntry {
+function onPage({ bug, fix }: Pair, own: RaftVariant | null): KnownBugEntry {
   const { name, title, description, source, fixDescription } = bug.knownBug;
   return {
     name,
     title,
-    description: description,
+    description,
     source,
     result: summarizeResult(bug),
     isViolated: bug.result.verdict === "violated",
     variantLabel: own === null ? "With the bug" : own.name,
     fixResult: fix === null ? null : summarizeResult(fix),
-    fixDescription: fixDescription,
+    fixDescription,
     link: pageOf(bug),
     fixLink: fix === null ? null : pageOf(fix),
   };
@@ -258,7 +258,7 @@ interface TextOptions {
 
 function textOf(
   shown: readonly KnownBugResult[],
-  own: Variant | null,
+  own: RaftVariant | null,
   { missing, isWhole, folder }: TextOptions,
 ): string {
   const lines = own === null ? sideBySide(shown) : comparedWith(shown, own);
@@ -314,7 +314,7 @@ function sideBySide(shown: readonly KnownBugResult[]): readonly string[] {
 }
 
 /** Lists the scenarios in which a user's variant fails, with their fixes, and names the others. */
-function comparedWith(shown: readonly KnownBugResult[], { name }: Variant): readonly string[] {
+function comparedWith(shown: readonly KnownBugResult[], { name }: RaftVariant): readonly string[] {
   const by = (verdict: PropertyResult["verdict"]): readonly KnownBugResult[] =>
     shown.filter(({ result }) => result.verdict === verdict);
   const shared = by("violated");

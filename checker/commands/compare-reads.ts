@@ -1,7 +1,7 @@
 /** `quorate compare --property LinearizableReads`: compares read modes across network models. */
 
 import { leaseReadsSuffix, withLeaseReads } from "../../model/cluster/variants.ts";
-import type { Variant } from "../../model/cluster/variants.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type {
   SearchStatistics,
   CheckReport,
@@ -136,10 +136,10 @@ function refuseOthers({ property, ...others }: CompareReadsOptions): void {
 }
 
 /** The library refuses leases without check-quorum. */
-const waysOf = (variant: Variant): readonly Variant[] =>
+const waysOf = (variant: RaftVariant): readonly RaftVariant[] =>
   isByLease(variant) || !variant.rules.checkQuorum ? [variant] : [variant, withLeaseReads(variant)];
 
-const isByLease = ({ rules }: Variant): boolean => rules.readOnly === "leaseBased";
+const isByLease = ({ rules }: RaftVariant): boolean => rules.readOnly === "leaseBased";
 
 function cellOf({ verdict, depth }: PropertyResult): string {
   if (verdict === "violated") return `stale (${depth} steps)`;

@@ -1,7 +1,7 @@
 /** `quorate compare`: variants side by side. */
 
-import { maxDelayTicks, overrideConfig } from "../../model/cluster/config.ts";
-import { scenarios } from "../../model/cluster/scenarios.ts";
+import { maxDelayTicks, overrideSearchConfig } from "../../model/cluster/config.ts";
+import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import type { Comparison, ComparisonRow } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import type { JobResult } from "../../traces/schema/sweep.ts";
@@ -79,7 +79,7 @@ function createComparisonJobs(names: readonly string[], options: CompareOptions)
   const delay = delays.length === 0 ? ["sync"] : delays;
   const name = names.length === 0 ? defaultVariants : names;
   const scenario = typeof options.scenario === "string" ? options.scenario.split(",") : undefined;
-  const isReplaced = scenarios.some(
+  const isReplaced = builtInScenarios.some(
     (one) => scenario?.includes(one.name) === true && one.steps !== undefined,
   );
   const changes = isReplaced && options.changes === undefined ? ordersOfChanges : undefined;
@@ -222,7 +222,7 @@ function isStricter({ setup: strict }: Job, { setup: loose }: Job): boolean {
   const hasNoMore = (a.delay === delay || hasLessDelay) && a.loss <= loss && a.dup <= dup;
   const onLoose = {
     ...strict,
-    searchConfig: overrideConfig(strict.searchConfig, { delay, order, loss, dup }),
+    searchConfig: overrideSearchConfig(strict.searchConfig, { delay, order, loss, dup }),
   };
   return hasNoMore && (a.order === "fifo" || order === "any") && isJsonEqual(onLoose, loose);
 }

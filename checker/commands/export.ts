@@ -5,7 +5,7 @@ import { formatUnknownName } from "../../traces/util/suggest.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { assertRecordedWith, verifyTrace } from "../check/replay.ts";
 import { importUserProperties, readTextFile } from "../check/user-files.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import { findInvariant } from "../properties/properties.ts";
 import { adaptUserProperty } from "../properties/user-property.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
@@ -72,7 +72,7 @@ export async function runReplayCommand(
   return 0;
 }
 
-async function userProperty({ property: name }: Trace, file: string): Promise<ClusterProperty> {
+async function userProperty({ property: name }: Trace, file: string): Promise<ClusterInvariant> {
   const properties = await importUserProperties(file);
   const found = properties.find((property) => property.name === name);
   if (found !== undefined) return adaptUserProperty(found, file);

@@ -2,9 +2,13 @@
 
 import { setImmediate } from "node:timers/promises";
 
-import { defaultSearchConfig, noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import {
+  defaultSearchConfig,
+  zeroFaultBudgets,
+  overrideSearchConfig,
+} from "../../model/cluster/config.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
-import type { Variant } from "../../model/cluster/variants.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { findUnsupportedRule } from "../../model/reductions/applicability.ts";
 import type { LinksRow, LinksTable } from "../../traces/schema/documents.ts";
 import {
@@ -92,7 +96,7 @@ export async function runLinksCommand(
  * Resolves a variant and rejects it unless it has etcd's rules with CheckQuorum, which the timer
  * abstraction assumes.
  */
-function resolveSupportedVariant(name: string, broken: string, electionTick: number): Variant {
+function resolveSupportedVariant(name: string, broken: string, electionTick: number): RaftVariant {
   const variant = rejectModule(resolveVariant(name), "links");
   if (!variant.rules.checkQuorum) {
     throw new UsageError(
@@ -161,16 +165,16 @@ const byText = (a: Pattern, b: Pattern): number => (a.join() < b.join() ? -1 : 1
 
 /* The result for one pattern. */
 
-const healthy = { scenario: "leader-crash", budgets: noFaults, searchConfig: {} } as const;
+const healthy = { scenario: "leader-crash", budgets: zeroFaultBudgets, searchConfig: {} } as const;
 
 function rowOf(
-  variant: Variant,
+  variant: RaftVariant,
   broken: Pattern,
   { members, electionTick, maxStates }: LinksOptions & { readonly electionTick: number },
 ): LinksRow {
   const sized = (ticks: number, symmetry: "none" | "members"): ModelSetup => ({
     ...resolveSetup(variant, { ...healthy, members, electionTick: ticks, broken }),
-    searchConfig: overrideConfig(defaultSearchConfig, {
+    searchConfig: overrideSearchConfig(defaultSearchConfig, {
       skew: "async",
       capacity: 1000,
       por: false,
@@ -235,7 +239,7 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
     rows: shown.map((own) => [describeLinks(own[0]?.broken ?? [], members), ...own.map(cellOf)]),
   };
   return [
-    `${members} members, ${leading} leads, ${describeNetwork(overrideConfig(defaultSearchConfig, syncNetwork))}, ${describeTiming({ electionTick, tickMs })}:`,
+    `${members} members, ${leading} leads, ${describeNetwork(overrideSearchConfig(defaultSearchConfig, syncNetwork))}, ${describeTiming({ electionTick, tickMs })}:`,
     ...(shown.length === patterns.length
       ? []
       : [

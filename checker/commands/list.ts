@@ -1,24 +1,24 @@
 /** `quorate list`: the names that other commands accept. */
 
-import { mutants, nonEtcdVariants, variants } from "../../model/cluster/variants.ts";
-import { configDescriptions } from "../../model/cluster/config.ts";
-import { scenarios } from "../../model/cluster/scenarios.ts";
+import { mutantVariants, nonEtcdVariants, etcdVariants } from "../../model/cluster/variants.ts";
+import { searchOptionDescriptions } from "../../model/cluster/config.ts";
+import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
 import type { RuleDefinition } from "../../model/raft/rules.ts";
 import { reductionRegistry } from "../../model/reductions/registry.ts";
 import { toFlagName } from "../check/flags.ts";
-import { allProperties, livenessGroup } from "../properties/properties.ts";
+import { propertyCatalog, livenessGroupPropertyNames } from "../properties/properties.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { UsageError } from "../usage-error.ts";
 import { traceExporters } from "./exporters.ts";
 
 /** Variants that only switch options of a release. */
-const combinations = variants.filter(({ name }) => name.includes("+"));
+const combinations = etcdVariants.filter(({ name }) => name.includes("+"));
 const switches = ["termNormalization", "por", "symmetry", "abstraction"];
 
 const topics = {
   variants: [
-    ...variants.filter((variant) => !combinations.includes(variant)),
+    ...etcdVariants.filter((variant) => !combinations.includes(variant)),
     ...nonEtcdVariants,
     {
       name: "etcd-library",
@@ -26,7 +26,7 @@ const topics = {
     },
   ],
   combinations,
-  mutants: mutants.map(({ name, description, caughtBy, scenario }) => ({
+  mutants: mutantVariants.map(({ name, description, caughtBy, scenario }) => ({
     name,
     description: `${description} Violates ${caughtBy}, for example with --scenario ${scenario} --delay 0.`,
   })),
@@ -37,14 +37,14 @@ const topics = {
     name,
     description: `${description} Values: ${values.join(", ")}.`,
   })),
-  scenarios,
+  scenarios: builtInScenarios,
   options: [
     {
       name: "--network",
       description:
         "sync (the default): every message arrives before the next tick of any member; async: unbounded delay",
     },
-    ...Object.entries(configDescriptions).map(([name, description]) =>
+    ...Object.entries(searchOptionDescriptions).map(([name, description]) =>
       switches.includes(name)
         ? {
             name: `--no-${toFlagName(name)}`,
@@ -55,8 +55,8 @@ const topics = {
   ],
   properties: [
     { name: "safety", description: "All safety invariants, from ElectionSafety to NoPanic." },
-    { name: "liveness", description: `${livenessGroup.join(", ")}.` },
-    ...allProperties,
+    { name: "liveness", description: `${livenessGroupPropertyNames.join(", ")}.` },
+    ...propertyCatalog,
   ],
   reductions: Object.entries(reductionRegistry).map(([name, { description, option }]) => ({
     name,

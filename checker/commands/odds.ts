@@ -1,6 +1,6 @@
 /** `quorate odds`: prints the distribution of the time to a stable leader. */
 
-import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.ts";
+import { defaultSearchConfig, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { Odds } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { probabilityTolerance } from "../analysis/markov/distribution.ts";
@@ -45,7 +45,7 @@ function oddsLines(odds: Odds): readonly string[] {
   const start = [
     variant,
     scenario,
-    describeNetwork(overrideConfig(defaultSearchConfig, syncNetwork)),
+    describeNetwork(overrideSearchConfig(defaultSearchConfig, syncNetwork)),
     describeTiming(odds),
   ];
   const cut = isBound

@@ -7,11 +7,11 @@ import type { Command } from "commander";
 
 import {
   faultBudgetDescriptions,
-  replacementSteps,
+  memberReplacementSteps,
   readBudgetDescriptions,
-  configDescriptions,
+  searchOptionDescriptions,
 } from "../../model/cluster/config.ts";
-import type { ReplacementStep } from "../../model/cluster/config.ts";
+import type { MemberReplacementStep } from "../../model/cluster/config.ts";
 import { parseGoDurationMs } from "../../traces/util/duration.ts";
 import { toFlagName } from "../check/flags.ts";
 
@@ -26,11 +26,13 @@ export const integerParser =
     return value;
   };
 
-function changes(text: string): readonly ReplacementStep[] {
-  const steps = text.split(",").flatMap((word) => replacementSteps.filter((step) => step === word));
+function changes(text: string): readonly MemberReplacementStep[] {
+  const steps = text
+    .split(",")
+    .flatMap((word) => memberReplacementSteps.filter((step) => step === word));
   if (steps.length === text.split(",").length) return steps;
   throw new InvalidArgumentError(
-    `Give some of ${replacementSteps.join(", ")}, separated by commas.`,
+    `Give some of ${memberReplacementSteps.join(", ")}, separated by commas.`,
   );
 }
 
@@ -149,8 +151,10 @@ export const addSetupOptions = (command: Command): Command =>
       .optionsGroup(network)
       .option("--network <kind>", `${networkHelp}; default: sync`, networkKind)
       .option("--delay <ticks>", delayHelp, delayTicks)
-      .addOption(new Option("--order <order>", configDescriptions.order).choices(["fifo", "any"]))
-      .option("--loss <n>", configDescriptions.loss, count),
+      .addOption(
+        new Option("--order <order>", searchOptionDescriptions.order).choices(["fifo", "any"]),
+      )
+      .option("--loss <n>", searchOptionDescriptions.loss, count),
   );
 
 /** Adds the same options, with lists allowed for those that a comparison can vary. */
@@ -167,10 +171,10 @@ export const addMultiValueSetupOptions = (command: Command): Command =>
       .option("--delay <list>", delayHelp, listParser(delayTicks))
       .option(
         "--order <list>",
-        `${configDescriptions.order}: fifo or any`,
+        `${searchOptionDescriptions.order}: fifo or any`,
         listParser(channelOrder),
       )
-      .option("--loss <list>", configDescriptions.loss, listParser(count)),
+      .option("--loss <list>", searchOptionDescriptions.loss, listParser(count)),
   );
 
 const network = "Network and clocks:";
@@ -197,9 +201,9 @@ export const addInitialStateOptions = (command: Command): Command =>
 
 const withFaultOptions = (command: Command): Command => {
   command
-    .option("--dup <n>", configDescriptions.dup, count)
-    .option("--skew <ticks>", configDescriptions.skew, ticksOrAsync(1))
-    .option("--capacity <n>", configDescriptions.capacity, integerParser(1))
+    .option("--dup <n>", searchOptionDescriptions.dup, count)
+    .option("--skew <ticks>", searchOptionDescriptions.skew, ticksOrAsync(1))
+    .option("--capacity <n>", searchOptionDescriptions.capacity, integerParser(1))
     .optionsGroup("Faults and client requests (maximum per execution):")
     .option("--max-campaigns <n>", "campaigns", count);
   for (const [name, says] of Object.entries({
@@ -227,7 +231,7 @@ const withFaultOptions = (command: Command): Command => {
     .option("--flapping <links>", "links that break and heal repeatedly", listParser(String))
     .option(
       "--changes <list>",
-      `steps that replace a member: ${replacementSteps.join(", ")}`,
+      `steps that replace a member: ${memberReplacementSteps.join(", ")}`,
       changes,
     );
   return withReductionOptions(command);

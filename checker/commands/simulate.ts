@@ -1,6 +1,6 @@
 /** `quorate simulate`: random walks far beyond the bounds of any search, with every step evaluated. */
 
-import { uniformBudgets, overrideConfig } from "../../model/cluster/config.ts";
+import { createUniformBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { Simulation, SimulationResult, Trace } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
@@ -14,7 +14,7 @@ import { pickDefined, pickModelOptions, resolveModel } from "../check/resolve.ts
 import { runWithProgress } from "../check/search-context.ts";
 import { createCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import { findInvariant, safetyProperties } from "../properties/properties.ts";
 import { shrink, simulate } from "../check/simulate.ts";
 import type { ViolatingWalk, ViolationCheck } from "../check/simulate.ts";
@@ -121,7 +121,7 @@ export async function runSimulateCommand(
     version: 2,
     variant: variant.name,
     scenario: scenario.name,
-    ...overrideConfig(searchConfig),
+    ...overrideSearchConfig(searchConfig),
     assumptions: describeAssumptions(setup, false),
     seed,
     walksAsked: walks,
@@ -145,7 +145,7 @@ const isReported = ({ verdict, expected }: SimulationResult): boolean =>
 
 /** Safety must hold under every fault, so whatever the user does not bound is unlimited. */
 const simulationDefaults: ModelOptions = {
-  ...uniformBudgets(unlimitedBudget),
+  ...createUniformBudgets(unlimitedBudget),
   network: "async",
   order: "any",
   loss: unlimitedBudget,
@@ -165,7 +165,7 @@ function setupBeyondBounds(name: string, options: SimulateOptions): ModelSetup {
   return resolveModel(name, pickModelOptions(options), simulationDefaults);
 }
 
-function resolveSimulatedProperties(names: readonly string[]): readonly ClusterProperty[] {
+function resolveSimulatedProperties(names: readonly string[]): readonly ClusterInvariant[] {
   if (names.length === 0) return safetyProperties;
   return names.flatMap((name) => {
     const found = safetyProperties.filter(
@@ -181,7 +181,7 @@ function resolveSimulatedProperties(names: readonly string[]): readonly ClusterP
   });
 }
 
-function shrinkToTrace(setup: ModelSetup, property: ClusterProperty, found: ViolatingWalk): Trace {
+function shrinkToTrace(setup: ModelSetup, property: ClusterInvariant, found: ViolatingWalk): Trace {
   const cluster = createCluster(setup);
   const machine = createStateMachine(cluster);
   const violation: ViolationCheck = (before, after) =>

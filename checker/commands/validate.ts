@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync } from "node:fs";
 
-import { variants } from "../../model/cluster/variants.ts";
+import { etcdVariants } from "../../model/cluster/variants.ts";
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import { maxMembers } from "../../traces/schema/model-schema.ts";
 import type { EpisodeMatch, Validation } from "../../traces/schema/documents.ts";
@@ -210,7 +210,7 @@ export function validateAgainstVariants(
         "give info-level logs that include a restart or an election",
     );
   }
-  const others = variants.filter(({ name }) => name !== found.variant && !isTimeUp());
+  const others = etcdVariants.filter(({ name }) => name !== found.variant && !isTimeUp());
   const explainedBy = others.filter(({ name }) => explainsAsWell(ask(name), found));
   return { ...found, explainedBy: explainedBy.map(({ name }) => name) };
 }

@@ -17,7 +17,7 @@ import {
   etcd36Rules,
 } from "../../model/cluster/variants.ts";
 import { messageTypes } from "../../model/raft/message.ts";
-import type { Index, NodeId, Term } from "../../model/raft/ids.ts";
+import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { parseJson } from "../../traces/schema/parse-json.ts";
 import { describeSystemError } from "../../traces/schema/write.ts";
@@ -35,7 +35,7 @@ export interface JsonObject {
 const nonNegative = Type.Integer({ minimum: 0, description: "a whole number from 0" });
 const positive = Type.Integer({ minimum: 1, description: "a whole number from 1" });
 const term = Type.Unsafe<Term>(nonNegative);
-const index = Type.Unsafe<Index>(nonNegative);
+const index = Type.Unsafe<LogIndex>(nonNegative);
 const node = Type.Unsafe<NodeId>(positive);
 const nodeOrNone = Type.Unsafe<NodeId>(nonNegative);
 const flag = Type.Boolean();
@@ -52,7 +52,7 @@ const change = Type.Object({ type: stringEnum(...changeTypes), node });
 export type RecordedChange = InferReadonly<typeof change>;
 
 /** A log entry: its term, its index and, if it has one, its configuration change. */
-export type RecordedEntry = readonly [Term, Index, RecordedChange?];
+export type RecordedEntry = readonly [Term, LogIndex, RecordedChange?];
 const entry = Type.Unsafe<RecordedEntry>({
   type: "array",
   prefixItems: [term, index, change],

@@ -1,21 +1,21 @@
 /** Replays a recorded trace in the model, action by action, up to the first difference. */
 
-import { asIndex, indexAfter, noIndex, asNodeId } from "../../model/raft/ids.ts";
+import { asIndex, addToIndex, noIndex, asNodeId } from "../../model/raft/ids.ts";
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
-import type { Input, Step } from "../../model/raft/inputs.ts";
+import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type {
   ConfChange,
-  Log,
+  RaftLog,
   NodeState,
-  Progress,
-  ReadOnlyState,
+  PeerProgress,
+  ReadIndexQueue,
   Role,
-  EntryRun,
+  LogEntryRun,
 } from "../../model/raft/node.ts";
 import { compactLog, membershipOf } from "../../model/raft/membership.ts";
-import type { Rules, ClusterSettings, VersionRules } from "../../model/raft/rules.ts";
-import { createSnapshotStatusMessage, step } from "../../model/raft/step.ts";
+import type { RaftRules, ClusterSettings, VersionRules } from "../../model/raft/rules.ts";
+import { createSnapshotStatusMessage, stepNode } from "../../model/raft/step.ts";
 import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
 import { findJsonDifference } from "../../traces/util/json-diff.ts";
 import { isNodeAction, rulesForLibraryVersion } from "./recording.ts";
@@ -73,7 +73,7 @@ function addMessage(world: ReplayState, message: Message): number {
  */
 export function createRecordingReplayer(
   header: RecordingHeader,
-  rules: Rules = rulesForRecording(header),
+  rules: RaftRules = rulesForRecording(header),
 ): RecordingReplayer {
   const nodes = header.initial.map((recorded) => fromRecordedInitialState(recorded, rules));
   const world: ReplayState = {
@@ -131,7 +131,7 @@ const notInFlight = (field: string, id: number): RecordingMismatch => ({
 function replayOnNode(
   line: RecordedNodeAction,
   world: ReplayState,
-  rules: Rules,
+  rules: RaftRules,
   version: string,
 ): RecordingMismatch | null {
   const { action } = line;
@@ -154,7 +154,7 @@ function replayOnNode(
     const found = findFirstMismatch(recorded, computed, "action");
     if (found !== null) return found;
   }
-  const taken = step(node, input, rules, action.hold);
+  const taken = stepNode(node, input, rules, action.hold);
   world.nodes.set(action.node, taken.node);
   const sent = taken.sent.map((message) =>
     toRecordedMessage(message, addMessage(world, message), rules),
@@ -167,7 +167,7 @@ function toInput(
   action: Exclude<RecordedNodeAction["action"], { readonly type: "compact" }>,
   node: NodeState,
   { inFlight }: ReplayState,
-): Input | null {
+): NodeInput | null {
   const { draws = [] } = action;
   switch (action.type) {
     case "tick":
@@ -201,9 +201,9 @@ function toInput(
 /** Compares a recorded result with the model's, starting with the most informative fields. */
 function compareOutcome(
   line: RecordedNodeAction,
-  { events, node, panic, error, drawn, readStates = [] }: Step,
+  { events, node, panic, error, drawn, readStates = [] }: RaftStepResult,
   sent: readonly JsonObject[],
-  rules: Rules,
+  rules: RaftRules,
   version: string,
 ): RecordingMismatch | null {
   const { wording } = rules;
@@ -248,14 +248,17 @@ function findFirstMismatch(
 export function rulesForRecording({
   raft,
   config: { ids, maxSizePerMsg, ...settings },
-}: RecordingHeader): Rules {
+}: RecordingHeader): RaftRules {
   const version = rulesForLibraryVersion(raft);
   if (version === null) throw new Error(`no rules of ${raft}`);
   return { ...version, ...settings, members: ids, oneEntryPerAppend: maxSizePerMsg === 0 };
 }
 
 /** Converts a recorded initial state to a node of the model. */
-export function fromRecordedInitialState(recorded: RecordedInitialState, rules: Rules): NodeState {
+export function fromRecordedInitialState(
+  recorded: RecordedInitialState,
+  rules: RaftRules,
+): NodeState {
   const { id, term, vote, commit, lead, electionElapsed, heartbeatElapsed, leadTransferee } =
     recorded;
   const disk = { term, vote, commit, log: fromRecordedLog(recorded) };
@@ -282,13 +285,13 @@ export function fromRecordedInitialState(recorded: RecordedInitialState, rules: 
 const fromRecordedReads = ({
   pending,
   postponed,
-}: NonNullable<RecordedState["reads"]>): ReadOnlyState => ({
+}: NonNullable<RecordedState["reads"]>): ReadIndexQueue => ({
   pending: pending.map((read) => ({ ...read, number: 0 })),
   postponed,
   count: 0,
 });
 
-const toRecordedReads = ({ pending, postponed }: ReadOnlyState): JsonObject => ({
+const toRecordedReads = ({ pending, postponed }: ReadIndexQueue): JsonObject => ({
   pending: pending.map(({ context, from, index: at, acks }) => ({
     context,
     from,
@@ -298,12 +301,12 @@ const toRecordedReads = ({ pending, postponed }: ReadOnlyState): JsonObject => (
   postponed: postponed.map((read) => ({ ...read })),
 });
 
-const fromRecordedLog = ({ base: [term, last], baseConf, log }: RecordedState): Log => ({
+const fromRecordedLog = ({ base: [term, last], baseConf, log }: RecordedState): RaftLog => ({
   base: { term, last, ...(baseConf === undefined ? {} : { membership: baseConf }) },
   runs: toEntryRuns(log),
 });
 
-const toEntryRuns = (entries: readonly RecordedEntry[]): readonly EntryRun[] =>
+const toEntryRuns = (entries: readonly RecordedEntry[]): readonly LogEntryRun[] =>
   mergeEntryRuns(
     entries.map(([term, last, change]) => ({
       term,
@@ -328,7 +331,7 @@ function fromRecordedChange({ type, node }: RecordedChange): ConfChange {
 const fromRecordedProgress = (
   id: string,
   { state, pendingSnapshot, ...peer }: RecordedProgress,
-): Progress => ({
+): PeerProgress => ({
   ...peer,
   id: asNodeId(Number(id)),
   state: progressStates.find((name) => state.endsWith(progressNames[name])) ?? "probe",
@@ -361,7 +364,7 @@ const progressNames = {
   replicate: "StateReplicate",
   snapshot: "StateSnapshot",
 } as const;
-const progressStates = Object.keys(progressNames) as readonly Progress["state"][];
+const progressStates = Object.keys(progressNames) as readonly PeerProgress["state"][];
 
 /** Converts a node to the recording format of the given library version. */
 export function toRecordedState(
@@ -404,7 +407,7 @@ export function toRecordedState(
   };
 }
 
-function toRecordedProgress(peer: Progress, version: VersionRules | null): JsonObject {
+function toRecordedProgress(peer: PeerProgress, version: VersionRules | null): JsonObject {
   const { id, state, pendingSnapshot = 0, sentCommit = 0, ...fields } = peer;
   return {
     ...fields,
@@ -414,9 +417,12 @@ function toRecordedProgress(peer: Progress, version: VersionRules | null): JsonO
   };
 }
 
-function entriesAsPairs(entries: readonly EntryRun[], after: EntryRun["last"]): JsonObject[string] {
+function entriesAsPairs(
+  entries: readonly LogEntryRun[],
+  after: LogEntryRun["last"],
+): JsonObject[string] {
   return expandEntryTerms(entries, after).map((at, offset) => {
-    const place = indexAfter(after, offset + 1);
+    const place = addToIndex(after, offset + 1);
     const change = entries.find(({ last }) => last === place)?.change;
     return [at, place, ...(change === undefined ? [] : [toRecordedChange(change)])];
   });

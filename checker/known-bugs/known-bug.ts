@@ -1,6 +1,6 @@
 /** The description of a published Raft bug that the model can reproduce. */
 
-import type { ConfigOverrides } from "../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import type { ScenarioFile } from "../../traces/schema/documents.ts";
 
@@ -19,7 +19,7 @@ export interface KnownBug {
   readonly fix: Partial<VersionRules> | null;
   readonly fixDescription: string;
   readonly start: KnownBugScenario;
-  readonly searchConfig?: ConfigOverrides;
+  readonly searchConfig?: SearchConfigOverrides;
   /** The property that the bug violates and the fix restores. */
   readonly property: string;
 }

@@ -1,10 +1,10 @@
 /** Bugs in which a client reads stale data. */
 
-import type { ConfigOverrides } from "../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
 import type { KnownBug } from "./known-bug.ts";
 
 /** An asynchronous network with unbounded clock skew. */
-const anyTime: ConfigOverrides = { delay: "async", skew: "async" };
+const anyTime: SearchConfigOverrides = { delay: "async", skew: "async" };
 
 const oneRead = { extends: "reads", budgets: { reads: 1, readRetries: 0 } };
 

@@ -2,10 +2,10 @@
 
 import { createHash } from "node:crypto";
 
-import { nodeKey } from "../../model/cluster/member.ts";
-import type { ModuleTransitions, TimeoutBranch } from "../../model/cluster/modules.ts";
+import { nodeStateKey } from "../../model/cluster/member.ts";
+import type { ModuleTransitions, TimeoutBranch } from "../../model/cluster/variant-modules.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
-import type { Step } from "../../model/raft/inputs.ts";
+import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
@@ -67,7 +67,7 @@ export function createAuditedTransitions(
     const input = given.kind === "tick" ? { ...given, fires: false } : given;
     const context = JSON.stringify([rules, options]);
     if (!contextIds.has(context)) contextIds.set(context, contextIds.size);
-    const transition = `${nodeKey(node)} ${JSON.stringify(input)}`;
+    const transition = `${nodeStateKey(node)} ${JSON.stringify(input)}`;
     const key = `${contextIds.get(context)} ${transition}`;
     const cached = cache.get(key);
     if (cached !== undefined) return cached;
@@ -122,7 +122,11 @@ export function createAuditedTransitions(
  * Makes the events that searches count agree with the change of state, so that a module cannot hide
  * a campaign, an election or a step-down by what it logs.
  */
-function reconcileEvents(before: NodeState, input: ConcreteInput, result: Step): Step {
+function reconcileEvents(
+  before: NodeState,
+  input: ConcreteInput,
+  result: RaftStepResult,
+): RaftStepResult {
   const { id, role, term } = result.node;
   const hasEnteredRole = role !== before.role || term !== before.term;
   const isElected = role === "leader" && hasEnteredRole;

@@ -2,10 +2,10 @@
 
 import { freeze } from "immer";
 
-import type { Step } from "../../model/raft/inputs.ts";
+import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import { mergeEntryRuns } from "../../model/raft/log.ts";
-import type { NodeState, OwnState } from "../../model/raft/node.ts";
-import { step } from "../../model/raft/step.ts";
+import type { NodeState, VariantModuleState } from "../../model/raft/node.ts";
+import { stepNode } from "../../model/raft/step.ts";
 import { findResultProblem } from "./result-schema.ts";
 import { ModuleError } from "./transition.ts";
 import type { ConcreteStep, StepCall } from "./transition.ts";
@@ -22,7 +22,7 @@ const frozenWrite = /read only property|not extensible|Cannot (delete|redefine) 
  * returns a malformed result.
  */
 export function enforceContract(file: string, variant: VariantModule<unknown>): ConcreteStep {
-  const initialOwn = sortKeys((variant.own ?? {}) as OwnState);
+  const initialOwn = sortKeys((variant.own ?? {}) as VariantModuleState);
   const initialOwnKey = JSON.stringify(initialOwn);
   const moduleStep = variant.step.bind(variant) as (...args: unknown[]) => unknown;
   const base = createBaseStep();
@@ -71,7 +71,7 @@ export function enforceContract(file: string, variant: VariantModule<unknown>): 
     if (problem !== null) {
       throw new ModuleError(file, `step() returned a malformed result: ${problem}`, call);
     }
-    const result = freeze(returned as Step, true);
+    const result = freeze(returned as RaftStepResult, true);
     const { error = null, panic = null } = result;
     if (panic !== null)
       return { node: before, sent: [], events: result.events, drawn, error, panic };
@@ -86,13 +86,13 @@ export function enforceContract(file: string, variant: VariantModule<unknown>): 
 function createBaseStep(): ConcreteStep {
   let last: StepCall | undefined;
   return (node, input, rules) => {
-    if (input.kind !== "deliver") return step(node, input, rules);
+    if (input.kind !== "deliver") return stepNode(node, input, rules);
     if (
       last?.rules !== rules ||
       !equalExcept("draws", last.input, input) ||
       !equalExcept("timeout", last.node, node)
     ) {
-      last = freeze({ node, input, rules, result: step(node, input, rules) }, true);
+      last = freeze({ node, input, rules, result: stepNode(node, input, rules) }, true);
     }
     const { result } = last;
     const timeout =
@@ -107,7 +107,7 @@ function equalExcept<T extends object>(ignored: keyof T, a: T, b: T): boolean {
   return Object.keys(a).length === Object.keys(b).length;
 }
 
-function sortKeys(own: OwnState): OwnState {
+function sortKeys(own: VariantModuleState): VariantModuleState {
   return Object.fromEntries(Object.entries(own).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 

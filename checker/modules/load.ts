@@ -8,9 +8,9 @@
 import { basename } from "node:path";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 
-import { registerTransitions } from "../../model/cluster/modules.ts";
+import { registerModuleTransitions } from "../../model/cluster/variant-modules.ts";
 import { etcd34Rules } from "../../model/cluster/variants.ts";
-import type { Variant } from "../../model/cluster/variants.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { UsageError } from "../usage-error.ts";
 import { createAuditedTransitions } from "./audited-transitions.ts";
@@ -59,7 +59,7 @@ export function isCodeVariantName(name: string): boolean {
  *
  * @throws UsageError if the code cannot be compiled or is not a valid variant.
  */
-export function loadCodeVariant(name: string, resolveBase: ResolveBase): Variant {
+export function loadCodeVariant(name: string, resolveBase: ResolveBase): RaftVariant {
   const library = libraryName.exec(name)?.groups;
   if (library !== undefined)
     return loadLibrary(name, library["folder"], library["preVote"] !== undefined);
@@ -77,7 +77,7 @@ export function loadCodeVariant(name: string, resolveBase: ResolveBase): Variant
 export function loadModuleObject(
   module: VariantModule<unknown>,
   resolveBase: ResolveBase,
-): Variant {
+): RaftVariant {
   let hash = objectHashes.get(module);
   if (hash === undefined) {
     // Closures with the same source text can behave differently, so no two objects share a hash.
@@ -98,7 +98,7 @@ export function loadModuleObject(
 export function requireModule({
   name,
   rules,
-}: Pick<Variant, "name" | "rules">): ConcreteStep | null {
+}: Pick<RaftVariant, "name" | "rules">): ConcreteStep | null {
   const hash = rules.module;
   if (hash === undefined) return null;
   const loaded = loadedSteps.get(hash);
@@ -122,7 +122,7 @@ export function requireModule({
 }
 
 /** @throws UsageError if `variant` is code, which `feature` cannot use. */
-export function rejectModule(variant: Variant, feature: string): Variant {
+export function rejectModule(variant: RaftVariant, feature: string): RaftVariant {
   if (variant.rules.module === undefined) return variant;
   throw new UsageError(
     `${variant.name}: ${feature} relies on the built-in rules and cannot run a variant module.`,
@@ -131,11 +131,11 @@ export function rejectModule(variant: Variant, feature: string): Variant {
 
 function register(file: string, hash: string, step: ConcreteStep): ConcreteStep {
   loadedSteps.set(hash, step);
-  registerTransitions(hash, createAuditedTransitions(file, step));
+  registerModuleTransitions(hash, createAuditedTransitions(file, step));
   return step;
 }
 
-function loadLibrary(file: string, folder: string | undefined, preVote: boolean): Variant {
+function loadLibrary(file: string, folder: string | undefined, preVote: boolean): RaftVariant {
   const { binary, hash } = buildDriver(folder);
   const isPatched = folder !== undefined;
   setEnvironmentData(sourceKey(hash), {
@@ -162,7 +162,7 @@ function registerModule(
   hash: string,
   exported: unknown,
   resolveBase: ResolveBase,
-): Variant {
+): RaftVariant {
   const module = parseModule(file, exported);
   let rules: VersionRules;
   try {

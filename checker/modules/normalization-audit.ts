@@ -12,10 +12,10 @@
  * or indexes kept in `own`. It does not expose a rule about one value that no probe has.
  */
 
-import type { Step } from "../../model/raft/inputs.ts";
+import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import type { Message } from "../../model/raft/message.ts";
 import { asIndex, asTerm } from "../../model/raft/ids.ts";
-import type { EntryRun, NodeState } from "../../model/raft/node.ts";
+import type { LogEntryRun, NodeState } from "../../model/raft/node.ts";
 import type { Term } from "../../model/raft/ids.ts";
 import {
   collectFields,
@@ -130,7 +130,7 @@ function splitOldTerms(firstLiveTerm: number, boundary: number) {
   function termAt(value: Term, position: number): Term {
     return value > 0 && value < firstLiveTerm && position <= boundary ? asTerm(value - 1) : value;
   }
-  function splitRuns(start: number, runs: readonly EntryRun[]): EntryRun[] {
+  function splitRuns(start: number, runs: readonly LogEntryRun[]): LogEntryRun[] {
     return runs.flatMap((run, i) => {
       const head = { term: termAt(run.term, boundary), last: asIndex(boundary) };
       const tail = { ...run, term: termAt(run.term, run.last) };
@@ -160,7 +160,11 @@ function splitOldTerms(firstLiveTerm: number, boundary: number) {
 }
 
 /** Tests whether an entry of an earlier term appears outside the indexes that its term had. */
-function movesOldEntries(node: NodeState, message: Message | null, result: Step): boolean {
+function movesOldEntries(
+  node: NodeState,
+  message: Message | null,
+  result: RaftStepResult,
+): boolean {
   const before = listEntryRanges(node, message === null ? [] : [message]);
   return listEntryRanges(result.node, result.sent).some((range) => {
     if (range.term === 0 || range.term >= result.node.term) return false;

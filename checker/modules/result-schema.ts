@@ -4,23 +4,23 @@ import { Ajv2020 } from "ajv/dist/2020.js";
 import type { ValidateFunction } from "ajv/dist/2020.js";
 
 import type { RaftEvent } from "../../model/raft/events.ts";
-import type { ReadState, Step } from "../../model/raft/inputs.ts";
+import type { ReadIndexResult, RaftStepResult } from "../../model/raft/inputs.ts";
 import { messageTypes } from "../../model/raft/message.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import type {
   ReceivedVote,
   CompactionPoint,
   ConfChange,
-  EntryRun,
-  Log,
+  LogEntryRun,
+  RaftLog,
   Membership,
   NodeState,
   PendingRead,
-  Progress,
+  PeerProgress,
   ReadRequest,
-  ReadOnlyState,
+  ReadIndexQueue,
 } from "../../model/raft/node.ts";
-import type { Rules } from "../../model/raft/rules.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
 import { formatRaftEvent, raftLineTemplates } from "../../traces/logs/etcd/raft-lines.ts";
 import { describeSchemaError } from "../../traces/schema/read.ts";
 import { lastIndex } from "../../model/raft/log.ts";
@@ -51,9 +51,9 @@ function resultSchema(members: number): object {
     kind: { enum: ["addVoter", "addLearner", "remove"] },
     member: id,
   });
-  const runs = array(object<EntryRun>({ term: count, last: count, change }, "change"));
+  const runs = array(object<LogEntryRun>({ term: count, last: count, change }, "change"));
   const base = object<CompactionPoint>({ term: count, last: count, membership }, "membership");
-  const progress = object<Progress>(
+  const progress = object<PeerProgress>(
     {
       id,
       match: count,
@@ -69,7 +69,7 @@ function resultSchema(members: number): object {
     "pendingSnapshot",
   );
   const request = { context: string, from: idOrNone };
-  const reads = object<ReadOnlyState>({
+  const reads = object<ReadIndexQueue>({
     pending: array(
       object<PendingRead>({ ...request, index: count, acks: array(id), number: count }),
     ),
@@ -92,7 +92,7 @@ function resultSchema(members: number): object {
       pendingConfIndex: count,
       commit: count,
       applied: count,
-      log: object<Log>({ base, runs }),
+      log: object<RaftLog>({ base, runs }),
       progress: array(progress),
       reads,
       own: {},
@@ -123,7 +123,7 @@ function resultSchema(members: number): object {
     enum: Object.keys(raftLineTemplates),
     description: "a kind of event that base() logs",
   };
-  return object<Step>(
+  return object<RaftStepResult>(
     {
       node,
       sent: array(message),
@@ -131,7 +131,7 @@ function resultSchema(members: number): object {
       drawn: count,
       error: stringOrNull,
       panic: stringOrNull,
-      readStates: array(object<ReadState>({ context: string, index: count })),
+      readStates: array(object<ReadIndexResult>({ context: string, index: count })),
     },
     "drawn",
     "error",
@@ -140,13 +140,17 @@ function resultSchema(members: number): object {
   );
 }
 
-const validatorsBySize: ValidateFunction<Step>[] = [];
+const validatorsBySize: ValidateFunction<RaftStepResult>[] = [];
 
 /** A follower forwards these to its leader, possibly in the name of the original sender. */
 const forwardedTypes: readonly MessageType[] = ["MsgProp", "MsgTransferLeader", "MsgReadIndex"];
 
 /** Returns what is malformed in the result of a step from `before`, or null if nothing is. */
-export function findResultProblem(result: unknown, before: NodeState, rules: Rules): string | null {
+export function findResultProblem(
+  result: unknown,
+  before: NodeState,
+  rules: RaftRules,
+): string | null {
   if (result instanceof Promise) return "expected { node, sent, events }, got a promise";
   if (typeof result !== "object" || result === null) {
     return `expected { node, sent, events }, got ${String(result)}`;
@@ -157,7 +161,7 @@ export function findResultProblem(result: unknown, before: NodeState, rules: Rul
     validateSchema: false,
     meta: false,
     code: { optimize: false },
-  }).compile<Step>(resultSchema(rules.members.length)));
+  }).compile<RaftStepResult>(resultSchema(rules.members.length)));
   if (!validate(result)) return describeSchemaError(validate.errors![0]!, result);
 
   const { node, sent } = result;
@@ -180,7 +184,7 @@ export function findResultProblem(result: unknown, before: NodeState, rules: Rul
   return ownProblem === null ? null : `node.${ownProblem}`;
 }
 
-function ascends(start: number, runs: readonly EntryRun[]): boolean {
+function ascends(start: number, runs: readonly LogEntryRun[]): boolean {
   return runs.every(({ last }, i) => last > (runs[i - 1]?.last ?? start));
 }
 
@@ -202,7 +206,7 @@ function isScalar(value: unknown): boolean {
 }
 
 /** Tests whether an event has all the fields that its log line prints. */
-export function isPrintableEvent(event: RaftEvent, { wording }: Rules): boolean {
+export function isPrintableEvent(event: RaftEvent, { wording }: RaftRules): boolean {
   try {
     return formatRaftEvent(event, wording, String)?.text.includes("undefined") !== true;
   } catch {

@@ -7,10 +7,10 @@
  * timeout, so the set of executions and their probabilities are exact.
  */
 
-import type { TimeoutBranch } from "../../model/cluster/modules.ts";
-import type { InputWithoutDraws, Step } from "../../model/raft/inputs.ts";
+import type { TimeoutBranch } from "../../model/cluster/variant-modules.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
-import type { Rules } from "../../model/raft/rules.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
 import { resultKey } from "./transition.ts";
 import type { ConcreteStep, StepCall } from "./transition.ts";
 
@@ -25,8 +25,8 @@ export interface WeightedCall extends StepCall {
 export function enumerateTimeouts(
   step: ConcreteStep,
   openNode: NodeState,
-  openInput: InputWithoutDraws,
-  rules: Rules,
+  openInput: InputWithoutTimeoutDraws,
+  rules: RaftRules,
 ): WeightedCall[] {
   const { electionTick } = rules;
   const calls: WeightedCall[] = [];
@@ -87,7 +87,7 @@ export function mergeIntoRanges(group: readonly WeightedCall[]): TimeoutBranch[]
   return ranges.map(({ min, max, each }) => {
     let node: NodeState = { ...result.node, timeout: min, timeoutOpen: min < max };
     if (min < max && max !== 2 * rules.electionTick - 1) node = { ...node, maxTimeout: max };
-    const step: Step = { ...result, node, drawn: 0 };
+    const step: RaftStepResult = { ...result, node, drawn: 0 };
     return { step, draws: "open", probability: each * (max - min + 1) };
   });
 }

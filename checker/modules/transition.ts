@@ -1,24 +1,28 @@
 /** Runs of foreign code: their type, their identity, and the error that reports a faulty one. */
 
-import { messageKey, nodeKey } from "../../model/cluster/member.ts";
-import type { InputWithoutDraws, Step } from "../../model/raft/inputs.ts";
+import { messageKey, nodeStateKey } from "../../model/cluster/member.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
-import type { Rules } from "../../model/raft/rules.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
 import { findJsonDifference } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
 
 /** An input whose random election timeouts have been chosen. */
-export type ConcreteInput = InputWithoutDraws & { readonly draws: readonly number[] };
+export type ConcreteInput = InputWithoutTimeoutDraws & { readonly draws: readonly number[] };
 
 /** A step function that neither takes nor returns an open timeout. */
-export type ConcreteStep = (node: NodeState, input: ConcreteInput, rules: Rules) => Step;
+export type ConcreteStep = (
+  node: NodeState,
+  input: ConcreteInput,
+  rules: RaftRules,
+) => RaftStepResult;
 
 /** One call of a `ConcreteStep` and its result. */
 export interface StepCall {
   readonly node: NodeState;
   readonly input: ConcreteInput;
-  readonly rules: Rules;
-  readonly result: Step;
+  readonly rules: RaftRules;
+  readonly result: RaftStepResult;
 }
 
 /** A module broke its contract. The message names its file, the input and the member's state. */
@@ -33,10 +37,10 @@ export class ModuleError extends UsageError {
  * Returns a string that is equal for two results exactly if no search can tell them apart. The
  * texts of log lines and panics are left out.
  */
-export function resultKey({ node, sent, events, panic, readStates }: Step): string {
+export function resultKey({ node, sent, events, panic, readStates }: RaftStepResult): string {
   if (panic !== null) return "panic";
   const kinds = events.map(({ kind }) => kind).join();
-  return `${nodeKey(node)}|${sent.map(messageKey).join()}|${kinds}|${JSON.stringify(readStates)}`;
+  return `${nodeStateKey(node)}|${sent.map(messageKey).join()}|${kinds}|${JSON.stringify(readStates)}`;
 }
 
 /** Names the first field in which two values differ, such as "node.term is 3 instead of 2". */

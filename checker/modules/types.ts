@@ -1,14 +1,14 @@
 /** The types that the author of a variant module works with. The package exports them. */
 
-import type { Input, Step } from "../../model/raft/inputs.ts";
-import type { NodeState, OwnState } from "../../model/raft/node.ts";
-import type { Rules } from "../../model/raft/rules.ts";
+import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
+import type { NodeState, VariantModuleState } from "../../model/raft/node.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
 
 /** Replaces the model's branded numbers by plain ones, so that modules need no casts. */
 type Unbranded<T> = T extends number ? number : { readonly [Key in keyof T]: Unbranded<T[Key]> };
 
 /** The Raft state of one member, as in etcd's `raft` struct, and the module's own state. */
-export type VariantNode<Own = OwnState> = Unbranded<
+export type VariantNode<Own = VariantModuleState> = Unbranded<
   Omit<NodeState, "own" | "timeoutOpen" | "maxTimeout">
 > & { readonly own: Own };
 
@@ -17,14 +17,17 @@ export type VariantNode<Own = OwnState> = Unbranded<
  * timeouts from `electionTick` to `2 * electionTick - 1`, and is the only source of randomness that
  * a module may use: the checker tries every value of each one that is read.
  */
-export type VariantInput = Unbranded<Input> & { readonly draws: readonly number[] };
+export type VariantInput = Unbranded<NodeInput> & { readonly draws: readonly number[] };
 
 /** The rule flags of the extended variant, and the settings of the cluster. */
-export type VariantRules = Unbranded<Rules>;
+export type VariantRules = Unbranded<RaftRules>;
 
 /** The next state of the member, the messages that it sends and the events that it logs. */
-export type VariantResult<Own = OwnState> = { readonly node: VariantNode<Own> } & Unbranded<
-  Pick<Step, "sent" | "events"> & Partial<Pick<Step, "panic" | "error" | "readStates">>
+export type VariantResult<Own = VariantModuleState> = {
+  readonly node: VariantNode<Own>;
+} & Unbranded<
+  Pick<RaftStepResult, "sent" | "events"> &
+    Partial<Pick<RaftStepResult, "panic" | "error" | "readStates">>
 >;
 
 /**
@@ -39,7 +42,7 @@ export type VariantResult<Own = OwnState> = { readonly node: VariantNode<Own> } 
  *   },
  * };
  */
-export interface VariantModule<Own = OwnState> {
+export interface VariantModule<Own = VariantModuleState> {
   /** The built-in variant that supplies `rules`, such as "etcd-3.4". */
   readonly extends: string;
   /** The name in reports. It defaults to the name of the file. */

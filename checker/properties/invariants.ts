@@ -5,13 +5,13 @@
 
 import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
 import type { Property } from "../explore/system.ts";
-import type { Log } from "../../model/raft/node.ts";
+import type { RaftLog } from "../../model/raft/node.ts";
 import type { Member, MemberObservation } from "../../model/cluster/member.ts";
 
 /** What an invariant observes. This decides which reductions are sound for it; its name is only a label. */
 export type InvariantKind = "safety" | "reads" | "counter" | "user";
 
-export interface ClusterProperty extends Property<MemberObservation, EnvironmentObservation> {
+export interface ClusterInvariant extends Property<MemberObservation, EnvironmentObservation> {
   readonly kind: InvariantKind;
   /** For a counter: the events that the environment must count, and how many are allowed. */
   readonly bound?: { readonly counter: "campaigns" | "stepDowns"; readonly max: number };
@@ -38,7 +38,7 @@ const hasPair = (
   isPair: (a: MemberObservation, b: MemberObservation) => boolean,
 ): boolean => firstOfPairs(members, (a, b) => (isPair(a, b) ? "" : null)) !== null;
 
-export const electionSafety: ClusterProperty = {
+export const electionSafety: ClusterInvariant = {
   kind: "safety",
   name: "ElectionSafety",
   description: "At most one member leads in any one term.",
@@ -53,7 +53,7 @@ export const electionSafety: ClusterProperty = {
   relevant: ({ localStates }) => localStates.some(isLeader),
 };
 
-export const leaderAppendOnly: ClusterProperty = {
+export const leaderAppendOnly: ClusterInvariant = {
   kind: "safety",
   name: "LeaderAppendOnly",
   description:
@@ -62,12 +62,12 @@ export const leaderAppendOnly: ClusterProperty = {
   checkState: null,
   checkTransition: (before, after) => {
     const leadsOn = isLeader(before) && isLeader(after) && before.term === after.term;
-    const lost = leadsOn ? lostUpTo(before, after, lastIndexOf(before.log)) : null;
+    const lost = leadsOn ? lostUpTo(before, after, lastEntryIndexOf(before.log)) : null;
     return lost === null ? null : `member ${before.id} leads term ${before.term}, but ${lost}`;
   },
   relevant: ({ localStates }) =>
     localStates.some(
-      (member) => isLeader(member) && lastIndexOf(member.log) > baseIndexOf(member.log),
+      (member) => isLeader(member) && lastEntryIndexOf(member.log) > baseIndexOf(member.log),
     ),
 };
 
@@ -78,8 +78,8 @@ function lostUpTo(before: MemberObservation, after: MemberObservation, to: numbe
     const [was, is] = changed.terms;
     return `its entry at index ${changed.first} was of term ${was} and is now of term ${is}`;
   }
-  const had = Math.min(to, lastIndexOf(before.log));
-  const has = lastIndexOf(after.log);
+  const had = Math.min(to, lastEntryIndexOf(before.log));
+  const has = lastEntryIndexOf(after.log);
   return has < had ? `its log, which held index ${had}, now ends at index ${has}` : null;
 }
 
@@ -87,7 +87,7 @@ function lostUpTo(before: MemberObservation, after: MemberObservation, to: numbe
  * Two logs with an entry of the same index and term must agree on everything before it that both hold. So
  * they may not agree at one index and disagree at an earlier one.
  */
-export const logMatching: ClusterProperty = {
+export const logMatching: ClusterInvariant = {
   kind: "safety",
   name: "LogMatching",
   description: "Logs that hold an entry of the same index and term are the same up to there.",
@@ -118,7 +118,7 @@ export const logMatching: ClusterProperty = {
  * knows as committed was committed in a term no higher than its own. So a leader whose term is not
  * lower must hold it; one of the very same term made the commit itself.
  */
-export const leaderCompleteness: ClusterProperty = {
+export const leaderCompleteness: ClusterInvariant = {
   kind: "safety",
   name: "LeaderCompleteness",
   description: "An entry committed in one term is in the logs of the leaders of all later terms.",
@@ -149,13 +149,13 @@ function missedBy(leader: MemberObservation, member: MemberObservation): string 
     const [own, committed] = differs.terms;
     return `at index ${differs.first} the leader holds term ${own} instead of term ${committed}`;
   }
-  const needed = Math.min(member.commit, lastIndexOf(member.log));
-  const held = lastIndexOf(leader.log);
+  const needed = Math.min(member.commit, lastEntryIndexOf(member.log));
+  const held = lastEntryIndexOf(leader.log);
   return held < needed ? `the leader's log ends at index ${held}` : null;
 }
 
 /** A member applies what it knows as committed, in order; so what is committed must agree. */
-export const stateMachineSafety: ClusterProperty = {
+export const stateMachineSafety: ClusterInvariant = {
   kind: "safety",
   name: "StateMachineSafety",
   description: "No two members apply different entries at the same index.",
@@ -179,7 +179,7 @@ export const stateMachineSafety: ClusterProperty = {
 
 const nobody = 0;
 
-export const voteOncePerTerm: ClusterProperty = {
+export const voteOncePerTerm: ClusterInvariant = {
   kind: "safety",
   name: "VoteOncePerTerm",
   description: "A vote, once cast, is neither changed nor forgotten within its term.",
@@ -194,7 +194,7 @@ export const voteOncePerTerm: ClusterProperty = {
   relevant: ({ localStates }) => localStates.some(({ vote }) => vote !== nobody),
 };
 
-export const termMonotonic: ClusterProperty = {
+export const termMonotonic: ClusterInvariant = {
   kind: "safety",
   name: "TermMonotonic",
   description: "A member's term never decreases.",
@@ -207,7 +207,7 @@ export const termMonotonic: ClusterProperty = {
   relevant: ({ localStates }) => localStates.some(({ term }) => term > 0),
 };
 
-export const commitMonotonic: ClusterProperty = {
+export const commitMonotonic: ClusterInvariant = {
   kind: "safety",
   name: "CommitMonotonic",
   description: "A member's commit index never decreases.",
@@ -220,7 +220,7 @@ export const commitMonotonic: ClusterProperty = {
   relevant: ({ localStates }) => localStates.some(({ commit }) => commit > 0),
 };
 
-export const committedEntriesSurvive: ClusterProperty = {
+export const committedEntriesSurvive: ClusterInvariant = {
   kind: "safety",
   name: "CommittedEntriesSurvive",
   description: "A member never removes or changes an entry that it knows to be committed.",
@@ -234,7 +234,7 @@ export const committedEntriesSurvive: ClusterProperty = {
   relevant: ({ localStates }) => localStates.some(({ commit, log }) => commit > baseIndexOf(log)),
 };
 
-export const noPanic: ClusterProperty = {
+export const noPanic: ClusterInvariant = {
   kind: "safety",
   name: "NoPanic",
   description: "The library never panics.",
@@ -251,7 +251,7 @@ export const noPanic: ClusterProperty = {
  * With the log as the order of all writes, this and the properties above make a client's history
  * linearizable. Not among Raft's own, since only scenarios with reads exercise it.
  */
-export const linearizableReads: ClusterProperty = {
+export const linearizableReads: ClusterInvariant = {
   kind: "reads",
   name: "LinearizableReads",
   description: "A linearizable read sees at least what was committed when it was asked.",
@@ -288,13 +288,13 @@ export interface LogOverlap {
   readonly terms: readonly [number, number];
 }
 
-export const lastIndexOf = (log: Log): number => log.runs.at(-1)?.last ?? log.base.last;
+export const lastEntryIndexOf = (log: RaftLog): number => log.runs.at(-1)?.last ?? log.base.last;
 
 /** Returns the index up to which the log was compacted; nothing is known of earlier entries. */
-const baseIndexOf = (log: Log): number => log.base.last;
+const baseIndexOf = (log: RaftLog): number => log.base.last;
 
 /** Returns the parts of a log: its base, then its runs; ascending, without gaps. */
-function stretchesOf({ base, runs }: Log): readonly Stretch[] {
+function stretchesOf({ base, runs }: RaftLog): readonly Stretch[] {
   const ends = [base, ...runs];
   return ends.map(({ term, last }, i) => ({
     term,
@@ -304,7 +304,7 @@ function stretchesOf({ base, runs }: Log): readonly Stretch[] {
 }
 
 /** Returns the indexes that both logs know, in ascending order, up to and including `to`. */
-export function findLogOverlapsUpTo(a: Log, b: Log, to: number): readonly LogOverlap[] {
+export function findLogOverlapsUpTo(a: RaftLog, b: RaftLog, to: number): readonly LogOverlap[] {
   const ofB = stretchesOf(b);
   return stretchesOf(a).flatMap((mine) =>
     ofB.flatMap((theirs) => {
@@ -315,7 +315,7 @@ export function findLogOverlapsUpTo(a: Log, b: Log, to: number): readonly LogOve
   );
 }
 
-const findLogOverlaps = (a: Log, b: Log): readonly LogOverlap[] =>
+const findLogOverlaps = (a: RaftLog, b: RaftLog): readonly LogOverlap[] =>
   findLogOverlapsUpTo(a, b, Infinity);
 
 const hasEqualTerms = ({ terms }: LogOverlap): boolean => terms[0] === terms[1];
@@ -324,7 +324,7 @@ const hasEqualTerms = ({ terms }: LogOverlap): boolean => terms[0] === terms[1];
  * Returns the first indexes, up to `to`, at which the two logs hold different entries, or
  * undefined.
  */
-export const findFirstLogConflict = (a: Log, b: Log, to: number): LogOverlap | undefined =>
+export const findFirstLogConflict = (a: RaftLog, b: RaftLog, to: number): LogOverlap | undefined =>
   findLogOverlapsUpTo(a, b, to).find((overlap) => !hasEqualTerms(overlap));
 
 /* Predicates for progress properties. */

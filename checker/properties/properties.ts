@@ -2,10 +2,10 @@
 
 import type { NetworkModel } from "../../model/cluster/config.ts";
 import * as invariants from "./invariants.ts";
-import type { ClusterProperty } from "./invariants.ts";
+import type { ClusterInvariant } from "./invariants.ts";
 
 /** The invariants that must hold on any network. */
-export const safetyProperties: readonly ClusterProperty[] = [
+export const safetyProperties: readonly ClusterInvariant[] = [
   invariants.electionSafety,
   invariants.leaderAppendOnly,
   invariants.logMatching,
@@ -48,7 +48,7 @@ const bounds: readonly Bound[] = [
 const createCountInvariant = (
   { name, description, source, counter, reason }: Bound,
   most: number,
-): ClusterProperty => ({
+): ClusterInvariant => ({
   kind: "counter",
   bound: { counter, max: most },
   name: `${name}:${most}`,
@@ -69,7 +69,7 @@ function parseParameterizedName(
 }
 
 /** Returns the invariant with this name, or null. */
-export function findInvariant(name: string): ClusterProperty | null {
+export function findInvariant(name: string): ClusterInvariant | null {
   const { family, max = 0 } = parseParameterizedName(name) ?? {};
   const bound = bounds.find((bound) => bound.name === family);
   if (bound !== undefined) return createCountInvariant(bound, max);
@@ -100,16 +100,16 @@ export const metricUnitNames: Readonly<Record<WorstCaseMetric, string>> = {
   Disruptions: "disruption",
 };
 
-export const livenessNames = [
+export const livenessPropertyNames = [
   "EventuallyStableLeader",
   "StableLeaderReachable",
   "EventuallyFollowed",
   "EventuallyCaughtUp",
 ] as const;
-export type LivenessName = (typeof livenessNames)[number];
+export type LivenessPropertyName = (typeof livenessPropertyNames)[number];
 
 /** The properties that `--property liveness` selects. One state graph decides all of them. */
-export const livenessGroup: readonly string[] = [
+export const livenessGroupPropertyNames: readonly string[] = [
   "EventuallyStableLeader",
   "StableLeaderReachable",
   "ElectionRounds",
@@ -118,7 +118,7 @@ export const livenessGroup: readonly string[] = [
 ];
 
 /** Returns what `check` checks by default. Liveness needs bounds on message delay and clock skew. */
-export const defaultProperties = ({ delay, skew }: NetworkModel): readonly string[] =>
+export const selectDefaultPropertyNames = ({ delay, skew }: NetworkModel): readonly string[] =>
   delay === "async" || skew === "async"
     ? ["safety"]
     : ["safety", "EventuallyStableLeader", "ElectionRounds"];
@@ -127,7 +127,7 @@ export interface ProgressProperty {
   readonly name: string;
   readonly description: string;
   /** The analysis that decides the property. A `max` of null allows any finite value. */
-  readonly finding: WorstCaseMetric | LivenessName;
+  readonly finding: WorstCaseMetric | LivenessPropertyName;
   readonly max: number | null;
 }
 
@@ -196,7 +196,7 @@ export function findProgressProperty(name: string): ProgressProperty | null {
 }
 
 /** All properties, for listings. In a name, k and t are numeric parameters. */
-export const allProperties: readonly { readonly name: string; readonly description: string }[] = [
+export const propertyCatalog: readonly { readonly name: string; readonly description: string }[] = [
   ...safetyProperties,
   invariants.linearizableReads,
   ...bounds.map(({ name, description }) => ({ name: `${name}:k`, description })),
@@ -206,7 +206,7 @@ export const allProperties: readonly { readonly name: string; readonly descripti
 
 /** The properties asked of a setup, or of one search. */
 export interface RequestedProperties {
-  readonly properties: readonly ClusterProperty[];
+  readonly properties: readonly ClusterInvariant[];
   /** Evaluated on the whole graph. */
   readonly progress: readonly ProgressProperty[];
 }

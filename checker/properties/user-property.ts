@@ -1,20 +1,20 @@
 /** User-defined properties and their view of a state. */
 
-import type { Cluster } from "../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type {
-  Environment,
+  ClusterEnvironment,
   RemainingBudget,
   EnvironmentObservation,
 } from "../../model/cluster/environment.ts";
 import type { MemberObservation, Member } from "../../model/cluster/member.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
-import type { Progress } from "../../model/raft/node.ts";
+import type { PeerProgress } from "../../model/raft/node.ts";
 import { toMemberFields, createNameLookup, toTraceMessage } from "../../traces/trace/record.ts";
 import type { MemberFields, TraceMessage } from "../../traces/schema/model-schema.ts";
 import type { ObservedState } from "../explore/system.ts";
 import { UsageError } from "../usage-error.ts";
-import type { ClusterProperty } from "./invariants.ts";
+import type { ClusterInvariant } from "./invariants.ts";
 
 /**
  * A user-defined invariant. Its checks return a description of the violation, or null. They must be
@@ -38,7 +38,7 @@ export interface StateView {
   readonly environment: EnvironmentView;
 }
 
-/** A timeout that is not drawn yet stands forevery draw, so properties may not see it. */
+/** A timeout that is not drawn yet stands for every draw, so properties may not see it. */
 const hidden: readonly string[] = ["timeout", "timeoutOpen"] satisfies Hidden[];
 type Hidden = "timeout" | "timeoutOpen";
 
@@ -53,7 +53,7 @@ export interface MemberView extends Omit<MemberFields, Hidden | "inbox" | "log" 
     readonly runs: readonly { readonly term: number; readonly last: number }[];
   };
   /** What a leader knows of each member; empty for others. */
-  readonly progress: readonly (Omit<Progress, "id"> & { readonly member: string })[];
+  readonly progress: readonly (Omit<PeerProgress, "id"> & { readonly member: string })[];
 }
 
 export interface EnvironmentView {
@@ -76,7 +76,7 @@ export function toMemberView(member: Member, members: readonly MemberIdentity[])
   });
 }
 
-export const toEnvironmentView = ({ left }: Environment): EnvironmentView =>
+export const toEnvironmentView = ({ left }: ClusterEnvironment): EnvironmentView =>
   deepFreeze({ left: { ...left } });
 
 /** Freezes a value deeply, so that a property cannot mutate its argument. */
@@ -87,11 +87,11 @@ function deepFreeze<Value>(value: Value): Value {
 }
 
 /** A user's property in the explorer's form. `from` names its origin in errors. */
-export interface AdaptedUserProperty extends ClusterProperty {
+export interface AdaptedUserProperty extends ClusterInvariant {
   readonly from: string;
 }
 
-export const isUserProperty = (property: ClusterProperty): property is AdaptedUserProperty =>
+export const isUserProperty = (property: ClusterInvariant): property is AdaptedUserProperty =>
   property.kind === "user";
 
 /**
@@ -159,9 +159,9 @@ interface Viewed<View> {
 
 /** Extends a cluster's observations with the full state, for user properties. */
 export const withFullStateObservation = (
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   members: readonly MemberIdentity[] = defaultMemberIdentities(cluster.processCount),
-): Cluster => ({
+): ClusterTransitionSystem => ({
   ...cluster,
   observe: (processIndex, member): MemberObservation & Viewed<MemberView> => ({
     ...cluster.observe(processIndex, member),

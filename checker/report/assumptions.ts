@@ -1,7 +1,7 @@
 /** Describes what a check assumed, so that no report shows a verdict without its bounds. */
 
-import type { Budgets } from "../../model/cluster/config.ts";
-import type { Link } from "../../model/cluster/scenarios.ts";
+import type { FaultBudgets } from "../../model/cluster/config.ts";
+import type { NetworkLink } from "../../model/cluster/scenarios.ts";
 import { wrapText, formatDuration, pluralize } from "../../traces/util/format.ts";
 import type { Assumptions, CheckSummary, SearchStatistics } from "../../traces/schema/documents.ts";
 import { searchBoundNames } from "../analysis/progress.ts";
@@ -14,7 +14,9 @@ import type { ModelSetup } from "../check/setup.ts";
 /** A budget of this size is never exhausted by a simulation, and is printed as unlimited. */
 export const unlimitedBudget = 1_000_000;
 
-const budgetNouns: Readonly<Record<keyof Budgets, readonly [singular: string, plural: string]>> = {
+const budgetNouns: Readonly<
+  Record<keyof FaultBudgets, readonly [singular: string, plural: string]>
+> = {
   crashes: ["crash", "crashes"],
   restarts: ["restart", "restarts"],
   partitions: ["partition", "partitions"],
@@ -151,15 +153,15 @@ function listFaults(setup: ModelSetup, names: readonly string[]): string[] {
     const isUnlimited = unlimitedFaults === true && (name === "partitions" || name === "heals");
     if (
       !isUnlimited &&
-      (name === "expiries" || name === "heartbeats" || unusable.has(name as keyof Budgets))
+      (name === "expiries" || name === "heartbeats" || unusable.has(name as keyof FaultBudgets))
     )
       continue;
-    add(isUnlimited ? unlimitedBudget : (budgets[name as keyof Budgets] ?? 0), nouns);
+    add(isUnlimited ? unlimitedBudget : (budgets[name as keyof FaultBudgets] ?? 0), nouns);
   }
   add(network.loss, ["lost message", "lost messages"]);
   add(network.dup, ["duplicated message", "duplicated messages"]);
 
-  const formatLink = ({ from, to, oneWay }: Link): string =>
+  const formatLink = ({ from, to, oneWay }: NetworkLink): string =>
     `${names[from - 1]}${oneWay ? "->" : "--"}${names[to - 1]}`;
   const faults: string[] = [];
   if (counts.length > 0) faults.push(`up to ${counts.join(", ")}`);

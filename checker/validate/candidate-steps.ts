@@ -6,15 +6,15 @@
 
 import { noNode } from "../../model/raft/ids.ts";
 import type { Membership, Role } from "../../model/raft/node.ts";
-import type { Index, NodeId, Term } from "../../model/raft/ids.ts";
-import type { Input } from "../../model/raft/inputs.ts";
+import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
+import type { NodeInput } from "../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
-import type { Rules } from "../../model/raft/rules.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
 import { parseMembership, getNumberField, getStringField } from "./lines.ts";
 import type { ExpectedLine } from "./lines.ts";
 
 /** An input to the member whose log is being matched. */
-export type StepInput = Extract<Input, { readonly kind: "tick" | "deliver" | "restart" }>;
+export type StepInput = Extract<NodeInput, { readonly kind: "tick" | "deliver" | "restart" }>;
 
 export interface CandidateStep {
   readonly before: Precondition;
@@ -58,7 +58,7 @@ export interface LogPosition {
 /** Identifies the member whose log is being matched, and resolves the IDs in its lines. */
 export interface CandidateStepContext {
   readonly self: NodeId;
-  readonly rules: Rules;
+  readonly rules: RaftRules;
   /** Maps a hexadecimal ID to a member number. Returns 0 for "0" and for unknown IDs. */
   readonly nodeOf: (id: string) => NodeId;
 }
@@ -372,7 +372,7 @@ function listTermMismatchSteps(
 
 const parseRequestFields = (line: ExpectedLine): Partial<Message> => ({
   logTerm: getNumberField(line, "messageLogTerm") as Term,
-  index: getNumberField(line, "messageIndex") as Index,
+  index: getNumberField(line, "messageIndex") as LogIndex,
 });
 
 /** Lists the steps that deliver a vote or pre-vote request. */
@@ -439,7 +439,7 @@ function createSnapshotStep(
 ): CandidateStep {
   const { configuration, snapshot = line, lead } = evidence;
   const [index, logTerm] = [
-    getNumberField(snapshot, "index") as Index,
+    getNumberField(snapshot, "index") as LogIndex,
     getNumberField(snapshot, "term") as Term,
   ];
   const { self, rules, nodeOf } = context;
@@ -559,10 +559,10 @@ const createDelivery = (
     to: self,
     term: term as Term,
     logTerm: 0 as Term,
-    index: 0 as Index,
-    commit: 0 as Index,
+    index: 0 as LogIndex,
+    commit: 0 as LogIndex,
     reject: false,
-    rejectHint: 0 as Index,
+    rejectHint: 0 as LogIndex,
     entries: [],
     context: "",
     ...fields,

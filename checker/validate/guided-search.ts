@@ -9,15 +9,19 @@
  */
 
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
-import type { MemberTransition } from "../../model/cluster/effect.ts";
-import type { Action } from "../../model/cluster/actions.ts";
+import type { MemberTransition } from "../../model/cluster/member-transition.ts";
+import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { defaultSearchConfig, noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import {
+  defaultSearchConfig,
+  zeroFaultBudgets,
+  overrideSearchConfig,
+} from "../../model/cluster/config.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import { createInitialState, clusterSettingsOf } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
-import type { Cluster } from "../../model/cluster/system.ts";
-import type { Variant } from "../../model/cluster/variants.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { memoizeByObject } from "../../model/memoize.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { MachineState } from "../../traces/trace/record.ts";
@@ -40,7 +44,7 @@ export interface MatchNode extends MatchPosition {
   readonly silentTicks: number;
   /** The members that have ticked, the least recent first. */
   readonly tickOrder: readonly number[];
-  readonly previous: { readonly node: MatchNode; readonly action: Action } | null;
+  readonly previous: { readonly node: MatchNode; readonly action: ClusterAction } | null;
 }
 
 export interface MatchLimits {
@@ -60,7 +64,7 @@ export interface MatchOutcome {
 const unlimited = 1_000_000;
 
 /** The network in which the search runs. It is FIFO so that inboxes keep the order of sending. */
-export const searchNetwork: SearchConfig = overrideConfig(defaultSearchConfig, {
+export const searchNetwork: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
   delay: "async",
   skew: "async",
   loss: unlimited,
@@ -87,7 +91,7 @@ export class GuidedSearch {
   private readonly episode: LogEpisode;
   private readonly timing: EpisodeTiming;
   private readonly scenario: Scenario;
-  private readonly cluster: Cluster;
+  private readonly cluster: ClusterTransitionSystem;
   /** The index of the member whose failure most likely began the episode, if it needs one. */
   private readonly suspect: number | null;
   /** The highest index that a line mentions for each term. Client writes are tried up to it. */
@@ -99,7 +103,12 @@ export class GuidedSearch {
     this.cluster.compactLocalStateKey(member),
   );
 
-  constructor(episode: LogEpisode, variant: Variant, scenario: Scenario, timing: EpisodeTiming) {
+  constructor(
+    episode: LogEpisode,
+    variant: RaftVariant,
+    scenario: Scenario,
+    timing: EpisodeTiming,
+  ) {
     this.episode = episode;
     this.timing = timing;
     const transfers = episodeLines(episode).filter(
@@ -110,7 +119,7 @@ export class GuidedSearch {
       ...scenario,
       targets: episode.members.map(({ node }) => node),
       budgets: {
-        ...noFaults,
+        ...zeroFaultBudgets,
         crashes: unlimited,
         partitions: unlimited,
         heals: unlimited,

@@ -5,9 +5,15 @@
  */
 
 import { noNode } from "../../model/raft/ids.ts";
-import type { ReceivedVote, Membership, NodeState, Progress, Role } from "../../model/raft/node.ts";
-import type { Index, NodeId, Term } from "../../model/raft/ids.ts";
-import type { Rules } from "../../model/raft/rules.ts";
+import type {
+  ReceivedVote,
+  Membership,
+  NodeState,
+  PeerProgress,
+  Role,
+} from "../../model/raft/node.ts";
+import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
 import { withPendingConfChange, withMembership } from "./lines.ts";
 import { nonLeaderRoles } from "./candidate-steps.ts";
 import type { Precondition, LogPosition } from "./candidate-steps.ts";
@@ -28,7 +34,7 @@ export interface InferredMemberState {
 /** Creates the state of a member before its first line, when at most the membership is known. */
 export const createUnknownMemberState = (
   id: NodeId,
-  { electionTick }: Rules,
+  { electionTick }: RaftRules,
   membership: Membership | undefined,
 ): InferredMemberState => ({
   node: withMembership(
@@ -44,8 +50,8 @@ export const createUnknownMemberState = (
       timeoutOpen: true,
       votes: [],
       leadTransferee: noNode,
-      pendingConfIndex: 0 as Index,
-      commit: 0 as Index,
+      pendingConfIndex: 0 as LogIndex,
+      commit: 0 as LogIndex,
       log: createLogEndingAt({ term: 0, index: 0 }, 0),
       progress: [],
     },
@@ -64,7 +70,7 @@ export function satisfyPrecondition(
   state: InferredMemberState,
   precondition: Precondition,
   isRestart: boolean,
-  rules: Rules,
+  rules: RaftRules,
 ): InferredMemberState | string {
   const term = inferTerm(state, precondition);
   if (typeof term === "string") return term;
@@ -144,7 +150,7 @@ function inferLog(
   if (end === undefined) {
     if (commit === undefined) return { log: node.log, commit: node.commit };
     const last = { term: currentEnd.term, index: Math.max(currentEnd.index, commit) };
-    return { log: createLogEndingAt(last, commit), commit: commit as Index };
+    return { log: createLogEndingAt(last, commit), commit: commit as LogIndex };
   }
   const isEarlier =
     end.term < currentEnd.term || (end.term === currentEnd.term && end.index < currentEnd.index);
@@ -155,7 +161,7 @@ function inferLog(
     return `it has committed up to index ${node.commit}, and its log would end at ${end.index}`;
   }
   const knownCommit = Math.max(commit ?? 0, node.commit);
-  return { log: createLogEndingAt(end, commit ?? end.index), commit: knownCommit as Index };
+  return { log: createLogEndingAt(end, commit ?? end.index), commit: knownCommit as LogIndex };
 }
 
 const logEndOf = ({ log }: NodeState): LogPosition => {
@@ -167,8 +173,8 @@ const logEndOf = ({ log }: NodeState): LogPosition => {
  * Creates a Raft log with the given last entry. No validated line depends on the earlier entries.
  */
 function createLogEndingAt({ term, index }: LogPosition, commit: number): NodeState["log"] {
-  const baseIndex = Math.min(index, commit) as Index;
-  const run = { term: term as Term, last: index as Index };
+  const baseIndex = Math.min(index, commit) as LogIndex;
+  const run = { term: term as Term, last: index as LogIndex };
   return { base: { term: term as Term, last: baseIndex }, runs: baseIndex < index ? [run] : [] };
 }
 
@@ -178,7 +184,7 @@ type InferredLoggedFields = { readonly node: NodeState; readonly changed: boolea
 function inferLoggedFields(
   { node, knowledge }: InferredMemberState,
   precondition: Precondition,
-  rules: Rules,
+  rules: RaftRules,
 ): InferredLoggedFields | string {
   const role = inferRole(node, knowledge, precondition);
   if (role === null)
@@ -245,7 +251,7 @@ function inferLeader(
 function inferVotes(
   { id, role, votes, log }: NodeState,
   { voteCounts: loggedCounts, responder, needsOneMoreVote }: Precondition,
-  { members }: Rules,
+  { members }: RaftRules,
 ): readonly ReceivedVote[] {
   if (role !== "candidate" && role !== "preCandidate") return votes;
   const received = votes.length === 0 ? [{ from: id, granted: true }] : votes;
@@ -272,7 +278,7 @@ function inferVotes(
 function withTimers(
   node: NodeState,
   precondition: Precondition,
-  { electionTick, members }: Rules,
+  { electionTick, members }: RaftRules,
 ): NodeState {
   const { voters, learners } = node.log.base.membership ?? { voters: members, learners: [] };
   const { elapsed, hasNoActivePeer } = precondition;
@@ -283,9 +289,9 @@ function withTimers(
   const { index } = logEndOf(node);
   const progress = [...voters, ...learners]
     .toSorted((a, b) => a - b)
-    .map((id): Progress => {
-      const match = index as Index;
-      const next = (match + 1) as Index;
+    .map((id): PeerProgress => {
+      const match = index as LogIndex;
+      const next = (match + 1) as LogIndex;
       const recentActive = id === node.id || hasNoActivePeer !== true;
       return { id, match, next, state: "replicate", paused: false, recentActive, inflights: [] };
     });

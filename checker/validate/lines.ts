@@ -1,7 +1,7 @@
 /** Selects the log lines that `validate` checks, and infers the membership from them. */
 
 import type { ConfChange, Membership, NodeState } from "../../model/raft/node.ts";
-import type { Index, NodeId } from "../../model/raft/ids.ts";
+import type { LogIndex, NodeId } from "../../model/raft/ids.ts";
 import type {
   MemberWithoutLog,
   History,
@@ -237,7 +237,7 @@ export function withPendingConfChange(
   const change = direct ?? { kind: "addVoter", member: to.voters[0] ?? node.id };
   const { term, last } = node.log.runs.at(-1) ?? node.log.base;
   const changeIndex = Math.max(last, 1);
-  const [applied, commit] = [(changeIndex - 1) as Index, changeIndex as Index];
+  const [applied, commit] = [(changeIndex - 1) as LogIndex, changeIndex as LogIndex];
   const membership = direct === null || from === undefined ? to : from;
   const log = { base: { term, last: applied, membership }, runs: [{ term, last: commit, change }] };
   return {

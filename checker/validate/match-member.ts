@@ -3,11 +3,11 @@
  * Among the states that reach each line, the search keeps those with the fewest missing lines.
  */
 
-import { step } from "../../model/raft/step.ts";
+import { stepNode } from "../../model/raft/step.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { NodeId, Term } from "../../model/raft/ids.ts";
-import type { Rules } from "../../model/raft/rules.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
 import { satisfyPrecondition, createUnknownMemberState } from "./hidden-steps.ts";
 import type { InferredMemberState } from "./hidden-steps.ts";
 import {
@@ -59,7 +59,7 @@ export interface MemberMatchResult {
 }
 
 export interface MatchContext {
-  readonly rules: Rules;
+  readonly rules: RaftRules;
   readonly members: readonly ObservedMember[];
   readonly isTimeUp: () => boolean;
 }
@@ -262,7 +262,7 @@ function tryStep(
   if (typeof ready === "string") return { ...rejection, reason: ready };
   const { node } = ready;
   const fullInput = completeInput(input, node);
-  const result = step(node, fullInput, rules, precondition.hasUnappliedChange);
+  const result = stepNode(node, fullInput, rules, precondition.hasUnappliedChange);
   if (result.panic !== null) return { ...rejection, reason: `the library panics: ${result.panic}` };
   const match = matchEventsToLines(result.events, lines, lineIndex, members);
   const mismatch = {

@@ -3,7 +3,7 @@
  * members contradict it.
  */
 
-import { step } from "../../model/raft/step.ts";
+import { stepNode } from "../../model/raft/step.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
@@ -84,7 +84,7 @@ function findBlockingRule(
     const current = rules[rule as keyof VersionRules];
     for (const value of values) {
       if (value === current) continue;
-      const { events } = step(node, input, { ...rules, [rule]: value });
+      const { events } = stepNode(node, input, { ...rules, [rule]: value });
       if (matchEventsToLines(events, lines, from, members).agreesTo <= to) continue;
       return `${rule} is ${JSON.stringify(current)}, and only ${JSON.stringify(value)} would print the line`;
     }

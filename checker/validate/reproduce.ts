@@ -1,9 +1,9 @@
 /** Turns the episodes of a history into traces of the model that print the same log lines. */
 
-import type { Action } from "../../model/cluster/actions.ts";
-import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import type { ClusterAction } from "../../model/cluster/actions.ts";
+import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
-import type { Variant } from "../../model/cluster/variants.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { EpisodeMatch, Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
@@ -35,7 +35,7 @@ export interface Reproduction {
 /** Searches for an execution of `variant` that prints an episode's lines at their timestamps. */
 export function reproduceEpisode(
   episode: LogEpisode,
-  variant: Variant,
+  variant: RaftVariant,
   timers: TimerSettings,
   limits: MatchLimits,
 ): Reproduction {
@@ -44,7 +44,7 @@ export function reproduceEpisode(
   const { best, states, stopReason } = search.run(limits);
 
   const nodes = [best];
-  const actions: Action[] = [];
+  const actions: ClusterAction[] = [];
   for (let link = best.previous; link !== null; link = link.node.previous) {
     nodes.unshift(link.node);
     actions.unshift(link.action);
@@ -125,7 +125,7 @@ function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSett
     term: Math.max(...cluster.map(({ term }) => term)),
     electionTick,
     tickMs,
-    budgets: noFaults,
+    budgets: zeroFaultBudgets,
     targets: [],
     oneEntryPerAppend: false,
     cluster,
@@ -144,11 +144,11 @@ function locateMatchedLines({ members }: LogEpisode, nodes: readonly MatchNode[]
 
 /** Returns the smallest fault budgets and the most orderly network that allow a sequence of actions. */
 function findStrictestSetup(
-  variant: Variant,
+  variant: RaftVariant,
   searched: Scenario,
-  actions: readonly Action[],
+  actions: readonly ClusterAction[],
 ): { setup: ModelSetup; path: MachineStep[] } {
-  const count = (kind: Action["kind"]): number =>
+  const count = (kind: ClusterAction["kind"]): number =>
     actions.filter((action) => action.kind === kind).length;
   const faulty = actions
     .filter(({ kind }) => kind === "crash" || kind === "isolate")
@@ -157,7 +157,7 @@ function findStrictestSetup(
     ...searched,
     targets: [...new Set(faulty)],
     budgets: {
-      ...noFaults,
+      ...zeroFaultBudgets,
       crashes: count("crash"),
       partitions: count("isolate"),
       heals: count("heal"),
@@ -168,7 +168,7 @@ function findStrictestSetup(
   for (const skew of [1, 2, "async"] as const) {
     for (const delay of ["sync", 0, 1, 2, 3, "async"] as const) {
       for (const order of ["fifo", "any"] as const) {
-        const searchConfig = overrideConfig(searchNetwork, {
+        const searchConfig = overrideSearchConfig(searchNetwork, {
           delay,
           order,
           skew,
@@ -184,7 +184,10 @@ function findStrictestSetup(
 }
 
 /** Returns the steps that take the actions from the initial state, or null if one is not enabled. */
-function takeActions(machine: StateMachine, actions: readonly Action[]): MachineStep[] | null {
+function takeActions(
+  machine: StateMachine,
+  actions: readonly ClusterAction[],
+): MachineStep[] | null {
   const path: MachineStep[] = [];
   for (const action of actions) {
     const state = path.at(-1)?.after ?? machine.initial;
@@ -200,13 +203,13 @@ function takeActions(machine: StateMachine, actions: readonly Action[]): Machine
 /** Records an execution as a counterexample to the largest bound on election rounds that it exceeds. */
 function recordRoundsCounterexample(
   given: ModelSetup,
-  actions: readonly Action[],
+  actions: readonly ClusterAction[],
   rounds: number,
 ): Trace {
   // The model counts campaigns only where they are bounded.
   const setup = {
     ...given,
-    searchConfig: overrideConfig(given.searchConfig, { maxCampaigns: rounds }),
+    searchConfig: overrideSearchConfig(given.searchConfig, { maxCampaigns: rounds }),
   };
   const property = findInvariant(`ElectionRounds:${rounds - 1}`)!;
   const cluster = createCluster(setup);

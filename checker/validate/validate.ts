@@ -5,7 +5,7 @@
 
 import { minBy, sumBy } from "es-toolkit";
 
-import type { Rules, VersionRules } from "../../model/raft/rules.ts";
+import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
 import type { Validation } from "../../traces/schema/documents.ts";
 import { estimateClockSkew } from "../../traces/logs/history/clock-skew.ts";
 import type { ClockSkewEstimate } from "../../traces/logs/history/clock-skew.ts";
@@ -51,7 +51,7 @@ export function validateHistory(
   isTimeUp: () => boolean,
 ): Omit<Validation, "explainedBy"> {
   const members = listObservedMembers(history);
-  const rules: Rules = {
+  const rules: RaftRules = {
     ...variant.rules,
     members: members.map(({ node }) => node),
     electionTick,

@@ -6,7 +6,7 @@ import type { NodeId } from "../raft/ids.ts";
 import type { TimeoutDraws } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
 
-export const actionKinds = [
+export const clusterActionKinds = [
   "tick",
   "deliver",
   "duplicate",
@@ -27,7 +27,7 @@ export const actionKinds = [
   "readAgain",
 ] as const;
 
-export type Action =
+export type ClusterAction =
   /** `fires` decides whether an undrawn timeout expires on this tick. It is false if irrelevant. */
   | {
       readonly kind: "tick";

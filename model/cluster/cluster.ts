@@ -1,15 +1,15 @@
 /** The cluster as a transition system: members with their inboxes, and a shared environment. */
 
 import {
-  boundNames,
-  boundNamesWithReads,
+  searchBoundNames,
+  searchBoundNamesWithReads,
   sharedEffectKey,
   environmentKey,
   applySharedEffect,
   observeEnvironment,
 } from "./environment.ts";
-import { actionKinds } from "./actions.ts";
-import { emptySharedEffect } from "./effect.ts";
+import { clusterActionKinds } from "./actions.ts";
+import { createEmptySharedEffect } from "./member-transition.ts";
 import type { BudgetKind } from "./environment.ts";
 import {
   isLinkUp,
@@ -26,16 +26,20 @@ import { hasHeardLeaderOrCandidate } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
 import { listMemberTransitions } from "./transitions.ts";
 import { createStepCache } from "./step-cache.ts";
-import type { AmpleSelector, TransitionContext } from "./transitions.ts";
-import type { MemberTransitions, Cluster, MemberReceiveResult } from "./system.ts";
-import { withReadEffects } from "./reads.ts";
+import type { AmpleTransitionSelector, TransitionContext } from "./transitions.ts";
+import type {
+  EnabledMemberTransitions,
+  ClusterTransitionSystem,
+  MemberReceiveResult,
+} from "./system.ts";
+import { attachClientReadEffects } from "./reads.ts";
 import type { SearchConfig } from "./config.ts";
-import type { Rules } from "../raft/rules.ts";
+import type { RaftRules } from "../raft/rules.ts";
 import {
   planMembershipChanges,
   createInitialState,
   resolveMemberRules,
-  scenarioIdentities,
+  listScenarioMembers,
 } from "./scenarios.ts";
 import type { Scenario } from "./scenarios.ts";
 
@@ -45,12 +49,12 @@ import type { Scenario } from "./scenarios.ts";
  */
 export function createUnreducedCluster(
   name: string,
-  rules: Rules,
+  rules: RaftRules,
   scenario: Scenario,
   searchConfig: SearchConfig,
-  ampleOf: AmpleSelector = () => null,
-  customSteps?: Cluster["steps"],
-): Cluster {
+  ampleOf: AmpleTransitionSelector = () => null,
+  customSteps?: ClusterTransitionSystem["steps"],
+): ClusterTransitionSystem {
   const initial = createInitialState(rules, scenario, searchConfig);
   const names = createStateInterners();
   const memberRules = resolveMemberRules(rules, scenario);
@@ -80,7 +84,7 @@ export function createUnreducedCluster(
     name,
     processCount: rules.members.length,
     initial: [initial],
-    members: scenarioIdentities(scenario),
+    members: listScenarioMembers(scenario),
     localStateKey: memberKey,
     compactLocalStateKey: createCompactMemberKey(names),
     sharedKey: environmentKey,
@@ -95,7 +99,10 @@ export function createUnreducedCluster(
     observe: (_processIndex, member) => observeMember(member),
     observeShared: observeEnvironment,
     actionKinds: listActionKinds(scenario),
-    bounds: hasClients || searchConfig.network.timers === "free" ? boundNamesWithReads : boundNames,
+    bounds:
+      hasClients || searchConfig.network.timers === "free"
+        ? searchBoundNamesWithReads
+        : searchBoundNames,
     steps,
     carries: isLinkUp,
     hasHeard: hasHeardLeaderOrCandidate,
@@ -108,11 +115,11 @@ export function createUnreducedCluster(
 function createTransitionLister(
   context: TransitionContext,
   hasClients: boolean,
-): (member: Member) => MemberTransitions {
+): (member: Member) => EnabledMemberTransitions {
   const isAlwaysTold = context.searchConfig.reductions.abstraction === "reads";
   return (member) => {
     const found = listMemberTransitions(member.node.id - 1, member, context);
-    return hasClients ? withReadEffects(found, member, isAlwaysTold) : found;
+    return hasClients ? attachClientReadEffects(found, member, isAlwaysTold) : found;
   };
 }
 
@@ -123,7 +130,7 @@ const listActionKinds = ({
   steps,
   budgets,
 }: Scenario): readonly string[] =>
-  actionKinds.filter((kind) => {
+  clusterActionKinds.filter((kind) => {
     if (kind === "cut") return flappingLinks !== undefined;
     if (kind === "pause" || kind === "resume") return pauseTicks !== undefined;
     if (kind === "read" || kind === "readAgain") return (budgets.reads ?? 0) > 0;
@@ -155,7 +162,7 @@ function receive(
     return { outcomes: [], refusedBy: "capacity" };
   const sharedEffect =
     searchConfig.network.delay === "sync"
-      ? { ...emptySharedEffect(member.node.id - 1), inFlight: 1 }
+      ? { ...createEmptySharedEffect(member.node.id - 1), inFlight: 1 }
       : null;
   return {
     outcomes: [{ localState: enqueueMessage(member, message, searchConfig), sharedEffect }],

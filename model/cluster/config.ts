@@ -33,7 +33,7 @@ export interface SearchBounds {
 }
 
 /** Optimizations that preserve verdicts. Their soundness arguments are in model/reductions. */
-export interface Reductions {
+export interface ReductionOptions {
   /** Whether a random timeout is drawn once it matters ("lazy") or at every reset ("eager"). */
   readonly timeouts: "lazy" | "eager";
   /** Merges states that differ only in the numbering of terms and log indexes. */
@@ -50,14 +50,14 @@ export interface Reductions {
 export interface SearchConfig {
   readonly network: NetworkModel;
   readonly bounds: SearchBounds;
-  readonly reductions: Reductions;
+  readonly reductions: ReductionOptions;
 }
 
 /** Without term normalization a livelock has infinitely many states, so campaigns get this default bound. */
-export const maxCampaignsWithConcreteTerms = 4;
+export const defaultMaxCampaignsWithoutNormalization = 4;
 
 /** Individual fields of a search configuration, without their grouping. */
-export type ConfigOverrides = Partial<NetworkModel & SearchBounds & Reductions>;
+export type SearchConfigOverrides = Partial<NetworkModel & SearchBounds & ReductionOptions>;
 
 const groupOfField = {
   delay: "network",
@@ -74,10 +74,13 @@ const groupOfField = {
   por: "reductions",
   symmetry: "reductions",
   abstraction: "reductions",
-} as const satisfies Record<keyof ConfigOverrides, keyof SearchConfig>;
+} as const satisfies Record<keyof SearchConfigOverrides, keyof SearchConfig>;
 
 /** Copies the three groups of `base`, which may be a trace or a result, and replaces the given fields. */
-export function overrideConfig(base: SearchConfig, overrides: ConfigOverrides = {}): SearchConfig {
+export function overrideSearchConfig(
+  base: SearchConfig,
+  overrides: SearchConfigOverrides = {},
+): SearchConfig {
   const config = {
     network: { ...base.network },
     bounds: { ...base.bounds },
@@ -87,7 +90,7 @@ export function overrideConfig(base: SearchConfig, overrides: ConfigOverrides = 
     if (!Object.hasOwn(groupOfField, field))
       throw new Error(`unknown configuration field "${field}"`);
     if (value !== undefined)
-      Object.assign(config[groupOfField[field as keyof ConfigOverrides]], { [field]: value });
+      Object.assign(config[groupOfField[field as keyof SearchConfigOverrides]], { [field]: value });
   }
   return config;
 }
@@ -100,7 +103,7 @@ export function maxDelayTicks({ delay }: NetworkModel): number | null {
 }
 
 /** One line of help for each option that users can set. */
-export const configDescriptions = {
+export const searchOptionDescriptions = {
   delay: "bounded delay: the receiver may tick this many times before a message arrives",
   order: "delivery order on each link",
   loss: "number of messages that may be lost",
@@ -135,7 +138,7 @@ export const readBudgetDescriptions = {
 };
 
 /** The maximum number of each fault and client request in one execution. */
-export interface Budgets {
+export interface FaultBudgets {
   readonly crashes: number;
   readonly restarts: number;
   /** Partitions that isolate one member. */
@@ -158,7 +161,7 @@ export interface Budgets {
 }
 
 /** Returns budgets that allow each fault, and client writes, `count` times. */
-export const uniformBudgets = (count: number): Budgets => ({
+export const createUniformBudgets = (count: number): FaultBudgets => ({
   crashes: count,
   restarts: count,
   partitions: count,
@@ -166,7 +169,7 @@ export const uniformBudgets = (count: number): Budgets => ({
   proposals: count,
   transfers: count,
 });
-export const noFaults = uniformBudgets(0);
+export const zeroFaultBudgets = createUniformBudgets(0);
 
 /** A LAN whose round trip is shorter than a tick, with clocks at most one tick apart. */
 export const defaultSearchConfig: SearchConfig = {
@@ -179,5 +182,5 @@ export const defaultSearchConfig: SearchConfig = {
  * The steps with which an operator replaces a member, each as soon as a leader accepts it. The new member
  * is added as a voter, or as a learner and then promoted once it has caught up; the old one is removed.
  */
-export const replacementSteps = ["add", "learner", "promote", "remove"] as const;
-export type ReplacementStep = (typeof replacementSteps)[number];
+export const memberReplacementSteps = ["add", "learner", "promote", "remove"] as const;
+export type MemberReplacementStep = (typeof memberReplacementSteps)[number];

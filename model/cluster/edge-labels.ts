@@ -9,7 +9,7 @@ export const edgeLabelBits = {
   election: 2,
   /** A leader became follower without having crashed or lost contact with a quorum. */
   stepDown: 4,
-  /** The slowest clock advanced: one tick has passed forevery member that is up. */
+  /** The slowest clock advanced: one tick has passed for every member that is up. */
   time: 8,
   /** The environment injected a fault, such as a lost message, a crash or a partition. */
   fault: 16,
@@ -18,5 +18,5 @@ export const edgeLabelBits = {
 /** The bits above the flags hold the sender of the message that deposed a leader, or 0. */
 const senderShift = 5;
 
-export const encodeSenderLabel = (sender: NodeId): number => sender << senderShift;
-export const decodeSenderLabel = (edgeMarks: number): number => edgeMarks >> senderShift;
+export const encodeStepDownSender = (sender: NodeId): number => sender << senderShift;
+export const decodeStepDownSender = (edgeMarks: number): number => edgeMarks >> senderShift;

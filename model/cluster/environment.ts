@@ -1,12 +1,12 @@
 /** The state that members share: clocks, remaining budgets and counters. */
 
 import { faultBudgetDescriptions, readBudgetDescriptions } from "./config.ts";
-import type { Budgets, SearchConfig } from "./config.ts";
+import type { FaultBudgets, SearchConfig } from "./config.ts";
 import { maxIndex, noIndex } from "../raft/ids.ts";
-import type { Index } from "../raft/ids.ts";
+import type { LogIndex } from "../raft/ids.ts";
 import { edgeLabelBits } from "./edge-labels.ts";
 
-export interface Environment {
+export interface ClusterEnvironment {
   /** For each member, its ticks ahead of the slowest running member, or -1 while it is down. */
   readonly clocks: readonly number[];
   readonly left: RemainingBudget;
@@ -21,18 +21,18 @@ export interface Environment {
 /** The history that linearizability depends on. Log indexes order all writes. */
 export interface ClientReadState {
   /** The highest commit index of any member. Writes up to it may have been acknowledged. */
-  readonly committed: Index;
+  readonly committed: LogIndex;
   /** For each member, `committed` at the time its pending read was invoked, or 0 if it has none. */
-  readonly floors: readonly Index[];
+  readonly floors: readonly LogIndex[];
   /** The last read if it was stale, and otherwise null. */
   readonly stale: {
     readonly processIndex: number;
-    readonly index: Index;
-    readonly floor: Index;
+    readonly index: LogIndex;
+    readonly floor: LogIndex;
   } | null;
 }
 
-export interface RemainingBudget extends Budgets {
+export interface RemainingBudget extends FaultBudgets {
   readonly losses: number;
   readonly dups: number;
 }
@@ -51,7 +51,7 @@ const readBudgetKinds = Object.keys(readBudgetDescriptions) as readonly BudgetKi
 const faults: readonly BudgetKind[] = ["losses", "dups", "crashes", "partitions", "transfers"];
 
 /** The names of the bounds that can refuse a step. */
-export const boundNames = [
+export const searchBoundNames = [
   ...budgetKinds,
   "skew",
   "delay",
@@ -61,7 +61,7 @@ export const boundNames = [
 ] as const;
 
 /** The bound names of a scenario with reads. */
-export const boundNamesWithReads = [...boundNames, ...readBudgetKinds] as const;
+export const searchBoundNamesWithReads = [...searchBoundNames, ...readBudgetKinds] as const;
 
 /** The change that a member's transition makes to the environment. */
 export interface SharedEffect {
@@ -76,16 +76,16 @@ export interface SharedEffect {
   readonly stepDowns: number;
   /** The net change in the number of messages in flight. */
   readonly inFlight: number;
-  readonly read?: ReadEffect;
+  readonly read?: ClientReadEffect;
 }
 
 /** The effect of a transition on client reads. */
-export interface ReadEffect {
+export interface ClientReadEffect {
   /** The member's commit index after the step. */
-  readonly committed: Index;
+  readonly committed: LogIndex;
   readonly isAsked: boolean;
   /** The index at which a read was served in this step, or null if none was. */
-  readonly answer: Index | null;
+  readonly answer: LogIndex | null;
   /** Whether the server has no pending read after the step. */
   readonly isOver: boolean;
 }
@@ -94,7 +94,7 @@ export const sharedEffectKey = (sharedEffect: SharedEffect): string =>
   `${sharedEffect.processIndex} ${sharedEffect.clock} ${sharedEffect.spends} ${sharedEffect.campaigns} ${sharedEffect.stepDowns} ${sharedEffect.inFlight}` +
   (sharedEffect.read === undefined ? "" : ` ${Object.values(sharedEffect.read).join()}`);
 
-export const environmentKey = (environment: Environment): string => {
+export const environmentKey = (environment: ClusterEnvironment): string => {
   const { clocks, left, campaigns, stepDowns, inFlight } = environment;
   const spent = budgetKinds.map((name) => left[name]).join();
   const key = `${clocks.join()} ${spent} ${campaigns} ${stepDowns} ${inFlight}`;
@@ -107,12 +107,12 @@ const clientsKey = ({ committed, floors, stale }: ClientReadState, left: Remaini
   (stale === null ? "" : Object.values(stale).join());
 
 /** Creates the environment. `committed` is the highest initial commit index. */
-export function initialEnvironment(
+export function createInitialEnvironment(
   up: readonly boolean[],
-  budgets: Budgets,
+  budgets: FaultBudgets,
   searchConfig: SearchConfig,
   committed = noIndex,
-): Environment {
+): ClusterEnvironment {
   const hasClients = (budgets.reads ?? 0) > 0;
   return {
     clocks: up.map((isUp) => (isUp ? 0 : -1)),
@@ -126,11 +126,11 @@ export function initialEnvironment(
 
 /** Returns the environment after an effect, or the first bound that forbids the effect. */
 export function applySharedEffect(
-  environment: Environment,
+  environment: ClusterEnvironment,
   sharedEffect: SharedEffect,
   searchConfig: SearchConfig,
 ):
-  | { shared: Environment; edgeLabels: number; refusedBy: null }
+  | { shared: ClusterEnvironment; edgeLabels: number; refusedBy: null }
   | { shared: null; refusedBy: string } {
   const { spends } = sharedEffect;
   const { clients } = environment;
@@ -198,7 +198,7 @@ function clientsAfter(
 
 /** In lockstep, a member may tick only after the members before it. */
 const isInTurn = (
-  { clocks }: Environment,
+  { clocks }: ClusterEnvironment,
   { processIndex, clock }: SharedEffect,
   { network }: SearchConfig,
 ): boolean =>
@@ -243,9 +243,9 @@ function clockAfter(at: number, clock: NonNullable<SharedEffect["clock"]>): numb
 
 /** Reorders the per-member fields of the environment. */
 export function permuteEnvironment(
-  environment: Environment,
+  environment: ClusterEnvironment,
   processIndexes: readonly number[],
-): Environment {
+): ClusterEnvironment {
   const placed = <Value>(values: readonly Value[], none: Value): readonly Value[] =>
     values.map((_, processIndex) => values[processIndexes.indexOf(processIndex)] ?? none);
   const { clocks, clients } = environment;
@@ -263,7 +263,7 @@ export function permuteEnvironment(
   };
 }
 
-export const observeEnvironment = (environment: Environment): EnvironmentObservation => {
+export const observeEnvironment = (environment: ClusterEnvironment): EnvironmentObservation => {
   const { campaigns, stepDowns, clients, left } = environment;
   if (clients === undefined) return { campaigns, stepDowns };
   const hasRead = left.reads === 0 || clients.floors.some((floor) => floor > noIndex);

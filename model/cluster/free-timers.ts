@@ -10,12 +10,12 @@
  * heartbeats.
  */
 
-import { timeoutOfAtLeast } from "../raft/election.ts";
+import { createTimeoutWithLowerBound } from "../raft/election.ts";
 import type { NodeState } from "../raft/node.ts";
-import type { Rules } from "../raft/rules.ts";
+import type { RaftRules } from "../raft/rules.ts";
 import { memoizeByObject } from "../memoize.ts";
 import type { BudgetKind } from "./environment.ts";
-import { nodeKey } from "./member.ts";
+import { nodeStateKey } from "./member.ts";
 import type { Member } from "./member.ts";
 
 /** A tick that has an effect. */
@@ -28,7 +28,7 @@ export interface TimerExpiry {
   readonly spends: BudgetKind;
 }
 
-export function listTimerExpiries(member: Member, rules: Rules): readonly TimerExpiry[] {
+export function listTimerExpiries(member: Member, rules: RaftRules): readonly TimerExpiry[] {
   const { node } = member;
   if (node.role !== "leader") return [{ member, fires: true, spends: "expiries" }];
   const unheard = { ...member, node: beforeFailedQuorumCheck(rules)(node) };
@@ -39,7 +39,7 @@ export function listTimerExpiries(member: Member, rules: Rules): readonly TimerE
 }
 
 /** Returns a leader that has heard from nobody and checks its quorum at the next tick. */
-const beforeFailedQuorumCheck = memoizeByObject(({ electionTick }: Rules) =>
+const beforeFailedQuorumCheck = memoizeByObject(({ electionTick }: RaftRules) =>
   memoizeByObject((node: NodeState): NodeState => ({
     ...node,
     progress: node.progress.map((peer) => ({ ...peer, recentActive: false })),
@@ -49,18 +49,18 @@ const beforeFailedQuorumCheck = memoizeByObject(({ electionTick }: Rules) =>
 
 /** Returns a function that gives a node the one timer state that represents all others. */
 export function createFreeTimerNormalizer(
-  memberRules: readonly Rules[],
+  memberRules: readonly RaftRules[],
 ): (node: NodeState) => NodeState {
   return memoizeByObject((node) => {
     const rules = memberRules[node.id - 1];
     if (rules === undefined) throw new Error(`member ${node.id} has no rules`);
     const normalized = { ...node, ...timersOf(node, rules) };
-    return nodeKey(normalized) === nodeKey(node) ? node : normalized;
+    return nodeStateKey(normalized) === nodeStateKey(node) ? node : normalized;
   });
 }
 
-const timersOf = ({ role, progress }: NodeState, rules: Rules): Partial<NodeState> => ({
-  ...timeoutOfAtLeast(rules.electionTick, rules),
+const timersOf = ({ role, progress }: NodeState, rules: RaftRules): Partial<NodeState> => ({
+  ...createTimeoutWithLowerBound(rules.electionTick, rules),
   // A leader's own lease always holds.
   electionElapsed: role === "leader" ? 0 : rules.electionTick,
   heartbeatElapsed: 0,

@@ -5,15 +5,15 @@ import type { Message } from "../raft/message.ts";
 import type {
   ReceivedVote,
   CompactionPoint,
-  Log,
+  RaftLog,
   Membership,
   NodeState,
-  Progress,
-  ReadOnlyState,
+  PeerProgress,
+  ReadIndexQueue,
   Role,
-  EntryRun,
+  LogEntryRun,
 } from "../raft/node.ts";
-import type { Index, NodeId, Term } from "../raft/ids.ts";
+import type { LogIndex, NodeId, Term } from "../raft/ids.ts";
 import { memoizeByObject } from "../memoize.ts";
 import { noNode } from "../raft/ids.ts";
 import type { SearchConfig } from "./config.ts";
@@ -29,7 +29,7 @@ export interface StateInterners {
 }
 
 export const createStateInterners = (): StateInterners => ({
-  node: createInterner(nodeKey),
+  node: createInterner(nodeStateKey),
   message: createInterner(messageKey),
 });
 
@@ -47,7 +47,7 @@ function createInterner<Noun extends object>(
 
 /* Two values have the same key if and only if they are equal. */
 
-/** Requires an entry forevery field, so that a new field cannot be left out of the key. */
+/** Requires an entry for every field, so that a new field cannot be left out of the key. */
 type FieldKeys<Noun> = {
   readonly [Field in keyof Noun]-?: (value: Noun[Field]) => string | undefined;
 };
@@ -70,16 +70,16 @@ const ifThere = (value: number | undefined): string | undefined =>
 
 const membershipKey = ({ voters, learners }: Membership): string =>
   `${voters.join(".")}-${learners.join(".")}`;
-const runKey = ({ term, last, change }: EntryRun): string =>
+const runKey = ({ term, last, change }: LogEntryRun): string =>
   `${term}.${last}${change === undefined ? "" : `${change.kind}${change.member}`}`;
-const runsKey = (runs: readonly EntryRun[]): string => runs.map(runKey).join();
+const runsKey = (runs: readonly LogEntryRun[]): string => runs.map(runKey).join();
 const baseKey = ({ term, last, membership }: CompactionPoint): string =>
   `${term}.${last}${membership === undefined ? "" : `:${membershipKey(membership)}`}`;
-const logKey = ({ base, runs }: Log): string => `${baseKey(base)}/${runsKey(runs)}`;
+const logKey = ({ base, runs }: RaftLog): string => `${baseKey(base)}/${runsKey(runs)}`;
 
 const ballotKey = ({ from, granted }: ReceivedVote): string => `${from}${granted ? "+" : "-"}`;
 
-const progressFieldsKey = keyOf<Progress>({
+const progressFieldsKey = keyOf<PeerProgress>({
   id: String,
   match: String,
   next: String,
@@ -91,10 +91,10 @@ const progressFieldsKey = keyOf<Progress>({
   pendingSnapshot: ifThere,
 });
 
-const progressKey = (progress: Progress): string =>
+const progressKey = (progress: PeerProgress): string =>
   progressFieldsKey(progress).replaceAll(" ", ":");
 
-const readsKey = ({ pending, postponed, count }: ReadOnlyState): string => {
+const readsKey = ({ pending, postponed, count }: ReadIndexQueue): string => {
   const asked = pending.map(
     ({ context, from, index, acks, number }) =>
       `${context}:${from}:${index}:${acks.join(".")}:${number}`,
@@ -102,7 +102,7 @@ const readsKey = ({ pending, postponed, count }: ReadOnlyState): string => {
   return `reads ${asked.join()};${postponed.map(({ context, from }) => `${context}:${from}`).join()};${count}`;
 };
 
-export const nodeKey: (node: NodeState) => string = memoizeByObject(
+export const nodeStateKey: (node: NodeState) => string = memoizeByObject(
   keyOf<NodeState>({
     id: String,
     term: String,
@@ -208,7 +208,7 @@ const memberTextOf = (
     reading: (reading) => reading && readStateKey(reading),
   });
 
-export const memberKey: (member: Member) => string = memberTextOf(nodeKey, messageKey);
+export const memberKey: (member: Member) => string = memberTextOf(nodeStateKey, messageKey);
 
 /** Returns a faster equivalent of `memberKey`. Its keys are comparable only among users of the same interners. */
 export function createCompactMemberKey({
@@ -259,7 +259,7 @@ export const isLinkUp = ({ node, cut, broken = [] }: Member, from: NodeId, to: N
   !broken.some((link) => (from === node.id ? link.to === to : link.to === from && !link.oneWay));
 
 /** Returns the member with one of its links broken or healed. */
-export function withLinkState(member: Member, link: BrokenLink, isBroken: boolean): Member {
+export function setLinkBroken(member: Member, link: BrokenLink, isBroken: boolean): Member {
   const { broken = [], ...others } = member;
   const rest = broken.filter(({ to }) => to !== link.to);
   const links = isBroken ? [...rest, link].sort((a, b) => a.to - b.to) : rest;
@@ -288,7 +288,7 @@ export const dequeueMessage = (member: Member, position: number): Member => ({
 });
 
 /** Ages every message by one tick, if delay is bounded. */
-export function ageInbox(member: Member, searchConfig: SearchConfig): Member {
+export function ageInboxMessages(member: Member, searchConfig: SearchConfig): Member {
   if (searchConfig.network.delay === "async") return member;
   const waitedTicks = member.owedTicks > 0 && !member.cut ? member.waitedTicks + 1 : 0;
   const inbox = member.inbox.map(({ message, age }) => ({ message, age: age + 1 }));
@@ -296,7 +296,7 @@ export function ageInbox(member: Member, searchConfig: SearchConfig): Member {
 }
 
 /** Tests whether the member can tick without exceeding the delay bound. */
-export function mayTick(member: Member, { network }: SearchConfig): boolean {
+export function canTickWithinDelayBound(member: Member, { network }: SearchConfig): boolean {
   const delay = maxDelayTicks(network);
   if (delay === null) return true;
   const isOverdue = member.owedTicks > 0 && !member.cut && member.waitedTicks >= delay;
@@ -307,7 +307,7 @@ export function mayTick(member: Member, { network }: SearchConfig): boolean {
  * Returns the inbox positions that can be delivered next: the head of each FIFO channel, or each
  * distinct message.
  */
-export function findDeliverableIndexes(
+export function findDeliverableInboxPositions(
   { inbox }: Member,
   { network: { order, delay } }: SearchConfig,
 ): readonly number[] {
@@ -347,8 +347,8 @@ export interface MemberObservation {
   readonly role: Role;
   readonly term: Term;
   readonly vote: NodeId;
-  readonly commit: Index;
-  readonly log: Log;
+  readonly commit: LogIndex;
+  readonly log: RaftLog;
   /** The text of a panic of the library, or null. */
   readonly panic: string | null;
 }
@@ -364,4 +364,4 @@ export const observeMember = ({ node, up, panic }: Member): MemberObservation =>
   panic,
 });
 
-export const hasLead = (node: NodeState): boolean => node.lead !== noNode;
+export const knowsLeader = (node: NodeState): boolean => node.lead !== noNode;

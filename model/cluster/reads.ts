@@ -10,15 +10,15 @@
  * timeout.
  */
 
-import type { ReadEffect } from "./environment.ts";
-import { emptySharedEffect } from "./effect.ts";
-import type { MemberTransition } from "./effect.ts";
-import { hasLead } from "./member.ts";
+import type { ClientReadEffect } from "./environment.ts";
+import { createEmptySharedEffect } from "./member-transition.ts";
+import type { MemberTransition } from "./member-transition.ts";
+import { knowsLeader } from "./member.ts";
 import type { Member, ServerReadState } from "./member.ts";
-import type { MemberTransitions } from "./system.ts";
+import type { EnabledMemberTransitions } from "./system.ts";
 import { noNode } from "../raft/ids.ts";
-import type { Index } from "../raft/ids.ts";
-import type { Rules } from "../raft/rules.ts";
+import type { LogIndex } from "../raft/ids.ts";
+import type { RaftRules } from "../raft/rules.ts";
 
 /** A ReadIndex request that a server can send, and the member after sending it. */
 export interface ServerReadRequest {
@@ -30,12 +30,15 @@ export interface ServerReadRequest {
 const noReading: ServerReadState = { count: 0, waiting: [] };
 
 /** Returns the server's next possible request, or null. At most one read is pending at a time. */
-export function nextReadRequest(member: Member, { repeatedRead }: Rules): ServerReadRequest | null {
+export function nextReadRequest(
+  member: Member,
+  { repeatedRead }: RaftRules,
+): ServerReadRequest | null {
   const { node, reading = noReading } = member;
   const { count, waiting } = reading;
   const [first] = waiting;
   const isRepeated = first !== undefined;
-  if (!hasLead(node) || (isRepeated && repeatedRead === "none")) return null;
+  if (!knowsLeader(node) || (isRepeated && repeatedRead === "none")) return null;
   const keepsId = isRepeated && repeatedRead === "sameId";
   const context = keepsId ? first : `${node.id}.${count + 1}`;
   const after = keepsId ? reading : { count: count + 1, waiting: [...waiting, context] };
@@ -51,11 +54,11 @@ export function nextReadRequest(member: Member, { repeatedRead }: Rules): Server
  *
  * @param isAlwaysTold - Attaches a shared effect even to transitions that clients cannot observe.
  */
-export const withReadEffects = (
-  found: MemberTransitions,
+export const attachClientReadEffects = (
+  found: EnabledMemberTransitions,
   before: Member,
   isAlwaysTold: boolean,
-): MemberTransitions => ({
+): EnabledMemberTransitions => ({
   ...found,
   transitions: found.transitions.map((transition) =>
     applyReadResult(transition, before, isAlwaysTold),
@@ -73,7 +76,7 @@ function applyReadResult(
   // The server uses only the last of several results (etcdserver/raft.go `start`).
   const last = readStates.at(-1);
   const isMeant = last !== undefined && reading.waiting.includes(last.context);
-  const answer: Index | null = isMeant && !hasNewLead ? last.index : null;
+  const answer: LogIndex | null = isMeant && !hasNewLead ? last.index : null;
   const isWaiting = localState.up && reading.waiting.length > 0 && answer === null && !hasNewLead;
   const read = { committed: node.commit, isAsked: kind === "read", answer, isOver: !isWaiting };
   const isSame = isWaiting || reading.waiting.length === 0;
@@ -82,12 +85,15 @@ function applyReadResult(
   return {
     ...transition,
     localState: next,
-    sharedEffect: { ...(transition.sharedEffect ?? emptySharedEffect(before.node.id - 1)), read },
+    sharedEffect: {
+      ...(transition.sharedEffect ?? createEmptySharedEffect(before.node.id - 1)),
+      read,
+    },
   };
 }
 
 /** Tests whether the effect changes the clients' state. */
-function changesClients({ committed, isAsked, isOver }: ReadEffect, before: Member): boolean {
+function changesClients({ committed, isAsked, isOver }: ClientReadEffect, before: Member): boolean {
   const { node, reading = noReading } = before;
   const wasWaiting = reading.waiting.length > 0;
   return committed > node.commit || isAsked || (wasWaiting && isOver);

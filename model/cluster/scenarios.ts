@@ -1,22 +1,22 @@
 /** The built-in scenarios. Each is an initial cluster and a set of allowed faults. */
 
-import { initialEnvironment } from "./environment.ts";
-import type { Environment } from "./environment.ts";
+import { createInitialEnvironment } from "./environment.ts";
+import type { ClusterEnvironment } from "./environment.ts";
 import { createNode } from "../raft/restart.ts";
 import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../raft/ids.ts";
-import type { ConfChange, Log, Membership, NodeState, Progress } from "../raft/node.ts";
-import type { Index, NodeId, Term } from "../raft/ids.ts";
-import { createMember, withLinkState } from "./member.ts";
+import type { ConfChange, RaftLog, Membership, NodeState, PeerProgress } from "../raft/node.ts";
+import type { LogIndex, NodeId, Term } from "../raft/ids.ts";
+import { createMember, setLinkBroken } from "./member.ts";
 import type { BrokenLink, Member } from "./member.ts";
-import { noFaults } from "./config.ts";
-import type { Budgets, ReplacementStep, SearchConfig } from "./config.ts";
-import type { MemberRuleOverrides, Rules, ClusterSettings } from "../raft/rules.ts";
-import { crashMember } from "./effect.ts";
+import { zeroFaultBudgets } from "./config.ts";
+import type { FaultBudgets, MemberReplacementStep, SearchConfig } from "./config.ts";
+import type { MemberRuleOverrides, RaftRules, ClusterSettings } from "../raft/rules.ts";
+import { crashMember } from "./member-transition.ts";
 import * as peers from "../raft/progress.ts";
 import type { PersistentState } from "../raft/restart.ts";
 import { lastIndex } from "../raft/log.ts";
 import { compactLog, membershipOf } from "../raft/membership.ts";
-import { findModuleTransitions } from "./modules.ts";
+import { findModuleTransitions } from "./variant-modules.ts";
 
 /** A member's number in the model, its name, and its id in etcd's logs. */
 export interface MemberIdentity {
@@ -27,16 +27,16 @@ export interface MemberIdentity {
 }
 
 /** A cut link, with both of its ends. */
-export interface Link extends BrokenLink {
+export interface NetworkLink extends BrokenLink {
   readonly from: NodeId;
 }
 
 /** Optional faults other than crashing or isolating a member. */
 export interface FaultConfig {
   /** Links that are cut initially. They never heal unless they are also in `flappingLinks`. */
-  readonly broken?: readonly Link[];
+  readonly broken?: readonly NetworkLink[];
   /** Links that the environment breaks and heals one by one, within the budgets. */
-  readonly flappingLinks?: readonly Link[];
+  readonly flappingLinks?: readonly NetworkLink[];
   /** If set, a target is paused for this many ticks instead of being isolated. */
   readonly pauseTicks?: number;
   /** Partitions and heals spend no budget, and liveness does not assume that they end. */
@@ -56,7 +56,7 @@ export interface Scenario extends FaultConfig {
   /** The base election timeout, in ticks. */
   readonly electionTick: number;
   readonly tickMs: number;
-  readonly budgets: Budgets;
+  readonly budgets: FaultBudgets;
   /** The numbers of the members that may crash, restart or be isolated. */
   readonly targets: readonly number[];
   readonly oneEntryPerAppend: boolean;
@@ -65,7 +65,7 @@ export interface Scenario extends FaultConfig {
   /** Rules and settings in which single members differ, by number. */
   readonly memberOverrides?: Readonly<Record<number, MemberRuleOverrides>>;
   /** The steps of a member replacement. If absent, the membership is fixed. */
-  readonly steps?: readonly ReplacementStep[];
+  readonly steps?: readonly MemberReplacementStep[];
   /** Every member of a user's own scenario, if it does not start from `start`. */
   readonly cluster?: readonly InitialMemberSpec[];
   /** The initial voters; the other members are learners. If absent, all members are voters. */
@@ -95,14 +95,14 @@ const incident = { term: 151, electionTick: 5, tickMs: 300, members: 3, oneEntry
 
 const everyMember = [1, 2, 3, 4, 5, 6, 7];
 
-export const scenarios: readonly Scenario[] = [
+export const builtInScenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "rejoin",
     start: "rejoin",
     description:
       "The incident after the reboot: mn-1 is back, with a stale log and one term ahead.",
-    budgets: noFaults,
+    budgets: zeroFaultBudgets,
     targets: everyMember,
   },
   {
@@ -111,7 +111,7 @@ export const scenarios: readonly Scenario[] = [
     start: "rejoin-far-behind",
     description:
       "The same, but the others have compacted the entries that mn-1 lacks: it needs a snapshot.",
-    budgets: noFaults,
+    budgets: zeroFaultBudgets,
     targets: everyMember,
   },
   {
@@ -120,7 +120,14 @@ export const scenarios: readonly Scenario[] = [
     start: "partition",
     description:
       "The incident from its beginning: mn-1 may be cut off, campaign alone, crash, restart and return.",
-    budgets: { ...noFaults, crashes: 1, restarts: 1, partitions: 1, heals: 1, soloCampaigns: 1 },
+    budgets: {
+      ...zeroFaultBudgets,
+      crashes: 1,
+      restarts: 1,
+      partitions: 1,
+      heals: 1,
+      soloCampaigns: 1,
+    },
     targets: [2],
   },
   {
@@ -129,7 +136,7 @@ export const scenarios: readonly Scenario[] = [
     name: "leader-crash",
     start: "leader-crash",
     description: "A healthy cluster whose leader may crash and restart.",
-    budgets: { ...noFaults, crashes: 1, restarts: 1, proposals: 1 },
+    budgets: { ...zeroFaultBudgets, crashes: 1, restarts: 1, proposals: 1 },
     targets: [3],
   },
   {
@@ -140,7 +147,7 @@ export const scenarios: readonly Scenario[] = [
       "A new cluster: no term, no log, no leader; any member may crash and restart once.",
     term: 0,
     ...coarse,
-    budgets: { ...noFaults, crashes: 1, restarts: 1 },
+    budgets: { ...zeroFaultBudgets, crashes: 1, restarts: 1 },
     targets: everyMember,
   },
   {
@@ -151,7 +158,7 @@ export const scenarios: readonly Scenario[] = [
       "Raft's Figure 8 (c): a new leader still holds an entry of an older term, a rival a newer one.",
     term: 4,
     ...coarse,
-    budgets: { ...noFaults, proposals: 1 },
+    budgets: { ...zeroFaultBudgets, proposals: 1 },
     targets: everyMember,
     oneEntryPerAppend: true,
   },
@@ -163,7 +170,7 @@ export const scenarios: readonly Scenario[] = [
       "mn-1 is replaced by mn-3, which may never come up, while any one member may fail.",
     members: 4,
     electionTick: 3,
-    budgets: { ...noFaults, crashes: 1 },
+    budgets: { ...zeroFaultBudgets, crashes: 1 },
     targets: everyMember,
     steps: ["learner", "promote", "remove"],
   },
@@ -174,7 +181,7 @@ export const scenarios: readonly Scenario[] = [
     description: "mn-1 has died and is replaced by mn-3, which may never come up.",
     members: 4,
     electionTick: 3,
-    budgets: noFaults,
+    budgets: zeroFaultBudgets,
     targets: everyMember,
     steps: ["learner", "promote", "remove"],
   },
@@ -184,7 +191,7 @@ export const scenarios: readonly Scenario[] = [
     start: "reads",
     description:
       "Clients read while any one member may time out. Only the leader knows yet that the last write is committed.",
-    budgets: { ...noFaults, reads: 2, readRetries: 1, expiries: 1 },
+    budgets: { ...zeroFaultBudgets, reads: 2, readRetries: 1, expiries: 1 },
     targets: everyMember,
     defaultNetwork: "async",
   },
@@ -205,7 +212,7 @@ export const defaultMemberIdentities = (members: number): readonly MemberIdentit
   incidentMembers.slice(0, members);
 
 /** Returns the members of a scenario. One derived from logs has the real names and ids. */
-export const scenarioIdentities = ({ members, cluster }: Scenario): readonly MemberIdentity[] =>
+export const listScenarioMembers = ({ members, cluster }: Scenario): readonly MemberIdentity[] =>
   defaultMemberIdentities(members).map((standard, i) => {
     const given = cluster?.[i];
     return given?.id === undefined
@@ -223,20 +230,20 @@ export const clusterSettingsOf = (scenario: Scenario): ClusterSettings => ({
 
 export interface InitialClusterState {
   readonly localStates: readonly Member[];
-  readonly shared: Environment;
+  readonly shared: ClusterEnvironment;
 }
 
 /** Returns the rules of each member, by process index. */
 export const resolveMemberRules = (
-  rules: Rules,
+  rules: RaftRules,
   { memberOverrides = {} }: Scenario,
-): readonly Rules[] =>
+): readonly RaftRules[] =>
   rules.members.map((id) =>
     memberOverrides[id] === undefined ? rules : { ...rules, ...memberOverrides[id] },
   );
 
 export function createInitialState(
-  rules: Rules,
+  rules: RaftRules,
   scenario: Scenario,
   searchConfig: SearchConfig,
 ): InitialClusterState {
@@ -244,21 +251,24 @@ export function createInitialState(
   const localStates = initialMembers(memberRules, rules, scenario).map((member) => {
     const own = (scenario.broken ?? []).filter(({ from }) => from === member.node.id);
     return own.reduce(
-      (reached, { to, oneWay }) => withLinkState(reached, { to, oneWay }, true),
+      (reached, { to, oneWay }) => setLinkBroken(reached, { to, oneWay }, true),
       member,
     );
   });
   const up = localStates.map((member) => member.up);
   const committed = asIndex(Math.max(...localStates.map(({ node }) => node.commit)));
-  return { localStates, shared: initialEnvironment(up, scenario.budgets, searchConfig, committed) };
+  return {
+    localStates,
+    shared: createInitialEnvironment(up, scenario.budgets, searchConfig, committed),
+  };
 }
 
 /** A member at the start, as plain data; its position in the list is its number. */
 type MemberSpec = Omit<InitialMemberSpec, "name">;
 
 function initialMembers(
-  memberRules: readonly Rules[],
-  rules: Rules,
+  memberRules: readonly RaftRules[],
+  rules: RaftRules,
   scenario: Scenario,
 ): readonly Member[] {
   const { cluster, steps } = scenario;
@@ -271,7 +281,7 @@ function initialMembers(
     const learners = members.filter((id) => voters?.includes(id) === false);
     return startingMembers(cluster, memberRules, voters && { voters, learners });
   }
-  const { member, hasNewLeader = false } = initialStates[scenario.start];
+  const { member, hasNewLeader = false } = initialStateDefinitions[scenario.start];
   const given = members.map((id) => member(id, scenario.term, rules));
   const others = members.filter((id) => id !== assignReplacementRoles(rules).fresh);
   const started = startingMembers(given, memberRules, steps && { voters: others, learners: [] });
@@ -288,7 +298,7 @@ const rejoinerId = asNodeId(2);
 
 /** A built-in initial state, and the parameters for which it is defined. */
 interface InitialStateDefinition {
-  readonly member: (id: NodeId, term: number, settings: Rules) => MemberSpec;
+  readonly member: (id: NodeId, term: number, settings: RaftRules) => MemberSpec;
   /** The allowed cluster sizes. */
   readonly sizes: readonly number[];
   /** The lowest allowed initial term, or null if the terms are fixed. */
@@ -299,7 +309,7 @@ interface InitialStateDefinition {
 
 const usualLimits = { sizes: [3, 5], minTerm: 1 };
 
-export const initialStates: Readonly<Record<ScenarioName, InitialStateDefinition>> = {
+export const initialStateDefinitions: Readonly<Record<ScenarioName, InitialStateDefinition>> = {
   rejoin: { ...usualLimits, member: (id, term) => rejoinMember(id, term, staleIndex) },
   "rejoin-far-behind": { ...usualLimits, member: (id, term) => rejoinMember(id, term, freshIndex) },
   partition: { ...usualLimits, member: healthyMember },
@@ -346,7 +356,7 @@ function rejoinMember(id: NodeId, term: number, compacted: number): MemberSpec {
 function replacementMember(
   id: NodeId,
   term: number,
-  settings: Rules,
+  settings: RaftRules,
   oldCondition: "up" | "down",
 ): MemberSpec {
   const { old, leader, fresh } = assignReplacementRoles(settings);
@@ -407,7 +417,7 @@ function memberOfFigure8(id: NodeId, { members }: ClusterSettings): MemberSpec {
 /** Resets a leader's progress so that it probes every peer from the second entry. */
 const resetLeaderProgress = (member: Member): Member => {
   const { id, progress } = member.node;
-  const unheard = (peer: Progress): Progress =>
+  const unheard = (peer: PeerProgress): PeerProgress =>
     peer.id === id
       ? peer
       : { ...createReplicatingProgress(peer.id, noIndex, true), next: asIndex(2), state: "probe" };
@@ -428,7 +438,7 @@ export function planMembershipChanges(
   settings: ClusterSettings,
 ): readonly ConfChange[] {
   const { old, fresh } = assignReplacementRoles(settings);
-  const changes: { readonly [Step in ReplacementStep]: ConfChange } = {
+  const changes: { readonly [Step in MemberReplacementStep]: ConfChange } = {
     add: { kind: "addVoter", member: fresh },
     learner: { kind: "addLearner", member: fresh },
     promote: { kind: "addVoter", member: fresh },
@@ -470,7 +480,7 @@ export interface InitialMemberSpec {
  */
 function startingMembers(
   given: readonly MemberSpec[],
-  memberRules: readonly Rules[],
+  memberRules: readonly RaftRules[],
   membership?: Membership,
 ): readonly Member[] {
   return memberRules.map((rules, processIndex) => {
@@ -485,7 +495,7 @@ function startingMembers(
     };
     const id = asNodeId(processIndex + 1);
     if (own.condition === "restarted") return createRestartedMember(id, disk, rules);
-    const progress = (peer: NodeId): Progress => progressOf(own, given, peer, id, rules);
+    const progress = (peer: NodeId): PeerProgress => progressOf(own, given, peer, id, rules);
     const node =
       own.role === "leader"
         ? createLeaderNode(id, disk.term, disk.log, disk.commit, progress, rules)
@@ -501,7 +511,7 @@ function startingMembers(
 
 const emptyBase = { term: noTerm, last: noIndex };
 
-const logOf = ({ log }: MemberSpec): Log => ({
+const logOf = ({ log }: MemberSpec): RaftLog => ({
   base: emptyBase,
   runs: log.map((run) => ({ ...run, term: asTerm(run.term), last: asIndex(run.last) })),
 });
@@ -511,8 +521,8 @@ function progressOf(
   given: readonly MemberSpec[],
   peer: NodeId,
   id: NodeId,
-  rules: Rules,
-): Progress {
+  rules: RaftRules,
+): PeerProgress {
   const own = logOf(leader);
   if (peer === id) return ownProgress(id, lastIndex(own), rules);
   const other = given[peer - 1] ?? leader;
@@ -525,7 +535,7 @@ function progressOf(
 }
 
 /** Returns the last index up to which two logs are the same. */
-function agreedUpTo(a: Log, b: Log): Index {
+function agreedUpTo(a: RaftLog, b: RaftLog): LogIndex {
   let agreed = noIndex;
   for (const [i, run] of a.runs.entries()) {
     const same = b.runs[i];
@@ -537,7 +547,7 @@ function agreedUpTo(a: Log, b: Log): Index {
 }
 
 /** Creates a member that has just restarted, with its tick advance pending. */
-function createRestartedMember(id: NodeId, disk: PersistentState, rules: Rules): Member {
+function createRestartedMember(id: NodeId, disk: PersistentState, rules: RaftRules): Member {
   const { restartTicks, electionTick } = rules;
   const isAtOnce = restartTicks === "electionTickLess1AtOnce";
   const isLate = restartTicks === "electionTickLess2OncePeersConnect";
@@ -554,9 +564,9 @@ export function createFollowerNode(
   id: NodeId,
   at: Term,
   lead: NodeId,
-  log: Log,
-  commit: Index,
-  rules: Rules,
+  log: RaftLog,
+  commit: LogIndex,
+  rules: RaftRules,
 ): NodeState {
   return { ...createNode(id, { term: at, vote: lead, commit, log }, rules, "open"), lead };
 }
@@ -565,10 +575,10 @@ export function createFollowerNode(
 export function createLeaderNode(
   id: NodeId,
   at: Term,
-  log: Log,
-  commit: Index,
-  progress: (peer: NodeId) => Progress,
-  rules: Rules,
+  log: RaftLog,
+  commit: LogIndex,
+  progress: (peer: NodeId) => PeerProgress,
+  rules: RaftRules,
 ): NodeState {
   const node = createNode(id, { term: at, vote: id, commit, log }, rules, "open");
   const { voters, learners } = membershipOf(node, rules);
@@ -578,19 +588,20 @@ export function createLeaderNode(
 
 export const createReplicatingProgress = (
   peer: NodeId,
-  match: Index,
+  match: LogIndex,
   recentActive: boolean,
-): Progress => peers.becomeReplicate({ ...peers.createProgress(peer, match, match), recentActive });
+): PeerProgress =>
+  peers.becomeReplicate({ ...peers.createPeerProgress(peer, match, match), recentActive });
 
 /** Returns the progress of a peer that has not responded to a probe. */
-const createProbingProgress = (peer: NodeId, match: Index): Progress => ({
+const createProbingProgress = (peer: NodeId, match: LogIndex): PeerProgress => ({
   ...createReplicatingProgress(peer, match, false),
   state: "probe",
   paused: true,
 });
 
 /** 3.1 leaves a leader's own progress in the state "probe"; no rule reads that. */
-const ownProgress = (id: NodeId, match: Index, rules: Rules): Progress => ({
+const ownProgress = (id: NodeId, match: LogIndex, rules: RaftRules): PeerProgress => ({
   ...createReplicatingProgress(id, match, false),
   state: rules.newLeader === "3.1" ? "probe" : "replicate",
 });

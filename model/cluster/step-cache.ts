@@ -1,26 +1,30 @@
 /** Memoizes a member's steps by node state and input. */
 
-import { summarizeStep } from "./effect.ts";
-import type { StepSummary } from "./effect.ts";
+import { summarizeStep } from "./member-transition.ts";
+import type { StepSummary } from "./member-transition.ts";
 import type { StateInterners } from "./member.ts";
-import type { TimeoutDraws, InputWithoutDraws, Step } from "../raft/inputs.ts";
-import { createSharedValues } from "./sharing.ts";
-import type { Rules } from "../raft/rules.ts";
+import type { TimeoutDraws, InputWithoutTimeoutDraws, RaftStepResult } from "../raft/inputs.ts";
+import { createHashConsTables } from "./hash-consing.ts";
+import type { RaftRules } from "../raft/rules.ts";
 import type { NodeState } from "../raft/node.ts";
-import { step } from "../raft/step.ts";
-import { findModuleTransitions, selectTickBranches, sumExpiryProbability } from "./modules.ts";
-import type { TimeoutBranch } from "./modules.ts";
+import { stepNode } from "../raft/step.ts";
+import {
+  findModuleTransitions,
+  selectTickBranches,
+  sumExpiryProbability,
+} from "./variant-modules.ts";
+import type { TimeoutBranch } from "./variant-modules.ts";
 
 export interface StepOutcome {
   readonly draws: TimeoutDraws;
-  readonly step: Step;
+  readonly step: RaftStepResult;
   readonly result: StepSummary;
   /** The probabilities of all outcomes of an input add up to 1. */
   readonly probability: number;
 }
 
 export interface StepCache {
-  readonly outcomes: (node: NodeState, input: InputWithoutDraws) => readonly StepOutcome[];
+  readonly outcomes: (node: NodeState, input: InputWithoutTimeoutDraws) => readonly StepOutcome[];
   /**
    * For a variant module, the probability that the next tick has `fires: true`. It is 0 if the tick
    * leaves no choice. Returns null for built-in rules.
@@ -32,24 +36,24 @@ export interface StepCache {
 
 /** Creates a cache of steps. With "eager" timeouts, each possible draw is a separate outcome. */
 export function createStepCache(
-  memberRules: readonly Rules[],
+  memberRules: readonly RaftRules[],
   timeouts: "lazy" | "eager",
   names: StateInterners,
   normalizedFromTerm: number | null = null,
 ): StepCache {
   /** Indexed by interned node id, then by input. */
   const known: Map<number | string, readonly StepOutcome[]>[] = [];
-  const shared = createSharedValues();
+  const shared = createHashConsTables();
   let runs = 0;
-  const rulesOf = ({ id }: NodeState): Rules => rulesForMember(memberRules, id - 1);
+  const rulesOf = ({ id }: NodeState): RaftRules => rulesForMember(memberRules, id - 1);
   const run: RunStep = (node, input, draws) => {
     runs += 1;
-    return step(node, { ...input, draws }, rulesOf(node));
+    return stepNode(node, { ...input, draws }, rulesOf(node));
   };
   const module = findModuleTransitions(rulesForMember(memberRules, 0));
   const options = { timeouts, normalizedFromTerm };
   const expiryByNode: number[] = [];
-  function branchesOf(node: NodeState, input: InputWithoutDraws): readonly TimeoutBranch[] {
+  function branchesOf(node: NodeState, input: InputWithoutTimeoutDraws): readonly TimeoutBranch[] {
     if (module === null) {
       const choices = timeouts === "lazy" ? openDraws : everyDraw(node, input, rulesOf(node), run);
       return choices.map((draws) => ({
@@ -89,13 +93,17 @@ export function createStepCache(
   };
 }
 
-export function rulesForMember(memberRules: readonly Rules[], processIndex: number): Rules {
+export function rulesForMember(memberRules: readonly RaftRules[], processIndex: number): RaftRules {
   const rules = memberRules[processIndex];
   if (rules === undefined) throw new Error(`there is no slot ${processIndex}`);
   return rules;
 }
 
-type RunStep = (node: NodeState, input: InputWithoutDraws, draws: TimeoutDraws) => Step;
+type RunStep = (
+  node: NodeState,
+  input: InputWithoutTimeoutDraws,
+  draws: TimeoutDraws,
+) => RaftStepResult;
 
 const openDraws: readonly TimeoutDraws[] = ["open"];
 
@@ -104,8 +112,8 @@ const maxDraws = 4;
 
 function everyDraw(
   node: NodeState,
-  input: InputWithoutDraws,
-  rules: Rules,
+  input: InputWithoutTimeoutDraws,
+  rules: RaftRules,
   run: RunStep,
 ): readonly TimeoutDraws[] {
   const first = rules.electionTick;
@@ -123,7 +131,7 @@ function everyDraw(
 }
 
 /** Returns the cache key of an input other than a message. */
-function inputKey(input: Exclude<InputWithoutDraws, { readonly kind: "deliver" }>): string {
+function inputKey(input: Exclude<InputWithoutTimeoutDraws, { readonly kind: "deliver" }>): string {
   switch (input.kind) {
     case "tick":
       return `tick ${input.fires}`;

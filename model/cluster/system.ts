@@ -3,7 +3,7 @@
 import type {
   applySharedEffect,
   SharedEffect,
-  Environment,
+  ClusterEnvironment,
   EnvironmentObservation,
 } from "./environment.ts";
 import type { Member, MemberObservation, isLinkUp } from "./member.ts";
@@ -12,46 +12,46 @@ import type { Message } from "../raft/message.ts";
 import type { StepCache } from "./step-cache.ts";
 import type { SearchConfig } from "./config.ts";
 import type { MemberIdentity } from "./scenarios.ts";
-import type { Rules } from "../raft/rules.ts";
-import type { MemberTransition } from "./effect.ts";
+import type { RaftRules } from "../raft/rules.ts";
+import type { MemberTransition } from "./member-transition.ts";
 
 /** A cluster with its rules, scenario and search configuration. It is a `TransitionSystem`. */
-export interface Cluster {
+export interface ClusterTransitionSystem {
   readonly name: string;
   readonly processCount: number;
   readonly members: readonly MemberIdentity[];
   readonly initial: readonly [
-    { readonly localStates: readonly Member[]; readonly shared: Environment },
+    { readonly localStates: readonly Member[]; readonly shared: ClusterEnvironment },
   ];
   readonly localStateKey: (member: Member) => string;
   readonly compactLocalStateKey: (member: Member) => string;
-  readonly sharedKey: (environment: Environment) => string;
+  readonly sharedKey: (environment: ClusterEnvironment) => string;
   readonly messageKey: (message: Message) => string;
   readonly sharedEffectKey: (sharedEffect: SharedEffect) => string;
-  readonly transitions: (processIndex: number, member: Member) => MemberTransitions;
+  readonly transitions: (processIndex: number, member: Member) => EnabledMemberTransitions;
   readonly guard: (
-    environment: Environment,
+    environment: ClusterEnvironment,
     sharedEffect: SharedEffect,
   ) => ReturnType<typeof applySharedEffect>;
-  readonly view: (environment: Environment) => number;
+  readonly view: (environment: ClusterEnvironment) => number;
   readonly receive: (processIndex: number, member: Member, message: Message) => MemberReceiveResult;
   /** Null if no canonicalizing reduction applies. */
   readonly canonical: ClusterCanonicalizer | null;
   readonly observe: (processIndex: number, member: Member) => MemberObservation;
-  readonly observeShared: (environment: Environment) => EnvironmentObservation;
+  readonly observeShared: (environment: ClusterEnvironment) => EnvironmentObservation;
   readonly actionKinds: readonly string[];
   readonly bounds: readonly string[];
   readonly steps: StepCache;
   /** Tests whether a member's link state allows a message. */
   readonly carries: typeof isLinkUp;
   readonly hasHeard: typeof hasHeardLeaderOrCandidate;
-  readonly rules: Rules;
+  readonly rules: RaftRules;
   /** The rules of each member, including overrides. */
-  readonly memberRules: readonly Rules[];
+  readonly memberRules: readonly RaftRules[];
   /** The configured abstraction, or "none" if that would be unsound. */
   readonly abstraction: NonNullable<SearchConfig["reductions"]["abstraction"]>;
   /** This cluster without the normalization of members after each step, for traces; absent if there is none. */
-  readonly unreduced?: Cluster;
+  readonly unreduced?: ClusterTransitionSystem;
 }
 
 export interface MemberReceiveResult {
@@ -71,7 +71,7 @@ export interface MemberRelabelling {
   readonly processIndexes?: readonly number[];
   /** If the canonical form is ambiguous, the relabelling to the second candidate. */
   readonly other?: MemberRelabelling;
-  readonly applyShared?: (environment: Environment) => Environment;
+  readonly applyShared?: (environment: ClusterEnvironment) => ClusterEnvironment;
 }
 
 export interface ClusterCanonicalizer {
@@ -81,7 +81,7 @@ export interface ClusterCanonicalizer {
   readonly symmetries: readonly MemberRelabelling[];
 }
 
-export interface MemberTransitions {
+export interface EnabledMemberTransitions {
   readonly transitions: readonly MemberTransition[];
   /** The index of the ample transition (see partial-order.ts), or null. */
   readonly ample: number | null;

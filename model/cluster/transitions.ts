@@ -2,31 +2,31 @@
 
 import { edgeLabelBits } from "./edge-labels.ts";
 import type { SharedEffect, BudgetKind } from "./environment.ts";
-import type { Action } from "./actions.ts";
+import type { ClusterAction } from "./actions.ts";
 import {
   createMemberTransition,
   crashMember,
-  emptySharedEffect,
+  createEmptySharedEffect,
   noSideEffects,
-  spendBudgetEffect,
+  createBudgetSpendingEffect,
   createEnvironmentTransition,
-} from "./effect.ts";
-import type { SideEffects, MemberTransition } from "./effect.ts";
+} from "./member-transition.ts";
+import type { StepSideEffects, MemberTransition } from "./member-transition.ts";
 import { listTimerExpiries } from "./free-timers.ts";
 import {
-  ageInbox,
-  findDeliverableIndexes,
-  hasLead,
-  mayTick,
-  withLinkState,
+  ageInboxMessages,
+  findDeliverableInboxPositions,
+  knowsLeader,
+  canTickWithinDelayBound,
+  setLinkBroken,
   dequeueMessage,
 } from "./member.ts";
 import type { Member } from "./member.ts";
-import type { InputWithoutDraws, Undrawn } from "../raft/inputs.ts";
+import type { InputWithoutTimeoutDraws, WithoutTimeoutDraws } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
 import { nextReadRequest } from "./reads.ts";
 import type { SearchConfig } from "./config.ts";
-import type { Rules } from "../raft/rules.ts";
+import type { RaftRules } from "../raft/rules.ts";
 import type { FaultConfig } from "./scenarios.ts";
 import { hasHeardLeaderOrCandidate, maxElectionTimeout } from "../raft/election.ts";
 import { lastIndex } from "../raft/log.ts";
@@ -36,13 +36,13 @@ import { noIndex } from "../raft/ids.ts";
 import type { ConfChange, NodeState } from "../raft/node.ts";
 import type { StepCache } from "./step-cache.ts";
 import { rulesForMember } from "./step-cache.ts";
-import type { MemberTransitions } from "./system.ts";
+import type { EnabledMemberTransitions } from "./system.ts";
 
 export interface TransitionContext {
-  readonly memberRules: readonly Rules[];
+  readonly memberRules: readonly RaftRules[];
   readonly searchConfig: SearchConfig;
   readonly steps: StepCache;
-  readonly ampleOf: AmpleSelector;
+  readonly ampleOf: AmpleTransitionSelector;
   /** Tests whether the member may crash, restart or be isolated. */
   readonly isTarget: (processIndex: number) => boolean;
   /** Tests for a nonzero initial budget. Without one, a transition is omitted and hits no bound. */
@@ -54,7 +54,7 @@ export interface TransitionContext {
 }
 
 /** Returns the index of an ample transition (reductions/partial-order.ts), or null. */
-export type AmpleSelector = (
+export type AmpleTransitionSelector = (
   processIndex: number,
   member: Member,
   transitions: readonly MemberTransition[],
@@ -66,7 +66,7 @@ export function listMemberTransitions(
   processIndex: number,
   member: Member,
   context: TransitionContext,
-): MemberTransitions {
+): EnabledMemberTransitions {
   if (!member.up)
     return { transitions: listRestarts(processIndex, member, context), ample: null, refused: [] };
   if (member.advancing) {
@@ -79,7 +79,7 @@ export function listMemberTransitions(
   }
   if (member.paused !== undefined)
     return listPausedTransitions(processIndex, member, member.paused);
-  const tickable = mayTick(member, context.searchConfig);
+  const tickable = canTickWithinDelayBound(member, context.searchConfig);
   const transitions = [
     ...(tickable ? listTicks(processIndex, member, context) : []),
     ...listDeliveries(processIndex, member, context),
@@ -98,10 +98,10 @@ export function listMemberTransitions(
 function expandStep(
   processIndex: number,
   member: Member,
-  input: InputWithoutDraws,
-  effects: SideEffects,
+  input: InputWithoutTimeoutDraws,
+  effects: StepSideEffects,
   { steps }: TransitionContext,
-  action: Undrawn<Action>,
+  action: WithoutTimeoutDraws<ClusterAction>,
 ): readonly MemberTransition[] {
   return steps
     .outcomes(member.node, input)
@@ -123,7 +123,7 @@ function listTicks(
 ): readonly MemberTransition[] {
   if (context.searchConfig.network.timers === "free")
     return ticksAtAnyTime(processIndex, member, context);
-  const older = ageInbox(member, context.searchConfig);
+  const older = ageInboxMessages(member, context.searchConfig);
   const effects = { ...noSideEffects, clock: "ticks" } as const;
   const ticked = listExpiryChoices(member, context).flatMap((fires) =>
     expandStep(processIndex, older, { kind: "tick", fires }, effects, context, {
@@ -208,7 +208,7 @@ function listDeliveries(
   const isTwice = context.isPossible("dups");
   const kinds = isTwice ? (["deliver", "duplicate"] as const) : (["deliver"] as const);
   return kinds.flatMap((kind) =>
-    findDeliverableIndexes(member, context.searchConfig).flatMap((position) =>
+    findDeliverableInboxPositions(member, context.searchConfig).flatMap((position) =>
       delivery(processIndex, member, position, kind, context),
     ),
   );
@@ -240,8 +240,8 @@ function listLosses(
   context: TransitionContext,
 ): readonly MemberTransition[] {
   if (!context.isPossible("losses")) return [];
-  const sharedEffect = spendBudgetEffect(processIndex, "losses", 1);
-  return findDeliverableIndexes(member, context.searchConfig).map((position) => {
+  const sharedEffect = createBudgetSpendingEffect(processIndex, "losses", 1);
+  return findDeliverableInboxPositions(member, context.searchConfig).map((position) => {
     const message = messageAt(member, position);
     const action = { kind: "lose", member: member.node.id, message } as const;
     return createEnvironmentTransition(action, dequeueMessage(member, position), sharedEffect);
@@ -255,13 +255,16 @@ function listClientRequests(
   context: TransitionContext,
 ): readonly MemberTransition[] {
   const { node } = member;
-  const mayPropose = context.isPossible("proposals") && hasLead(node);
+  const mayPropose = context.isPossible("proposals") && knowsLeader(node);
   const mayTransfer = context.isPossible("transfers") && node.role === "leader";
   const targets = rulesForMember(context.memberRules, processIndex).members.filter(
     (to) => mayTransfer && to !== node.id,
   );
-  const request = (input: InputWithoutDraws, spends: BudgetKind, action: Undrawn<Action>) =>
-    expandStep(processIndex, member, input, { ...noSideEffects, spends }, context, action);
+  const request = (
+    input: InputWithoutTimeoutDraws,
+    spends: BudgetKind,
+    action: WithoutTimeoutDraws<ClusterAction>,
+  ) => expandStep(processIndex, member, input, { ...noSideEffects, spends }, context, action);
   const proposed = mayPropose
     ? request({ kind: "propose" }, "proposals", { kind: "propose", member: node.id })
     : [];
@@ -355,7 +358,7 @@ function listFaults(
   // With flapping links, unlimited faults apply to those links only.
   const mayBreak = unlimitedFaults !== true || flappingLinks === undefined;
   const breaking = (spends: "partitions" | "heals", taken: number): SharedEffect => ({
-    ...spendBudgetEffect(processIndex, spends, taken),
+    ...createBudgetSpendingEffect(processIndex, spends, taken),
     spends: unlimitedFaults === true ? null : spends,
   });
   const mayConnect = member.owedTicks > 0 && !member.cut;
@@ -365,7 +368,7 @@ function listFaults(
     return linkFaults(processIndex, member, context);
   const waiting = member.inbox.length;
   const stops: SharedEffect = {
-    ...spendBudgetEffect(processIndex, "crashes", waiting),
+    ...createBudgetSpendingEffect(processIndex, "crashes", waiting),
     clock: "stops",
   };
   const cutOff = { ...member, cut: true, waitedTicks: 0, inbox: [] };
@@ -403,13 +406,13 @@ function linkFaults(
       : (["cut", "partitions"] as const);
     if (!context.isPossible(spends)) return [];
     const sharedEffect: SharedEffect = {
-      ...emptySharedEffect(processIndex),
+      ...createEmptySharedEffect(processIndex),
       clock: "waits",
       spends: unlimitedFaults === true ? null : spends,
     };
     const action = { kind, member: member.node.id, link } as const;
     return [
-      createEnvironmentTransition(action, withLinkState(member, link, !isBroken), sharedEffect),
+      createEnvironmentTransition(action, setLinkBroken(member, link, !isBroken), sharedEffect),
     ];
   });
 }
@@ -422,16 +425,20 @@ function listPausedTransitions(
   processIndex: number,
   member: Member,
   ticks: number,
-): MemberTransitions {
+): EnabledMemberTransitions {
   const resumed = { ...member, paused: undefined };
   const [kind, localState, sharedEffect]: [MemberTransition["kind"], Member, SharedEffect] =
     ticks > 0
       ? [
           "pause",
           { ...member, paused: ticks - 1 },
-          { ...emptySharedEffect(processIndex), clock: "ticks" },
+          { ...createEmptySharedEffect(processIndex), clock: "ticks" },
         ]
-      : ["resume", resumed, { ...emptySharedEffect(processIndex), inFlight: member.inbox.length }];
+      : [
+          "resume",
+          resumed,
+          { ...createEmptySharedEffect(processIndex), inFlight: member.inbox.length },
+        ];
   const transition = createEnvironmentTransition(
     { kind, member: member.node.id },
     localState,

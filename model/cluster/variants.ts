@@ -84,7 +84,7 @@ const hashicorp13: VersionRules = {
   changeNeeds: "ownTermCommitted",
 };
 
-export interface Variant {
+export interface RaftVariant {
   readonly name: string;
   readonly description: string;
   readonly rules: VersionRules;
@@ -92,14 +92,14 @@ export interface Variant {
   readonly caughtBy: string | null;
 }
 
-const variant = (name: string, description: string, rules: VersionRules): Variant => ({
+const variant = (name: string, description: string, rules: VersionRules): RaftVariant => ({
   name,
   description,
   rules,
   caughtBy: null,
 });
 
-export const variants: readonly Variant[] = [
+export const etcdVariants: readonly RaftVariant[] = [
   variant("etcd-3.1.4", "The incident's version: check-quorum, no pre-vote.", etcd314Rules),
   variant(
     "etcd-3.1.4+lead-fix",
@@ -173,7 +173,7 @@ export const variants: readonly Variant[] = [
 ];
 
 /** Variants of other Raft libraries. Commands include them only when they are named. */
-export const nonEtcdVariants: readonly Variant[] = [
+export const nonEtcdVariants: readonly RaftVariant[] = [
   variant(
     "hashicorp-raft-1.3",
     "The library of Consul, Nomad and Vault before pre-vote.",
@@ -186,7 +186,11 @@ export const nonEtcdVariants: readonly Variant[] = [
 ];
 
 /** Returns a version with PreVote, and its variants without PreVote, tick advance, or both. */
-function withOptions(name: string, description: string, rules: VersionRules): readonly Variant[] {
+function withOptions(
+  name: string,
+  description: string,
+  rules: VersionRules,
+): readonly RaftVariant[] {
   const noPreVote = { ...rules, preVote: false };
   const noAdvance = "--initial-election-tick-advance=false";
   return [
@@ -262,7 +266,7 @@ const releases: Readonly<
 };
 
 /** The highest patch number of each minor version that the table above is known to describe. */
-export const latestKnownPatches: Readonly<Record<string, number>> = {
+export const latestKnownPatchVersions: Readonly<Record<string, number>> = {
   "3.1": 20,
   "3.2": 32,
   "3.3": 27,
@@ -275,11 +279,11 @@ export const latestKnownPatches: Readonly<Record<string, number>> = {
  * Resolves a release such as "etcd-3.4.41", "3.5.9" or "etcd-3.6.2+no-tick-advance". Returns null
  * if its version is not modelled.
  */
-export function findReleaseVariant(name: string): Variant | null {
+export function findReleaseVariant(name: string): RaftVariant | null {
   const [, minor = "", patch, options = ""] =
     /^(?:etcd-|v)?(3\.\d+)\.(\d+)([+-].+)?$/.exec(name) ?? [];
   const version = releases[minor];
-  const base = variants.find((variant) => variant.name === `${version?.like ?? ""}${options}`);
+  const base = etcdVariants.find((variant) => variant.name === `${version?.like ?? ""}${options}`);
   const isMixed = version?.like !== `etcd-${minor}` && options !== "";
   if (version === undefined || base === undefined || isMixed) return null;
   const changed = version.changed.findLast(({ from }) => from <= Number(patch));
@@ -295,7 +299,7 @@ export function findReleaseVariant(name: string): Variant | null {
 export const leaseReadsSuffix = "+lease-reads";
 
 /** Returns the variant with lease-based reads, which etcd's server does not use. */
-export const withLeaseReads = <One extends Variant>(variant: One): One => ({
+export const withLeaseReads = <One extends RaftVariant>(variant: One): One => ({
   ...variant,
   name: `${variant.name}${leaseReadsSuffix}`,
   rules: { ...variant.rules, readOnly: "leaseBased" },
@@ -303,7 +307,7 @@ export const withLeaseReads = <One extends Variant>(variant: One): One => ({
 
 /* Mutants, each of which has one deliberate bug. */
 
-export interface Mutant extends Variant {
+export interface MutantVariant extends RaftVariant {
   readonly caughtBy: string;
   /** A scenario in which the exact search violates `caughtBy`. It is never chosen by default. */
   readonly scenario: ScenarioName;
@@ -318,12 +322,12 @@ function mutant(
   caughtBy: string,
   scenario: ScenarioName,
   rules: VersionRules,
-): Mutant {
+): MutantVariant {
   const name = `mutant:${bug.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
   return { name, description, caughtBy, scenario, rules: { ...rules, bug } };
 }
 
-export const mutants: readonly Mutant[] = [
+export const mutantVariants: readonly MutantVariant[] = [
   mutant(
     "voteNotKeptOverRestart",
     "A restarted member has forgotten for whom it voted.",

@@ -1,7 +1,7 @@
 /** The events of a step. Each corresponds to one log line of etcd and holds its fields. */
 
-import type { ConfChange, Progress, Role } from "./node.ts";
-import type { Index, NodeId, Term } from "./ids.ts";
+import type { ConfChange, PeerProgress, Role } from "./node.ts";
+import type { LogIndex, NodeId, Term } from "./ids.ts";
 import type { MessageType } from "./message.ts";
 
 /** The fields of all events. Each event has `node`, the member that prints the line, and some others. */
@@ -12,16 +12,16 @@ interface Fields {
   readonly role: Role;
   readonly vote: NodeId;
   readonly lead: NodeId;
-  readonly commit: Index;
-  readonly applied: Index;
+  readonly commit: LogIndex;
+  readonly applied: LogIndex;
   /** The last entry of its log, or the one that a line is about. */
   readonly logTerm: Term;
-  readonly index: Index;
-  readonly lastIndex: Index;
+  readonly index: LogIndex;
+  readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  readonly firstIndex: Index;
+  readonly firstIndex: LogIndex;
   /** The first index that would not be on disk. */
-  readonly offset: Index;
+  readonly offset: LogIndex;
   readonly existingTerm: Term;
   readonly conflictingTerm: Term;
   /** The fields of a sent or received message. */
@@ -29,7 +29,7 @@ interface Fields {
   readonly to: NodeId;
   readonly messageTerm: Term;
   readonly messageLogTerm: Term;
-  readonly messageIndex: Index;
+  readonly messageIndex: LogIndex;
   /** The remaining ticks of the lease. */
   readonly remaining: number;
   readonly quorum: number;
@@ -55,14 +55,14 @@ export type VoteLogFields = VoteRequest &
 
 /** A peer's progress, as the leader logs it. */
 export interface ProgressLogFields extends With<"peer"> {
-  readonly match: Index;
-  readonly next: Index;
-  readonly state: Progress["state"];
+  readonly match: LogIndex;
+  readonly next: LogIndex;
+  readonly state: PeerProgress["state"];
   readonly isLearner: boolean;
   /** Whether appends to this peer are paused. */
   readonly waiting: boolean;
   /** Zero if no snapshot is pending. */
-  readonly pendingSnapshot: Index;
+  readonly pendingSnapshot: LogIndex;
   readonly recentActive: boolean;
   /** Appends in flight, and whether they fill the window. */
   readonly inflights: number;

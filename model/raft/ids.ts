@@ -1,12 +1,12 @@
 /** Branded number types for terms, log indexes and member ids, and their arithmetic. */
 
 export type Term = number & { readonly __brand: "Term" };
-export type Index = number & { readonly __brand: "Index" };
+export type LogIndex = number & { readonly __brand: "Index" };
 /** A member number, counted from 1. As in etcd, 0 (`noNode`) means none. */
 export type NodeId = number & { readonly __brand: "NodeId" };
 
 export const asTerm = (value: number): Term => value as Term;
-export const asIndex = (value: number): Index => value as Index;
+export const asIndex = (value: number): LogIndex => value as LogIndex;
 export const asNodeId = (value: number): NodeId => value as NodeId;
 
 export const noNode = asNodeId(0);
@@ -15,9 +15,9 @@ export const noTerm = asTerm(0);
 export const noIndex = asIndex(0);
 
 export const nextTerm = (value: Term): Term => asTerm(value + 1);
-export const nextIndex = (value: Index): Index => asIndex(value + 1);
-export const previousIndex = (value: Index): Index => asIndex(value - 1);
-export const indexAfter = (value: Index, count: number): Index => asIndex(value + count);
-export const countEntriesBetween = (before: Index, last: Index): number => last - before;
-export const minIndex = (a: Index, b: Index): Index => (a < b ? a : b);
-export const maxIndex = (a: Index, b: Index): Index => (a > b ? a : b);
+export const nextIndex = (value: LogIndex): LogIndex => asIndex(value + 1);
+export const previousIndex = (value: LogIndex): LogIndex => asIndex(value - 1);
+export const addToIndex = (value: LogIndex, count: number): LogIndex => asIndex(value + count);
+export const countEntriesBetween = (before: LogIndex, last: LogIndex): number => last - before;
+export const minIndex = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);
+export const maxIndex = (a: LogIndex, b: LogIndex): LogIndex => (a > b ? a : b);

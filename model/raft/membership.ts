@@ -4,10 +4,10 @@
  */
 
 import { quorumSize } from "./node.ts";
-import type { ConfChange, Log, Membership, NodeState } from "./node.ts";
-import type { Index, NodeId } from "./ids.ts";
+import type { ConfChange, RaftLog, Membership, NodeState } from "./node.ts";
+import type { LogIndex, NodeId } from "./ids.ts";
 import { entriesAfter, lastIndex, termAt } from "./log.ts";
-import type { Rules, ClusterSettings, VersionRules } from "./rules.ts";
+import type { RaftRules, ClusterSettings, VersionRules } from "./rules.ts";
 
 type Counting = ClusterSettings & Pick<VersionRules, "changeCounts">;
 
@@ -19,7 +19,7 @@ export function membershipOf(
   return membershipAt(log, at) ?? { voters: members, learners: [] };
 }
 
-function membershipAt(log: Log, at: Index): Membership | undefined {
+function membershipAt(log: RaftLog, at: LogIndex): Membership | undefined {
   const { last, membership } = log.base;
   if (membership === undefined) return undefined;
   const changes = changesWithin(log, last, at);
@@ -30,7 +30,7 @@ export const votersOf = (node: NodeState, settings: Counting): readonly NodeId[]
   membershipOf(node, settings).voters;
 
 /** Returns the size of a majority of the voters (Raft §5.2, §5.3). */
-export const voterQuorumSize = (node: NodeState, rules: Rules): number =>
+export const voterQuorumSize = (node: NodeState, rules: RaftRules): number =>
   quorumSize(votersOf(node, rules).length) - (rules.bug === "minorityQuorum" ? 1 : 0);
 
 /** Tests whether the member is a voter, and so may campaign (raft.go `promotable`). */
@@ -39,17 +39,21 @@ export const isPromotable = (node: NodeState, settings: Counting): boolean =>
 
 interface ChangeAt {
   readonly change: ConfChange;
-  readonly at: Index;
+  readonly at: LogIndex;
 }
 
 /** Returns the changes after one index, up to and including another. */
-const changesWithin = ({ runs }: Log, after: Index, to: Index): readonly ChangeAt[] =>
+const changesWithin = ({ runs }: RaftLog, after: LogIndex, to: LogIndex): readonly ChangeAt[] =>
   runs.flatMap(({ change, last }) =>
     change !== undefined && last > after && last <= to ? [{ change, at: last }] : [],
   );
 
 /** Returns the committed but unapplied changes, which block a campaign (raft.go `hup`). */
-export const unappliedChanges = ({ log, applied, commit }: NodeState): readonly ChangeAt[] =>
+export const listUnappliedConfChanges = ({
+  log,
+  applied,
+  commit,
+}: NodeState): readonly ChangeAt[] =>
   applied === undefined ? [] : changesWithin(log, applied, commit);
 
 /** Applies a change. Adding a voter as a learner demotes it, which etcd's server never requests. */
@@ -71,7 +75,7 @@ function applyConfChange(
 }
 
 /** Returns the log, compacted up to and including an index. */
-export function compactLog(log: Log, to: Index): Log {
+export function compactLog(log: RaftLog, to: LogIndex): RaftLog {
   const membership = membershipAt(log, to);
   const base = { term: termAt(log, to), last: to };
   return {

@@ -1,7 +1,7 @@
 /** Raft messages, as in raftpb. */
 
-import type { CompactionPoint, Membership, NodeState, EntryRun } from "./node.ts";
-import type { Index, NodeId, Term } from "./ids.ts";
+import type { CompactionPoint, Membership, NodeState, LogEntryRun } from "./node.ts";
+import type { LogIndex, NodeId, Term } from "./ids.ts";
 import { noIndex, noTerm } from "./ids.ts";
 
 export const messageTypes = [
@@ -32,12 +32,12 @@ export interface Message {
   /** 0 for MsgProp, MsgReadIndex and a local MsgTransferLeader. */
   readonly term: Term;
   readonly logTerm: Term;
-  readonly index: Index;
-  readonly commit: Index;
+  readonly index: LogIndex;
+  readonly commit: LogIndex;
   readonly reject: boolean;
-  readonly rejectHint: Index;
+  readonly rejectHint: LogIndex;
   /** MsgApp: the entries after `index`, as runs. MsgProp: its one entry, if that changes the membership. */
-  readonly entries: readonly EntryRun[];
+  readonly entries: readonly LogEntryRun[];
   /**
    * "CampaignTransfer" in the vote requests of a leader transfer. In heartbeats, ReadIndex messages
    * and their responses, it identifies the read.

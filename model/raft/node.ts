@@ -1,24 +1,24 @@
 /** One member's raft state: etcd's `raft` struct (raft.go), as far as this model goes. */
 
-import type { Term, Index, NodeId } from "./ids.ts";
+import type { Term, LogIndex, NodeId } from "./ids.ts";
 
 export type Role = "follower" | "candidate" | "preCandidate" | "leader";
 
 /** A leader's view of one member's replication progress (progress.go). */
-export interface Progress {
+export interface PeerProgress {
   readonly id: NodeId;
-  readonly match: Index;
-  readonly next: Index;
+  readonly match: LogIndex;
+  readonly next: LogIndex;
   readonly state: "probe" | "replicate" | "snapshot";
   /** 3.1: `Paused`; 3.4: `ProbeSent`. */
   readonly paused: boolean;
   readonly recentActive: boolean;
   /** The last index of each append in flight, oldest first. */
-  readonly inflights: readonly Index[];
+  readonly inflights: readonly LogIndex[];
   /** 3.6 only: the commit index last sent to it, absent before the first append or heartbeat. */
-  readonly sentCommit?: Index;
+  readonly sentCommit?: LogIndex;
   /** The index of the snapshot sent to it, while it needs one. */
-  readonly pendingSnapshot?: Index;
+  readonly pendingSnapshot?: LogIndex;
 }
 
 export interface ReceivedVote {
@@ -27,7 +27,7 @@ export interface ReceivedVote {
 }
 
 type Scalar = number | boolean | string;
-export type OwnState = Readonly<Record<string, Scalar | readonly Scalar[]>>;
+export type VariantModuleState = Readonly<Record<string, Scalar | readonly Scalar[]>>;
 
 export interface NodeState {
   readonly id: NodeId;
@@ -47,24 +47,24 @@ export interface NodeState {
   /** The upper end of an open timeout, if a variant module has made it differ from etcd's. */
   readonly maxTimeout?: number;
   /** The volatile state of a variant module. It is absent while it has its initial value. */
-  readonly own?: OwnState;
+  readonly own?: VariantModuleState;
   /** The responses to the current campaign, sorted by member. */
   readonly votes: readonly ReceivedVote[];
   readonly leadTransferee: NodeId;
   /** 3.4 only; 0 under 3.1, whose `pendingConf` is always false here. */
-  readonly pendingConfIndex: Index;
-  readonly commit: Index;
+  readonly pendingConfIndex: LogIndex;
+  readonly commit: LogIndex;
   /** The applied index. It is tracked only if the membership can change. */
-  readonly applied?: Index;
-  readonly log: Log;
+  readonly applied?: LogIndex;
+  readonly log: RaftLog;
   /** On a leader, the progress of every member including itself, sorted by id. Otherwise empty. */
-  readonly progress: readonly Progress[];
+  readonly progress: readonly PeerProgress[];
   /** Outstanding ReadIndex requests, if any. */
-  readonly reads?: ReadOnlyState;
+  readonly reads?: ReadIndexQueue;
 }
 
 /** The state of read_only.go, and `pendingReadIndexMessages` of raft.go. */
-export interface ReadOnlyState {
+export interface ReadIndexQueue {
   /** Reads that await confirmation by a quorum, oldest first. */
   readonly pending: readonly PendingRead[];
   /** Reads that wait until the leader has committed an entry of its own term. */
@@ -82,7 +82,7 @@ export interface ReadRequest {
 
 export interface PendingRead extends ReadRequest {
   /** The commit index at the time of the request, which becomes the read index. */
-  readonly index: Index;
+  readonly index: LogIndex;
   /** The members that have acknowledged, in ascending order. */
   readonly acks: readonly NodeId[];
   /** The read's sequence number, or 0 if heartbeats carry request ids. */
@@ -92,9 +92,9 @@ export interface PendingRead extends ReadRequest {
 /* The log, as runs of entries of one term: a thousand entries cost no more than one. */
 
 /** Entries of one term, from the end of the run before up to and including index `last`. */
-export interface EntryRun {
+export interface LogEntryRun {
   readonly term: Term;
-  readonly last: Index;
+  readonly last: LogIndex;
   /** The membership change in its last entry. An entry that changes the membership always ends a run. */
   readonly change?: ConfChange;
 }
@@ -113,19 +113,19 @@ export interface Membership {
 
 export interface CompactionPoint {
   readonly term: Term;
-  readonly last: Index;
+  readonly last: LogIndex;
   /** If absent, all members are voters and the membership is fixed. */
   readonly membership?: Membership;
 }
 
 /** `base` is the position just before the first entry (etcd's compaction point). */
-export interface Log {
+export interface RaftLog {
   readonly base: CompactionPoint;
   /**
    * Ascending by `last` and by term; two runs have the same term only if a change ends the first. None
    * is empty.
    */
-  readonly runs: readonly EntryRun[];
+  readonly runs: readonly LogEntryRun[];
 }
 
 /** Returns the size of a majority of `members` members. */

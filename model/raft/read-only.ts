@@ -4,16 +4,16 @@
  */
 
 import { quorumSize } from "./node.ts";
-import type { NodeState, PendingRead, ReadRequest, ReadOnlyState } from "./node.ts";
+import type { NodeState, PendingRead, ReadRequest, ReadIndexQueue } from "./node.ts";
 import type { NodeId } from "./ids.ts";
 import { votersOf } from "./membership.ts";
-import type { Rules } from "./rules.ts";
+import type { RaftRules } from "./rules.ts";
 
 type Reader = { -readonly [Field in keyof NodeState]: NodeState[Field] };
 
-const none: ReadOnlyState = { pending: [], postponed: [], count: 0 };
+const none: ReadIndexQueue = { pending: [], postponed: [], count: 0 };
 
-function change(node: Reader, changed: Partial<ReadOnlyState>): void {
+function change(node: Reader, changed: Partial<ReadIndexQueue>): void {
   const reads = { ...none, ...node.reads, ...changed };
   if (reads.pending.length + reads.postponed.length + reads.count > 0) node.reads = reads;
   else delete node.reads;
@@ -26,7 +26,7 @@ function change(node: Reader, changed: Partial<ReadOnlyState>): void {
 export function addReadRequest(
   node: Reader,
   read: ReadRequest,
-  { heartbeatContext }: Rules,
+  { heartbeatContext }: RaftRules,
 ): string {
   const { pending, count } = node.reads ?? none;
   const isNumbered = heartbeatContext === "number";
@@ -54,7 +54,7 @@ export function receiveReadAck(
   node: Reader,
   from: NodeId,
   context: string,
-  rules: Rules,
+  rules: RaftRules,
 ): readonly PendingRead[] {
   const { pending } = node.reads ?? none;
   const isNumbered = rules.heartbeatContext === "number";

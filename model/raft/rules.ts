@@ -88,7 +88,7 @@ export const requiredRuleDefinitions = {
 };
 
 /** What changed after 3.4. The first value of each rule is that of 3.4, and the default. */
-export const post34RuleDefinitions = {
+export const ruleDefinitionsAfterEtcd34 = {
   refusalHint: rule(
     "3.5: what a refused append hints at: the last index, or the last at which the logs may agree, a term at a time.",
     "lastIndex",
@@ -262,7 +262,7 @@ export const nonEtcdRuleDefinitions = {
 
 /** The rules that a variant may omit. */
 export const optionalRuleDefinitions = {
-  ...post34RuleDefinitions,
+  ...ruleDefinitionsAfterEtcd34,
   ...readRuleDefinitions,
   ...nonEtcdRuleDefinitions,
 };
@@ -277,7 +277,7 @@ export interface VersionRules
     Partial<ValuesOf<typeof optionalRuleDefinitions>> {
   /** The mutation of a mutant, or null for a real version. */
   readonly bug: MutationName | null;
-  /** The hash of the variant module that replaces the built-in step (cluster/modules.ts). */
+  /** The hash of the variant module that replaces the built-in step (cluster/variant-modules.ts). */
   readonly module?: string;
 }
 
@@ -314,11 +314,11 @@ export interface ClusterSettings {
   readonly oneEntryPerAppend: boolean;
 }
 
-export type Rules = VersionRules & ClusterSettings;
+export type RaftRules = VersionRules & ClusterSettings;
 
 /** The rules and settings in which one member differs, as during a rolling upgrade. */
 export type MemberRuleOverrides = Partial<VersionRules & Pick<ClusterSettings, "electionTick">>;
 
 /** Returns the error for a dropped proposal, or null in 3.1, which only logs it. */
-export const proposalDroppedError = ({ wording }: Rules): string | null =>
+export const proposalDroppedError = ({ wording }: RaftRules): string | null =>
   wording === "3.1" ? null : "raft proposal dropped";

@@ -3,16 +3,16 @@
  * value disables the reduction, and a new field does not compile until it is listed.
  */
 
-import type { Budgets, SearchConfig } from "../cluster/config.ts";
+import type { FaultBudgets, SearchConfig } from "../cluster/config.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
-import type { Rules, VersionRules } from "../raft/rules.ts";
+import type { RaftRules, VersionRules } from "../raft/rules.ts";
 
 /**
  * Where each soundness argument stands. "numbers": canonical.ts. "names": symmetry.ts.
  * "ample": partial-order.ts. "timers": stable-leader.ts and idle-members.ts.
  * "messages": dead-messages.ts.
  */
-export type ReductionArgument = "numbers" | "names" | "ample" | "timers" | "messages";
+export type SoundnessArgumentName = "numbers" | "names" | "ample" | "timers" | "messages";
 
 type Known<Of> = {
   readonly [Field in Exclude<keyof Of, "module">]: readonly Required<Of>[Field][];
@@ -113,7 +113,7 @@ const unnumbered = [
   "appendWithoutConsistencyCheck",
 ] as const;
 
-const rulesKnown: Readonly<Record<ReductionArgument, Known<VersionRules>>> = {
+const rulesKnown: Readonly<Record<SoundnessArgumentName, Known<VersionRules>>> = {
   numbers: allRuleValues,
   names: { ...allRuleValues, bug: [...allRuleValues.bug, ...unnumbered] },
   ample: { ...allRuleValues, bug: [...allRuleValues.bug, ...unnumbered] },
@@ -122,7 +122,7 @@ const rulesKnown: Readonly<Record<ReductionArgument, Known<VersionRules>>> = {
 };
 
 /** Maps each fault or option to the reductions that remain sound with it. */
-type KnownBy<Names extends string> = Readonly<Record<Names, readonly ReductionArgument[]>>;
+type KnownBy<Names extends string> = Readonly<Record<Names, readonly SoundnessArgumentName[]>>;
 
 /** Every reduction supports these fields. */
 type StartFields =
@@ -151,7 +151,7 @@ const scenarioKnownBy: KnownBy<Exclude<keyof Scenario, StartFields>> = {
 };
 
 /** The reductions that remain sound with each budget. */
-const budgetsKnownBy: KnownBy<keyof Budgets> = {
+const budgetsKnownBy: KnownBy<keyof FaultBudgets> = {
   crashes: ["numbers", "names", "ample", "messages"],
   restarts: ["numbers", "names", "ample", "messages"],
   partitions: ["numbers", "names", "ample", "messages"],
@@ -177,8 +177,8 @@ const networkKnownBy: KnownBy<Exclude<keyof SearchConfig["network"], NetworkFiel
 
 /** Tests whether a reduction is sound for all members' rules, the scenario and the network. */
 export function isReductionApplicable(
-  reduction: ReductionArgument,
-  memberRules: readonly Rules[],
+  reduction: SoundnessArgumentName,
+  memberRules: readonly RaftRules[],
   scenario: Scenario,
   searchConfig: SearchConfig,
 ): boolean {
@@ -201,7 +201,7 @@ export function isReductionApplicable(
 
 /** Returns the first rule whose value the argument of this reduction does not cover, or null. */
 export function findUnsupportedRule(
-  reduction: ReductionArgument,
+  reduction: SoundnessArgumentName,
   rules: VersionRules,
 ): string | null {
   // Only the assumptions of term normalization are checked on the transitions of a module.

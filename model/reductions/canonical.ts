@@ -23,24 +23,30 @@
  */
 
 import { permuteEnvironment } from "../cluster/environment.ts";
-import type { Environment } from "../cluster/environment.ts";
+import type { ClusterEnvironment } from "../cluster/environment.ts";
 import { asIndex, noIndex, asTerm } from "../raft/ids.ts";
-import type { Log, NodeState, Progress, ReadOnlyState, EntryRun } from "../raft/node.ts";
-import type { Index, Term } from "../raft/ids.ts";
+import type {
+  RaftLog,
+  NodeState,
+  PeerProgress,
+  ReadIndexQueue,
+  LogEntryRun,
+} from "../raft/node.ts";
+import type { LogIndex, Term } from "../raft/ids.ts";
 import { mergeEntryRuns } from "../raft/log.ts";
 import { sortInbox } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";
 import type { Message } from "../raft/message.ts";
 import {
-  emptySignature,
-  computeRenumbering,
+  emptyNumberingSignature,
+  computeTermIndexRenumbering,
   committedEntryInCurrentTerm,
-  createSignatureFunction,
-} from "./numbering.ts";
-import type { TermIndexRenumbering } from "./numbering.ts";
+  createNumberingSignatureFunction,
+} from "./renumbering.ts";
+import type { TermIndexRenumbering } from "./renumbering.ts";
 import type { SearchConfig } from "../cluster/config.ts";
 import type { ClusterCanonicalizer, MemberRelabelling } from "../cluster/system.ts";
-import { sharedValuesFor } from "../cluster/sharing.ts";
+import { hashConsTablesFor } from "../cluster/hash-consing.ts";
 import { memoizeByObject, memoizeByString } from "../memoize.ts";
 import {
   computeMemberSortKey,
@@ -49,17 +55,17 @@ import {
   findSortingPermutation,
   sortKeyWithoutTimer,
 } from "./symmetry.ts";
-import type { SymmetryClasses, MemberSortKey, Permutation } from "./symmetry.ts";
-import type { Rules } from "../raft/rules.ts";
+import type { SymmetryClasses, MemberSortKey, MemberPermutation } from "./symmetry.ts";
+import type { RaftRules } from "../raft/rules.ts";
 import {
   isLosslessFifo,
   deliversBeforeNextTick,
   findStaleMembers,
   rejectsStalePreVotes,
-  summarizeStaleness,
+  summarizeLogStaleness,
   dropStalePreVotes,
 } from "./idle-members.ts";
-import type { StalenessSummary } from "./idle-members.ts";
+import type { LogStalenessSummary } from "./idle-members.ts";
 import type { StableLeaderReduction } from "./stable-leader.ts";
 
 /** Which reductions apply: to the numbers of terms and positions, and to the names of members. */
@@ -75,7 +81,7 @@ export interface CanonicalizerOptions {
   /** Whether crashed members never restart. A progress search then ignores their state. */
   readonly isDownForGood: boolean;
   readonly hasClients: boolean;
-  readonly rules: Rules;
+  readonly rules: RaftRules;
 }
 
 /** Creates the canonicalizer, or returns null if every state is already canonical. */
@@ -88,7 +94,7 @@ export function createCanonicalizer(
   const forgetsTerms = numbers && settling !== null;
   if (forgetsTerms && searchConfig.reductions.abstraction === "progress")
     return progressForm(settling, reductions);
-  const signatureOf = createSignatureFunction(
+  const signatureOf = createNumberingSignatureFunction(
     forgetsTerms ? "terms" : "nothing",
     true,
     areTermsFar,
@@ -103,10 +109,10 @@ export function createCanonicalizer(
     ignoresDown && !up && node.applied !== noIndex;
   return {
     signature: (_processIndex, member) =>
-      isIgnored(member) ? emptySignature : signatureOf(member),
+      isIgnored(member) ? emptyNumberingSignature : signatureOf(member),
     relabelling: (signatures) => {
       const found = relabellingOf(
-        computeRenumbering(signatures, forgetsTerms, areTermsFar, false, hasClients),
+        computeTermIndexRenumbering(signatures, forgetsTerms, areTermsFar, false, hasClients),
         null,
         searchConfig,
       );
@@ -130,7 +136,9 @@ function progressForm(
   const commitsAreRead = rules.commitNews === "ifItMoves";
   const forgetsCommits =
     !commitsAreRead && searchConfig.network.order === "fifo" && searchConfig.network.loss === 0;
-  const signatureOf = createSignatureFunction(forgetsCommits ? "termsAndCommits" : "terms");
+  const signatureOf = createNumberingSignatureFunction(
+    forgetsCommits ? "termsAndCommits" : "terms",
+  );
   const read = memoizeByString((signature) => JSON.parse(signature) as readonly [string, string]);
   const known = new Map<string, MemberRelabelling | null>();
   return {
@@ -141,14 +149,18 @@ function progressForm(
       const leader = settling.leaderOf(found.map(([, localView]) => localView));
       if (leader !== null) {
         const apply = (processIndex: number): Member => settling.memberOf(processIndex, leader);
-        const applyShared = (environment: Environment) => ({ ...environment, inFlight: 0 });
+        const applyShared = (environment: ClusterEnvironment) => ({ ...environment, inFlight: 0 });
         return { key: `settled ${leader}`, apply, applyShared, hit: null };
       }
       const texts = found.map(([text]) => text).sort();
       const key = texts.join(" ");
       const before = known.get(key);
       if (before !== undefined) return before;
-      const relabelling = relabellingOf(computeRenumbering(texts, true), null, searchConfig);
+      const relabelling = relabellingOf(
+        computeTermIndexRenumbering(texts, true),
+        null,
+        searchConfig,
+      );
       known.set(key, relabelling);
       return relabelling;
     },
@@ -160,7 +172,7 @@ function signatureRead(signature: string, numberOf: (text: string) => number) {
   const [text = "", sortKey = "", localView = "", settled = "", standing = ""] =
     signature.split(separator);
   const numbered = { number: numberOf(text), settled: numberOf(settled) };
-  const standings = standing === "" ? [] : [JSON.parse(standing) as StalenessSummary];
+  const standings = standing === "" ? [] : [JSON.parse(standing) as LogStalenessSummary];
   return { ...numbered, localView, standings, sortKey: JSON.parse(sortKey) as MemberSortKey };
 }
 
@@ -185,14 +197,14 @@ function symmetricForm(
   const read = memoizeByString((signature) => signatureRead(signature, numberOf));
   // In a stable cluster nobody appends a new entry, so distances between logs stay as they are.
   const settledSignature =
-    numbers && settling !== null ? createSignatureFunction("terms", false) : () => "";
+    numbers && settling !== null ? createNumberingSignatureFunction("terms", false) : () => "";
   const known = new Map<string, MemberRelabelling | null>();
   return {
     signature: (processIndex, member) => {
       const sortKey = JSON.stringify(computeMemberSortKey(member, settling !== null || hasClients));
       const localView = settling?.localView(member) ?? "";
       const settled = localView === "" ? "" : settledSignature(member);
-      const standing = seeksOutdated ? JSON.stringify(summarizeStaleness(member)) : "";
+      const standing = seeksOutdated ? JSON.stringify(summarizeLogStaleness(member)) : "";
       return [numbered(processIndex, member), sortKey, localView, settled, standing].join(
         separator,
       );
@@ -216,7 +228,13 @@ function symmetricForm(
       const relabelling = relabelForBothGaps(
         (isNear) =>
           numbers
-            ? computeRenumbering(signatureTexts, settling !== null, areTermsFar, isNear, hasClients)
+            ? computeTermIndexRenumbering(
+                signatureTexts,
+                settling !== null,
+                areTermsFar,
+                isNear,
+                hasClients,
+              )
             : null,
         (numbering) => {
           const plain = relabellingOf(numbering, permutation, searchConfig);
@@ -248,7 +266,7 @@ const followedBy = (
 });
 
 /** In a stable cluster all members are up. */
-const withoutClocks = (environment: Environment): Environment => ({
+const withoutClocks = (environment: ClusterEnvironment): ClusterEnvironment => ({
   ...environment,
   clocks: environment.clocks.map(() => 0),
 });
@@ -257,7 +275,7 @@ const withoutClocks = (environment: Environment): Environment => ({
 const afterOutdated = (
   plain: MemberRelabelling | null,
   outdated: readonly number[],
-  rules: Rules,
+  rules: RaftRules,
 ): MemberRelabelling => ({
   ...plain,
   key: `${plain?.key ?? ""} without ${outdated.join()}`,
@@ -289,7 +307,7 @@ function relabelForBothGaps(
 /** Combines a renumbering and a permutation, which are independent. */
 function relabellingOf(
   numbering: TermIndexRenumbering | null,
-  permutation: Permutation | null,
+  permutation: MemberPermutation | null,
   searchConfig: SearchConfig,
 ): MemberRelabelling | null {
   if (numbering === null && permutation === null) return null;
@@ -301,7 +319,7 @@ function relabellingOf(
     key: `${numbering?.key ?? ""} ${permutation?.join() ?? ""}`,
     hit: numbering?.isWithinFarGap === true ? "farGap" : null,
   };
-  const positioned = (environment: Environment): Environment =>
+  const positioned = (environment: ClusterEnvironment): ClusterEnvironment =>
     numbering === null ? environment : renumberedClients(environment, numbering);
   if (permutation === null) {
     return {
@@ -324,12 +342,12 @@ function relabellingOf(
  * compared with read indexes, which derive from indexes in the state.
  */
 function renumberedClients(
-  environment: Environment,
+  environment: ClusterEnvironment,
   { indexOf, ceilingOf }: TermIndexRenumbering,
-): Environment {
+): ClusterEnvironment {
   const { clients } = environment;
   if (clients === undefined) return environment;
-  const ceiling = (at: Index): Index => (at === noIndex ? at : asIndex(ceilingOf(at)));
+  const ceiling = (at: LogIndex): LogIndex => (at === noIndex ? at : asIndex(ceilingOf(at)));
   const { committed, floors, stale } = clients;
   return {
     ...environment,
@@ -346,7 +364,7 @@ function createMemberRenumberer(
   numbering: TermIndexRenumbering,
   searchConfig: SearchConfig,
 ): (member: Member) => Member {
-  const shared = sharedValuesFor(searchConfig);
+  const shared = hashConsTablesFor(searchConfig);
   const nodeOf = memoizeByObject((node: NodeState) => shared.node(renumberedNode(node, numbering)));
   const messageOf = memoizeByObject((message: Message) =>
     shared.message(renumberedMessage(message, numbering)),
@@ -380,12 +398,18 @@ function renumberedNode(node: NodeState, numbering: TermIndexRenumbering): NodeS
   };
 }
 
-const renumberedReads = (reads: ReadOnlyState, numbering: TermIndexRenumbering): ReadOnlyState => ({
+const renumberedReads = (
+  reads: ReadIndexQueue,
+  numbering: TermIndexRenumbering,
+): ReadIndexQueue => ({
   ...reads,
   pending: reads.pending.map((read) => ({ ...read, index: mapIndex(numbering, read.index) })),
 });
 
-const renumberedProgress = (progress: Progress, numbering: TermIndexRenumbering): Progress => ({
+const renumberedProgress = (
+  progress: PeerProgress,
+  numbering: TermIndexRenumbering,
+): PeerProgress => ({
   ...progress,
   match: mapIndex(numbering, progress.match),
   next: mapIndex(numbering, progress.next),
@@ -408,7 +432,7 @@ const renumberedMessage = (message: Message, numbering: TermIndexRenumbering): M
   entries: renumberedRuns(message.entries, numbering),
 });
 
-function renumberedLog({ base, runs }: Log, numbering: TermIndexRenumbering): Log {
+function renumberedLog({ base, runs }: RaftLog, numbering: TermIndexRenumbering): RaftLog {
   return {
     base: {
       ...base,
@@ -421,9 +445,9 @@ function renumberedLog({ base, runs }: Log, numbering: TermIndexRenumbering): Lo
 
 /** Neighbours that now have the same term are merged, unless a membership change ends the first. */
 const renumberedRuns = (
-  runs: readonly EntryRun[],
+  runs: readonly LogEntryRun[],
   numbering: TermIndexRenumbering,
-): readonly EntryRun[] =>
+): readonly LogEntryRun[] =>
   mergeEntryRuns(runs, (run) => mapEntryTerm(numbering, run.term)).map((run) => ({
     ...run,
     term: mapEntryTerm(numbering, run.term),
@@ -434,7 +458,7 @@ const mapTerm = (numbering: TermIndexRenumbering, value: Term): Term =>
   asTerm(numbering.termOf(value));
 const mapEntryTerm = (numbering: TermIndexRenumbering, value: Term): Term =>
   asTerm(numbering.entryTermOf(value));
-const mapCommit = (numbering: TermIndexRenumbering, value: Index): Index =>
+const mapCommit = (numbering: TermIndexRenumbering, value: LogIndex): LogIndex =>
   asIndex(numbering.commitOf(value));
-const mapIndex = (numbering: TermIndexRenumbering, value: Index): Index =>
+const mapIndex = (numbering: TermIndexRenumbering, value: LogIndex): LogIndex =>
   asIndex(numbering.indexOf(value));

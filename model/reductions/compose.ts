@@ -5,15 +5,15 @@ import { createFreeTimerNormalizer } from "../cluster/free-timers.ts";
 import type { Member } from "../cluster/member.ts";
 import type { SearchConfig } from "../cluster/config.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
-import type { Cluster } from "../cluster/system.ts";
-import type { Rules } from "../raft/rules.ts";
+import type { ClusterTransitionSystem } from "../cluster/system.ts";
+import type { RaftRules } from "../raft/rules.ts";
 import { createDeadMessageFilter } from "./dead-messages.ts";
 import { findAmpleTransition } from "./partial-order.ts";
 import {
   prioritizeFirstDelivery,
   isLosslessFifo,
   deliversBeforeNextTick,
-  withAmpleDeliveries,
+  createAmpleDeliveryRunner,
   normalizeIdleTimer,
   clearIrrelevantTimer,
 } from "./idle-members.ts";
@@ -25,10 +25,10 @@ import { computeSymmetryClasses } from "./symmetry.ts";
 /** Creates the transition system of a cluster with its reductions applied. */
 export function createReducedCluster(
   name: string,
-  rules: Rules,
+  rules: RaftRules,
   scenario: Scenario,
   searchConfig: SearchConfig,
-): Cluster {
+): ClusterTransitionSystem {
   const selected = selectReductions(rules, scenario, searchConfig);
   const plain = createUnreducedCluster(
     name,
@@ -43,7 +43,7 @@ export function createReducedCluster(
   const settling = selected.includes("stable leader")
     ? createStableLeaderReduction(rules, searchConfig, scenario.budgets)
     : null;
-  const whole: Cluster = {
+  const whole: ClusterTransitionSystem = {
     ...plain,
     canonical: createCanonicalizer(rules.members.length, {
       numbers: selected.includes("term normalization"),
@@ -66,11 +66,11 @@ export function createReducedCluster(
 }
 
 function withTimersFree(
-  whole: Cluster,
+  whole: ClusterTransitionSystem,
   scenario: Scenario,
   searchConfig: SearchConfig,
   dropsMessages: boolean,
-): Cluster {
+): ClusterTransitionSystem {
   const normalizeTimers = createFreeTimerNormalizer(whole.memberRules);
   const dropDeadMessages = createDeadMessageFilter(whole, scenario, searchConfig, normalizeTimers);
   const rested = (member: Member): Member => {
@@ -90,15 +90,18 @@ function withTimersFree(
 /**
  * Normalizes idle members. A synchronous network counts messages, so its deliveries stay separate.
  */
-function withMembersAtRest(whole: Cluster, searchConfig: SearchConfig): Cluster {
-  const delivered = withAmpleDeliveries(whole.transitions, whole.compactLocalStateKey);
+function withMembersAtRest(
+  whole: ClusterTransitionSystem,
+  searchConfig: SearchConfig,
+): ClusterTransitionSystem {
+  const delivered = createAmpleDeliveryRunner(whole.transitions, whole.compactLocalStateKey);
   const atRest = (processIndex: number, member: Member): Member =>
     normalizeIdleTimer(
       searchConfig.network.delay === "sync" ? member : delivered(processIndex, member),
       whole.rules,
       searchConfig,
     );
-  const delivering: Cluster = {
+  const delivering: ClusterTransitionSystem = {
     ...whole,
     transitions: (processIndex, member) =>
       prioritizeFirstDelivery(whole.transitions(processIndex, member), member, whole.rules),
@@ -109,8 +112,11 @@ function withMembersAtRest(whole: Cluster, searchConfig: SearchConfig): Cluster 
 /**
  * For progress searches, takes ample steps immediately and clears timers that a message will reset.
  */
-function withDeliveriesMade(whole: Cluster, searchConfig: SearchConfig): Cluster {
-  const delivered = withAmpleDeliveries(whole.transitions, whole.compactLocalStateKey);
+function withDeliveriesMade(
+  whole: ClusterTransitionSystem,
+  searchConfig: SearchConfig,
+): ClusterTransitionSystem {
+  const delivered = createAmpleDeliveryRunner(whole.transitions, whole.compactLocalStateKey);
   return withNormalizedMembers(whole, (processIndex, member) => {
     const next = delivered(processIndex, member);
     return deliversBeforeNextTick(searchConfig) ? clearIrrelevantTimer(next, whole.rules) : next;
@@ -119,9 +125,9 @@ function withDeliveriesMade(whole: Cluster, searchConfig: SearchConfig): Cluster
 
 /** Applies `atRest` to each member that a step changes. */
 function withNormalizedMembers(
-  whole: Cluster,
+  whole: ClusterTransitionSystem,
   atRest: (processIndex: number, member: Member) => Member,
-): Cluster {
+): ClusterTransitionSystem {
   const rested =
     (processIndex: number) =>
     <Step extends { readonly localState: Member }>(step: Step): Step => ({

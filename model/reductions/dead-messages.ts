@@ -12,10 +12,10 @@
  */
 
 import type { SearchConfig } from "../cluster/config.ts";
-import { nodeKey } from "../cluster/member.ts";
+import { nodeStateKey } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
-import type { Cluster } from "../cluster/system.ts";
+import type { ClusterTransitionSystem } from "../cluster/system.ts";
 import type { Message } from "../raft/message.ts";
 import { noTerm } from "../raft/ids.ts";
 import type { NodeState } from "../raft/node.ts";
@@ -24,7 +24,7 @@ const responseTypes: readonly Message["type"][] = ["MsgAppResp", "MsgHeartbeatRe
 
 /** Returns a function that removes the dead messages of a member whose timers are already normalized. */
 export function createDeadMessageFilter(
-  { memberRules, steps }: Cluster,
+  { memberRules, steps }: ClusterTransitionSystem,
   scenario: Scenario,
   { network }: SearchConfig,
   normalizeTimers: (node: NodeState) => NodeState,
@@ -47,7 +47,7 @@ export function createDeadMessageFilter(
     return (
       sent.length === 0 &&
       readStates === undefined &&
-      nodeKey(normalizeTimers(after)) === nodeKey(node)
+      nodeStateKey(normalizeTimers(after)) === nodeStateKey(node)
     );
   }
 

@@ -26,24 +26,24 @@
  */
 
 import { maxDelayTicks } from "../cluster/config.ts";
-import { timeoutOfAtLeast } from "../raft/election.ts";
+import { createTimeoutWithLowerBound } from "../raft/election.ts";
 import { createMessage } from "../raft/message.ts";
 import type { Message } from "../raft/message.ts";
 import { lastIndex, lastTerm, termAt } from "../raft/log.ts";
-import type { Log } from "../raft/node.ts";
+import type { RaftLog } from "../raft/node.ts";
 import { voterQuorumSize } from "../raft/membership.ts";
 import { asIndex, noIndex, noNode, noTerm, asTerm } from "../raft/ids.ts";
 import { createNode } from "../raft/restart.ts";
-import type { Rules } from "../raft/rules.ts";
-import { step } from "../raft/step.ts";
+import type { RaftRules } from "../raft/rules.ts";
+import { stepNode } from "../raft/step.ts";
 import type { Member } from "../cluster/member.ts";
-import type { MemberTransitions } from "../cluster/system.ts";
+import type { EnabledMemberTransitions } from "../cluster/system.ts";
 import type { SearchConfig } from "../cluster/config.ts";
 import { isInStableCluster } from "./stable-leader.ts";
 
 /** Takes ample deliveries until none is left. `nameOf` returns a member's key. */
-export function withAmpleDeliveries(
-  listTransitions: (processIndex: number, member: Member) => MemberTransitions,
+export function createAmpleDeliveryRunner(
+  listTransitions: (processIndex: number, member: Member) => EnabledMemberTransitions,
   nameOf: (member: Member) => string,
 ): (processIndex: number, member: Member) => Member {
   const known = new Map<string, Member>();
@@ -80,7 +80,7 @@ export const deliversBeforeNextTick = ({ network }: SearchConfig): boolean =>
 /** Forgets which timeout was drawn, and resets a timer that a message will reset. */
 export function normalizeIdleTimer(
   member: Member,
-  rules: Rules,
+  rules: RaftRules,
   searchConfig: SearchConfig,
 ): Member {
   const { node, up, owedTicks, advancing, inbox } = member;
@@ -97,7 +97,7 @@ export function normalizeIdleTimer(
     node.lead === noNode &&
     inbox.some((message) => resetsTimerOf(message.message, node.term));
   const electionElapsed = resetsTimer ? 0 : Math.min(node.electionElapsed, rules.electionTick);
-  const { timeout, timeoutOpen } = timeoutOfAtLeast(rules.electionTick, rules);
+  const { timeout, timeoutOpen } = createTimeoutWithLowerBound(rules.electionTick, rules);
   const isSame =
     node.electionElapsed === electionElapsed &&
     node.timeout === timeout &&
@@ -118,7 +118,7 @@ function resetsTimerOf({ type, term }: Message, own: number): boolean {
  * they stay once it does not. A vote request raises no term during a lease, so it counts only if none can
  * begin before.
  */
-export function clearIrrelevantTimer(member: Member, rules: Rules): Member {
+export function clearIrrelevantTimer(member: Member, rules: RaftRules): Member {
   const { node, up, owedTicks, advancing, inbox } = member;
   const isLeaseOver = node.lead !== noNode && node.electionElapsed >= rules.electionTick;
   const isRead = !up || node.role === "leader" || owedTicks > 0 || advancing || isLeaseOver;
@@ -136,7 +136,7 @@ export function clearIrrelevantTimer(member: Member, rules: Rules): Member {
   const isDrawnAnew =
     (isHeard && isCampaigning) || inbox.some(({ message }) => raisesTerm(message));
   if (!isHeard && !isDrawnAnew) return member;
-  const timer = isDrawnAnew ? timeoutOfAtLeast(rules.electionTick, rules) : {};
+  const timer = isDrawnAnew ? createTimeoutWithLowerBound(rules.electionTick, rules) : {};
   return { ...member, node: { ...node, ...timer, electionElapsed: 0 } };
 }
 
@@ -146,10 +146,10 @@ export const isLosslessFifo = ({ network: { loss, order } }: SearchConfig): bool
 
 /** In a stable cluster, makes the first delivery ample. */
 export function prioritizeFirstDelivery(
-  found: MemberTransitions,
+  found: EnabledMemberTransitions,
   member: Member,
-  rules: Rules,
-): MemberTransitions {
+  rules: RaftRules,
+): EnabledMemberTransitions {
   if (found.ample !== null || !isInStableCluster(member, rules)) return found;
   const first = found.transitions.findIndex(({ kind }) => kind === "deliver");
   return first === -1 ? found : { ...found, ample: first };
@@ -159,7 +159,7 @@ export function prioritizeFirstDelivery(
  * Runs the rules to test that they reject a pre-vote for a shorter log, and that a campaign needs
  * other members' votes.
  */
-export function rejectsStalePreVotes(rules: Rules): boolean {
+export function rejectsStalePreVotes(rules: RaftRules): boolean {
   const [voter, asker] = rules.members;
   if (voter === undefined || asker === undefined || !rules.preVote) return false;
   const log = {
@@ -175,14 +175,14 @@ export function rejectsStalePreVotes(rules: Rules): boolean {
   if (voterQuorumSize(node, rules) < 2) return false;
   const asked = { term: asTerm(2), logTerm: asTerm(1), index: asIndex(1) };
   const message = createMessage(voter, "MsgPreVote", { ...node, id: asker }, asked);
-  return step(node, { kind: "deliver", message, draws: "open" }, rules).sent.every(
+  return stepNode(node, { kind: "deliver", message, draws: "open" }, rules).sent.every(
     ({ reject }) => reject,
   );
 }
 
 /** The fields that determine whether a member is outdated. */
-export interface StalenessSummary {
-  readonly log: Log;
+export interface LogStalenessSummary {
+  readonly log: RaftLog;
   readonly term: number;
   /** Whether the member knows no leader and has no pre-vote but its own. */
   readonly isAlone: boolean;
@@ -190,7 +190,13 @@ export interface StalenessSummary {
   readonly appendsAfter: number | null;
 }
 
-export function summarizeStaleness({ node, up, cut, owedTicks, inbox }: Member): StalenessSummary {
+export function summarizeLogStaleness({
+  node,
+  up,
+  cut,
+  owedTicks,
+  inbox,
+}: Member): LogStalenessSummary {
   const isGranted =
     node.votes.some(({ from, granted }) => granted && from !== node.id) ||
     inbox.some(({ message }) => message.type === "MsgPreVoteResp" && !message.reject);
@@ -207,13 +213,13 @@ export function summarizeStaleness({ node, up, cut, owedTicks, inbox }: Member):
 }
 
 /** Returns the process indexes of all outdated members. */
-export const findStaleMembers = (standings: readonly StalenessSummary[]): readonly number[] =>
+export const findStaleMembers = (standings: readonly LogStalenessSummary[]): readonly number[] =>
   standings.flatMap((own, processIndex) => {
     const others = standings.filter((other) => other !== own);
     return own.isAlone && others.every((other) => isBehind(own, other)) ? [processIndex] : [];
   });
 
-function isBehind({ log, term }: StalenessSummary, other: StalenessSummary): boolean {
+function isBehind({ log, term }: LogStalenessSummary, other: LogStalenessSummary): boolean {
   const last = lastIndex(log);
   const isHeld = lastIndex(other.log) > last && termAt(other.log, last) === lastTerm(log);
   const staysHeld = other.appendsAfter === null || other.appendsAfter >= last;
@@ -225,7 +231,7 @@ export function dropStalePreVotes(
   processIndex: number,
   member: Member,
   outdated: readonly number[],
-  rules: Rules,
+  rules: RaftRules,
 ): Member {
   const isOutdated = outdated.includes(processIndex);
   const inbox = member.inbox.filter(({ message: { type, from } }) =>
@@ -237,7 +243,7 @@ export function dropStalePreVotes(
     role: "follower",
     electionElapsed: 0,
     votes: [],
-    ...timeoutOfAtLeast(rules.electionTick, rules),
+    ...createTimeoutWithLowerBound(rules.electionTick, rules),
   } as const;
   const node = isOutdated ? { ...member.node, ...idle } : member.node;
   return { ...member, node, inbox };

@@ -26,10 +26,10 @@
 import { produce } from "immer";
 
 import { maxDelayTicks } from "../cluster/config.ts";
-import type { Step } from "../raft/inputs.ts";
+import type { RaftStepResult } from "../raft/inputs.ts";
 import type { Message, MessageType } from "../raft/message.ts";
-import type { MemberTransition } from "../cluster/effect.ts";
-import { nodeKey } from "../cluster/member.ts";
+import type { MemberTransition } from "../cluster/member-transition.ts";
+import { nodeStateKey } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";
 import type { TransitionContext } from "../cluster/transitions.ts";
 import type { NodeState } from "../raft/node.ts";
@@ -91,19 +91,19 @@ export function findAmpleTransition(
 export function isAmpleDelivery(
   node: NodeState,
   message: Message,
-  step: Step,
+  step: RaftStepResult,
   { hasQuietAnswers, ticksWait, mayLose }: AmpleConditions,
 ): boolean {
   if (step.sent.length > 0 || step.panic !== null) return false;
   const isLocal = message.term === 0;
-  if (!isLocal && message.term < node.term) return nodeKey(step.node) === nodeKey(node);
+  if (!isLocal && message.term < node.term) return nodeStateKey(step.node) === nodeStateKey(node);
   const isGrantedPreVote = message.type === "MsgPreVoteResp" && !message.reject;
   if (message.term > node.term && isGrantedPreVote && node.role !== "preCandidate") {
-    return ticksWait && nodeKey(step.node) === nodeKey(node);
+    return ticksWait && nodeStateKey(step.node) === nodeStateKey(node);
   }
   const isOwnAnswer = message.term === node.term && answers.includes(message.type);
   const after = mayLose ? node : heardFrom(node, message);
-  return isOwnAnswer && hasQuietAnswers && nodeKey(step.node) === nodeKey(after);
+  return isOwnAnswer && hasQuietAnswers && nodeStateKey(step.node) === nodeStateKey(after);
 }
 
 /** Returns the node with the message's sender marked as recently active. */

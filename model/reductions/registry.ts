@@ -3,26 +3,26 @@
  * `selectReductions` returns it, so reports name exactly the reductions that were applied.
  */
 
-import type { Reductions, SearchConfig } from "../cluster/config.ts";
+import type { ReductionOptions, SearchConfig } from "../cluster/config.ts";
 import { resolveMemberRules } from "../cluster/scenarios.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
-import type { Rules } from "../raft/rules.ts";
+import type { RaftRules } from "../raft/rules.ts";
 import { isReductionApplicable } from "./applicability.ts";
-import type { ReductionArgument } from "./applicability.ts";
+import type { SoundnessArgumentName } from "./applicability.ts";
 import { createStableLeaderReduction } from "./stable-leader.ts";
 import { computeSymmetryClasses } from "./symmetry.ts";
 
 interface Model extends SearchConfig {
-  readonly rules: Rules;
+  readonly rules: RaftRules;
   readonly scenario: Scenario;
 }
 
 interface ReductionDefinition {
   readonly description: string;
   /** The option that disables it. */
-  readonly option: keyof Reductions;
+  readonly option: keyof ReductionOptions;
   /** The soundness argument that must cover every member's rules. Absent: it assumes nothing about them. */
-  readonly argument?: ReductionArgument;
+  readonly argument?: SoundnessArgumentName;
   /** Tests whether it is requested, and whether its other preconditions hold. */
   readonly isEnabled: (model: Model) => boolean;
 }
@@ -103,7 +103,7 @@ export const reductionRegistry: Readonly<Record<ReductionName, ReductionDefiniti
 
 /** Returns the reductions that the configuration requests and that are sound for this model. */
 export function selectReductions(
-  rules: Rules,
+  rules: RaftRules,
   scenario: Scenario,
   config: SearchConfig,
 ): ReductionName[] {
@@ -117,7 +117,7 @@ export function selectReductions(
 }
 
 /** Tests whether a member can fall arbitrarily many terms behind, because it is down or never hears of them. */
-export function mayTermsDiverge(rules: Rules, scenario: Scenario): boolean {
+export function mayTermsDiverge(rules: RaftRules, scenario: Scenario): boolean {
   const {
     broken,
     flappingLinks,

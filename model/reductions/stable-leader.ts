@@ -21,12 +21,12 @@
 import { maxDelayTicks } from "../cluster/config.ts";
 import { quorumSize } from "../raft/node.ts";
 import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../raft/ids.ts";
-import { isUpToDate } from "../raft/log.ts";
+import { isLogAtLeastAsUpToDate } from "../raft/log.ts";
 import type { Message } from "../raft/message.ts";
-import type { Rules } from "../raft/rules.ts";
+import type { RaftRules } from "../raft/rules.ts";
 import { createMember } from "../cluster/member.ts";
 import type { InFlightMessage, Member } from "../cluster/member.ts";
-import type { Budgets, SearchConfig } from "../cluster/config.ts";
+import type { FaultBudgets, SearchConfig } from "../cluster/config.ts";
 import { memoizeByString } from "../memoize.ts";
 import {
   createFollowerNode,
@@ -65,9 +65,9 @@ interface Network {
 
 /** Returns null if no cluster can be shown to be stable under this configuration. */
 export function createStableLeaderReduction(
-  rules: Rules,
+  rules: RaftRules,
   searchConfig: SearchConfig,
-  budgets: Budgets,
+  budgets: FaultBudgets,
 ): StableLeaderReduction | null {
   const { skew, loss, dup } = searchConfig.network;
   const delay = maxDelayTicks(searchConfig.network);
@@ -103,7 +103,7 @@ function leaderOf(localViews: readonly LocalView[]): number | null {
 }
 
 /** Summarizes one member, or returns null if its state rules out a stable cluster. */
-function localViewOf(member: Member, network: Network, rules: Rules): LocalView | null {
+function localViewOf(member: Member, network: Network, rules: RaftRules): LocalView | null {
   const { node, up, cut, owedTicks, advancing, inbox } = member;
   if (!up || cut || owedTicks > 0 || advancing) return null;
   const leaderMessage = node.role === "leader" ? null : leaderMessageTo(member);
@@ -135,7 +135,7 @@ function localViewOf(member: Member, network: Network, rules: Rules): LocalView 
 }
 
 /** Tests whether the leader will pass its quorum checks. */
-const keepsQuorum = ({ node }: Member, { roundTrip }: Network, rules: Rules): boolean =>
+const keepsQuorum = ({ node }: Member, { roundTrip }: Network, rules: RaftRules): boolean =>
   !rules.checkQuorum ||
   roundTrip < rules.electionTick ||
   node.progress.filter((peer) => peer.id === node.id || peer.recentActive).length >=
@@ -197,9 +197,9 @@ function mayGrant(
   { node }: Member,
   { message, age }: InFlightMessage,
   { delay }: Network,
-  rules: Rules,
+  rules: RaftRules,
 ): boolean {
-  if (message.term < node.term || !isUpToDate(node.log, message.logTerm, message.index))
+  if (message.term < node.term || !isLogAtLeastAsUpToDate(node.log, message.logTerm, message.index))
     return false;
   if (message.term === node.term) return node.vote === noNode || node.vote === message.from;
   const isInLease =
@@ -208,7 +208,7 @@ function mayGrant(
 }
 
 /** Clears the timers. An impossibly long timeout marks the member as part of a stable cluster. */
-function withoutTimers(member: Member, rules: Rules): Member {
+function withoutTimers(member: Member, rules: RaftRules): Member {
   const { node } = member;
   const progress = node.progress.map((peer) => ({ ...peer, recentActive: true }));
   const timer = { electionElapsed: 0, timeout: 2 * rules.electionTick, timeoutOpen: false };
@@ -216,10 +216,10 @@ function withoutTimers(member: Member, rules: Rules): Member {
 }
 
 /** Tests for the marker that `withoutTimers` sets. */
-export const isInStableCluster = ({ node }: Member, { electionTick }: Rules): boolean =>
+export const isInStableCluster = ({ node }: Member, { electionTick }: RaftRules): boolean =>
   node.timeout === 2 * electionTick;
 
-function settledMember(processIndex: number, leader: number, rules: Rules): Member {
+function settledMember(processIndex: number, leader: number, rules: RaftRules): Member {
   const [id, lead, last] = [asNodeId(processIndex + 1), asNodeId(leader), asIndex(1)];
   const log = { base: { term: noTerm, last: noIndex }, runs: [{ term: asTerm(1), last }] };
   if (id !== lead) return createMember(createFollowerNode(id, asTerm(1), lead, log, last, rules));

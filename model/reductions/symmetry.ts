@@ -12,7 +12,7 @@
  * no flapping link ends at either, and neither has rules of its own. They need not start alike: two states
  * that are renamings of each other have the same future up to that renaming, however each was reached.
  *
- * This holds forevery property of a state, or about one member's step, that names no member. A cycle of
+ * This holds for every property of a state, or about one member's step, that names no member. A cycle of
  * representatives may return with its members exchanged, and edge labels name senders. So this reduction
  * is not for graphs; checker/check/plan.ts refuses it there.
  *
@@ -22,7 +22,7 @@
  */
 
 import { noNode, asNodeId } from "../raft/ids.ts";
-import type { NodeState, PendingRead, ReadRequest, ReadOnlyState } from "../raft/node.ts";
+import type { NodeState, PendingRead, ReadRequest, ReadIndexQueue } from "../raft/node.ts";
 import type { NodeId } from "../raft/ids.ts";
 import { lastIndex } from "../raft/log.ts";
 import type { Member } from "../cluster/member.ts";
@@ -30,7 +30,7 @@ import type { SearchConfig } from "../cluster/config.ts";
 import { sortInbox } from "../cluster/member.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { Message } from "../raft/message.ts";
-import { sharedValuesFor } from "../cluster/sharing.ts";
+import { hashConsTablesFor } from "../cluster/hash-consing.ts";
 import { memoizeByObject } from "../memoize.ts";
 
 /** Groups of two or more interchangeable process indexes. */
@@ -93,7 +93,7 @@ export const sortKeyWithoutTimer = (key: MemberSortKey): MemberSortKey => ({
 export function findSortingPermutation(
   keys: readonly MemberSortKey[],
   classes: SymmetryClasses,
-): Permutation | null {
+): MemberPermutation | null {
   const permutation = keys.map((_, processIndex) => processIndex);
   for (const processIndexes of classes) {
     const sorted = [...processIndexes].sort((a, b) => compare(keys[a], keys[b]) || a - b);
@@ -115,9 +115,9 @@ function compare(a: MemberSortKey | undefined, b: MemberSortKey | undefined): nu
 export function listSymmetryPermutations(
   members: number,
   classes: SymmetryClasses,
-): readonly Permutation[] {
+): readonly MemberPermutation[] {
   const unchanged = Array.from({ length: members }, (_, processIndex) => processIndex);
-  const all = classes.reduce<readonly Permutation[]>(
+  const all = classes.reduce<readonly MemberPermutation[]>(
     (permutations, processIndexes) =>
       permutations.flatMap((permutation) =>
         arrangements(processIndexes).map((arranged) =>
@@ -143,9 +143,9 @@ const arrangements = (processIndexes: readonly number[]): readonly (readonly num
 /* Applying a permutation to a state. */
 
 /** Process `i` becomes process `permutation[i]`, and member `i + 1` is renamed to match. */
-export type Permutation = readonly number[];
+export type MemberPermutation = readonly number[];
 
-const permuteNodeId = (permutation: Permutation, id: NodeId): NodeId =>
+const permuteNodeId = (permutation: MemberPermutation, id: NodeId): NodeId =>
   id === noNode ? noNode : asNodeId((permutation[id - 1] ?? id - 1) + 1);
 
 /**
@@ -156,10 +156,10 @@ type Written<Noun> = { readonly [Field in keyof Required<Noun>]: Noun[Field] };
 
 /** Creates a function that renames members, and sorts the inbox and per-member lists again. */
 export function createMemberPermuter(
-  permutation: Permutation,
+  permutation: MemberPermutation,
   searchConfig: SearchConfig,
 ): (member: Member) => Member {
-  const shared = sharedValuesFor(searchConfig);
+  const shared = hashConsTablesFor(searchConfig);
   const nodeOf = memoizeByObject((node: NodeState) => shared.node(renamedNode(node, permutation)));
   const messageOf = memoizeByObject((message: Message) =>
     shared.message(renamedMessage(message, permutation)),
@@ -187,12 +187,12 @@ export function createMemberPermuter(
   };
 }
 
-const renamedLinks = (links: Member["broken"], permutation: Permutation): Member["broken"] =>
+const renamedLinks = (links: Member["broken"], permutation: MemberPermutation): Member["broken"] =>
   links
     ?.map(({ to, oneWay }) => ({ to: permuteNodeId(permutation, to), oneWay }))
     .sort((a, b) => a.to - b.to);
 
-function renamedNode(node: NodeState, permutation: Permutation): NodeState {
+function renamedNode(node: NodeState, permutation: MemberPermutation): NodeState {
   const named = (id: NodeId): NodeId => permuteNodeId(permutation, id);
   const votes = node.votes.map(({ from, granted }) => ({ from: named(from), granted }));
   const progress = node.progress.map((peer) => ({ ...peer, id: named(peer.id) }));
@@ -220,13 +220,13 @@ function renamedNode(node: NodeState, permutation: Permutation): NodeState {
 }
 
 /** Renames the member in the id of a read request. */
-const renamedContext = (context: string, permutation: Permutation): string =>
+const renamedContext = (context: string, permutation: MemberPermutation): string =>
   context.replace(/^\d+(?=\.)/, (id) => String(permuteNodeId(permutation, asNodeId(Number(id)))));
 
 function renamedReads(
-  { pending, postponed, count }: ReadOnlyState,
-  permutation: Permutation,
-): ReadOnlyState {
+  { pending, postponed, count }: ReadIndexQueue,
+  permutation: MemberPermutation,
+): ReadIndexQueue {
   const renamed = <Request extends ReadRequest>(request: Request): Request => ({
     ...request,
     context: renamedContext(request.context, permutation),
@@ -241,7 +241,7 @@ function renamedReads(
   };
 }
 
-function renamedMessage(message: Message, permutation: Permutation): Message {
+function renamedMessage(message: Message, permutation: MemberPermutation): Message {
   const renamed: Written<Omit<Message, "membership">> = {
     type: message.type,
     from: permuteNodeId(permutation, message.from),

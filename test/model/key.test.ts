@@ -4,9 +4,9 @@ import test from "node:test";
 import {
   sharedEffectKey,
   environmentKey,
-  initialEnvironment,
+  createInitialEnvironment,
 } from "../../model/cluster/environment.ts";
-import type { SharedEffect, Environment } from "../../model/cluster/environment.ts";
+import type { SharedEffect, ClusterEnvironment } from "../../model/cluster/environment.ts";
 import { asIndex, asNodeId, asTerm } from "../../model/raft/ids.ts";
 import {
   memberKey,
@@ -14,14 +14,14 @@ import {
   createMember,
   messageKey,
   createStateInterners,
-  nodeKey,
+  nodeStateKey,
 } from "../../model/cluster/member.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { Message } from "../../model/raft/message.ts";
-import type { NodeState, Progress } from "../../model/raft/node.ts";
-import { defaultSearchConfig, noFaults } from "../../model/cluster/config.ts";
+import type { NodeState, PeerProgress } from "../../model/raft/node.ts";
+import { defaultSearchConfig, zeroFaultBudgets } from "../../model/cluster/config.ts";
 
-const peer: Progress = {
+const peer: PeerProgress = {
   id: asNodeId(1),
   match: asIndex(2),
   next: asIndex(3),
@@ -127,14 +127,14 @@ const otherMessages: readonly Message[] = [
 ].map((change) => ({ ...message, ...change }));
 
 test("nodes and messages that differ in any field have different keys", () => {
-  const nodeKeys = [node, ...others].map(nodeKey);
+  const nodeKeys = [node, ...others].map(nodeStateKey);
   assert.equal(new Set(nodeKeys).size, nodeKeys.length);
   const messageKeys = [message, ...otherMessages].map(messageKey);
   assert.equal(new Set(messageKeys).size, messageKeys.length);
 });
 
 test("equal nodes and messages have equal keys", () => {
-  assert.equal(nodeKey(node), nodeKey(structuredClone(node)));
+  assert.equal(nodeStateKey(node), nodeStateKey(structuredClone(node)));
   assert.equal(messageKey(message), messageKey(structuredClone(message)));
 });
 
@@ -158,13 +158,20 @@ const otherMembers: readonly Member[] = [
   ...otherMessages.map((other) => ({ inbox: [{ message: other, age: 0 }] })),
 ].map((change) => ({ ...member, ...change }));
 
-const budgets = { ...noFaults, crashes: 2, restarts: 2, partitions: 2, heals: 2, soloCampaigns: 2 };
-const environment = initialEnvironment([true, true, false], budgets, defaultSearchConfig);
+const budgets = {
+  ...zeroFaultBudgets,
+  crashes: 2,
+  restarts: 2,
+  partitions: 2,
+  heals: 2,
+  soloCampaigns: 2,
+};
+const environment = createInitialEnvironment([true, true, false], budgets, defaultSearchConfig);
 
 const stale = { processIndex: 0, index: asIndex(1), floor: asIndex(2) };
 const noClients = { committed: asIndex(0), floors: [0, 0, 0].map(asIndex), stale: null };
 
-const otherEnvironments: readonly Environment[] = [
+const otherEnvironments: readonly ClusterEnvironment[] = [
   { clocks: [0, 1, -1] },
   { clocks: [1, 0, -1] },
   { clocks: [0, 0, 0] },

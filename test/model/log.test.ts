@@ -3,9 +3,9 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { asIndex, indexAfter, nextIndex, asTerm } from "../../model/raft/ids.ts";
-import type { Log, EntryRun } from "../../model/raft/node.ts";
-import type { Index, Term } from "../../model/raft/ids.ts";
+import { asIndex, addToIndex, nextIndex, asTerm } from "../../model/raft/ids.ts";
+import type { RaftLog, LogEntryRun } from "../../model/raft/node.ts";
+import type { LogIndex, Term } from "../../model/raft/ids.ts";
 import * as logs from "../../model/raft/log.ts";
 
 /** A log as a plain list of terms, the first of them the base's, and where that stands. */
@@ -21,18 +21,18 @@ const plains: fc.Arbitrary<Plain> = fc
     terms: steps.map((_, i) => steps.slice(0, i + 1).reduce((sum, step) => sum + step, 1)),
   }));
 
-const runsOf = (terms: readonly number[], after: number): readonly EntryRun[] =>
-  logs.append(
+const runsOf = (terms: readonly number[], after: number): readonly LogEntryRun[] =>
+  logs.appendEntryRuns(
     { base: { term: asTerm(0), last: asIndex(after) }, runs: [] },
     terms.map((value, i) => ({ term: asTerm(value), last: asIndex(after + i + 1) })),
   ).runs;
 
-const logOf = ({ base, terms }: Plain): Log => ({
+const logOf = ({ base, terms }: Plain): RaftLog => ({
   base: { term: asTerm(terms[0] ?? 0), last: asIndex(base) },
   runs: runsOf(terms.slice(1), base),
 });
 
-const termsAfter = (log: Log, after: Index): readonly Term[] =>
+const termsAfter = (log: RaftLog, after: LogIndex): readonly Term[] =>
   logs.expandEntryTerms(logs.entriesAfter(log, after), after);
 
 test("a run-length encoded log has the same terms as a list", () => {
@@ -53,11 +53,11 @@ test("truncating and appending agree with a list", () => {
   const property = fc.property(plains, keeps, mores, (plain, kept, more) => {
     const log = logOf(plain);
     const to = asIndex(plain.base + Math.min(kept, plain.terms.length - 1));
-    const cut = logs.truncate(log, to);
+    const cut = logs.truncateLog(log, to);
     const terms = plain.terms.slice(0, to - plain.base + 1);
     assert.deepEqual(cut, logOf({ ...plain, terms }));
     const added = Array.from({ length: more }, () => terms.at(-1) ?? 0);
-    const appended = logs.append(cut, runsOf(added, to));
+    const appended = logs.appendEntryRuns(cut, runsOf(added, to));
     assert.deepEqual(appended, logOf({ ...plain, terms: [...terms, ...added] }));
     assert.equal(appended.runs.length, new Set([...terms, ...added].slice(1)).size);
   });
@@ -71,8 +71,8 @@ test("finds the first entry with a different term", () => {
     const entries = runsOf(offered.terms, own.base);
     const expected = offered.terms.findIndex((value, i) => value !== own.terms[i + 1]);
     assert.equal(
-      logs.findConflict(log, after, entries),
-      expected < 0 ? null : indexAfter(after, expected + 1),
+      logs.findFirstConflictIndex(log, after, entries),
+      expected < 0 ? null : addToIndex(after, expected + 1),
     );
   });
   fc.assert(property);
@@ -95,7 +95,7 @@ test("compares logs by last term, then by length", () => {
     [2, 9, false],
     [4, 1, true],
   ] as const) {
-    const found = logs.isUpToDate(log, asTerm(endTerm), asIndex(endIndex));
+    const found = logs.isLogAtLeastAsUpToDate(log, asTerm(endTerm), asIndex(endIndex));
     assert.equal(found, isAsUpToDate, `${endTerm} ${endIndex}`);
   }
 });
@@ -116,10 +116,10 @@ test("the entries after an index begin just after it, at the ends of runs too", 
 
 test("one more entry lengthens the last run of its term, or begins one", () => {
   const empty = logOf({ base: 4, terms: [2] });
-  const log = logs.appendOne(empty, asTerm(2));
+  const log = logs.appendSingleEntry(empty, asTerm(2));
   assert.deepEqual(log, { base: empty.base, runs: [{ term: 2, last: 5 }] });
-  const two = logs.appendOne(log, asTerm(2));
+  const two = logs.appendSingleEntry(log, asTerm(2));
   assert.deepEqual(two.runs, [{ term: 2, last: 6 }]);
-  const three = logs.appendOne(two, asTerm(3));
+  const three = logs.appendSingleEntry(two, asTerm(3));
   assert.deepEqual(three.runs, [...two.runs, { term: 3, last: 7 }]);
 });

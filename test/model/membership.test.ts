@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { check } from "../../checker/api.ts";
-import type { ReplacementStep } from "../../model/cluster/config.ts";
+import type { MemberReplacementStep } from "../../model/cluster/config.ts";
 
 const dead = { scenario: "replace-dead-member" };
 const alone = { scenario: "replace-member", members: 2, crashes: 0 };
 
 /** Whether every execution keeps or regains a leader, and whether one stays possible. */
 async function leaderWhile(
-  changes: readonly ReplacementStep[],
+  changes: readonly MemberReplacementStep[],
   start = dead,
 ): Promise<readonly string[]> {
   const setup = { variant: "etcd-3.5", changes, delay: "sync", ...start } as const;

@@ -11,8 +11,8 @@ import { findInvariant, safetyProperties } from "../../checker/properties/proper
 import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
 import type { ModelSetup } from "../../checker/check/setup.ts";
 import { mutationNames } from "../../model/raft/rules.ts";
-import type { Cluster } from "../../model/cluster/system.ts";
-import { mutants, variants } from "../../model/cluster/variants.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
 import type { MemberObservation } from "../../model/cluster/member.ts";
@@ -20,7 +20,7 @@ import { exploring } from "../checker/searches/exploring.ts";
 import { isSlowSuite, slowTest } from "../support/suite.ts";
 
 type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
-type State = Cluster["initial"][number];
+type State = ClusterTransitionSystem["initial"][number];
 
 function named(name: string): ClusterProperty {
   const property = findInvariant(name);
@@ -29,7 +29,7 @@ function named(name: string): ClusterProperty {
 }
 
 /** A bound on depositions needs them counted, up to one beyond it; nothing else differs by this. */
-const questionAbout = ({ name, scenario }: (typeof mutants)[number]): ModelSetup =>
+const questionAbout = ({ name, scenario }: (typeof mutantVariants)[number]): ModelSetup =>
   resolveSetup(name, { scenario, searchConfig: { countedStepDowns: 1 } });
 
 const withoutBug = (question: ModelSetup): ModelSetup => ({
@@ -40,13 +40,17 @@ const withoutBug = (question: ModelSetup): ModelSetup => ({
 const upTo = (maxStates: number) => ({ ...noLimits, maxStates });
 
 /** The steps of the plain search from one state to another. */
-const stepsBetween = (system: Cluster, from: State, to: State) =>
+const stepsBetween = (system: ClusterTransitionSystem, from: State, to: State) =>
   reducedSuccessors(system, from).steps.filter(
     ({ after }) => stateKey(system, canonicalize(system, after)) === stateKey(system, to),
   );
 
 /** Checks a counterexample by the plain search: all are steps, and the last breaks the property. */
-function assertBreaks(system: Cluster, property: ClusterProperty, path: readonly State[]): void {
+function assertBreaks(
+  system: ClusterTransitionSystem,
+  property: ClusterProperty,
+  path: readonly State[],
+): void {
   const seenBy = ({ localStates }: State): readonly MemberObservation[] =>
     localStates.map((localState, processIndex) => system.observe(processIndex, localState));
   path.slice(1).forEach((to, i) => {
@@ -66,7 +70,7 @@ function assertBreaks(system: Cluster, property: ClusterProperty, path: readonly
   assert.ok([broken, ...reasons].some((reason) => typeof reason === "string"));
 }
 
-for (const mutant of mutants) {
+for (const mutant of mutantVariants) {
   const declareTest = mutant.rules.bug === "commitsOlderTermByCounting" ? slowTest : test;
   declareTest(
     `${mutant.name} is caught by ${mutant.caughtBy}, its variant is not`,
@@ -104,18 +108,20 @@ for (const mutant of mutants) {
 
 test("every mutation has a mutant, and every property of Raft's safety catches one", () => {
   assert.deepEqual(
-    mutants.map(({ rules }) => rules.bug),
+    mutantVariants.map(({ rules }) => rules.bug),
     [...mutationNames],
   );
-  const caught = new Set(mutants.map(({ caughtBy }) => caughtBy));
+  const caught = new Set(mutantVariants.map(({ caughtBy }) => caughtBy));
   const uncaught = safetyProperties.filter(({ name }) => !caught.has(name)).map(({ name }) => name);
   assert.deepEqual(uncaught, ["NoPanic"]);
 });
 
 /** Single fixes and options differ little from their version. */
 const asked = isSlowSuite
-  ? variants
-  : variants.filter(({ name }) => ["etcd-3.1.4", "etcd-3.4+prevote", "etcd-3.6"].includes(name));
+  ? etcdVariants
+  : etcdVariants.filter(({ name }) =>
+      ["etcd-3.1.4", "etcd-3.4+prevote", "etcd-3.6"].includes(name),
+    );
 
 for (const variant of asked) {
   test(`${variant.name} satisfies every invariant, none vacuously`, async () => {

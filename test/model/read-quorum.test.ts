@@ -8,15 +8,15 @@ import { planSearches } from "../../checker/check/plan.ts";
 import { resolveCheck } from "../../checker/check/resolve.ts";
 import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
 import { resolveProperties } from "../../checker/check/user-files.ts";
-import type { Action } from "../../model/cluster/actions.ts";
+import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import { addReadRequest, receiveReadAck } from "../../model/raft/read-only.ts";
-import type { Rules } from "../../model/raft/rules.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
 
 const [voter, learner, leader] = [1, 2, 3] as [NodeId, NodeId, NodeId];
 
 /** Creates a leader with one other voter and one learner. */
-function createLeader(overrides: Partial<Rules> = {}) {
+function createLeader(overrides: Partial<RaftRules> = {}) {
   const setup = resolveSetup("etcd-3.6", { scenario: "reads" });
   const cluster = createCluster(setup);
   const rules = { ...cluster.rules, ...overrides };
@@ -66,7 +66,7 @@ const staleReadSteps = [
   "1->3 MsgHeartbeatResp",
 ];
 
-const describeAction = (action: Action): string =>
+const describeAction = (action: ClusterAction): string =>
   action.kind === "deliver"
     ? `${action.message.from}->${action.member} ${action.message.type}`
     : `${action.member} ${action.kind}`;

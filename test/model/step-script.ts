@@ -18,25 +18,25 @@
 
 import { createNode } from "../../model/raft/restart.ts";
 import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../model/raft/ids.ts";
-import type { Log, NodeState } from "../../model/raft/node.ts";
+import type { RaftLog, NodeState } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
-import type { Input, Step } from "../../model/raft/inputs.ts";
+import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
-import { append, expandEntryTerms } from "../../model/raft/log.ts";
-import type { Rules } from "../../model/raft/rules.ts";
-import { step } from "../../model/raft/step.ts";
+import { appendEntryRuns, expandEntryTerms } from "../../model/raft/log.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
+import { stepNode } from "../../model/raft/step.ts";
 import { etcd314Rules, etcd34Rules, nonEtcdVariants } from "../../model/cluster/variants.ts";
 import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
 
 /** The script with what its commands print now. */
-export function rerun(script: string): string {
+export function runScenarioScript(script: string): string {
   const cluster = emptyCluster();
   const blocks = script.trim().split(/\n\n+/);
   return `${blocks.map((block) => rerunBlock(block, cluster)).join("\n\n")}\n`;
 }
 
 interface Cluster {
-  rules: Rules;
+  rules: RaftRules;
   nodes: Map<NodeId, NodeState>;
   /** In the order in which they were sent. */
   flying: Message[];
@@ -100,7 +100,7 @@ function run(command: string, cluster: Cluster): readonly string[] {
   }
 }
 
-function rulesOf(version: string, fields: Readonly<Record<string, string>>): Rules {
+function rulesOf(version: string, fields: Readonly<Record<string, string>>): RaftRules {
   const values = Object.entries(fields).map(([name, text]) => [name, JSON.parse(text) as unknown]);
   const { members = 3, ...rules } = Object.fromEntries(values) as { members?: number };
   const other = nonEtcdVariants.find(({ name }) => name === version)?.rules;
@@ -115,7 +115,7 @@ function rulesOf(version: string, fields: Readonly<Record<string, string>>): Rul
   };
 }
 
-const nothing: Log = { base: { term: noTerm, last: noIndex }, runs: [] };
+const nothing: RaftLog = { base: { term: noTerm, last: noIndex }, runs: [] };
 
 function begin(
   cluster: Cluster,
@@ -141,7 +141,7 @@ function place(
     term: asTerm(number("term")),
     vote: asNodeId(number("vote")),
     commit: asIndex(number("commit")),
-    log: append(nothing, runs),
+    log: appendEntryRuns(nothing, runs),
   };
   cluster.nodes.set(id, createNode(id, disk, cluster.rules, cluster.rules.electionTick));
   return [];
@@ -161,14 +161,14 @@ const ticks = (cluster: Cluster, id: NodeId, count: number): readonly string[] =
 const drawsOf = ({ rules }: Cluster): readonly number[] =>
   Array.from({ length: 4 }, () => rules.electionTick);
 
-function apply(cluster: Cluster, id: NodeId, input: Input): readonly string[] {
-  const taken = step(nodeOf(cluster, id), input, cluster.rules);
+function apply(cluster: Cluster, id: NodeId, input: NodeInput): readonly string[] {
+  const taken = stepNode(nodeOf(cluster, id), input, cluster.rules);
   cluster.nodes.set(id, taken.node);
   cluster.flying = [...cluster.flying, ...taken.sent];
   return printed(taken, cluster.rules);
 }
 
-function printed(taken: Step, { wording }: Rules): readonly string[] {
+function printed(taken: RaftStepResult, { wording }: RaftRules): readonly string[] {
   const { events, sent, error, panic, readStates = [] } = taken;
   const lines = events.flatMap((event) => formatRaftEvent(event, wording, String)?.text ?? []);
   return [

@@ -5,12 +5,12 @@ import fc from "fast-check";
 
 import { createNode } from "../../model/raft/restart.ts";
 import { asIndex, noNode, asNodeId, asTerm } from "../../model/raft/ids.ts";
-import type { Input, Step } from "../../model/raft/inputs.ts";
-import { nodeKey } from "../../model/cluster/member.ts";
+import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
+import { nodeStateKey } from "../../model/cluster/member.ts";
 import { createMessage } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
-import type { Rules } from "../../model/raft/rules.ts";
-import { step } from "../../model/raft/step.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
+import { stepNode } from "../../model/raft/step.ts";
 import { etcd314Rules, etcd34Rules } from "../../model/cluster/variants.ts";
 
 const settings = {
@@ -21,7 +21,7 @@ const settings = {
   oneEntryPerAppend: false,
 };
 
-const variants: readonly Rules[] = [etcd314Rules, etcd34Rules].flatMap((version) =>
+const variants: readonly RaftRules[] = [etcd314Rules, etcd34Rules].flatMap((version) =>
   [false, true].map((preVote) => ({ ...version, ...settings, preVote })),
 );
 
@@ -34,9 +34,9 @@ const happenings = fc.array(fc.tuple(happening, fc.integer({ min: 3, max: 5 })),
 function inputOf(
   happening: Happening,
   node: NodeState,
-  draws: Input["draws"],
+  draws: NodeInput["draws"],
   fires: boolean,
-): Input {
+): NodeInput {
   const two = { ...node, id: asNodeId(2) };
   const answer = node.role === "preCandidate" ? "MsgPreVoteResp" : "MsgVoteResp";
   switch (happening) {
@@ -77,10 +77,14 @@ test("a lazy timeout behaves like its eager draw", () => {
     for (const [happening, draw] of happened) {
       const fires = drawn.role !== "leader" && drawn.electionElapsed + 1 >= drawn.timeout;
       const draws = [draw, draw, draw, draw];
-      const ofDrawn: Step = step(drawn, inputOf(happening, drawn, draws, false), rules);
-      const ofOpen: Step = step(open, inputOf(happening, open, "open", fires), rules);
+      const ofDrawn: RaftStepResult = stepNode(
+        drawn,
+        inputOf(happening, drawn, draws, false),
+        rules,
+      );
+      const ofOpen: RaftStepResult = stepNode(open, inputOf(happening, open, "open", fires), rules);
       [drawn, open] = [ofDrawn.node, ofOpen.node];
-      assert.equal(nodeKey(withoutTimeout(open)), nodeKey(withoutTimeout(drawn)));
+      assert.equal(nodeStateKey(withoutTimeout(open)), nodeStateKey(withoutTimeout(drawn)));
       assert.deepEqual(ofOpen.sent, ofDrawn.sent);
       assert.equal(ofOpen.drawn, 0);
       if (drawn.role === "leader") assert.equal(open.timeout, rules.electionTick);
@@ -92,9 +96,9 @@ test("a lazy timeout behaves like its eager draw", () => {
 });
 
 test("the last timeout that is left needs no choice", () => {
-  const rules: Rules = { ...etcd314Rules, ...settings };
+  const rules: RaftRules = { ...etcd314Rules, ...settings };
   const tick = (node: NodeState): NodeState =>
-    step(node, { kind: "tick", fires: false, draws: "open" }, rules).node;
+    stepNode(node, { kind: "tick", fires: false, draws: "open" }, rules).node;
   const log = { base: { term: asTerm(0), last: asIndex(0) }, runs: [] };
   const disk = { term: asTerm(1), vote: noNode, commit: asIndex(0), log };
   const start = createNode(asNodeId(1), disk, rules, "open");

@@ -10,7 +10,7 @@ import { createMessage } from "../../model/raft/message.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import { nextIndex } from "../../model/raft/ids.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
-import { step } from "../../model/raft/step.ts";
+import { stepNode } from "../../model/raft/step.ts";
 
 const question = resolveSetup("etcd-3.4", { budgets: {}, searchConfig: {} });
 const [{ node }] = createCluster(question).initial[0].localStates as readonly [Member, ...Member[]];
@@ -22,7 +22,7 @@ test("a member that panics stays as it was, and sends nothing", () => {
     from: rules.members[1] as NodeId,
     commit,
   });
-  const taken = step(node, { kind: "deliver", message, draws: "open" }, rules);
+  const taken = stepNode(node, { kind: "deliver", message, draws: "open" }, rules);
   assert.match(taken.panic ?? "", /out of range/);
   assert.equal(taken.node, node);
   assert.deepEqual([taken.sent, taken.events], [[], []]);
@@ -31,11 +31,11 @@ test("a member that panics stays as it was, and sends nothing", () => {
 test("each change of role draws a timeout, and the last one stays", () => {
   const sole = { ...rules, members: [node.id] };
   const waiting = { ...node, electionElapsed: 0, timeout: 1, timeoutOpen: false };
-  const elected = step(waiting, { kind: "tick", fires: false, draws: [5, 6, 7] }, sole);
+  const elected = stepNode(waiting, { kind: "tick", fires: false, draws: [5, 6, 7] }, sole);
   assert.deepEqual(
     [elected.node.role, elected.drawn, elected.node.timeout, elected.node.timeoutOpen],
     ["leader", 2, 6, false],
   );
-  const open = step(waiting, { kind: "tick", fires: false, draws: "open" }, sole);
+  const open = stepNode(waiting, { kind: "tick", fires: false, draws: "open" }, sole);
   assert.deepEqual([open.drawn, open.node.timeoutOpen], [0, true]);
 });

@@ -7,19 +7,23 @@ import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import type { Plugin } from "esbuild";
 
-import type { Sample } from "./sample.ts";
+import type { MutantSample } from "./sample.ts";
 
 /** Replaces node:test by the registry that worker.ts provides. */
 const testModule = `
   export const { test, describe, before, after } = globalThis.testRegistry;
   export { test as default, test as it };`;
 
-/** Returns where `bundleTests` writes the bundle of a source file. */
-export const bundlePath = (folder: string, file: string) =>
+/** Returns where `bundleTestsWithMutants` writes the bundle of a source file. */
+export const testBundlePath = (folder: string, file: string) =>
   join(folder, file.replace(/\.ts$/, ".mjs"));
 
 /** Writes one bundle per file. Packages stay external, so a worker loads them only once. */
-export async function bundleTests(files: string[], sample: Sample, folder: string): Promise<void> {
+export async function bundleTestsWithMutants(
+  files: string[],
+  sample: MutantSample,
+  folder: string,
+): Promise<void> {
   const plugin: Plugin = {
     name: "mutants",
     setup(builder) {

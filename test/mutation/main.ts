@@ -7,13 +7,13 @@ import { parseArgs } from "node:util";
 
 import { chunk, sortBy } from "es-toolkit";
 
-import { bundlePath, bundleTests } from "./bundle.ts";
-import { readCpuSeconds, TestRunner } from "./runner.ts";
-import { drawSample, formatMutant, mutatedFolders } from "./sample.ts";
-import type { Sample } from "./sample.ts";
+import { testBundlePath, bundleTestsWithMutants } from "./bundle.ts";
+import { readCpuSeconds, MutantTestRunner } from "./runner.ts";
+import { drawMutantSample, formatMutant, mutatedFolders } from "./sample.ts";
+import type { MutantSample } from "./sample.ts";
 
 interface Progress {
-  readonly sample: Sample;
+  readonly sample: MutantSample;
   /** The test that killed each mutant, by the mutant's index. */
   readonly killedBy: Record<number, string>;
   readonly finishedFiles: string[];
@@ -57,13 +57,13 @@ if (testFiles.length === 0) exitWithUsageError(`No fast test file matches "${fil
 const progress: Progress = options.resume
   ? (JSON.parse(readFileSync(progressPath, "utf8")) as Progress)
   : {
-      sample: await drawSample(options.seed, Number(options.size)),
+      sample: await drawMutantSample(options.seed, Number(options.size)),
       killedBy: {},
       finishedFiles: [],
       unusableTests: [],
     };
 const { mutants, population } = progress.sample;
-const runner = new TestRunner(bundlePath(folder, workerFile), mutants.length);
+const runner = new MutantTestRunner(testBundlePath(folder, workerFile), mutants.length);
 const listSurvivors = () => [...mutants.keys()].filter((index) => !(index in progress.killedBy));
 const saveProgress = () => writeFileSync(progressPath, JSON.stringify(progress));
 
@@ -94,7 +94,7 @@ async function findKills(bundleUrl: string, index: number, label: string): Promi
 
 /** Runs a file with all survivors active at once, so that a test which kills none runs only once. */
 async function runFile(file: string): Promise<void> {
-  const bundleUrl = pathToFileURL(bundlePath(folder, file)).href;
+  const bundleUrl = pathToFileURL(testBundlePath(folder, file)).href;
   for (let from = 0; ;) {
     const active = listSurvivors();
     const { outcome, test } = await runner.run(
@@ -125,11 +125,11 @@ function printReport(): void {
 
 console.log(`Seed ${options.seed}: ${mutants.length} of ${population} mutants`);
 const pendingFiles = testFiles.filter((file) => !progress.finishedFiles.includes(file));
-await bundleTests([workerFile, ...pendingFiles], progress.sample, folder);
+await bundleTestsWithMutants([workerFile, ...pendingFiles], progress.sample, folder);
 saveProgress();
 const bundles = pendingFiles.map((file) => ({
   file,
-  code: readFileSync(bundlePath(folder, file), "utf8"),
+  code: readFileSync(testBundlePath(folder, file), "utf8"),
 }));
 // Unit tests, whose folders mirror the sources, kill most cheaply. Then small bundles go first.
 const rankFile = (file: string) =>

@@ -2,9 +2,9 @@
 
 import { Worker } from "node:worker_threads";
 
-import type { RunRequest, WorkerMessage } from "./worker.ts";
+import type { TestRunRequest, TestWorkerMessage } from "./worker.ts";
 
-export interface RunResult {
+export interface TestRunResult {
   readonly outcome: "passed" | "failed" | "timeout";
   /** The last test that started. Its index is -1 if none did. */
   readonly test: { readonly index: number; readonly title: string };
@@ -23,7 +23,7 @@ export function readCpuSeconds(): number {
   return (user + system) / 1e6;
 }
 
-export class TestRunner {
+export class MutantTestRunner {
   private worker: Worker | undefined;
   private readonly reached: Uint8Array;
 
@@ -35,7 +35,7 @@ export class TestRunner {
   }
 
   /** Runs the requested tests, allowing `maxCpuSeconds` for each. */
-  async run(request: RunRequest, maxCpuSeconds: number): Promise<RunResult> {
+  async run(request: TestRunRequest, maxCpuSeconds: number): Promise<TestRunResult> {
     const worker = (this.worker ??= this.start());
     this.reached.fill(0);
     const startedAt = readCpuSeconds();
@@ -44,12 +44,12 @@ export class TestRunner {
     let test = { index: -1, title: "loading the file" };
     let timer: NodeJS.Timeout | undefined;
     let onExit = () => {};
-    const outcome = await new Promise<RunResult["outcome"]>((resolve) => {
+    const outcome = await new Promise<TestRunResult["outcome"]>((resolve) => {
       timer = setInterval(() => {
         if (readCpuSeconds() > deadline) resolve("timeout");
       }, pollMs);
       onExit = () => resolve("failed");
-      worker.on("exit", onExit).on("message", (message: WorkerMessage) => {
+      worker.on("exit", onExit).on("message", (message: TestWorkerMessage) => {
         if (message.kind !== "started") return resolve(message.kind);
         test = message;
         deadline = readCpuSeconds() + maxCpuSeconds;

@@ -17,17 +17,17 @@ export const mutatedFolders = [
 /** A range of source text. Lines and columns start at 0. */
 type Range = Record<"start" | "end", { line: number; column: number }>;
 
-export interface Mutant {
+export interface StrykerMutant {
   readonly id: string;
   readonly fileName: string;
   readonly location: Range;
   readonly replacement: string;
 }
 
-export interface Sample {
+export interface MutantSample {
   /** The number of mutants that the sample was drawn from. */
   readonly population: number;
-  readonly mutants: readonly Mutant[];
+  readonly mutants: readonly StrykerMutant[];
   /** Sources by path, in which `mutants[i]` takes effect if `isMutantActive(i)` returns true. */
   readonly sources: Readonly<Record<string, string>>;
 }
@@ -44,7 +44,7 @@ interface Stryker {
     instrument(
       files: SourceFile[],
       options: object,
-    ): Promise<{ files: SourceFile[]; mutants: Mutant[] }>;
+    ): Promise<{ files: SourceFile[]; mutants: StrykerMutant[] }>;
   };
 }
 
@@ -56,11 +56,11 @@ async function instrument(files: SourceFile[], ignorers: object[]) {
   return new Instrumenter(logger).instrument(files, options);
 }
 
-const keyOf = (mutant: Mutant) =>
+const keyOf = (mutant: StrykerMutant) =>
   JSON.stringify([mutant.fileName, mutant.location, mutant.replacement]);
 
 /** Draws `size` mutants without replacement. The same sources and seed give the same sample. */
-export async function drawSample(seed: string, size: number): Promise<Sample> {
+export async function drawMutantSample(seed: string, size: number): Promise<MutantSample> {
   const files = mutatedFolders
     .flatMap((folder) =>
       readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => join(folder, name)),
@@ -105,7 +105,11 @@ export async function drawSample(seed: string, size: number): Promise<Sample> {
 }
 
 /** Formats a mutant as its location, the original code and the replacement. */
-export function formatMutant({ fileName, location: { start, end }, replacement }: Mutant): string {
+export function formatMutant({
+  fileName,
+  location: { start, end },
+  replacement,
+}: StrykerMutant): string {
   const lines = readFileSync(fileName, "utf8").split("\n");
   const original = [...lines.slice(start.line, end.line), lines[end.line]!.slice(0, end.column)]
     .join("\n")

@@ -4,7 +4,7 @@ import childProcess from "node:child_process";
 import { syncBuiltinESMExports } from "node:module";
 import workerThreads, { parentPort, workerData } from "node:worker_threads";
 
-export interface RunRequest {
+export interface TestRunRequest {
   readonly bundleUrl: string;
   /** Indices of the mutants to switch on. */
   readonly active: readonly number[];
@@ -13,7 +13,7 @@ export interface RunRequest {
   readonly to: number;
 }
 
-export type WorkerMessage =
+export type TestWorkerMessage =
   | { readonly kind: "started"; readonly index: number; readonly title: string }
   | { readonly kind: "passed" | "failed" };
 
@@ -23,7 +23,7 @@ type TestBody = (context: object) => unknown;
 /** Flags the mutants whose code ran. It is shared memory, so it outlives an endless loop. */
 const reached = workerData as Uint8Array;
 const switches = new Uint8Array(reached.length);
-const post = (message: WorkerMessage) => parentPort!.postMessage(message);
+const post = (message: TestWorkerMessage) => parentPort!.postMessage(message);
 let runCount = 0;
 
 function isMutantActive(index: number): boolean {
@@ -31,7 +31,7 @@ function isMutantActive(index: number): boolean {
   return switches[index] === 1;
 }
 
-async function runTests({ bundleUrl, active, from, to }: RunRequest): Promise<void> {
+async function runTests({ bundleUrl, active, from, to }: TestRunRequest): Promise<void> {
   switches.fill(0);
   for (const index of active) switches[index] = 1;
   const tests: { title: string; body: TestBody }[] = [];
@@ -71,7 +71,7 @@ workerThreads.Worker = function () {
 } as never;
 syncBuiltinESMExports();
 
-parentPort!.on("message", (request: RunRequest) => {
+parentPort!.on("message", (request: TestRunRequest) => {
   runTests(request).then(
     () => post({ kind: "passed" }),
     () => post({ kind: "failed" }),

@@ -12,12 +12,12 @@ function project(actual: unknown, shape: unknown): unknown {
 }
 
 /** Works like `deepEqual`, but ignores object fields that `expected` does not mention. */
-export function assertFields(actual: unknown, expected: object): void {
+export function assertFieldsEqual(actual: unknown, expected: object): void {
   assert.deepEqual(project(actual, expected), expected);
 }
 
 /** Asserts that a predicate accepts every input in `yes` and none in `no`. A failure lists the inputs. */
-export function assertPredicate<Input>(
+export function assertAcceptsAndRejects<Input>(
   predicate: (input: Input) => boolean,
   { yes, no }: Record<"yes" | "no", readonly NoInfer<Input>[]>,
 ): void {
@@ -30,8 +30,8 @@ export function assertPredicate<Input>(
   );
 }
 
-/** Works like `assertFields`, after rounding all numbers to eight decimal places. */
-export function assertClose(actual: unknown, expected: unknown): void {
+/** Works like `assertFieldsEqual`, after rounding all numbers to eight decimal places. */
+export function assertApproximatelyEqual(actual: unknown, expected: unknown): void {
   const round = (value: unknown): unknown =>
     JSON.parse(
       JSON.stringify(value, (_, item: unknown) =>

@@ -6,22 +6,22 @@
 
 import { omit, pick } from "es-toolkit";
 
-import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.ts";
-import type { ConfigOverrides } from "../../model/cluster/config.ts";
+import { defaultSearchConfig, overrideSearchConfig } from "../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
 import { createMember } from "../../model/cluster/member.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { scenarios } from "../../model/cluster/scenarios.ts";
+import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import { etcd34Rules } from "../../model/cluster/variants.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
-import type { Log, NodeState, Progress } from "../../model/raft/node.ts";
-import type { Rules } from "../../model/raft/rules.ts";
+import type { RaftLog, NodeState, PeerProgress } from "../../model/raft/node.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
 
 /** Replaces terms, indexes and member ids by plain numbers. */
 export type Unbranded<T> = T extends number ? number : { [Key in keyof T]: Unbranded<T[Key]> };
-export type Fields<T> = Partial<Unbranded<T>>;
+export type FieldOverrides<T> = Partial<Unbranded<T>>;
 
-export const buildRules = (fields: Fields<Rules> = {}) =>
+export const buildRules = (fields: FieldOverrides<RaftRules> = {}) =>
   ({
     ...etcd34Rules,
     members: [1, 2, 3],
@@ -30,38 +30,38 @@ export const buildRules = (fields: Fields<Rules> = {}) =>
     maxInflight: 2,
     oneEntryPerAppend: false,
     ...fields,
-  }) as Rules;
+  }) as RaftRules;
 
-export const buildConfig = (overrides: ConfigOverrides = {}) =>
-  overrideConfig(defaultSearchConfig, overrides);
+export const buildSearchConfig = (overrides: SearchConfigOverrides = {}) =>
+  overrideSearchConfig(defaultSearchConfig, overrides);
 
-export type ScenarioFields = Fields<Omit<Scenario, "budgets">> & {
-  budgets?: Fields<Scenario["budgets"]>;
+export type ScenarioFieldOverrides = FieldOverrides<Omit<Scenario, "budgets">> & {
+  budgets?: FieldOverrides<Scenario["budgets"]>;
 };
 
 /** Builds a variation of the rejoin scenario, which has no faults. */
-export function buildScenario(fields: ScenarioFields = {}): Scenario {
-  const rejoin = scenarios.find(({ name }) => name === "rejoin")!;
+export function buildScenario(fields: ScenarioFieldOverrides = {}): Scenario {
+  const rejoin = builtInScenarios.find(({ name }) => name === "rejoin")!;
   return { ...rejoin, ...fields, budgets: { ...rejoin.budgets, ...fields.budgets } } as Scenario;
 }
 
 /** Builds a log from one digit per entry, its term. Entries before a "|" are compacted: "44|455". */
-export function buildLog(text: string): Log {
+export function buildLog(text: string): RaftLog {
   const compacted = Math.max(0, text.indexOf("|"));
   const entries = [...text.replace("|", "")].map((term, i) => ({
     term: Number(term),
     last: i + 1,
   }));
   const runs = entries.filter(({ term }, i) => i >= compacted && term !== entries[i + 1]?.term);
-  const log: Unbranded<Log> = { base: entries[compacted - 1] ?? { term: 0, last: 0 }, runs };
-  return log as Log;
+  const log: Unbranded<RaftLog> = { base: entries[compacted - 1] ?? { term: 0, last: 0 }, runs };
+  return log as RaftLog;
 }
 
 /** Returns the fields of a node whose membership can change. `change` is its last entry, number 6. */
-export function withMembership(
+export function buildMembershipFields(
   voters: number[],
   learners: number[] = [],
-  change?: Unbranded<Log["runs"][number]["change"]>,
+  change?: Unbranded<RaftLog["runs"][number]["change"]>,
 ) {
   const runs = [
     { term: 4, last: 3 },
@@ -73,7 +73,7 @@ export function withMembership(
   };
 }
 
-export const buildProgress = (id: number, fields: Fields<Progress> = {}) =>
+export const buildProgress = (id: number, fields: FieldOverrides<PeerProgress> = {}) =>
   ({
     id,
     match: 6,
@@ -83,9 +83,9 @@ export const buildProgress = (id: number, fields: Fields<Progress> = {}) =>
     recentActive: false,
     inflights: [],
     ...fields,
-  }) as Progress;
+  }) as PeerProgress;
 
-export const buildNode = (fields: Fields<NodeState> = {}) =>
+export const buildNode = (fields: FieldOverrides<NodeState> = {}) =>
   ({
     id: 1,
     term: 5,
@@ -106,7 +106,10 @@ export const buildNode = (fields: Fields<NodeState> = {}) =>
   }) as NodeState;
 
 /** Builds member 1 as a leader that has committed its whole log. `peer` applies to both followers. */
-export const buildLeader = (fields: Fields<NodeState> = {}, peer: Fields<Progress> = {}) =>
+export const buildLeader = (
+  fields: FieldOverrides<NodeState> = {},
+  peer: FieldOverrides<PeerProgress> = {},
+) =>
   buildNode({
     role: "leader",
     lead: 1,
@@ -117,7 +120,7 @@ export const buildLeader = (fields: Fields<NodeState> = {}, peer: Fields<Progres
   });
 
 /** Builds a message from member 2 to member 1 in term 5. */
-export const buildMessage = (type: MessageType, fields: Fields<Message> = {}) =>
+export const buildMessage = (type: MessageType, fields: FieldOverrides<Message> = {}) =>
   ({
     type,
     from: 2,
@@ -134,7 +137,11 @@ export const buildMessage = (type: MessageType, fields: Fields<Message> = {}) =>
   }) as Message;
 
 /** Builds an item of an inbox. */
-export const inFlight = (type: MessageType, fields: Fields<Message> = {}, age = 0) => ({
+export const buildInFlightMessage = (
+  type: MessageType,
+  fields: FieldOverrides<Message> = {},
+  age = 0,
+) => ({
   message: buildMessage(type, fields),
   age,
 });
@@ -149,20 +156,22 @@ const serverFields = [
   "reading",
   "inbox",
 ] as const;
-export type MemberFields = Fields<NodeState & Pick<Member, (typeof serverFields)[number]>>;
+export type MemberFieldOverrides = FieldOverrides<
+  NodeState & Pick<Member, (typeof serverFields)[number]>
+>;
 
 /** Builds a member from its own fields and those of its node. */
-export const buildMember = (fields: MemberFields = {}) =>
+export const buildMember = (fields: MemberFieldOverrides = {}) =>
   ({
     ...createMember(buildNode(omit(fields, serverFields))),
     ...pick(fields, serverFields),
   }) as Member;
 
 /** Builds members 1, 2 and so on, which by default follow member 1. */
-export const buildMembers = (list: readonly MemberFields[]) =>
+export const buildMembers = (list: readonly MemberFieldOverrides[]) =>
   list.map((fields, i) => buildMember({ lead: 1, ...fields, id: i + 1 }));
 
 /** Returns the fields of a member whose links to these peers are broken in both directions. */
-export const withBrokenLinks = (...peers: number[]) => ({
+export const buildBrokenLinkFields = (...peers: number[]) => ({
   broken: peers.map((to) => ({ to, oneWay: false })),
 });

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { variants } from "../../model/cluster/variants.ts";
+import { etcdVariants } from "../../model/cluster/variants.ts";
 import type { Comparison } from "../../traces/schema/documents.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { quorate } from "../checker/commands/in-process.ts";
@@ -14,17 +14,17 @@ export const repositoryRoot = join(fileURLToPath(new URL(".", import.meta.url)),
 const golden = (name: string): string => join(repositoryRoot, "test", "golden", `${name}.json`);
 
 /** Options of 3.5 and 3.6 are omitted, because they give the same results as in 3.4. */
-const comparedVariants = variants
+const comparedVariants = etcdVariants
   .map(({ name }) => name)
   .filter((name) => !/^etcd-3\.[56]./.test(name));
 
-export interface Figure {
+export interface GoldenComparison {
   readonly name: string;
   /** The arguments of `quorate compare`. */
   readonly args: readonly string[];
 }
 
-export const figures: readonly Figure[] = [
+export const goldenComparisons: readonly GoldenComparison[] = [
   { name: "variants", args: [...comparedVariants, "--network", "sync"] },
   {
     name: "election-ticks",
@@ -33,7 +33,10 @@ export const figures: readonly Figure[] = [
 ];
 
 /** Runs a comparison. Timings are removed, so the result is deterministic. */
-export const computeFigure = async ({ name, args }: Figure): Promise<Comparison> =>
+export const computeGoldenComparison = async ({
+  name,
+  args,
+}: GoldenComparison): Promise<Comparison> =>
   read(await runCommand(["compare", ...args, "--format", "json", "--quiet"]), name);
 
 /** Returns a command's output. Exit code 3 is allowed, as a table may have unknown cells. */
@@ -43,7 +46,7 @@ async function runCommand(args: readonly string[]): Promise<string> {
   return out;
 }
 
-export const readStoredFigure = (name: string): Comparison =>
+export const readGoldenComparison = (name: string): Comparison =>
   read(readFileSync(golden(name), "utf8"), name);
 
 function read(text: string, name: string): Comparison {
@@ -54,10 +57,16 @@ function read(text: string, name: string): Comparison {
 }
 
 async function main(names: readonly string[]): Promise<void> {
-  const wanted = names.length === 0 ? figures : figures.filter(({ name }) => names.includes(name));
+  const wanted =
+    names.length === 0
+      ? goldenComparisons
+      : goldenComparisons.filter(({ name }) => names.includes(name));
   for (const figure of wanted) {
     process.stderr.write(`${figure.name} …\n`);
-    writeFileSync(golden(figure.name), `${JSON.stringify(await computeFigure(figure), null, 1)}\n`);
+    writeFileSync(
+      golden(figure.name),
+      `${JSON.stringify(await computeGoldenComparison(figure), null, 1)}\n`,
+    );
   }
   if (names.length === 0 || names.includes("reductions")) await writeReductions();
 }

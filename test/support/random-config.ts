@@ -11,20 +11,20 @@ import type { ModelConfig, ScenarioFile, VariantFile } from "../../checker/api.t
 import { resolveModel } from "../../checker/check/resolve.ts";
 import type { ModelSetup } from "../../checker/check/setup.ts";
 import { UsageError } from "../../checker/usage-error.ts";
-import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
-import type { ConfigOverrides } from "../../model/cluster/config.ts";
+import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
-import { mutants, nonEtcdVariants, variants } from "../../model/cluster/variants.ts";
+import { mutantVariants, nonEtcdVariants, etcdVariants } from "../../model/cluster/variants.ts";
 import {
   mutationNames,
   optionalRuleDefinitions,
   requiredRuleDefinitions,
 } from "../../model/raft/rules.ts";
 import type { RuleDefinition } from "../../model/raft/rules.ts";
-import { seededRunOptions } from "./seeded.ts";
+import { seededFastCheckOptions } from "./seeded.ts";
 
 /** Plain data that the public API accepts, so a printed failure can be pasted into `check`. */
-export interface RandomConfig extends ModelConfig {
+export interface RandomModelConfig extends ModelConfig {
   readonly variant: string | VariantFile;
   readonly scenario: ScenarioFile;
 }
@@ -52,7 +52,7 @@ const ruleChange = (definitions: Readonly<Record<string, RuleDefinition>>): fc.A
 const anyRuleChange = ruleChange({ ...requiredRuleDefinitions, ...optionalRuleDefinitions });
 
 /** A release with a few arbitrary rules changed, or with the rules of several releases mixed. */
-export const anyVariantFile = fc
+export const arbitraryVariantFile = fc
   .tuple(
     fc.constantFrom("etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.1.4", "raft-basic"),
     fc.oneof(
@@ -69,15 +69,15 @@ export const anyVariantFile = fc
   }));
 
 const variant = fc.oneof(
-  fc.constantFrom(...[...variants, ...nonEtcdVariants].map(({ name }) => name)),
-  anyVariantFile,
-  fc.constantFrom(...mutants.map(({ name }) => name)),
+  fc.constantFrom(...[...etcdVariants, ...nonEtcdVariants].map(({ name }) => name)),
+  arbitraryVariantFile,
+  fc.constantFrom(...mutantVariants.map(({ name }) => name)),
 );
 
 const budgets = fc
   .tuple(
     fc.oneof(
-      { arbitrary: fc.constant(noFaults), weight: 4 },
+      { arbitrary: fc.constant(zeroFaultBudgets), weight: 4 },
       { arbitrary: fc.constant({}), weight: 1 },
     ),
     rarely(fc.record({ crashes: fc.constant(1), restarts: fc.nat(1) })),
@@ -148,7 +148,7 @@ const scenario = fc
   .map(merge);
 
 /** Returns null if the resolver rejects the configuration. */
-export function tryResolve({ variant, ...options }: RandomConfig): ModelSetup | null {
+export function tryResolveModel({ variant, ...options }: RandomModelConfig): ModelSetup | null {
   try {
     return resolveModel(variant, options);
   } catch (error) {
@@ -158,7 +158,7 @@ export function tryResolve({ variant, ...options }: RandomConfig): ModelSetup | 
 }
 
 /** A valid configuration in which time is counted, so that every property can be checked. */
-export const anyConfig: fc.Arbitrary<RandomConfig> = fc
+export const arbitraryModelConfig: fc.Arbitrary<RandomModelConfig> = fc
   .record({
     variant,
     scenario,
@@ -169,11 +169,11 @@ export const anyConfig: fc.Arbitrary<RandomConfig> = fc
     skew: rarely(fc.constant(2), 8),
     capacity: rarely(fc.constantFrom(2, 1), 12),
   })
-  .map(withoutUndefined<RandomConfig>)
-  .filter((config) => tryResolve(config) !== null);
+  .map(withoutUndefined<RandomModelConfig>)
+  .filter((config) => tryResolveModel(config) !== null);
 
 /** A valid configuration in which one client reads while a timer may expire at any time. */
-export const anyReadsConfig: fc.Arbitrary<RandomConfig> = fc
+export const arbitraryConfigWithReads: fc.Arbitrary<RandomModelConfig> = fc
   .record({
     variant: fc.oneof(
       fc.constantFrom("etcd-3.1.1", "etcd-3.4.41", "etcd-3.5+lease-reads"),
@@ -189,25 +189,28 @@ export const anyReadsConfig: fc.Arbitrary<RandomConfig> = fc
       memberOverrides: rarely(memberOverrides, 1),
     }),
   })
-  .map(withoutUndefined<RandomConfig>)
-  .filter((config) => tryResolve(config) !== null);
+  .map(withoutUndefined<RandomModelConfig>)
+  .filter((config) => tryResolveModel(config) !== null);
 
 /** Returns the setup with some fields of its search configuration replaced. */
-export const withOverrides = (setup: ModelSetup, overrides: ConfigOverrides): ModelSetup => ({
+export const withSearchOverrides = (
+  setup: ModelSetup,
+  overrides: SearchConfigOverrides,
+): ModelSetup => ({
   ...setup,
-  searchConfig: overrideConfig(setup.searchConfig, overrides),
+  searchConfig: overrideSearchConfig(setup.searchConfig, overrides),
 });
 
 /**
  * A resolved configuration with few campaigns, for tests of the explorer and the reductions. It also
  * covers the async network, the step-down counter, and mutations of arbitrary rules.
  */
-export const anySetup: fc.Arbitrary<ModelSetup> = fc
+export const arbitraryModelSetup: fc.Arbitrary<ModelSetup> = fc
   .tuple(
-    anyConfig,
+    arbitraryModelConfig,
     rarely(fc.constantFrom(...mutationNames)),
     rarely(
-      fc.constantFrom<ConfigOverrides[]>(
+      fc.constantFrom<SearchConfigOverrides[]>(
         { delay: "async", skew: "async", capacity: 2 },
         { delay: "async" },
       ),
@@ -218,20 +221,20 @@ export const anySetup: fc.Arbitrary<ModelSetup> = fc
     }),
   )
   .map(([{ variant, ...options }, bug, network, bounds]) => {
-    const setup = withOverrides(resolveModel(variant, options), { ...network, ...bounds });
+    const setup = withSearchOverrides(resolveModel(variant, options), { ...network, ...bounds });
     if (bug === undefined) return setup;
     return { ...setup, variant: { ...setup.variant, rules: { ...setup.variant.rules, bug } } };
   });
 
 /** Asserts a claim for random setups. `choices` are random numbers with which it can walk the model. */
-export async function forRandomSetups(
+export async function assertForRandomSetups(
   context: TestContext,
   numRuns: number,
   assertClaim: (setup: ModelSetup, choices: readonly number[]) => Promise<void>,
 ): Promise<void> {
   const choices = fc.array(fc.nat(), { minLength: 30, maxLength: 30 });
-  await fc.assert(fc.asyncProperty(anySetup, choices, assertClaim), {
-    ...seededRunOptions(context, numRuns),
+  await fc.assert(fc.asyncProperty(arbitraryModelSetup, choices, assertClaim), {
+    ...seededFastCheckOptions(context, numRuns),
     endOnFailure: true,
     includeErrorInReport: true,
   });
@@ -249,7 +252,7 @@ export async function compareOnRandomInputs<Input>(
   numRuns: number,
   compare: (input: Input) => Promise<number>,
 ): Promise<void> {
-  const options = seededRunOptions(context, Number(process.env["QUORATE_RUNS"] ?? numRuns));
+  const options = seededFastCheckOptions(context, Number(process.env["QUORATE_RUNS"] ?? numRuns));
   let cases = 0;
   let results = 0;
   const property = fc.asyncProperty(inputs, async (input) => {

@@ -10,7 +10,7 @@ import { inspect } from "node:util";
  * @param isVerbose - Also prints the duration of files and of slow tests, and the tests' diagnostics.
  * @returns Whether every test passed.
  */
-export async function printResults(
+export async function printTestResults(
   events: AsyncIterable<TestEvent>,
   files: readonly string[],
   isVerbose: boolean,

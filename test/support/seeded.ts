@@ -6,7 +6,7 @@ import type { TestContext } from "node:test";
  * Returns fast-check's run options and prints the seed. The seed is fixed, so that a commit always
  * gets the same result; set QUORATE_SEED to try other cases.
  */
-export function seededRunOptions(
+export function seededFastCheckOptions(
   context: TestContext,
   numRuns: number,
 ): { seed: number; numRuns: number } {

@@ -11,7 +11,7 @@ import { after, describe } from "node:test";
  * @param files - Paths relative to the test folder.
  * @param claimFolder - Shared by all processes. Creating a folder in it claims a file atomically.
  */
-export async function runUnclaimedFiles(
+export async function runUnclaimedTestFiles(
   files: readonly string[],
   claimFolder: string,
 ): Promise<void> {

@@ -2,14 +2,14 @@
 
 import { createHash } from "node:crypto";
 
-import type { Cluster } from "../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
 
 type Outcome = { readonly step: MachineStep } | { readonly refusedBy: string };
-type Move = ReturnType<Cluster["transitions"]>["transitions"][number];
+type Move = ReturnType<ClusterTransitionSystem["transitions"]>["transitions"][number];
 
-export function createReferenceMachine(cluster: Cluster): StateMachine {
+export function createReferenceMachine(cluster: ClusterTransitionSystem): StateMachine {
   const serializeState = ({ localStates, shared }: MachineState): string =>
     JSON.stringify([...localStates.map(cluster.localStateKey), cluster.sharedKey(shared)]);
   const outcomes = (state: MachineState): readonly Outcome[] =>
@@ -34,7 +34,7 @@ export function createReferenceMachine(cluster: Cluster): StateMachine {
 }
 
 function tryTransition(
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   state: MachineState,
   processIndex: number,
   transition: Move,

@@ -4,10 +4,10 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { createReducedCluster } from "../../model/reductions/compose.ts";
-import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.ts";
+import { defaultSearchConfig, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
-import { scenarios, clusterSettingsOf } from "../../model/cluster/scenarios.ts";
-import { variants } from "../../model/cluster/variants.ts";
+import { builtInScenarios, clusterSettingsOf } from "../../model/cluster/scenarios.ts";
+import { etcdVariants } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { exportLog, exportMarkdown } from "../../traces/timeline/markdown.ts";
 import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
@@ -62,8 +62,8 @@ function recordWalk(setup: Setup, choices: readonly number[], deliverFirst: bool
 }
 
 function createSetup(variantName: string, scenarioName: string, searchConfig: SearchConfig): Setup {
-  const variant = variants.find(({ name }) => name === variantName);
-  const scenario = scenarios.find(({ name }) => name === scenarioName);
+  const variant = etcdVariants.find(({ name }) => name === variantName);
+  const scenario = builtInScenarios.find(({ name }) => name === scenarioName);
   if (variant === undefined || scenario === undefined)
     throw new Error("unknown variant or scenario");
   return {
@@ -74,7 +74,7 @@ function createSetup(variantName: string, scenarioName: string, searchConfig: Se
   };
 }
 
-const faulty: SearchConfig = overrideConfig(defaultSearchConfig, {
+const faulty: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
   delay: 1,
   loss: 2,
   dup: 1,
@@ -83,8 +83,8 @@ const faulty: SearchConfig = overrideConfig(defaultSearchConfig, {
 });
 
 test("random walks of the cluster model can be parsed, replayed and exported", () => {
-  const someVariant = fc.constantFrom(...variants.map(({ name }) => name));
-  const someScenario = fc.constantFrom(...scenarios.map(({ name }) => name));
+  const someVariant = fc.constantFrom(...etcdVariants.map(({ name }) => name));
+  const someScenario = fc.constantFrom(...builtInScenarios.map(({ name }) => name));
   const choices = fc.array(fc.nat(), { minLength: 30, maxLength: 120 });
   fc.assert(
     fc.property(someVariant, someScenario, fc.boolean(), choices, (...given) => {
@@ -106,7 +106,7 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
 
 /** Always taking the first enabled step gives a fixed execution from the post-reboot state. */
 const firstChoices = new Array<number>(60).fill(0);
-const everyOrder: SearchConfig = overrideConfig(defaultSearchConfig, { por: false });
+const everyOrder: SearchConfig = overrideSearchConfig(defaultSearchConfig, { por: false });
 const rejoin = recordWalk(createSetup("etcd-3.1.4", "rejoin", everyOrder), firstChoices, true);
 
 test("the Markdown narrative of a rejoin matches its golden file", () => {
@@ -119,8 +119,8 @@ test("rejects a trace whose rules, scenario or configuration were edited", () =>
     { rules: { ...rejoin.rules, wording: "3.4" } },
     { scenarioSettings: { ...rejoin.scenarioSettings, term: 150 } },
     { scenarioSettings: { ...rejoin.scenarioSettings, electionTick: 6 } },
-    overrideConfig(rejoin, { loss: 1 }),
-    overrideConfig(rejoin, { timeouts: "eager" }),
+    overrideSearchConfig(rejoin, { loss: 1 }),
+    overrideSearchConfig(rejoin, { timeouts: "eager" }),
   ];
   for (const other of others) {
     const edited = { ...rejoin, ...other };

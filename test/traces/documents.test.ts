@@ -3,7 +3,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { variants } from "../../model/cluster/variants.ts";
+import { etcdVariants } from "../../model/cluster/variants.ts";
 import type {
   Comparison,
   ComparisonRow,
@@ -155,7 +155,7 @@ const odds: fc.Arbitrary<Odds> = fc.record({
 });
 
 const someRules = fc
-  .constantFrom(...variants)
+  .constantFrom(...etcdVariants)
   .chain(({ rules }) =>
     fc
       .subarray(Object.entries(rules).filter(([field]) => field !== "bug"))

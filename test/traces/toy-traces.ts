@@ -2,7 +2,7 @@
 
 import { defaultSearchConfig } from "../../model/cluster/config.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
-import { scenarios } from "../../model/cluster/scenarios.ts";
+import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import { etcd314Rules } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
@@ -13,7 +13,7 @@ import { toyMachine } from "./toy-machine.ts";
 const rules: VersionRules = { ...etcd314Rules, checkQuorum: false };
 
 function getRejoinScenario(): Scenario {
-  const found = scenarios.find(({ name }) => name === "rejoin");
+  const found = builtInScenarios.find(({ name }) => name === "rejoin");
   if (found === undefined) throw new Error("no scenario rejoin");
   return found;
 }

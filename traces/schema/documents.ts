@@ -5,7 +5,7 @@
 import Type from "typebox";
 import type { Static } from "typebox";
 
-import type { Budgets } from "../../model/cluster/config.ts";
+import type { FaultBudgets } from "../../model/cluster/config.ts";
 import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
 import {
   actionSchema,
@@ -542,7 +542,7 @@ export const scenarioFileSchema = documentSchema(
     electionTick: optional(electionTickSchema),
     tickMs: optional(tickMsSchema),
     budgets: optional(
-      Type.Unsafe<Partial<Budgets>>(
+      Type.Unsafe<Partial<FaultBudgets>>(
         Type.Partial(Type.Object(budgetFieldSchemas), noAdditionalProperties),
       ),
     ),

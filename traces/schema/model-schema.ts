@@ -6,19 +6,23 @@
 import Type from "typebox";
 import type { TSchema } from "typebox";
 
-import type { Environment, RemainingBudget } from "../../model/cluster/environment.ts";
-import type { Action } from "../../model/cluster/actions.ts";
+import type { ClusterEnvironment, RemainingBudget } from "../../model/cluster/environment.ts";
+import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import { faultBudgetDescriptions, readBudgetDescriptions } from "../../model/cluster/config.ts";
-import type { Budgets, ReplacementStep, SearchConfig } from "../../model/cluster/config.ts";
+import type {
+  FaultBudgets,
+  MemberReplacementStep,
+  SearchConfig,
+} from "../../model/cluster/config.ts";
 import type {
   MemberIdentity,
-  Link,
+  NetworkLink,
   Scenario,
   InitialMemberSpec,
 } from "../../model/cluster/scenarios.ts";
 import type { MessageType } from "../../model/raft/message.ts";
-import type { ConfChange, NodeState, EntryRun } from "../../model/raft/node.ts";
+import type { ConfChange, NodeState, LogEntryRun } from "../../model/raft/node.ts";
 import {
   mutationNames,
   optionalRuleDefinitions,
@@ -112,7 +116,7 @@ export const memberOverridesSchema = Type.Unsafe<MemberRuleOverrides>(
   ),
 );
 
-export const budgetFieldSchemas: Fields<Budgets> = {
+export const budgetFieldSchemas: Fields<FaultBudgets> = {
   ...mapKeysToConstant(faultBudgetDescriptions, countSchema),
   soloCampaigns: optional(countSchema),
   ...mapKeysToConstant(readBudgetDescriptions, optional(countSchema)),
@@ -125,7 +129,7 @@ const change = exactObject<ConfChange>({
 const ids = Type.Array(node, { maxItems: maxMembers });
 
 const entries = Type.Array(
-  exactObject<EntryRun>({ term: countSchema, last: countSchema, change: optional(change) }),
+  exactObject<LogEntryRun>({ term: countSchema, last: countSchema, change: optional(change) }),
   {
     description: "an array of entry runs, each with a term and a last index",
   },
@@ -165,11 +169,11 @@ export const tickMsSchema = integerSchema("an integer from 1 to 1000000000", 1, 
 export const pauseTicksSchema = integerSchema("an integer from 1 to 1000", 1, 1000);
 export const clusterSizeSchema = integerSchema(`an integer from 2 to ${maxMembers}`, 2, maxMembers);
 
-const links = Type.Array(exactObject<Link>({ from: node, to: node, oneWay: boolean }), {
+const links = Type.Array(exactObject<NetworkLink>({ from: node, to: node, oneWay: boolean }), {
   maxItems: 20,
 });
 
-export const replacementStepSchema = exactEnum<ReplacementStep>({
+export const replacementStepSchema = exactEnum<MemberReplacementStep>({
   add: true,
   learner: true,
   promote: true,
@@ -194,7 +198,7 @@ export const scenarioSchema = exactObject<Scenario>({
   term: countSchema,
   electionTick: electionTickSchema,
   tickMs: tickMsSchema,
-  budgets: exactObject<Budgets>(budgetFieldSchemas),
+  budgets: exactObject<FaultBudgets>(budgetFieldSchemas),
   targets: Type.Array(node, { maxItems: maxMembers }),
   oneEntryPerAppend: boolean,
   defaultNetwork: optional(Type.Literal("async")),
@@ -228,7 +232,7 @@ export interface TraceMessage extends Readonly<Partial<Record<NumericField, numb
 }
 
 /** Checks only the outline of an action, because a replay checks every field. */
-export const actionSchema = Type.Unsafe<Action>(
+export const actionSchema = Type.Unsafe<ClusterAction>(
   Type.Object({
     kind: nameSchema,
     member: node,
@@ -269,4 +273,4 @@ export type MemberFields = Unbranded<
 > &
   DisplayFields;
 
-export type EnvironmentFields = Readonly<Omit<Environment, "left">> & RemainingBudget;
+export type EnvironmentFields = Readonly<Omit<ClusterEnvironment, "left">> & RemainingBudget;

@@ -6,7 +6,7 @@
 import Type from "typebox";
 import type { TSchema } from "typebox";
 
-import type { Budgets, ReplacementStep } from "../../model/cluster/config.ts";
+import type { FaultBudgets, MemberReplacementStep } from "../../model/cluster/config.ts";
 import type { ScenarioFile } from "./documents.ts";
 import {
   budgetFieldSchemas,
@@ -37,7 +37,7 @@ export interface InitialStateOptions {
 }
 
 /** All options of a model check. Budgets such as `crashes` are maximums per execution. */
-export interface ModelOptions extends InitialStateOptions, Partial<Budgets> {
+export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets> {
   /** Default: "sync", or "async" in the scenario "reads". */
   readonly network?: "sync" | "async";
   /** Bounded delay in ticks of the receiver, instead of `network`. Also accepts the values of `network`. */
@@ -59,7 +59,7 @@ export interface ModelOptions extends InitialStateOptions, Partial<Budgets> {
   /** Replaces each partition with a pause of this many ticks. */
   readonly pauseTicks?: number;
   /** The steps that replace a member, in the scenarios that replace one. */
-  readonly changes?: readonly ReplacementStep[];
+  readonly changes?: readonly MemberReplacementStep[];
   /** Search bound: messages per channel. Default: 8. */
   readonly capacity?: number;
   /** Search bound: campaigns per execution. Default: unlimited, or 4 without term normalization. */

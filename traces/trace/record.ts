@@ -2,15 +2,15 @@
  * Records an execution of the model as a trace. The checker supplies the model as a `StateMachine`.
  */
 
-import { overrideConfig } from "../../model/cluster/config.ts";
-import type { Environment } from "../../model/cluster/environment.ts";
-import type { Action } from "../../model/cluster/actions.ts";
+import { overrideSearchConfig } from "../../model/cluster/config.ts";
+import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
+import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { MemberIdentity, Scenario } from "../../model/cluster/scenarios.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { Message } from "../../model/raft/message.ts";
-import type { Log, Progress, EntryRun } from "../../model/raft/node.ts";
+import type { RaftLog, PeerProgress, LogEntryRun } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { formatRaftEvent } from "../logs/etcd/raft-lines.ts";
@@ -43,11 +43,11 @@ export interface StateMachine {
 
 export interface MachineState {
   readonly localStates: readonly Member[];
-  readonly shared: Environment;
+  readonly shared: ClusterEnvironment;
 }
 
 export interface MachineStep {
-  readonly action: Action;
+  readonly action: ClusterAction;
   readonly events: readonly RaftEvent[];
   readonly sent: readonly Message[];
   readonly after: MachineState;
@@ -84,7 +84,7 @@ export function recordTrace(
     rules: variant.rules,
     scenario: scenario.name,
     scenarioSettings: scenario,
-    ...overrideConfig(searchConfig),
+    ...overrideSearchConfig(searchConfig),
     property,
     reason,
     members: machine.members,
@@ -190,21 +190,21 @@ export function toMemberFields(
   };
 }
 
-const toEnvironmentFields = ({ left, ...counts }: Environment): EnvironmentFields => ({
+const toEnvironmentFields = ({ left, ...counts }: ClusterEnvironment): EnvironmentFields => ({
   ...counts,
   ...left,
 });
 
 /** Describes a Raft log, with its compacted prefix in parentheses. */
-function describeLog({ base, runs }: Log, nameOf: MemberNameLookup): string {
+function describeLog({ base, runs }: RaftLog, nameOf: MemberNameLookup): string {
   const changes = { addVoter: "adds", addLearner: "adds the learner", remove: "removes" };
-  const run = ({ term, last, change }: EntryRun): string =>
+  const run = ({ term, last, change }: LogEntryRun): string =>
     `term ${term} up to ${last}` +
     (change === undefined ? "" : `, which ${changes[change.kind]} ${nameOf(change.member)}`);
   return [`(${run(base)})`, ...runs.map(run)].join(", ");
 }
 
-function describeProgress(peer: Progress, nameOf: MemberNameLookup): string {
+function describeProgress(peer: PeerProgress, nameOf: MemberNameLookup): string {
   const { id, match, next, state, paused, recentActive, inflights } = peer;
   const flags = [state, ...(paused ? ["paused"] : []), ...(recentActive ? ["active"] : [])];
   const flight = inflights.length === 0 ? "" : `, in flight up to ${inflights.join(" ")}`;

@@ -1,6 +1,6 @@
 /** Replays the steps of a trace on a state machine and reports the first mismatch. */
 
-import type { Action } from "../../model/cluster/actions.ts";
+import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { Trace, TraceStep } from "../schema/documents.ts";
 import { findJsonDifference, isJsonEqual } from "../util/json-diff.ts";
@@ -205,7 +205,10 @@ function describeDisabledAction(
 }
 
 /** Describes the first difference from the enabled action that has the most fields in common. */
-function describeClosestAction(action: Action, ofSameKind: readonly Action[]): string | null {
+function describeClosestAction(
+  action: ClusterAction,
+  ofSameKind: readonly ClusterAction[],
+): string | null {
   const scored = ofSameKind
     .map((other) => ({ other, shared: countEqualFields(action, other) }))
     .sort((a, b) => b.shared - a.shared);
@@ -218,13 +221,13 @@ function describeClosestAction(action: Action, ofSameKind: readonly Action[]): s
   return ` as recorded; the closest enabled action differs in ${path.slice(1)}: ${values}`;
 }
 
-function countEqualFields(action: Action, other: Action): number {
+function countEqualFields(action: ClusterAction, other: ClusterAction): number {
   const [fields, others] = [flattenAction(action), flattenAction(other)];
   return [...fields].filter(([name, value]) => others.get(name) === value).length;
 }
 
 /** Merges the fields of an action and its message, so that all have the same weight. */
-const flattenAction = (action: Action): ReadonlyMap<string, string> =>
+const flattenAction = (action: ClusterAction): ReadonlyMap<string, string> =>
   new Map(
     Object.entries({ ...action, ...messageOf(action) }).map(([name, value]) => [
       name,
@@ -232,9 +235,10 @@ const flattenAction = (action: Action): ReadonlyMap<string, string> =>
     ]),
   );
 
-const messageOf = (action: Action): Message | null => ("message" in action ? action.message : null);
+const messageOf = (action: ClusterAction): Message | null =>
+  "message" in action ? action.message : null;
 
-function describeEnabledActions(member: string, memberActions: readonly Action[]): string {
+function describeEnabledActions(member: string, memberActions: readonly ClusterAction[]): string {
   const kinds = [...new Set(memberActions.map(({ kind }) => kind))];
   return kinds.length === 0
     ? `; ${member} has no enabled actions`

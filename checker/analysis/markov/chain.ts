@@ -1,6 +1,6 @@
 /** The rounds of the synchronous schedule between canonical states, as a Markov chain. */
 
-import type { Cluster } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { Interner } from "../../explore/interner.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
@@ -18,7 +18,10 @@ export interface MarkovChainBuilder {
 }
 
 /** Creates a builder that shares tick outcomes between orders and limits the size of each chain. */
-export function createMarkovChainBuilder(cluster: Cluster, maxStates: number): MarkovChainBuilder {
+export function createMarkovChainBuilder(
+  cluster: ClusterTransitionSystem,
+  maxStates: number,
+): MarkovChainBuilder {
   const states = createCanonicalStateTable(cluster);
   const numbered = (outcomes: readonly TickOutcome[]): readonly MarkovTransition[] =>
     outcomes.map(({ members, ...counted }) => ({ ...counted, to: states.numberOf(members) }));
@@ -134,7 +137,7 @@ export interface CanonicalStateTable {
 export function createCanonicalStateTable({
   canonical,
   localStateKey,
-}: Cluster): CanonicalStateTable {
+}: ClusterTransitionSystem): CanonicalStateTable {
   const members = new Interner(localStateKey);
   const states = new Interner((ids: readonly number[]) => ids.join(" "));
   const hits = new Set<string>();

@@ -3,7 +3,7 @@
  * and members tick once per round in a random order.
  */
 
-import type { Cluster } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { findWorstCase } from "../worst-case.ts";
 import { flagBackwardReachable, flagStatesWithEdge, findSccsCached } from "../scc.ts";
 import {
@@ -18,7 +18,7 @@ import { canDeliverBetween, createTimerAbstraction, electionTimerOf } from "./ti
 import type { ClusterFactory, ElectionTimer } from "./timer-abstraction.ts";
 import { isFullyExplored } from "../paths.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
 export interface StabilizationTimes {
@@ -74,7 +74,7 @@ export function computeStabilizationTimes(
  * vary with the tick order and the time since the leader's last quorum check.
  */
 function startsOf(
-  { initial: [{ localStates }], processCount }: Cluster,
+  { initial: [{ localStates }], processCount }: ClusterTransitionSystem,
   electionTick: number,
 ): readonly WeightedTimers[] {
   const timers = localStates.map(({ node }) => electionTimerOf(node));
@@ -216,7 +216,7 @@ export function markUnreachableMembersDown(members: readonly Member[]): readonly
 export function createStabilityPredicate(
   membersOf: (form: number) => readonly Member[],
   timerAt: (code: number) => ElectionTimer,
-  { electionTick }: Rules,
+  { electionTick }: RaftRules,
 ): StabilityPredicate {
   const known = new Map<number, Leading | null>();
   const leadingIn = (form: number): Leading | null => {

@@ -13,7 +13,7 @@ import {
   timerRegions,
 } from "./timer-abstraction.ts";
 import type { TimerAbstraction, TimerRegion, ElectionTimer } from "./timer-abstraction.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 
 /** The id that represents all stable states. State 0 is an artificial initial state. */
 export const stableStateId = 1;
@@ -228,7 +228,7 @@ const expiring = stands.indexOf("expiring");
 export function createTickTransitionTable(
   forms: TimerAbstraction,
   processCount: number,
-  { electionTick }: Rules,
+  { electionTick }: RaftRules,
 ): TickTransitionTable {
   const { timers, codeOf } = codesOf(electionTick);
   const standingOf = (ticks: boolean): readonly number[] =>

@@ -4,9 +4,9 @@
  * a restarted member's peers connect at once. Only the timeouts are random.
  */
 
-import type { Cluster } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import type { InputWithoutDraws } from "../../../model/raft/inputs.ts";
+import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 
 /** One outcome of a tick, with its probability and event counts. */
@@ -25,7 +25,7 @@ interface Branch extends TickOutcome {
 
 /** Ticks one member and delivers all resulting messages. A crashed member does nothing. */
 export function tickAndDeliverAll(
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   members: readonly Member[],
   processIndex: number,
 ): readonly TickOutcome[] {
@@ -36,7 +36,7 @@ export function tickAndDeliverAll(
 
 /** Performs the tick advance of restarted members and delivers all resulting messages. */
 export function connectRestartedMembers(
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   members: readonly Member[],
 ): readonly TickOutcome[] {
   let outcomes: readonly TickOutcome[] = [createBranch(members)];
@@ -69,7 +69,11 @@ const createBranch = (members: readonly Member[]): Branch => ({
 });
 
 /** Ticks one member, branching on whether an undrawn timeout expires. */
-function tickMember(cluster: Cluster, branch: Branch, processIndex: number): readonly Branch[] {
+function tickMember(
+  cluster: ClusterTransitionSystem,
+  branch: Branch,
+  processIndex: number,
+): readonly Branch[] {
   const rules = cluster.memberRules[processIndex] ?? cluster.rules;
   const { node } = memberAt(branch, processIndex);
   const { role, electionElapsed, timeout, timeoutOpen } = node;
@@ -129,7 +133,7 @@ export function freeRunningExpiryProbability(timeout: number, electionTick: numb
 const maxDeliveries = 100_000;
 
 /** Delivers everything, including what the deliveries send. */
-function deliverAll(cluster: Cluster, branch: Branch): readonly TickOutcome[] {
+function deliverAll(cluster: ClusterTransitionSystem, branch: Branch): readonly TickOutcome[] {
   const open = [branch];
   const done: TickOutcome[] = [];
   for (let count = 0; count < maxDeliveries; count += 1) {
@@ -158,10 +162,10 @@ const known = new WeakMap<object, Member>();
 
 /** Steps one member. If timeouts are drawn eagerly, each draw is an equally likely branch. */
 function stepMember(
-  { steps, carries }: Cluster,
+  { steps, carries }: ClusterTransitionSystem,
   branch: Branch,
   processIndex: number,
-  input: InputWithoutDraws,
+  input: InputWithoutTimeoutDraws,
   chance: number,
 ): readonly Branch[] {
   const member = memberAt(branch, processIndex);

@@ -7,7 +7,7 @@
  * the real timer.
  */
 
-import type { Cluster } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { createCanonicalStateTable } from "./chain.ts";
 import { timeoutExpiryProbability, tickAndDeliverAll } from "./schedule.ts";
@@ -65,7 +65,10 @@ export const timerRegions = {
 export type TimerRegion = keyof typeof timerRegions;
 
 /** Creates the cluster for an election timeout, with or without symmetry. */
-export type ClusterFactory = (electionTick: number, symmetry: "none" | "members") => Cluster;
+export type ClusterFactory = (
+  electionTick: number,
+  symmetry: "none" | "members",
+) => ClusterTransitionSystem;
 
 /** Creates the abstraction for the initial members `first`. Crashed members stay down. */
 export function createTimerAbstraction(
@@ -113,7 +116,7 @@ const begunAs: Readonly<Record<TimerRegion, (member: Member) => Member>> = {
 };
 
 function renamingsOf(
-  { canonical }: Cluster,
+  { canonical }: ClusterTransitionSystem,
   first: readonly Member[],
   formOf: TimerAbstraction["formOf"],
   membersOf: TimerAbstraction["membersOf"],

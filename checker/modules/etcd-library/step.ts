@@ -1,13 +1,13 @@
 /** A step function backed by etcd's library: the driver restores a node and applies one input. */
 
 import type { RaftEvent } from "../../../model/raft/events.ts";
-import type { ReadState, Step } from "../../../model/raft/inputs.ts";
+import type { ReadIndexResult, RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { etcd34Rules } from "../../../model/cluster/variants.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
-import type { Rules, VersionRules } from "../../../model/raft/rules.ts";
-import { step as modelStep } from "../../../model/raft/step.ts";
+import type { RaftRules, VersionRules } from "../../../model/raft/rules.ts";
+import { stepNode as modelStep } from "../../../model/raft/step.ts";
 import {
   formatRaftEvent,
   parseRaftLine,
@@ -44,7 +44,7 @@ const shortenedGap = 5;
 
 /** @param name - Names the library in error messages. */
 export function createLibraryStep(name: string, driver: DriverConnection): ConcreteStep {
-  const checkedRules = new WeakSet<Rules>();
+  const checkedRules = new WeakSet<RaftRules>();
   return (node, input, rules) => {
     if (!checkedRules.has(rules)) rejectOtherRules(name, rules);
     checkedRules.add(rules);
@@ -80,7 +80,7 @@ export function createLibraryStep(name: string, driver: DriverConnection): Concr
 const configurableRules = ["checkQuorum", "preVote", "readOnly", "restartTicks", "repeatedRead"];
 
 /** A scenario can give a member the rules of another version, which the library would ignore. */
-function rejectOtherRules(name: string, rules: Rules): void {
+function rejectOtherRules(name: string, rules: RaftRules): void {
   for (const rule of Object.keys({ ...requiredRuleDefinitions, ...optionalRuleDefinitions })) {
     const key = rule as keyof VersionRules;
     if (configurableRules.includes(key) || rules[key] === etcd34Rules[key]) continue;
@@ -105,7 +105,7 @@ export function compareWithModel(name: string, libraryStep: ConcreteStep): Concr
   };
 }
 
-function withLogLines({ events, ...result }: Step, { wording }: Rules): object {
+function withLogLines({ events, ...result }: RaftStepResult, { wording }: RaftRules): object {
   if (result.panic !== null) return { panic: result.panic };
   return {
     ...result,
@@ -117,7 +117,7 @@ function withLogLines({ events, ...result }: Step, { wording }: Rules): object {
 export function toDriverHeader(
   nodes: readonly NodeState[],
   inFlight: readonly Message[],
-  rules: Rules,
+  rules: RaftRules,
 ): RecordingHeader {
   const {
     members: ids,
@@ -168,7 +168,11 @@ function toDriverAction(input: ConcreteInput): object {
   }
 }
 
-function parseResult(line: RecordedNodeAction, before: NodeState, rules: Rules): Step {
+function parseResult(
+  line: RecordedNodeAction,
+  before: NodeState,
+  rules: RaftRules,
+): RaftStepResult {
   const { after, sent = [], log = [], nodeLog = [], readStates, err = null, panic = null } = line;
   const texts = [...log.map(([, text]) => text!), ...nodeLog];
   let node = before;
@@ -177,7 +181,7 @@ function parseResult(line: RecordedNodeAction, before: NodeState, rules: Rules):
     const { own } = after as Pick<NodeState, "own">;
     if (own !== undefined) node = { ...node, own };
   }
-  const result: Step = {
+  const result: RaftStepResult = {
     node,
     sent: (sent as readonly RecordedMessage[]).map((recorded) => {
       const message = fromRecordedMessage(recorded);
@@ -192,7 +196,7 @@ function parseResult(line: RecordedNodeAction, before: NodeState, rules: Rules):
   };
   return readStates === undefined
     ? result
-    : { ...result, readStates: readStates as readonly ReadState[] };
+    : { ...result, readStates: readStates as readonly ReadIndexResult[] };
 }
 
 /** Returns null for a line that the model has no event for, such as one that a patch added. */

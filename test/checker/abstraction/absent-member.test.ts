@@ -12,7 +12,7 @@ import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { createCluster } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
-import { nodeKey } from "../../../model/cluster/member.ts";
+import { nodeStateKey } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
@@ -97,12 +97,12 @@ slowTest("agrees with the exact search on both sides of the timing threshold", a
 slowTest("covers every state of an exact search with a write", async () => {
   const setup = partition("etcd-3.5", { proposals: 1, crashes: 0 });
   const { automaton, explored } = (await verify(setup))!;
-  const nodes = new Set(automaton.nodes.map(nodeKey));
+  const nodes = new Set(automaton.nodes.map(nodeStateKey));
   const project = memoizeByObject(toTimingState);
   const timingKey = (members: readonly Member[]): string =>
     members
       .toSpliced(1, 1)
-      .map(({ node }) => nodeKey(project(node)))
+      .map(({ node }) => nodeStateKey(project(node)))
       .join();
   const timings = new Set(
     Array.from({ length: explored.states }, (_, i) => timingKey(explored.stateAt(i).localStates)),
@@ -113,7 +113,7 @@ slowTest("covers every state of an exact search with a write", async () => {
   for (let i = 0; i < exact.states; i += 1) {
     const { localStates } = exact.stateAt(i);
     assert.ok(
-      localStates.every(({ up, node }) => !up || nodes.has(nodeKey(node))),
+      localStates.every(({ up, node }) => !up || nodes.has(nodeStateKey(node))),
       `nodes of state ${i}`,
     );
     assert.ok(timings.has(timingKey(localStates)), `timers of state ${i}`);

@@ -15,11 +15,11 @@ import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
-import { mutants } from "../../../model/cluster/variants.ts";
+import { mutantVariants } from "../../../model/cluster/variants.ts";
 import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { noNode, noTerm, previousIndex } from "../../../model/raft/ids.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
-import { step, stepUnfrozen } from "../../../model/raft/step.ts";
+import { stepNode, stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import { slowTest } from "../../support/suite.ts";
 
 type StepFunction = AsyncSafetyRequest["step"];
@@ -29,7 +29,7 @@ function search(request: Partial<AsyncSafetyRequest>) {
     setup: createAsyncSetup("etcd-3.5"),
     properties: safetyProperties,
     maxEntries: 1,
-    step: stepUnfrozen,
+    step: stepNodeUnfrozen,
   };
   return checkAsyncSafety({ ...defaults, ...request }, createSilentContext(noLimits));
 }
@@ -93,7 +93,7 @@ slowTest("finds a real violation in a variant module", async () => {
   assert.ok(replay(traces["NoPanic"]!).ok);
 });
 
-for (const { name, caughtBy, rules } of mutants) {
+for (const { name, caughtBy, rules } of mutantVariants) {
   if (!safetyProperties.some((property) => property.name === caughtBy)) continue;
   const declareTest = rules.bug === "termNotKeptOverRestart" ? test : slowTest;
   declareTest(`the default check catches ${name}, and its traces replay`, async (context) => {
@@ -111,7 +111,7 @@ for (const { name, caughtBy, rules } of mutants) {
 test("a suspicion without a real execution is neither verified nor a counterexample", async () => {
   const outcome = await search({
     step(node, input, rules) {
-      const result = stepUnfrozen(node, input, rules);
+      const result = stepNodeUnfrozen(node, input, rules);
       // Real executions start in term 0, and never leave it.
       if (node.term === noTerm) return { ...result, node, sent: [] };
       const panics = node.term === currentTerm && input.kind === "propose";
@@ -128,7 +128,7 @@ test("a suspicion without a real execution is neither verified nor a counterexam
 /** For each assumption, a change to the rules that breaks it. */
 const breakers: Record<Assumption, StepFunction> = {
   termOrder(node, input, rules) {
-    const result = stepUnfrozen(node, input, rules);
+    const result = stepNodeUnfrozen(node, input, rules);
     return {
       ...result,
       sent: result.sent.map((sent) =>
@@ -137,7 +137,7 @@ const breakers: Record<Assumption, StepFunction> = {
     };
   },
   termEntry(node, input, rules) {
-    const result = stepUnfrozen(node, input, rules);
+    const result = stepNodeUnfrozen(node, input, rules);
     const keepsLead = result.node.term > node.term && result.node.lead === noNode;
     return keepsLead ? { ...result, node: { ...result.node, lead: node.lead } } : result;
   },
@@ -146,14 +146,14 @@ const breakers: Record<Assumption, StepFunction> = {
       input.kind === "deliver" &&
       input.message.type === "MsgVoteResp" &&
       input.message.term < node.term;
-    return stepUnfrozen(
+    return stepNodeUnfrozen(
       node,
       isStaleVote ? { ...input, message: { ...input.message, term: node.term } } : input,
       rules,
     );
   },
   appends(node, input, rules) {
-    const result = stepUnfrozen(node, input, rules);
+    const result = stepNodeUnfrozen(node, input, rules);
     const commit = lastIndex(result.node.log);
     return {
       ...result,
@@ -162,14 +162,14 @@ const breakers: Record<Assumption, StepFunction> = {
   },
   erasedState(node, input, rules) {
     const trustsInflights = node.progress.some(({ inflights }) => inflights.length > 0);
-    return stepUnfrozen(
+    return stepNodeUnfrozen(
       trustsInflights ? { ...node, commit: lastIndex(node.log) } : node,
       input,
       rules,
     );
   },
   finiteState(node, input, rules) {
-    const result = stepUnfrozen(node, input, rules);
+    const result = stepNodeUnfrozen(node, input, rules);
     return {
       ...result,
       node: { ...result.node, own: { steps: Number(node.own?.["steps"] ?? 0) + 1 } },
@@ -189,27 +189,27 @@ for (const [assumption, breaker] of Object.entries(breakers)) {
 const hiddenBugs: Record<string, StepFunction> = {
   "a heartbeat commits what was only sent"(node, input, rules) {
     const progress = node.progress.map((peer) => ({ ...peer, match: previousIndex(peer.next) }));
-    const result = stepUnfrozen(node, input, rules);
+    const result = stepNodeUnfrozen(node, input, rules);
     if (input.kind !== "tick") return result;
-    return { ...result, sent: stepUnfrozen({ ...node, progress }, input, rules).sent };
+    return { ...result, sent: stepNodeUnfrozen({ ...node, progress }, input, rules).sent };
   },
   "a paused peer counts as caught up"(node, input, rules) {
     const match = lastIndex(node.log);
     const progress = node.progress.map((peer) => (peer.paused ? { ...peer, match } : peer));
-    return stepUnfrozen({ ...node, progress }, input, rules);
+    return stepNodeUnfrozen({ ...node, progress }, input, rules);
   },
   "a rejection's hint counts as a match"(node, input, rules) {
     if (input.kind !== "deliver" || input.message.rejectHint === 0)
-      return stepUnfrozen(node, input, rules);
+      return stepNodeUnfrozen(node, input, rules);
     const message = { ...input.message, reject: false, index: input.message.rejectHint };
-    return stepUnfrozen(node, { ...input, message }, rules);
+    return stepNodeUnfrozen(node, { ...input, message }, rules);
   },
   "a vote expires with the lease"(node, input, rules) {
     const expires = node.role === "follower" && node.electionElapsed === rules.electionTick - 1;
-    return stepUnfrozen(expires ? { ...node, vote: noNode } : node, input, rules);
+    return stepNodeUnfrozen(expires ? { ...node, vote: noNode } : node, input, rules);
   },
   "a request that the lease blocks clears the vote"(node, input, rules) {
-    const result = stepUnfrozen(node, input, rules);
+    const result = stepNodeUnfrozen(node, input, rules);
     const isBlocked =
       node.role === "follower" && result.events.some(({ kind }) => kind === "leaseNotExpired");
     return isBlocked ? { ...result, node: { ...result.node, vote: noNode } } : result;
@@ -219,7 +219,7 @@ const hiddenBugs: Record<string, StepFunction> = {
       input.kind === "deliver" &&
       input.message.type === "MsgPreVoteResp" &&
       input.message.term === node.term;
-    return stepUnfrozen(
+    return stepNodeUnfrozen(
       node,
       isLate ? { ...input, message: { ...input.message, type: "MsgVoteResp" } } : input,
       rules,
@@ -249,20 +249,20 @@ for (const [name, bug] of Object.entries(hiddenBugs)) {
 test("checks a leader that is elected with a full log", () => {
   const comparesOnlyLengths: StepFunction = (node, input, rules) => {
     if (input.kind !== "deliver" || input.message.type !== "MsgVote")
-      return stepUnfrozen(node, input, rules);
-    return stepUnfrozen(
+      return stepNodeUnfrozen(node, input, rules);
+    return stepNodeUnfrozen(
       node,
       { ...input, message: { ...input.message, logTerm: lastTerm(node.log) } },
       rules,
     );
   };
   assert.ok(findsProblem(comparesOnlyLengths, 1));
-  assert.ok(!findsProblem(stepUnfrozen, 1));
+  assert.ok(!findsProblem(stepNodeUnfrozen, 1));
 });
 
 test("invariants about leaders are vacuous if nobody is elected", async () => {
   const { vacuous } = await search({
-    step: (node, input, rules) => ({ ...stepUnfrozen(node, input, rules), sent: [] }),
+    step: (node, input, rules) => ({ ...stepNodeUnfrozen(node, input, rules), sent: [] }),
   });
   const names = vacuous.map(({ name }) => name);
   assert.ok(names.includes("ElectionSafety") && !names.includes("VoteOncePerTerm"), names.join());
@@ -286,14 +286,14 @@ slowTest("every value of every rule is verified, except clearing the vote", asyn
   assert.deepEqual(unverified, ["preCandidateVote=cleared: VoteOncePerTerm"]);
 });
 
-slowTest("stepUnfrozen agrees with step, and leaves its argument unchanged", async () => {
+slowTest("stepNodeUnfrozen agrees with stepNode, and leaves its argument unchanged", async () => {
   const { isVerified } = await search({
     setup: createAsyncSetup("etcd-3.6"),
     step(node, input, rules) {
       const before = JSON.stringify(node);
-      const result = stepUnfrozen(node, input, rules);
+      const result = stepNodeUnfrozen(node, input, rules);
       assert.equal(JSON.stringify(node), before);
-      assert.deepEqual(result, step(node, input, rules));
+      assert.deepEqual(result, stepNode(node, input, rules));
       return result;
     },
   });

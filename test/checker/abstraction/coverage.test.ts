@@ -13,9 +13,9 @@ import { TermSearch } from "../../../checker/abstraction/term-search.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { SetupOptions } from "../../../checker/check/setup.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
-import { noFaults } from "../../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import { stepUnfrozen } from "../../../model/raft/step.ts";
+import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 import { exploring } from "../searches/exploring.ts";
 
@@ -46,7 +46,7 @@ function describeNode(node: NodeState, term: number, order: readonly number[]): 
 function computeCoverage(variant: string, maxEntries: number, isSingleLeader = true): Coverage {
   const { rules } = createCluster(resolveSetup(variant, { scenario: "bootstrap" }));
   const local = new LocalClosures(
-    { rules, isBuiltIn: true, step: (node, input) => stepUnfrozen(node, input, rules) },
+    { rules, isBuiltIn: true, step: (node, input) => stepNodeUnfrozen(node, input, rules) },
     maxEntries,
     isSingleLeader,
   );
@@ -97,7 +97,7 @@ async function searchExactly(
   const cluster = createCluster(
     resolveSetup(variant, {
       scenario: "bootstrap",
-      budgets: { ...noFaults, ...budgets },
+      budgets: { ...zeroFaultBudgets, ...budgets },
       searchConfig: { termNormalization: false, symmetry: true, ...searchConfig },
     }),
   );

@@ -17,7 +17,7 @@ import type {
   LastElectionDistribution,
   MarkovTransition,
 } from "../../../checker/analysis/markov/distribution.ts";
-import { assertClose } from "../../support/assertions.ts";
+import { assertApproximatelyEqual } from "../../support/assertions.ts";
 
 const ending = (distribution: number[], fields: Partial<LastElectionDistribution> = {}) => ({
   distribution,
@@ -110,11 +110,11 @@ test("withholds figures that unfinished executions could change", () => {
 
 test("scaling interpolates between ticks and keeps the mass at zero", () => {
   const original = ending([0.2, 0.16, 0.64], { campaigns: 3 });
-  assertClose(scaleDistribution(original, 3, 6), {
+  assertApproximatelyEqual(scaleDistribution(original, 3, 6), {
     ...original,
     distribution: [0.2, 0.04, 0.08, 0.2, 0.32, 0.16, 0],
   });
-  assertClose(relativeMeanError(ending([0, 0.5, 0.5]), ending([0, 0, 1])), 0.25);
+  assertApproximatelyEqual(relativeMeanError(ending([0, 0.5, 0.5]), ending([0, 0, 1])), 0.25);
   assert.equal(relativeMeanError(original, ending([1])), 0);
 });
 
@@ -124,7 +124,7 @@ test("only the last election before the goal counts", () => {
     solve([edge(1, 0.5, 1), edge(2, 0.5)], [edge(2, 0.25, 1), edge(2, 0.75)], [edge(2, 1)]),
     ending([0.5, 0.375, 0.125], { campaigns: 1.25, stepDowns: 0.625 }),
   );
-  assertClose(
+  assertApproximatelyEqual(
     solve([edge(1, 1, 1)], [edge(1, 0.5), edge(2, 0.5)], []),
     ending([0, 1], { campaigns: 2, stepDowns: 1 }),
   );
@@ -136,7 +136,7 @@ test("follows a geometric distribution until the rest is negligible", () => {
     [],
   );
   assert.deepEqual(distribution.slice(0, 4), [0, 0.5, 0.25, 0.125]);
-  assertClose(campaigns, 4);
+  assertApproximatelyEqual(campaigns, 4);
   assert.equal(truncatedProbability, 2 ** -40);
 });
 

@@ -32,38 +32,42 @@ import type {
   ElectionTimer,
   TimerAbstraction,
 } from "../../../checker/analysis/markov/timer-abstraction.ts";
-import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import type { Cluster } from "../../../model/cluster/system.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 import { createReducedCluster } from "../../../model/reductions/compose.ts";
-import { assertClose, assertFields, assertPredicate } from "../../support/assertions.ts";
 import {
-  buildConfig,
+  assertApproximatelyEqual,
+  assertFieldsEqual,
+  assertAcceptsAndRejects,
+} from "../../support/assertions.ts";
+import {
+  buildSearchConfig,
   buildLeader,
   buildLog,
   buildMembers,
   buildProgress,
   buildRules,
   buildScenario,
-  withBrokenLinks,
+  buildBrokenLinkFields,
 } from "../../support/builders.ts";
-import type { Fields, MemberFields } from "../../support/builders.ts";
+import type { FieldOverrides, MemberFieldOverrides } from "../../support/builders.ts";
 
 const leader = buildLeader();
 const down = { up: false };
 const leaderless = { lead: 0 };
 
 function createCluster(
-  members: MemberFields[],
-  rules: Fields<Rules> = {},
-  config: ConfigOverrides = {},
-): Cluster {
+  members: MemberFieldOverrides[],
+  rules: FieldOverrides<RaftRules> = {},
+  config: SearchConfigOverrides = {},
+): ClusterTransitionSystem {
   const cluster = createReducedCluster(
     "test",
     buildRules(rules),
     buildScenario(),
-    buildConfig(config),
+    buildSearchConfig(config),
   );
   return { ...cluster, initial: [{ ...cluster.initial[0], localStates: buildMembers(members) }] };
 }
@@ -72,35 +76,35 @@ const tickFirst = (...args: Parameters<typeof createCluster>) =>
 
 test("a tick branches on an open timeout and delivers all resulting messages", () => {
   const expiring = { electionElapsed: 4 };
-  assertClose(tickFirst([expiring, leaderless, down]), [
+  assertApproximatelyEqual(tickFirst([expiring, leaderless, down]), [
     { probability: 0.2, campaigns: 1, elections: 1, stepDowns: 0 },
     { probability: 0.8, campaigns: 0, elections: 0 },
   ]);
   for (const first of [down, { electionElapsed: 3 }, { ...leader, ...expiring }])
-    assertFields(tickFirst([first, {}, {}]), [{ probability: 1, campaigns: 0 }]);
-  assertFields(tickFirst([leader, {}, { term: 6 }]), [{ stepDowns: 1 }]);
+    assertFieldsEqual(tickFirst([first, {}, {}]), [{ probability: 1, campaigns: 0 }]);
+  assertFieldsEqual(tickFirst([leader, {}, { term: 6 }]), [{ stepDowns: 1 }]);
   const certain = { ...expiring, timeoutOpen: false };
   for (const pair of [
     [certain, { ...down, lead: 0 }],
-    [certain, { ...withBrokenLinks(1), lead: 0 }],
-    [{ ...certain, ...withBrokenLinks(2) }, leaderless],
+    [certain, { ...buildBrokenLinkFields(1), lead: 0 }],
+    [{ ...certain, ...buildBrokenLinkFields(2) }, leaderless],
   ]) {
-    assertFields(tickFirst([...pair, down]), [
+    assertFieldsEqual(tickFirst([...pair, down]), [
       { probability: 1, campaigns: 1, members: [{}, { node: { term: 5 } }, {}] },
     ]);
   }
-  assertClose(
+  assertApproximatelyEqual(
     tickFirst([certain, down, down], {}, { timeouts: "eager" }),
     Array(5).fill({ probability: 0.2 }),
   );
-  assertFields(tickFirst([leader, { log: buildLog("444") }, {}]), [
+  assertFieldsEqual(tickFirst([leader, { log: buildLog("444") }, {}]), [
     { members: [{ up: true }, down, { up: true }] },
   ]);
 });
 
 test("a free-running timer has its own distribution once a leader has been heard", () => {
   // With runs of 2 or 3 ticks, the timer expires after 2, 3 or 4 ticks in the ratio 2 : 2 : 1.
-  assertClose(
+  assertApproximatelyEqual(
     [2, 3, 4].map((ticks) => freeRunningExpiryProbability(ticks, 2)),
     [2 / 5, 2 / 3, 1],
   );
@@ -109,18 +113,18 @@ test("a free-running timer has its own distribution once a leader has been heard
       electionTick: 2,
       followersTimer: "runsOn",
     })[0]!.probability;
-  assertClose([expiry(2), expiry(0)], [0.4, 0.5]);
+  assertApproximatelyEqual([expiry(2), expiry(0)], [0.4, 0.5]);
 });
 
 test("restarted members make up their ticks as soon as they are connected", () => {
-  const connect = (...members: MemberFields[]) =>
+  const connect = (...members: MemberFieldOverrides[]) =>
     connectRestartedMembers(createCluster(members), buildMembers(members));
   const owing = { owedTicks: 3, lead: 0 };
   const waiting = { owedTicks: 3, node: { electionElapsed: 0 } };
-  assertFields(connect(owing, { ...owing, ...down }, { ...owing, cut: true }), [
+  assertFieldsEqual(connect(owing, { ...owing, ...down }, { ...owing, cut: true }), [
     { members: [{ owedTicks: 0, node: { electionElapsed: 3 } }, waiting, waiting] },
   ]);
-  assertFields(connect({ ...owing, electionElapsed: 2, timeoutOpen: false }, owing, down), [
+  assertFieldsEqual(connect({ ...owing, electionElapsed: 2, timeoutOpen: false }, owing, down), [
     { elections: 1, members: [{}, { node: { term: 6, electionElapsed: 3 } }, {}] },
   ]);
 });
@@ -132,7 +136,7 @@ test("the first of two timeouts decides an election", () => {
     100,
   );
   const solved = builder.chain([0, 1, 2]);
-  assertClose(computeLastElectionDistribution(solved), {
+  assertApproximatelyEqual(computeLastElectionDistribution(solved), {
     distribution: [0, 0, 0.75, 0.25],
     campaigns: 1,
     stepDowns: 0,
@@ -142,14 +146,14 @@ test("the first of two timeouts decides an election", () => {
 });
 
 test("a chain is truncated beyond its state limit, and only stable leaders are goals", () => {
-  const build = (members: MemberFields[], maxStates: number) =>
+  const build = (members: MemberFieldOverrides[], maxStates: number) =>
     createMarkovChainBuilder(createCluster(members), maxStates).chain([0, 1, 2]);
-  assertFields(build([leader, {}, {}], 2), {
+  assertFieldsEqual(build([leader, {}, {}], 2), {
     isCut: true,
     isGoal: [false, false, false],
     transitions: [[{ to: 1 }], [{ to: 2 }], []],
   });
-  assertFields(build([down, down, down], 1), { isCut: false, isGoal: [false] });
+  assertFieldsEqual(build([down, down, down], 1), { isCut: false, isGoal: [false] });
   assert.ok(build([leader, {}, {}], 50).isGoal.every(Boolean));
 });
 
@@ -171,7 +175,7 @@ test("merging the outcomes of a round preserves the expected counts", () => {
     visit(cluster.initial[0].localStates, 0, 1);
     const [round] = createMarkovChainBuilder(cluster, 1).chain([0, 1, 2]).transitions;
     for (const name of counters)
-      assertClose(
+      assertApproximatelyEqual(
         round!.reduce((sum, edge) => sum + edge.probability * edge[name], 0),
         expected[name],
       );
@@ -227,7 +231,7 @@ test("timer regions preserve what a tick does to a timer", () => {
 });
 
 const createFactory =
-  (members: MemberFields[], rules: Fields<Rules> = {}): ClusterFactory =>
+  (members: MemberFieldOverrides[], rules: FieldOverrides<RaftRules> = {}): ClusterFactory =>
   (electionTick, symmetry) =>
     createCluster(
       members.map((member) => ({ ...member, timeout: electionTick })),
@@ -251,7 +255,7 @@ test("the table of abstract ticks agrees with concrete ticks", () => {
     );
     const table = createTickTransitionTable(abstraction, 3, buildRules());
     const cluster = createCluster([], { preVote });
-    const compare = (second: MemberFields, state: ElectionTimer[]) => {
+    const compare = (second: MemberFieldOverrides, state: ElectionTimer[]) => {
       const members = buildMembers(
         [{ lead: 3 }, second, down].map((fields, i) => ({
           ...fields,
@@ -288,10 +292,12 @@ test("the table of abstract ticks agrees with concrete ticks", () => {
 });
 
 test("a renaming must preserve the links and leave members that are down in place", () => {
-  const abstract = (...members: MemberFields[]) =>
+  const abstract = (...members: MemberFieldOverrides[]) =>
     createTimerAbstraction(createFactory(members), buildMembers(members));
   assert.equal(abstract({}, {}, {}).renamings.length, 5);
-  assertFields(abstract(withBrokenLinks(3), {}, {}).renamings, [{ processIndexes: [2, 1, 0] }]);
+  assertFieldsEqual(abstract(buildBrokenLinkFields(3), {}, {}).renamings, [
+    { processIndexes: [2, 1, 0] },
+  ]);
   assert.deepEqual(abstract({}, down, down).renamings, []);
   const { renamings, formOf } = abstract({}, {}, down);
   const ahead = { lead: 0, term: 6 };
@@ -313,9 +319,9 @@ test("only members that a possible leader can hear take part", () => {
   ]);
   assert.deepEqual(markUnreachableMembersDown(mute), mute.with(0, { ...mute[0]!, ...down }));
   assert.deepEqual(markUnreachableMembersDown(deaf), deaf);
-  assertPredicate(
+  assertAcceptsAndRejects(
     ([from, to]: [number, number]) =>
-      canDeliverBetween(buildMembers([withBrokenLinks(2, 4), {}, {}, down]), from, to),
+      canDeliverBetween(buildMembers([buildBrokenLinkFields(2, 4), {}, {}, down]), from, to),
     {
       yes: [
         [0, 2],
@@ -334,14 +340,14 @@ test("only members that a possible leader can hear take part", () => {
 });
 
 test("a cluster is stable if the leader's linked majority follows and no timer expires first", () => {
-  const isStable = (members: MemberFields[], elapsed = [0, 0, 0], ticked = 0) =>
+  const isStable = (members: MemberFieldOverrides[], elapsed = [0, 0, 0], ticked = 0) =>
     createStabilityPredicate(
       () => buildMembers(members),
       (ticks) => timer(ticks),
       buildRules(),
     )(0, elapsed, ticked);
-  const apart = withBrokenLinks(1, 2);
-  assertPredicate(isStable, {
+  const apart = buildBrokenLinkFields(1, 2);
+  assertAcceptsAndRejects(isStable, {
     yes: [
       [leader, {}, {}],
       [leader, {}, { ...apart, term: 9 }],
@@ -356,7 +362,7 @@ test("a cluster is stable if the leader's linked majority follows and no timer e
       [leader, {}, { ...leader, ...apart, term: 6 }],
     ],
   });
-  assertPredicate(
+  assertAcceptsAndRejects(
     ([elapsed, ticked]: [number[], number]) => isStable([leader, {}, {}], elapsed, ticked),
     {
       yes: [
@@ -385,7 +391,7 @@ test("a cluster is stable if the leader's linked majority follows and no timer e
 
 test("stabilization times of a healthy, a hopeless and a truncated search", () => {
   const active = buildLeader({}, { recentActive: true });
-  assertClose(computeStabilizationTimes(createFactory([active, {}, {}]), 3, 100), {
+  assertApproximatelyEqual(computeStabilizationTimes(createFactory([active, {}, {}]), 3, 100), {
     worst: 0,
     mean: 0,
     p99: 0,
@@ -393,19 +399,19 @@ test("stabilization times of a healthy, a hopeless and a truncated search", () =
     states: 2,
     isWhole: true,
   });
-  assertFields(
+  assertFieldsEqual(
     computeStabilizationTimes(
-      createFactory([{ ...active, ...withBrokenLinks(2, 3) }, {}, {}]),
+      createFactory([{ ...active, ...buildBrokenLinkFields(2, 3) }, {}, {}]),
       3,
       3,
     ),
     { worst: null, mean: null, p99: null, never: 0, isWhole: false },
   );
   const neverWaking = createFactory(
-    [{ ...active, ...withBrokenLinks(2, 3) }, { vote: 1 }, { vote: 1 }],
+    [{ ...active, ...buildBrokenLinkFields(2, 3) }, { vote: 1 }, { vote: 1 }],
     { preVote: true, preVoteNeeds: "freeVote" },
   );
-  assertClose(computeStabilizationTimes(neverWaking, 2, 1000), {
+  assertApproximatelyEqual(computeStabilizationTimes(neverWaking, 2, 1000), {
     worst: "unbounded",
     mean: null,
     p99: null,
@@ -417,14 +423,21 @@ test("stabilization times of a healthy, a hopeless and a truncated search", () =
 test("without leases, an isolated leader is replaced at the first timeout", () => {
   // A follower times out after 3, 4 or 5 ticks. In the last round, none, one or both of them ticked
   // after the leader, each with probability 1/3, which gives means of 32/9, 26/9 and 23/9 rounds.
-  const members = [{ lead: 2 }, { ...leader, lead: 2, ...withBrokenLinks(1, 3) }, { lead: 2 }];
-  assertClose(computeStabilizationTimes(createFactory(members, { checkQuorum: false }), 3, 1000), {
-    worst: 5,
-    mean: 3,
-    p99: 5,
-    never: 0,
-    isWhole: true,
-  });
+  const members = [
+    { lead: 2 },
+    { ...leader, lead: 2, ...buildBrokenLinkFields(1, 3) },
+    { lead: 2 },
+  ];
+  assertApproximatelyEqual(
+    computeStabilizationTimes(createFactory(members, { checkQuorum: false }), 3, 1000),
+    {
+      worst: 5,
+      mean: 3,
+      p99: 5,
+      never: 0,
+      isWhole: true,
+    },
+  );
 });
 
 test("the table of abstract ticks caches each state and member separately", () => {

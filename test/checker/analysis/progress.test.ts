@@ -12,34 +12,34 @@ import { analyzeProgress, canKeepInitialLeader } from "../../../checker/analysis
 import type { ClusterSearchResult } from "../../../checker/analysis/progress.ts";
 import { findSccs, findSccsCached, flagBackwardReachable } from "../../../checker/analysis/scc.ts";
 import { findWorstCase } from "../../../checker/analysis/worst-case.ts";
-import { livenessNames, worstCaseMetrics } from "../../../checker/properties/properties.ts";
-import { noFaults } from "../../../model/cluster/config.ts";
-import { initialEnvironment } from "../../../model/cluster/environment.ts";
-import { encodeSenderLabel } from "../../../model/cluster/edge-labels.ts";
+import { livenessPropertyNames, worstCaseMetrics } from "../../../checker/properties/properties.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
+import { createInitialEnvironment } from "../../../model/cluster/environment.ts";
+import { encodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
 import { asNodeId } from "../../../model/raft/ids.ts";
-import { assertFields, assertPredicate } from "../../support/assertions.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
-  buildConfig,
+  buildSearchConfig,
   buildLeader,
   buildLog,
   buildMembers,
-  withBrokenLinks,
+  buildBrokenLinkFields,
 } from "../../support/builders.ts";
-import type { MemberFields } from "../../support/builders.ts";
+import type { MemberFieldOverrides } from "../../support/builders.ts";
 import { campaign, deposition, election, fault, graphOf, time } from "./toys.ts";
 import type { Edge } from "./toys.ts";
 
-const led: MemberFields[] = [buildLeader(), {}, {}];
-const leaderless: MemberFields[] = [{}, {}, {}];
+const led: MemberFieldOverrides[] = [buildLeader(), {}, {}];
+const leaderless: MemberFieldOverrides[] = [{}, {}, {}];
 
 /** Builds the result of a search that found these states and edges. */
 function buildSearch(
-  states: MemberFields[][],
+  states: MemberFieldOverrides[][],
   edges: Edge[],
   fields: Partial<ClusterSearchResult> = {},
 ) {
   const members = states.map(buildMembers);
-  const shared = initialEnvironment([], noFaults, buildConfig());
+  const shared = createInitialEnvironment([], zeroFaultBudgets, buildSearchConfig());
   const result: Partial<ClusterSearchResult> = {
     graph: graphOf(states.length, edges),
     frontier: 0,
@@ -65,7 +65,7 @@ const recovery = buildSearch(
 );
 
 test("computes the requested worst cases and verdicts of a complete search", () => {
-  assertFields(analyzeProgress(recovery), {
+  assertFieldsEqual(analyzeProgress(recovery), {
     stableStates: 1,
     worst: [2, 1, 1, 3, 0].map((worst, i) => ({
       name: worstCaseMetrics[i],
@@ -73,13 +73,15 @@ test("computes the requested worst cases and verdicts of a complete search", () 
       atLeast: null,
       shown: { kind: "witness" },
     })),
-    liveness: livenessNames.slice(0, 2).map((name) => ({ name, verdict: "holds", shown: null })),
+    liveness: livenessPropertyNames
+      .slice(0, 2)
+      .map((name) => ({ name, verdict: "holds", shown: null })),
   });
-  assertFields(analyzeProgress(recovery, ["StepDowns"]), {
+  assertFieldsEqual(analyzeProgress(recovery, ["StepDowns"]), {
     worst: [{ name: "StepDowns", shown: { path: { states: [0, 1] } } }],
     liveness: [],
   });
-  assertFields(
+  assertFieldsEqual(
     analyzeProgress(buildSearch([led], [[0, 0, time]])).worst,
     Array(5).fill({ worst: 0, shown: { path: emptyPath } }),
   );
@@ -89,17 +91,17 @@ test("computes the requested worst cases and verdicts of a complete search", () 
 test("a frontier or a search bound leaves lower bounds, but a spent budget does not", () => {
   const unknown = {
     worst: [{ worst: null, atLeast: 2 }],
-    liveness: livenessNames.map((name) => ({ name, verdict: "unknown" })),
+    liveness: livenessPropertyNames.map((name) => ({ name, verdict: "unknown" })),
   };
   const analyze = (fields: Partial<ClusterSearchResult>) =>
-    analyzeProgress({ ...recovery, ...fields }, ["ElectionRounds", ...livenessNames]);
-  assertFields(analyze({ frontier: 1 }), unknown);
+    analyzeProgress({ ...recovery, ...fields }, ["ElectionRounds", ...livenessPropertyNames]);
+  assertFieldsEqual(analyze({ frontier: 1 }), unknown);
   for (const bound of ["capacity", "campaigns", "farGap"])
-    assertFields(analyze({ boundHits: { [bound]: 2 } }), {
+    assertFieldsEqual(analyze({ boundHits: { [bound]: 2 } }), {
       ...unknown,
       limitingBounds: { [bound]: 2 },
     });
-  assertFields(
+  assertFieldsEqual(
     analyze({ boundHits: { crashes: 1, capacity: 0 } }).liveness,
     Array(4).fill({ verdict: "holds" }),
   );
@@ -115,12 +117,15 @@ test("a livelock is shown by a cycle without a leader, if there is one", () => {
     ],
   );
   const shown = { kind: "lasso", lasso: { cycle: { states: [1, 1] } } };
-  const { worst, liveness } = analyzeProgress(search, ["TimeToStableLeader", ...livenessNames]);
-  assertFields(worst, [{ worst: "unbounded", shown }]);
-  assertFields(liveness, Array(4).fill({ verdict: "violated", shown }));
+  const { worst, liveness } = analyzeProgress(search, [
+    "TimeToStableLeader",
+    ...livenessPropertyNames,
+  ]);
+  assertFieldsEqual(worst, [{ worst: "unbounded", shown }]);
+  assertFieldsEqual(liveness, Array(4).fill({ verdict: "violated", shown }));
   for (const [i, pattern] of [/livelock/, /stable leader/, /follow/, /log/].entries())
     assert.match(liveness[i]!.reason!, pattern);
-  assertFields(analyzeProgress({ ...search, boundHits: { capacity: 1 } }).liveness, [
+  assertFieldsEqual(analyzeProgress({ ...search, boundHits: { capacity: 1 } }).liveness, [
     { verdict: "violated" },
     { verdict: "unknown" },
   ]);
@@ -139,7 +144,7 @@ test("a state that only a fault can leave is a dead end, not a livelock", () => 
   );
   const shown = { kind: "witness", path: { states: [0, 1] } };
   assert.equal(stableStates, 1);
-  assertFields(liveness, [
+  assertFieldsEqual(liveness, [
     { verdict: "unknown", shown },
     { verdict: "violated", shown },
   ]);
@@ -148,9 +153,9 @@ test("a state that only a fault can leave is a dead end, not a livelock", () => 
 });
 
 test("a stable leader needs a quorum, but tolerates failed campaigns", () => {
-  const faulty = [{ up: false }, { cut: true }, withBrokenLinks(1)];
-  assertPredicate(
-    (state: MemberFields[]) =>
+  const faulty = [{ up: false }, { cut: true }, buildBrokenLinkFields(1)];
+  assertAcceptsAndRejects(
+    (state: MemberFieldOverrides[]) =>
       analyzeProgress(buildSearch([state], [[0, 0, campaign]]), []).stableStates === 1,
     {
       yes: faulty.map((member) => led.with(1, member)),
@@ -166,7 +171,7 @@ test("a step-down is a disruption only if a stale member caused it", () => {
       buildSearch(
         [state, led, led],
         [
-          [0, 1, labels | encodeSenderLabel(asNodeId(sender))],
+          [0, 1, labels | encodeStepDownSender(asNodeId(sender))],
           [1, 2, deposition],
         ],
       ),
@@ -235,7 +240,7 @@ test("rejects a graph with unreachable states, and a count that overflows", () =
   assert.throws(() => checkAlwaysEventually(graph, good, { time, faults: fault }), /reachable/);
   assert.throws(() => checkAlwaysReachable(graph, good, { without: 0 }), /reachable/);
   assert.throws(() => findWorstCase(graph, weighing(1)), /reachable/);
-  assertFields(findWorstCase(graphOf(2, [[0, 1, 0]]), weighing(2 ** 31 - 1)), {
+  assertFieldsEqual(findWorstCase(graphOf(2, [[0, 1, 0]]), weighing(2 ** 31 - 1)), {
     worst: 2 ** 31 - 1,
   });
   assert.throws(() => findWorstCase(graphOf(2, [[0, 1, 0]]), weighing(2 ** 31)), /2\^31/);

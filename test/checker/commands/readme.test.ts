@@ -5,15 +5,20 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import test from "node:test";
 
-import { computeFigure, figures, repositoryRoot, readStoredFigure } from "../../support/figures.ts";
+import {
+  computeGoldenComparison,
+  goldenComparisons,
+  repositoryRoot,
+  readGoldenComparison,
+} from "../../support/figures.ts";
 import { slowTest } from "../../support/suite.ts";
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
 
-for (const figure of figures) {
+for (const figure of goldenComparisons) {
   slowTest(`recomputes the figure ${figure.name}`, async () => {
-    const { rows, ...head } = readStoredFigure(figure.name);
-    const found = await computeFigure(figure);
+    const { rows, ...head } = readGoldenComparison(figure.name);
+    const found = await computeGoldenComparison(figure);
     assert.deepEqual({ ...found, rows: answersIn(found.rows) }, { ...head, rows: answersIn(rows) });
   });
 }

@@ -13,7 +13,7 @@ import type { SimulateOptions } from "../../../checker/commands/simulate.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import { createSeededRandom, randomWalk, shrink } from "../../../checker/check/simulate.ts";
-import type { Action } from "../../../model/cluster/actions.ts";
+import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { MachineStep } from "../../../traces/trace/record.ts";
 import { recordTrace } from "../../../traces/trace/record.ts";
 import { replaySteps } from "../../../traces/trace/replay.ts";
@@ -33,7 +33,7 @@ test("random numbers are uniform and depend on the seed", () => {
   assert.equal(new Set(first).size, first.length);
 });
 
-const taken = (steps: readonly MachineStep[], action: Action): MachineStep | undefined =>
+const taken = (steps: readonly MachineStep[], action: ClusterAction): MachineStep | undefined =>
   steps.find((step) => JSON.stringify(step.action) === JSON.stringify(action));
 
 const anything = {

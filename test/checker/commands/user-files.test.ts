@@ -7,7 +7,7 @@ import { join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-import { overrideConfig } from "../../../model/cluster/config.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { explore, noLimits } from "../../../checker/explore/explore.ts";
 import type { MemberView, UserProperty, ScenarioFile } from "../../../checker/api.ts";
 import { check, parseTrace, replay } from "../../../checker/api.ts";
@@ -64,10 +64,10 @@ test("finds a user property's violation that a reduction would hide", async () =
   const { searchConfig } = resolveSetup(prompt.variant, { searchConfig: { delay: prompt.delay } });
   const full = withoutReductions(searchConfig);
   assert.equal(
-    await finds(termsBelow153, overrideConfig(full, { termNormalization: true })),
+    await finds(termsBelow153, overrideSearchConfig(full, { termNormalization: true })),
     false,
   );
-  assert.equal(await finds(oneAnswer, overrideConfig(full, { por: true })), false);
+  assert.equal(await finds(oneAnswer, overrideSearchConfig(full, { por: true })), false);
   const { results, explorations } = await check(prompt, { properties: [termsBelow153, oneAnswer] });
   assert.deepEqual(
     results.map(({ property, verdict }) => [property, verdict]),
@@ -77,7 +77,7 @@ test("finds a user property's violation that a reduction would hide", async () =
     ],
   );
   assert.equal(explorations.length, 1);
-  for (const result of results) assert.deepEqual(overrideConfig(result), { ...full });
+  for (const result of results) assert.deepEqual(overrideSearchConfig(result), { ...full });
 });
 
 test("rejects an explicit reduction with a user property", async () => {

@@ -14,7 +14,7 @@ import type {
   RecordedMessage,
 } from "../../../checker/conformance/recording.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
-import { messageKey, nodeKey } from "../../../model/cluster/member.ts";
+import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
 import { createStateMachine } from "../../../checker/check/concretize.ts";
 import { createSeededRandom } from "../../../checker/check/simulate.ts";
 
@@ -37,8 +37,8 @@ test("round-trips the states and messages of random walks", () => {
           id: node.id,
         } as unknown as RecordedInitialState;
         assert.equal(
-          nodeKey(fromRecordedInitialState(recorded, rules)),
-          nodeKey(whole),
+          nodeStateKey(fromRecordedInitialState(recorded, rules)),
+          nodeStateKey(whole),
           `seed ${seed}`,
         );
         states += 1;

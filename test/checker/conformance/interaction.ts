@@ -6,19 +6,29 @@
 
 import type { RaftEvent } from "../../../model/raft/events.ts";
 import { runStep } from "../../../model/raft/inputs.ts";
-import type { Input, Raft, Step } from "../../../model/raft/inputs.ts";
+import type { NodeInput, RaftHandlerContext, RaftStepResult } from "../../../model/raft/inputs.ts";
 import { becomeFollower, startElection } from "../../../model/raft/election.ts";
 import { lastIndex, termAt } from "../../../model/raft/log.ts";
 import { compactLog, membershipOf } from "../../../model/raft/membership.ts";
 import { createMessage, snapshotMessageFields } from "../../../model/raft/message.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../../model/raft/ids.ts";
-import type { ConfChange, Log, Membership, NodeState, Progress } from "../../../model/raft/node.ts";
+import type {
+  ConfChange,
+  RaftLog,
+  Membership,
+  NodeState,
+  PeerProgress,
+} from "../../../model/raft/node.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
-import { isPaused, isInflightWindowFull, becomeProbe } from "../../../model/raft/progress.ts";
+import {
+  isReplicationPaused,
+  isInflightWindowFull,
+  becomeProbe,
+} from "../../../model/raft/progress.ts";
 import { createNode } from "../../../model/raft/restart.ts";
-import type { Rules, VersionRules } from "../../../model/raft/rules.ts";
-import { step } from "../../../model/raft/step.ts";
+import type { RaftRules, VersionRules } from "../../../model/raft/rules.ts";
+import { stepNode } from "../../../model/raft/step.ts";
 import { formatRaftEvent } from "../../../traces/logs/etcd/raft-lines.ts";
 
 /** Output lines, keyed by member or by command. */
@@ -130,7 +140,7 @@ function addPrinted(facts: OutputLines, { name, words, line, printed }: Command)
 
 interface Server {
   node: NodeState;
-  readonly rules: Rules;
+  readonly rules: RaftRules;
   readonly stepsDown: boolean;
   readonly ignoresForgetting: boolean;
   messages: readonly Message[];
@@ -285,7 +295,7 @@ class Cluster {
     }
   }
 
-  #take(server: Server, take: (node: NodeState, rules: Rules) => Step): void {
+  #take(server: Server, take: (node: NodeState, rules: RaftRules) => RaftStepResult): void {
     const { node, sent, events, error, panic } = take(server.node, server.rules);
     if (panic !== null) throw new Error(panic);
     server.node = node.timeoutOpen ? { ...node, timeout: 5, timeoutOpen: false } : node;
@@ -299,11 +309,11 @@ class Cluster {
   }
 
   /** Steps a member. Committed entries are applied later, in `#ready`. */
-  #give(id: number, input: Input): void {
-    this.#take(this.#getServer(id), (node, rules) => step(node, input, rules, true));
+  #give(id: number, input: NodeInput): void {
+    this.#take(this.#getServer(id), (node, rules) => stepNode(node, input, rules, true));
   }
 
-  #act(server: Server, act: (raft: Raft) => void): void {
+  #act(server: Server, act: (raft: RaftHandlerContext) => void): void {
     this.#take(server, (node, rules) => runStep(node, rules, act));
   }
 
@@ -330,7 +340,7 @@ class Cluster {
     });
     if (isBehind)
       this.#take(server, (before, rules) =>
-        step(before, { kind: "deliver", message, draws }, rules),
+        stepNode(before, { kind: "deliver", message, draws }, rules),
       );
     const { voters } = membershipOf(server.node, server.rules);
     const isRemoved = server.node.role === "leader" && !voters.includes(node.id);
@@ -413,7 +423,7 @@ function newServer(
   const list = (key: string): readonly NodeId[] =>
     (options[key] ?? []).map((one) => asNodeId(Number(one)));
   const isOn = (key: string): boolean => options[key]?.[0] === "true";
-  const rules: Rules = {
+  const rules: RaftRules = {
     ...version,
     preVote: isOn("prevote"),
     checkQuorum: isOn("checkquorum"),
@@ -426,9 +436,12 @@ function newServer(
   };
   const last = asIndex(Number(options["index"]?.[0] ?? 0));
   const membership = { voters: list("voters"), learners: list("learners") };
-  const log: Log = { base: { term: asTerm(last === noIndex ? 0 : 1), last, membership }, runs: [] };
+  const log: RaftLog = {
+    base: { term: asTerm(last === noIndex ? 0 : 1), last, membership },
+    runs: [],
+  };
   const disk = { term: noTerm, vote: noNode, commit: last, log };
-  const { node, events } = step(
+  const { node, events } = stepNode(
     createNode(id, disk, rules, 5),
     { kind: "restart", advance: 0, draws },
     rules,
@@ -488,7 +501,7 @@ function messageText(message: Message): string {
   const { type, from, to, term: sentAt, logTerm, index: at } = message;
   const { reject, rejectHint, commit, entries, membership } = message;
   const isSnapshot = type === "MsgSnap";
-  const log: Log = { base: { term: logTerm, last: at }, runs: entries };
+  const log: RaftLog = { base: { term: logTerm, last: at }, runs: entries };
   const sent = type === "MsgProp" ? ["0/0"] : type === "MsgApp" ? entriesText(log) : [];
   return [
     `${from}->${to} ${type} Term:${sentAt} Log:${isSnapshot ? "0/0" : `${logTerm}/${at}`}`,
@@ -504,13 +517,13 @@ function messageText(message: Message): string {
 const membershipText = ({ voters, learners }: Membership = { voters: [], learners: [] }): string =>
   `Voters:[${voters.join(" ")}] VotersOutgoing:[] Learners:[${learners.join(" ")}] LearnersNext:[] AutoLeave:false`;
 
-const entriesText = (log: Log): readonly string[] =>
+const entriesText = (log: RaftLog): readonly string[] =>
   Array.from({ length: lastIndex(log) - log.base.last }, (_, offset) => {
     const at = asIndex(log.base.last + 1 + offset);
     return `${termAt(log, at)}/${at}`;
   });
 
-function logText(log: Log): readonly string[] {
+function logText(log: RaftLog): readonly string[] {
   const [first, last] = [log.base.last + 1, lastIndex(log)];
   return last < first
     ? [`log is empty: first index=${first}, last index=${last}`]
@@ -523,13 +536,13 @@ function stateText({ node, rules }: Server): string {
   return `${id}: ${roles[role]} (${isVoter ? "Voter" : "Non-Voter"}) Term:${at} Lead:${lead}`;
 }
 
-function progressText(peer: Progress, node: NodeState, rules: Rules): string {
+function progressText(peer: PeerProgress, node: NodeState, rules: RaftRules): string {
   const { state, match, next, pendingSnapshot = noIndex, recentActive, inflights } = peer;
   const full = isInflightWindowFull(peer, rules) ? "[full]" : "";
   return [
     `${progressStates[state]} match=${match} next=${next}`,
     ...(membershipOf(node, rules).learners.includes(peer.id) ? ["learner"] : []),
-    ...(isPaused(peer, rules) ? ["paused"] : []),
+    ...(isReplicationPaused(peer, rules) ? ["paused"] : []),
     ...(pendingSnapshot > 0 ? [`pendingSnap=${pendingSnapshot}`] : []),
     ...(recentActive ? [] : ["inactive"]),
     ...(inflights.length > 0 ? [`inflight=${inflights.length}${full}`] : []),

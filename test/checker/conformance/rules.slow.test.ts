@@ -10,11 +10,11 @@ import { createRecordingReplayer, rulesForRecording } from "../../../checker/con
 import type { RecordingReplayer } from "../../../checker/conformance/replay.ts";
 import {
   mutationNames,
-  post34RuleDefinitions,
+  ruleDefinitionsAfterEtcd34,
   nonEtcdRuleDefinitions,
   requiredRuleDefinitions,
 } from "../../../model/raft/rules.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 
 /** The values that no recording distinguishes, with the reason. */
 const exceptions: Readonly<Record<string, string>> = {
@@ -36,7 +36,7 @@ interface RuleChange {
 const all: readonly (readonly [string, readonly (string | boolean)[]])[] = [
   ...Object.entries({
     ...requiredRuleDefinitions,
-    ...post34RuleDefinitions,
+    ...ruleDefinitionsAfterEtcd34,
     ...nonEtcdRuleDefinitions,
   }).map(([rule, { values }]) => [rule, values] as const),
   ["bug", mutationNames],
@@ -47,9 +47,9 @@ function listRuleChanges(
   header: RecordingHeader,
   caught: ReadonlySet<string>,
 ): readonly RuleChange[] {
-  const rules: Rules = rulesForRecording(header);
+  const rules: RaftRules = rulesForRecording(header);
   return all.flatMap(([rule, values]) => {
-    const own = rules[rule as keyof Rules] ?? (rule === "bug" ? null : values[0]);
+    const own = rules[rule as keyof RaftRules] ?? (rule === "bug" ? null : values[0]);
     const others = values.filter((value) => value !== own && !caught.has(`${rule}=${value}`));
     return others.map((value): RuleChange => {
       const { replay } = createRecordingReplayer(header, { ...rules, [rule]: value });

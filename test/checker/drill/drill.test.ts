@@ -43,7 +43,7 @@ import type {
 } from "../../../traces/schema/drill.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
-import { seededRunOptions } from "../../support/seeded.ts";
+import { seededFastCheckOptions } from "../../support/seeded.ts";
 import { spawnScript, pollUntil } from "../sweep/processes.ts";
 
 const setting: ServerSettings = {
@@ -249,7 +249,7 @@ test("rarely rejects samples from the model's own distribution", (context) => {
   assert.ok(odds !== null);
   const drawn = fc.sample(
     fc.array(fc.boolean(), { minLength: 50, maxLength: 50 }),
-    seededRunOptions(context, 1000),
+    seededFastCheckOptions(context, 1000),
   );
   const failed = drawn.filter((isShort) => {
     const short = isShort.filter(Boolean).length;

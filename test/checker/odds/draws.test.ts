@@ -11,21 +11,25 @@ import {
 import type { TickOutcome } from "../../../checker/analysis/markov/schedule.ts";
 import { computeOdds, permutations } from "../../../checker/check/odds.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
-import type { Cluster } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { noIndex } from "../../../model/raft/ids.ts";
-import { nodeKey } from "../../../model/cluster/member.ts";
+import { nodeStateKey } from "../../../model/cluster/member.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import { defaultSearchConfig, overrideConfig } from "../../../model/cluster/config.ts";
-import type { ConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
+import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
 import { eagerRound, eagerStart, everyDraw, seeded } from "./eager.ts";
 import type { Draw, EagerCluster } from "./eager.ts";
 import type { Odds } from "../../../traces/schema/documents.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-function clusterAt(variant: string, electionTick: number, given: ConfigOverrides): Cluster {
+function clusterAt(
+  variant: string,
+  electionTick: number,
+  given: SearchConfigOverrides,
+): ClusterTransitionSystem {
   const start = { scenario: "rejoin", electionTick, budgets: {}, searchConfig: {} };
   const question = resolveSetup(variant, start);
-  const searchConfig: SearchConfig = overrideConfig(defaultSearchConfig, {
+  const searchConfig: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
     skew: "async",
     por: false,
     ...given,
@@ -42,7 +46,7 @@ const notCompared = { timeout: 0, timeoutOpen: false, pendingConfIndex: noIndex 
 function seen(weighted: Iterable<readonly [readonly NodeState[], number]>): Probabilities {
   const found = new Map<string, number>();
   for (const [nodes, probability] of weighted) {
-    const key = nodes.map((node) => nodeKey({ ...node, ...notCompared })).join("|");
+    const key = nodes.map((node) => nodeStateKey({ ...node, ...notCompared })).join("|");
     found.set(key, (found.get(key) ?? 0) + probability);
   }
   return found;
@@ -50,7 +54,7 @@ function seen(weighted: Iterable<readonly [readonly NodeState[], number]>): Prob
 
 /** After each round, drawing at every reset and trying every draw. */
 function eagerly(
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   order: readonly number[],
   rounds: number,
 ): readonly Probabilities[] {
@@ -68,7 +72,7 @@ function eagerly(
     const all = now.flatMap(([nodes, before]) =>
       everyWay(before, (draw) => eagerRound(nodes, order, rules, draw)),
     );
-    now = sameAsOne(all, (nodes) => nodes.map(nodeKey).join("|"));
+    now = sameAsOne(all, (nodes) => nodes.map(nodeStateKey).join("|"));
     return seen(now);
   });
 }
@@ -77,7 +81,7 @@ type Members = TickOutcome["members"];
 
 /** After each round, with the timeouts left open and decided by their hazards. */
 function lazily(
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   order: readonly number[],
   rounds: number,
 ): readonly Probabilities[] {

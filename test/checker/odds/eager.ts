@@ -3,13 +3,13 @@
  * has its own scheduler and runs the rules directly, and shares nothing with the chains under test.
  */
 
-import type { Cluster } from "../../../model/cluster/system.ts";
-import type { Step } from "../../../model/raft/inputs.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
-import type { InputWithoutDraws } from "../../../model/raft/inputs.ts";
-import { step } from "../../../model/raft/step.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
+import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
+import { stepNode } from "../../../model/raft/step.ts";
 
 /** Gives the next timeout, from electionTick … 2·electionTick − 1. */
 export type Draw = () => number;
@@ -29,7 +29,7 @@ const nothing: Happened = { campaigns: 0, stepDowns: 0, elections: 0 };
 
 /** The start of a cluster with timeouts drawn, and the ticks that a restarted member is owed. */
 export function eagerStart(
-  { initial: [{ localStates }], rules }: Cluster,
+  { initial: [{ localStates }], rules }: ClusterTransitionSystem,
   draw: Draw,
 ): EagerCluster {
   const drawn = localStates.map(({ node }) => ({ ...node, timeout: draw(), timeoutOpen: false }));
@@ -49,7 +49,7 @@ export function eagerStart(
 export const eagerRound = (
   nodes: readonly NodeState[],
   order: readonly number[],
-  rules: Rules,
+  rules: RaftRules,
   draw: Draw,
 ): EagerCluster =>
   order.reduce<EagerCluster>(
@@ -63,13 +63,13 @@ export const eagerRound = (
 function eagerTurn(
   start: EagerCluster,
   processIndex: number,
-  rules: Rules,
+  rules: RaftRules,
   draw: Draw,
 ): EagerCluster {
   const nodes = [...start.nodes];
   let happened = start.happened;
   const queue: Message[] = [];
-  const run = (at: number, input: InputWithoutDraws): void => {
+  const run = (at: number, input: InputWithoutTimeoutDraws): void => {
     const node = nodes[at];
     if (node === undefined) throw new Error(`there is no member at ${at}`);
     const taken = drawnStep(node, input, rules, draw);
@@ -85,13 +85,18 @@ function eagerTurn(
 }
 
 /** The step says how many timeouts it draws; then they are drawn. */
-function drawnStep(node: NodeState, input: InputWithoutDraws, rules: Rules, draw: Draw): Step {
-  const { drawn } = step(node, { ...input, draws: [] }, rules);
+function drawnStep(
+  node: NodeState,
+  input: InputWithoutTimeoutDraws,
+  rules: RaftRules,
+  draw: Draw,
+): RaftStepResult {
+  const { drawn } = stepNode(node, { ...input, draws: [] }, rules);
   const draws = Array.from({ length: drawn }, draw);
-  return step(node, { ...input, draws }, rules);
+  return stepNode(node, { ...input, draws }, rules);
 }
 
-function after(happened: Happened, before: NodeState, { node, events }: Step): Happened {
+function after(happened: Happened, before: NodeState, { node, events }: RaftStepResult): Happened {
   const count = (kind: string): number => events.filter((event) => event.kind === kind).length;
   const steppedDown = before.role === "leader" && node.role !== "leader";
   const isDeposed = steppedDown && count("quorumNotActive") === 0;

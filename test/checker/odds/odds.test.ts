@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { overrideConfig } from "../../../model/cluster/config.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { computeOdds, permutations } from "../../../checker/check/odds.ts";
 import type { OddsOptions } from "../../../checker/check/odds.ts";
 import { runOddsCommand } from "../../../checker/commands/odds.ts";
@@ -22,9 +22,9 @@ import type {
 } from "../../../checker/analysis/markov/distribution.ts";
 import { createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
-import { noFaults } from "../../../model/cluster/config.ts";
-import { crashMember } from "../../../model/cluster/effect.ts";
-import { variants } from "../../../model/cluster/variants.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
+import { crashMember } from "../../../model/cluster/member-transition.ts";
+import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { Odds } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { slowTest } from "../../support/suite.ts";
@@ -35,7 +35,7 @@ function asked(
   electionTick: number,
   more: OddsOptions = {},
 ): Odds {
-  const question = resolveSetup(variant, { scenario, electionTick, budgets: noFaults });
+  const question = resolveSetup(variant, { scenario, electionTick, budgets: zeroFaultBudgets });
   return computeOdds(question, more);
 }
 
@@ -49,7 +49,7 @@ const near = (found: number, expected: number, about: string): void => {
 };
 
 test("the probabilities of every variant add up to 1, and every cluster becomes stable", () => {
-  for (const { name } of variants) {
+  for (const { name } of etcdVariants) {
     const odds = asked(name, "rejoin", 2);
     near(total(odds), 1, name);
     assert.ok(odds.truncatedProbability < 1e-9, name);
@@ -87,7 +87,7 @@ test("a cluster without a quorum never stabilizes, and nothing is truncated", ()
     budgets: {},
     searchConfig: {},
   });
-  const searchConfig = overrideConfig(question.searchConfig, { skew: "async", por: false });
+  const searchConfig = overrideSearchConfig(question.searchConfig, { skew: "async", por: false });
   const cluster = createCluster({ ...question, searchConfig });
   const [{ localStates, shared }] = cluster.initial;
   const lost = localStates.map((member, processIndex) =>

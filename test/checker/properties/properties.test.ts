@@ -18,57 +18,64 @@ import {
   termMonotonic,
   voteOncePerTerm,
 } from "../../../checker/properties/invariants.ts";
-import type { ClusterProperty } from "../../../checker/properties/invariants.ts";
+import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import {
-  allProperties,
-  defaultProperties,
+  propertyCatalog,
+  selectDefaultPropertyNames,
   findInvariant,
   findProgressProperty,
-  livenessGroup,
-  livenessNames,
+  livenessGroupPropertyNames,
+  livenessPropertyNames,
   metricUnitNames,
   safetyProperties,
   worstCaseMetrics,
 } from "../../../checker/properties/properties.ts";
 import type { EnvironmentObservation } from "../../../model/cluster/environment.ts";
 import { observeMember } from "../../../model/cluster/member.ts";
-import { assertFields, assertPredicate } from "../../support/assertions.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
-  buildConfig,
+  buildSearchConfig,
   buildLeader,
   buildLog,
   buildMember,
   buildMembers,
-  withBrokenLinks,
-  withMembership,
+  buildBrokenLinkFields,
+  buildMembershipFields,
 } from "../../support/builders.ts";
-import type { Fields, MemberFields } from "../../support/builders.ts";
+import type { FieldOverrides, MemberFieldOverrides } from "../../support/builders.ts";
 
 const leader = buildLeader();
-const observe = (members: MemberFields[], shared: Fields<EnvironmentObservation> = {}) => ({
+const observe = (
+  members: MemberFieldOverrides[],
+  shared: FieldOverrides<EnvironmentObservation> = {},
+) => ({
   localStates: buildMembers(members).map(observeMember),
   shared: { campaigns: 0, stepDowns: 0, ...shared } as EnvironmentObservation,
 });
 const holding = (log: string, commit = 0) => ({ log: buildLog(log), commit });
 
 test("every listed property is described and can be found by its name", () => {
-  for (const listed of allProperties) {
+  for (const listed of propertyCatalog) {
     const name = listed.name.replace(/:[kt]$/, ":12");
     const [invariant, progress] = [findInvariant(name), findProgressProperty(name)];
     assert.match(name, /^[A-Z]/);
     assert.match(listed.description, /^[A-Z].+\.$/);
     assert.ok((invariant === null) !== (progress === null), name);
-    assertFields(invariant ?? progress, {
+    assertFieldsEqual(invariant ?? progress, {
       name,
       description: listed.description.replace(" k.", " 12."),
     });
     assert.notEqual(invariant?.source, "");
   }
-  for (const finding of [...worstCaseMetrics, ...livenessNames, ...livenessGroup])
-    assertFields(findProgressProperty(finding), { finding, max: null });
+  for (const finding of [
+    ...worstCaseMetrics,
+    ...livenessPropertyNames,
+    ...livenessGroupPropertyNames,
+  ])
+    assertFieldsEqual(findProgressProperty(finding), { finding, max: null });
   for (const metric of worstCaseMetrics) assert.match(metricUnitNames[metric], /^[a-z]/);
-  assertFields(findProgressProperty("NoDisruption"), { finding: "Disruptions", max: 0 });
-  assertFields(findProgressProperty("TimeToStableLeader:7"), {
+  assertFieldsEqual(findProgressProperty("NoDisruption"), { finding: "Disruptions", max: 0 });
+  assertFieldsEqual(findProgressProperty("TimeToStableLeader:7"), {
     finding: "TimeToStableLeader",
     max: 7,
   });
@@ -80,7 +87,7 @@ test("every listed property is described and can be found by its name", () => {
 });
 
 test("a bound is a plain number of up to six digits", () => {
-  assertPredicate((name: string) => findInvariant(name) !== null, {
+  assertAcceptsAndRejects((name: string) => findInvariant(name) !== null, {
     yes: ["StepDowns:0", "StepDowns:999999"],
     no: [
       "StepDowns:",
@@ -100,7 +107,7 @@ test("a bounded counter is violated once it exceeds the bound", () => {
   ] as const) {
     const property = findInvariant(name)!;
     const check = (count: number) => property.checkState!(observe([], { [counter]: count }));
-    assertFields(property, { kind: "counter", bound: { counter, max: 0 } });
+    assertFieldsEqual(property, { kind: "counter", bound: { counter, max: 0 } });
     assert.equal(check(0), null);
     assert.match(check(1)!, singular);
     assert.match(check(2)!, plural);
@@ -108,19 +115,21 @@ test("a bounded counter is violated once it exceeds the bound", () => {
 });
 
 test("liveness is checked by default only if delay and skew are bounded", () => {
-  assert.deepEqual(defaultProperties(buildConfig().network), [
+  assert.deepEqual(selectDefaultPropertyNames(buildSearchConfig().network), [
     "safety",
     "EventuallyStableLeader",
     "ElectionRounds",
   ]);
   for (const field of ["delay", "skew"])
-    assert.deepEqual(defaultProperties(buildConfig({ [field]: "async" }).network), ["safety"]);
+    assert.deepEqual(selectDefaultPropertyNames(buildSearchConfig({ [field]: "async" }).network), [
+      "safety",
+    ]);
 });
 
 test("each invariant is relevant exactly in the states that exercise it", () => {
   const down = { ...leader, up: false };
   const compacted = holding("444|", 3);
-  const cases: Record<string, Record<"yes" | "no", MemberFields[][]>> = {
+  const cases: Record<string, Record<"yes" | "no", MemberFieldOverrides[][]>> = {
     ElectionSafety: { yes: [[{}, leader]], no: [[{}, down]] },
     LeaderAppendOnly: { yes: [[{}, leader]], no: [[{}, { ...leader, ...compacted }]] },
     LogMatching: { yes: [[{}, {}]], no: [[{}], [{}, compacted], [{}, holding("33")]] },
@@ -158,8 +167,8 @@ test("each invariant is relevant exactly in the states that exercise it", () => 
     },
   };
   for (const [name, states] of Object.entries(cases)) {
-    assertPredicate(
-      (members: MemberFields[]) =>
+    assertAcceptsAndRejects(
+      (members: MemberFieldOverrides[]) =>
         findInvariant(name)!.relevant(observe(members, { reads: { hasRead: true, stale: null } })),
       states,
     );
@@ -168,7 +177,7 @@ test("each invariant is relevant exactly in the states that exercise it", () => 
 });
 
 test("a violated state invariant names the members and entries involved", () => {
-  const check = ({ checkState }: ClusterProperty, ...members: MemberFields[]) =>
+  const check = ({ checkState }: ClusterInvariant, ...members: MemberFieldOverrides[]) =>
     checkState!(observe(members)) ?? "holds";
   assert.match(check(electionSafety, leader, {}, leader), /member 1.*member 3.*term 5/);
   assert.match(
@@ -198,7 +207,7 @@ test("a violated state invariant names the members and entries involved", () => 
 });
 
 test("a violated transition invariant names what was lost", () => {
-  const check = ({ checkTransition }: ClusterProperty, after: MemberFields) =>
+  const check = ({ checkTransition }: ClusterInvariant, after: MemberFieldOverrides) =>
     checkTransition!(
       observeMember(buildMember(leader)),
       observeMember(buildMember({ ...leader, ...after })),
@@ -218,35 +227,44 @@ test("a violated transition invariant names what was lost", () => {
 
 test("a disruptive server is stale while a quorum of up-to-date members is in contact", () => {
   const stale = holding("44455");
-  assertPredicate((members: MemberFields[]) => isDisruptiveServer(buildMembers(members), 3), {
-    yes: [
-      [{}, {}, stale],
-      [{}, {}, holding("44444444")],
-      [{}, holding("6"), holding("4|")],
-    ],
-    no: [
-      [{}, {}],
-      [{}, {}, {}],
-      [{}, stale, stale],
-      [stale, {}, {}],
-      [{}, {}, holding("6")],
-      [{}, { up: false }, stale],
-      [{}, { cut: true }, stale],
-    ],
-  });
+  assertAcceptsAndRejects(
+    (members: MemberFieldOverrides[]) => isDisruptiveServer(buildMembers(members), 3),
+    {
+      yes: [
+        [{}, {}, stale],
+        [{}, {}, holding("44444444")],
+        [{}, holding("6"), holding("4|")],
+      ],
+      no: [
+        [{}, {}],
+        [{}, {}, {}],
+        [{}, stale, stale],
+        [stale, {}, {}],
+        [{}, {}, holding("6")],
+        [{}, { up: false }, stale],
+        [{}, { cut: true }, stale],
+      ],
+    },
+  );
 });
 
 test("a leader's quorum consists of linked voters in its term", () => {
   const down = { up: false };
-  const promoted = { ...leader, ...withMembership([1, 3], [2], { kind: "addVoter", member: 2 }) };
-  const removed = { ...leader, ...withMembership([1, 2, 3], [], { kind: "remove", member: 2 }) };
-  const alone = { ...leader, ...withMembership([1]) };
-  assertPredicate(
-    (members: MemberFields[]) => hasLeaderWithQuorum(buildMembers([...members, down])),
+  const promoted = {
+    ...leader,
+    ...buildMembershipFields([1, 3], [2], { kind: "addVoter", member: 2 }),
+  };
+  const removed = {
+    ...leader,
+    ...buildMembershipFields([1, 2, 3], [], { kind: "remove", member: 2 }),
+  };
+  const alone = { ...leader, ...buildMembershipFields([1]) };
+  assertAcceptsAndRejects(
+    (members: MemberFieldOverrides[]) => hasLeaderWithQuorum(buildMembers([...members, down])),
     {
       yes: [
         [leader, {}],
-        [leader, withBrokenLinks(3)],
+        [leader, buildBrokenLinkFields(3)],
         [{ ...promoted, applied: 6 }, {}],
         [removed, {}],
         [{ ...alone, cut: true }, {}],
@@ -256,8 +274,8 @@ test("a leader's quorum consists of linked voters in its term", () => {
         [leader, down],
         [leader, { cut: true }],
         [leader, { term: 6 }],
-        [leader, withBrokenLinks(1, 3)],
-        [{ ...leader, ...withBrokenLinks(2) }, {}],
+        [leader, buildBrokenLinkFields(1, 3)],
+        [{ ...leader, ...buildBrokenLinkFields(2) }, {}],
         [promoted, {}],
         [{ ...removed, applied: 6 }, {}],
         [{ ...alone, ...down }, {}],
@@ -267,15 +285,15 @@ test("a leader's quorum consists of linked voters in its term", () => {
 });
 
 test("every member that can reach the leader, even indirectly, must follow and catch up", () => {
-  assertPredicate(
-    (third: MemberFields) => isLeaderFollowedByAll(buildMembers([leader, {}, third])),
+  assertAcceptsAndRejects(
+    (third: MemberFieldOverrides) => isLeaderFollowedByAll(buildMembers([leader, {}, third])),
     {
-      yes: [{}, { lead: 0, up: false }, { lead: 0, ...withBrokenLinks(1, 2) }],
-      no: [{ term: 4 }, { lead: 0, ...withBrokenLinks(1) }],
+      yes: [{}, { lead: 0, up: false }, { lead: 0, ...buildBrokenLinkFields(1, 2) }],
+      no: [{ term: 4 }, { lead: 0, ...buildBrokenLinkFields(1) }],
     },
   );
-  assertPredicate(
-    (third: MemberFields) => isLogReplicatedToAll(buildMembers([leader, {}, third])),
+  assertAcceptsAndRejects(
+    (third: MemberFieldOverrides) => isLogReplicatedToAll(buildMembers([leader, {}, third])),
     {
       yes: [{}, holding("444555|")],
       no: [holding("44455"), holding("444444")],

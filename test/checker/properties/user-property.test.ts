@@ -11,19 +11,22 @@ import type { MemberView, StateView } from "../../../checker/properties/user-pro
 import { UsageError } from "../../../checker/usage-error.ts";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { observeMember } from "../../../model/cluster/member.ts";
-import { assertFields, assertPredicate } from "../../support/assertions.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
-  buildConfig,
+  buildSearchConfig,
   buildLeader,
   buildMembers,
   buildRules,
   buildScenario,
-  inFlight,
+  buildInFlightMessage,
 } from "../../support/builders.ts";
 
-const plain = createUnreducedCluster("test", buildRules(), buildScenario(), buildConfig());
+const plain = createUnreducedCluster("test", buildRules(), buildScenario(), buildSearchConfig());
 const cluster = withFullStateObservation(plain);
-const members = buildMembers([{ ...buildLeader(), inbox: [inFlight("MsgVote")] }, { term: 6 }]);
+const members = buildMembers([
+  { ...buildLeader(), inbox: [buildInFlightMessage("MsgVote")] },
+  { term: 6 },
+]);
 const state = {
   localStates: members.map((member, i) => cluster.observe(i, member)),
   shared: cluster.observeShared(cluster.initial[0].shared),
@@ -35,7 +38,7 @@ test("a user property sees a frozen state with names and without timeouts", () =
   const views: StateView[] = [];
   adapt({ relevant: (view: StateView) => views.push(view) > 0 }).relevant(state);
   const names = cluster.members.map(({ name }) => name);
-  assertFields(views, [
+  assertFieldsEqual(views, [
     {
       members: [
         {
@@ -52,12 +55,12 @@ test("a user property sees a frozen state with names and without timeouts", () =
     },
   ]);
   assert.ok(Object.isFrozen(views[0]!.members[0]!.progress[0]));
-  assertFields(state, { localStates: members.map(observeMember), shared: { campaigns: 0 } });
+  assertFieldsEqual(state, { localStates: members.map(observeMember), shared: { campaigns: 0 } });
 });
 
 test("results are passed on, and missing functions have neutral defaults", () => {
-  assertFields(adapt({}), { name: "Mine", checkState: null, checkTransition: null });
-  assertPredicate(isUserProperty, { yes: [adapt({})], no: [electionSafety] });
+  assertFieldsEqual(adapt({}), { name: "Mine", checkState: null, checkTransition: null });
+  assertAcceptsAndRejects(isUserProperty, { yes: [adapt({})], no: [electionSafety] });
   assert.equal(adapt({}).relevant(state), true);
   assert.equal(adapt({ relevant: () => false }).relevant(state), false);
   assert.equal(adapt({ checkState: () => null }).checkState!(state), null);

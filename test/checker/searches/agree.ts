@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import { overrideConfig } from "../../../model/cluster/config.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
@@ -11,13 +11,13 @@ import { analyzeProgress } from "../../../checker/analysis/progress.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { createCluster } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
-import type { Cluster } from "../../../model/cluster/system.ts";
-import type { Environment } from "../../../model/cluster/environment.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { countsOf, edgesFrom, exploring } from "./exploring.ts";
 
-type Found = SearchResult<Member, Environment>;
+type Found = SearchResult<Member, ClusterEnvironment>;
 
 const upTo = (maxStates: number) => ({ limits: { ...noLimits, maxStates } });
 
@@ -55,7 +55,7 @@ export async function assertPlain(
 }
 
 /** All that no way to search may change. */
-function toldOf(system: Cluster, found: Found): unknown {
+function toldOf(system: ClusterTransitionSystem, found: Found): unknown {
   const { stopReason, frontier, boundHits, actions, relevant } = found;
   const violations = found.violations.map((violation) =>
     violation === null
@@ -66,7 +66,11 @@ function toldOf(system: Cluster, found: Found): unknown {
 }
 
 /** What leaves each of the first states, by the plain rules. */
-function assertEdges(system: Cluster, { graph, states, stateAt }: Found, maxStates: number): void {
+function assertEdges(
+  system: ClusterTransitionSystem,
+  { graph, states, stateAt }: Found,
+  maxStates: number,
+): void {
   assert.ok(graph !== null);
   const keys = Array.from({ length: states }, (_, number) => stateKey(system, stateAt(number)));
   for (let number = 0; number < Math.min(graph.states, maxStates); number += 1) {
@@ -86,7 +90,7 @@ const depthsOf = ({ violations }: Found): readonly (number | null)[] =>
   violations.map((violation) => violation?.depth ?? null);
 
 /** The reductions that leave depths as they are; the third makes them no less. */
-const off: readonly ConfigOverrides[] = [
+const off: readonly SearchConfigOverrides[] = [
   { termNormalization: false },
   { timeouts: "eager" },
   { por: false },
@@ -100,7 +104,7 @@ export async function assertReductions(question: ModelSetup, maxStates: number):
   for (const searchConfig of off) {
     const unreduced = {
       ...question,
-      searchConfig: overrideConfig(question.searchConfig, searchConfig),
+      searchConfig: overrideSearchConfig(question.searchConfig, searchConfig),
     };
     const full = await wholeSearch(unreduced, 8 * maxStates);
     if (full === null) continue;

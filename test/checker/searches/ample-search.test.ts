@@ -5,31 +5,31 @@ import test from "node:test";
 
 import { computeSuccessors, stateKey } from "../../../checker/explore/successors.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
-import type { Action } from "../../../model/cluster/actions.ts";
-import type { Cluster } from "../../../model/cluster/system.ts";
+import type { ClusterAction } from "../../../model/cluster/actions.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { noFaults } from "../../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { noNode, noTerm, asTerm } from "../../../model/raft/ids.ts";
-import type { Step as NodeStep } from "../../../model/raft/inputs.ts";
+import type { RaftStepResult as NodeStep } from "../../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { isAmpleDelivery } from "../../../model/reductions/partial-order.ts";
 import type { AmpleConditions } from "../../../model/reductions/partial-order.ts";
-import { forRandomSetups } from "../../support/random-config.ts";
+import { assertForRandomSetups } from "../../support/random-config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-type State = Cluster["initial"][number];
+type State = ClusterTransitionSystem["initial"][number];
 
 const runs = isSlowSuite ? 2000 : 20;
 
 interface Step {
   readonly processIndex: number;
-  readonly action: Action;
+  readonly action: ClusterAction;
   readonly after: State;
 }
 
-const stepsFrom = (cluster: Cluster, state: State): readonly Step[] =>
+const stepsFrom = (cluster: ClusterTransitionSystem, state: State): readonly Step[] =>
   computeSuccessors(cluster, state).steps.map(({ processIndex, transition, after }) => ({
     processIndex,
     action: transition.action,
@@ -37,7 +37,11 @@ const stepsFrom = (cluster: Cluster, state: State): readonly Step[] =>
   }));
 
 /** The step that a reduced search takes here, and only that one; null: it takes all. */
-function ampleStep(cluster: Cluster, state: State, steps: readonly Step[]): Step | null {
+function ampleStep(
+  cluster: ClusterTransitionSystem,
+  state: State,
+  steps: readonly Step[],
+): Step | null {
   for (const [processIndex, localState] of state.localStates.entries()) {
     const { transitions, ample } = cluster.transitions(processIndex, localState);
     const transition = ample === null ? undefined : transitions[ample];
@@ -59,11 +63,15 @@ function ampleStep(cluster: Cluster, state: State, steps: readonly Step[]): Step
  * The environment takes the message away, or gives it twice; the search has that from less. Or the member
  * makes up its ticks before it reads on, and what it ignores now it ignores then.
  */
-const takesAway = ({ kind }: Action): boolean =>
+const takesAway = ({ kind }: ClusterAction): boolean =>
   ["lose", "duplicate", "crash", "isolate", "peersConnect"].includes(kind);
 
 /** Why the step may not come first: another that it does not commute with; null: there is none. */
-function disagreement(cluster: Cluster, steps: readonly Step[], ample: Step): string | null {
+function disagreement(
+  cluster: ClusterTransitionSystem,
+  steps: readonly Step[],
+  ample: Step,
+): string | null {
   const text = JSON.stringify(ample.action);
   const afterFirst = new Set(
     stepsFrom(cluster, ample.after).map(({ after }) => stateKey(cluster, after)),
@@ -85,7 +93,7 @@ function disagreement(cluster: Cluster, steps: readonly Step[], ample: Step): st
 
 test("the chosen ample step commutes with every other step", async (context) => {
   let compared = 0;
-  await forRandomSetups(context, runs, async (question, random) => {
+  await assertForRandomSetups(context, runs, async (question, random) => {
     const cluster = createCluster(question);
     let state: State = cluster.initial[0];
     for (const number of random) {
@@ -233,7 +241,7 @@ test("a response is not ample if a partition or tick advance can precede it", ()
   const isFirst = (partitions: number, owedTicks: number): boolean => {
     const searchConfig = { delay: 0 } as const;
     const question = resolveSetup("etcd-3.4", {
-      budgets: { ...noFaults, partitions },
+      budgets: { ...zeroFaultBudgets, partitions },
       searchConfig,
     });
     const scenario = { ...question.scenario, targets: [leader.id] };

@@ -8,33 +8,33 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { overrideConfig } from "../../../model/cluster/config.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { computeSuccessors, stateKey } from "../../../checker/explore/successors.ts";
 import { createCluster } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
-import type { Action } from "../../../model/cluster/actions.ts";
-import type { Cluster } from "../../../model/cluster/system.ts";
-import type { MemberTransition } from "../../../model/cluster/effect.ts";
-import { anySetup } from "../../support/random-config.ts";
-import { seededRunOptions } from "../../support/seeded.ts";
+import type { ClusterAction } from "../../../model/cluster/actions.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { MemberTransition } from "../../../model/cluster/member-transition.ts";
+import { arbitraryModelSetup } from "../../support/random-config.ts";
+import { seededFastCheckOptions } from "../../support/seeded.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-type State = Cluster["initial"][number];
+type State = ClusterTransitionSystem["initial"][number];
 
 interface Step {
   readonly action: string;
-  readonly kind: Action["kind"];
+  readonly kind: ClusterAction["kind"];
   readonly after: State;
 }
 
-const stepsFrom = (system: Cluster, state: State): readonly Step[] =>
+const stepsFrom = (system: ClusterTransitionSystem, state: State): readonly Step[] =>
   computeSuccessors(system, state).steps.map(({ transition, after }) => {
     const { action } = transition as MemberTransition;
     return { action: JSON.stringify(action), kind: action.kind, after };
   });
 
 /** The steps of a state that its members call ample. */
-function ampleSteps(system: Cluster, state: State): readonly Step[] {
+function ampleSteps(system: ClusterTransitionSystem, state: State): readonly Step[] {
   const ample = state.localStates.flatMap((localState, processIndex) => {
     const offered = system.transitions(processIndex, localState);
     const transition = offered.ample === null ? undefined : offered.transitions[offered.ample];
@@ -52,7 +52,7 @@ const withoutBudgets = ({ localStates, shared }: State): State => {
  * Where the two orders lead to; a step that uses up the same message leaves nothing to come after.
  * Equal messages of different age are one action: one of them has to fit.
  */
-function assertCommute(system: Cluster, ample: Step, other: Step): void {
+function assertCommute(system: ClusterTransitionSystem, ample: Step, other: Step): void {
   const key = (state: State): string => stateKey(system, state);
   const again = (state: State, action: string): readonly Step[] =>
     stepsFrom(system, state).filter((step) => step.action === action);
@@ -86,7 +86,7 @@ function assertCommute(system: Cluster, ample: Step, other: Step): void {
 
 /** A restarted member's ticks pass before it receives: the delivery comes after them, to the same end. */
 function assertAdvance(
-  system: Cluster,
+  system: ClusterTransitionSystem,
   delivery: string,
   delivered: State,
   next: readonly Step[],
@@ -139,20 +139,20 @@ test("an ample delivery commutes with every other step", (context) => {
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
   let compared = 0;
   fc.assert(
-    fc.property(anySetup, budgets, faults, choices, (asked, own, network, some) => {
+    fc.property(arbitraryModelSetup, budgets, faults, choices, (asked, own, network, some) => {
       const scenario = {
         ...asked.scenario,
         targets: [1, 2, 3],
         budgets: { ...asked.scenario.budgets, ...own },
       };
-      const searchConfig = overrideConfig(asked.searchConfig, {
+      const searchConfig = overrideSearchConfig(asked.searchConfig, {
         ...network,
         maxCampaigns: null,
         ...(asked.searchConfig.network.delay === "async" && { delay: 0 }),
       });
       compared += walk({ ...asked, scenario, searchConfig }, some);
     }),
-    seededRunOptions(context, isSlowSuite ? 1000 : 12),
+    seededFastCheckOptions(context, isSlowSuite ? 1000 : 12),
   );
   context.diagnostic(`${compared} pairs of steps`);
   assert.ok(compared > 0, "no delivery was ample");

@@ -8,18 +8,18 @@ import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { resolveSetup } from "../../../checker/check/setup.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
-import { mutants } from "../../../model/cluster/variants.ts";
-import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import { mutantVariants } from "../../../model/cluster/variants.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-const shrunk: readonly ConfigOverrides[] = [
+const shrunk: readonly SearchConfigOverrides[] = [
   { maxCampaigns: 0 },
   { maxCampaigns: 1 },
   { capacity: 1 },
   { termNormalization: false, maxCampaigns: 1 },
 ];
 
-for (const mutant of mutants) {
+for (const mutant of mutantVariants) {
   test(`${mutant.name} holds under no bound that refused a step`, async () => {
     const property = findInvariant(mutant.caughtBy);
     assert.ok(property !== null);

@@ -5,27 +5,27 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { overrideConfig } from "../../../model/cluster/config.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { canonicalize, computeSuccessors, stateKey } from "../../../checker/explore/successors.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
-import type { Cluster } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { asIndex, asNodeId } from "../../../model/raft/ids.ts";
 import { enqueueMessage } from "../../../model/cluster/member.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import { anySetup } from "../../support/random-config.ts";
-import { seededRunOptions } from "../../support/seeded.ts";
+import { arbitraryModelSetup } from "../../support/random-config.ts";
+import { seededFastCheckOptions } from "../../support/seeded.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-type State = Cluster["initial"][number];
+type State = ClusterTransitionSystem["initial"][number];
 
-const keyOf = (system: Cluster, state: State): string =>
+const keyOf = (system: ClusterTransitionSystem, state: State): string =>
   stateKey(system, canonicalize(system, state));
 
 /** Does the form of this state rest on the length of a gap that was forgotten? A search tells that. */
-function hasHit(system: Cluster, state: State): boolean {
+function hasHit(system: ClusterTransitionSystem, state: State): boolean {
   const { canonical } = system;
   if (canonical === null) return true;
   const signatures = state.localStates.map((localState, processIndex) =>
@@ -38,7 +38,7 @@ function hasHit(system: Cluster, state: State): boolean {
  * Whatever can happen to a state can happen to its canonical form, and leads to the same form; but for
  * what rests on a far gap, as when so many entries are sent one by one that a channel is full.
  */
-function assertCommutes(system: Cluster, state: State): void {
+function assertCommutes(system: ClusterTransitionSystem, state: State): void {
   const form = canonicalize(system, state);
   assert.equal(keyOf(system, form), stateKey(system, form), "the form of the form is another");
   const [real, reduced] = [state, form].map((from) => computeSuccessors(system, from));
@@ -55,7 +55,7 @@ function assertCommutes(system: Cluster, state: State): void {
 function walk(
   question: ModelSetup,
   choices: readonly number[],
-  visit: (system: Cluster, state: State) => void,
+  visit: (system: ClusterTransitionSystem, state: State) => void,
 ): void {
   const system = createCluster(question);
   let [state] = system.initial as readonly State[];
@@ -72,21 +72,21 @@ function walk(
 
 /** Long, with several campaigns and entries: terms and logs must come to differ. */
 const question = fc
-  .record({ asked: anySetup, proposals: fc.nat(3), crashes: fc.nat(2) })
+  .record({ asked: arbitraryModelSetup, proposals: fc.nat(3), crashes: fc.nat(2) })
   .map(({ asked, proposals, crashes }): ModelSetup => ({
     ...asked,
     scenario: {
       ...asked.scenario,
       budgets: { ...asked.scenario.budgets, proposals, crashes, restarts: crashes },
     },
-    searchConfig: overrideConfig(asked.searchConfig, { maxCampaigns: null }),
+    searchConfig: overrideSearchConfig(asked.searchConfig, { maxCampaigns: null }),
   }));
 const choices = fc.array(fc.nat(), { minLength: 60, maxLength: 160, size: "max" });
 
 test("a step from a state and one from its canonical form lead to one canonical form", (context) => {
   fc.assert(
     fc.property(question, choices, (asked, some) => walk(asked, some, assertCommutes)),
-    { ...seededRunOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
+    { ...seededFastCheckOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
   );
 });
 
@@ -129,6 +129,6 @@ test("a walk that begins at another term has the same canonical forms", (context
       });
       assert.deepEqual(others, forms);
     }),
-    { ...seededRunOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
+    { ...seededFastCheckOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
   );
 });

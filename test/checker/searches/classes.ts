@@ -2,11 +2,11 @@
 
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
-import type { Environment } from "../../../model/cluster/environment.ts";
-import { edgeLabelBits, decodeSenderLabel } from "../../../model/cluster/edge-labels.ts";
+import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
+import { edgeLabelBits, decodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 
-type Found = SearchResult<Member, Environment>;
+type Found = SearchResult<Member, ClusterEnvironment>;
 
 /** An edge as progress sees it, and where it leads. */
 interface Edge {
@@ -20,9 +20,9 @@ function edgesOf({ graph, stateAt }: Found): readonly (readonly Edge[])[] {
   if (graph === null) throw new Error("the search kept no graph");
   const { states, starts, targets, edgeLabels: all } = graph;
   const shown = (source: number, own: number): number => {
-    const isDeposed = (own & edgeLabelBits.stepDown) !== 0 && decodeSenderLabel(own) !== 0;
+    const isDeposed = (own & edgeLabelBits.stepDown) !== 0 && decodeStepDownSender(own) !== 0;
     const isDisturbance =
-      isDeposed && isDisruptiveServer(stateAt(source).localStates, decodeSenderLabel(own));
+      isDeposed && isDisruptiveServer(stateAt(source).localStates, decodeStepDownSender(own));
     // What is settled is one state, whatever may still be lost there.
     return (own & (disturbance - 1) & ~edgeLabelBits.fault) | (isDisturbance ? disturbance : 0);
   };

@@ -5,7 +5,7 @@ import type { StateGraph } from "../../../checker/explore/graph.ts";
 import { explore, noLimits } from "../../../checker/explore/explore.ts";
 import type { TransitionSystem } from "../../../checker/explore/system.ts";
 import { randomWalk } from "../../../checker/check/simulate.ts";
-import type { Action } from "../../../model/cluster/actions.ts";
+import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { StateMachine } from "../../../traces/trace/record.ts";
 
 export const exploring = <
@@ -65,8 +65,12 @@ export function edgesFrom(
 }
 
 /** Of the first steps of a random walk; fewer where nothing more can happen. */
-export function actionsOf(machine: StateMachine, seed: number, steps: number): readonly Action[] {
-  const actions: Action[] = [];
+export function actionsOf(
+  machine: StateMachine,
+  seed: number,
+  steps: number,
+): readonly ClusterAction[] {
+  const actions: ClusterAction[] = [];
   for (const { action } of randomWalk(machine, seed)) {
     actions.push(action);
     if (actions.length === steps) break;

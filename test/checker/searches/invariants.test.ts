@@ -6,24 +6,24 @@ import test from "node:test";
 import fc from "fast-check";
 
 import * as invariants from "../../../checker/properties/invariants.ts";
-import type { ClusterProperty } from "../../../checker/properties/invariants.ts";
+import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import {
   findFirstLogConflict,
-  lastIndexOf,
+  lastEntryIndexOf,
   findLogOverlapsUpTo,
 } from "../../../checker/properties/invariants.ts";
 import {
-  allProperties,
+  propertyCatalog,
   findInvariant,
   safetyProperties,
 } from "../../../checker/properties/properties.ts";
 import { asIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
-import type { Log } from "../../../model/raft/node.ts";
+import type { RaftLog } from "../../../model/raft/node.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
-import { seededRunOptions } from "../../support/seeded.ts";
+import { seededFastCheckOptions } from "../../support/seeded.ts";
 
 /** A log whose base is at `base`, followed by an entry of each of these terms. */
-function logOf(terms: readonly number[], base = 0, baseTerm = 0): Log {
+function logOf(terms: readonly number[], base = 0, baseTerm = 0): RaftLog {
   const entries = terms.map((at, offset) => ({
     term: asTerm(at),
     last: asIndex(base + offset + 1),
@@ -56,14 +56,14 @@ const member = (
 });
 
 /** What a property says of a state of members 1, 2, …, written by what is not usual about them. */
-const onState = ({ checkState }: ClusterProperty, ...members: readonly Written[]): string | null =>
+const onState = ({ checkState }: ClusterInvariant, ...members: readonly Written[]): string | null =>
   checkState?.({
     localStates: members.map((written, at) => member(at + 1, written)),
     shared: { campaigns: 0, stepDowns: 0 },
   }) ?? null;
 
 const onStep = (
-  { checkTransition }: ClusterProperty,
+  { checkTransition }: ClusterInvariant,
   before: Written,
   after: Written,
 ): string | null => checkTransition?.(member(1, before), member(1, after)) ?? null;
@@ -203,7 +203,7 @@ test("NoPanic is violated by a panic of the library", () => {
 });
 
 test("a property has something to say of a state only where it could be broken there", () => {
-  const has = ({ relevant }: ClusterProperty, ...members: readonly Written[]): boolean =>
+  const has = ({ relevant }: ClusterInvariant, ...members: readonly Written[]): boolean =>
     relevant({
       localStates: members.map((written, at) => member(at + 1, written)),
       shared: { campaigns: 0, stepDowns: 0 },
@@ -217,7 +217,7 @@ test("a property has something to say of a state only where it could be broken t
   const { electionSafety, leaderAppendOnly, logMatching, leaderCompleteness } = invariants;
   const { stateMachineSafety, voteOncePerTerm, termMonotonic, commitMonotonic } = invariants;
   const { committedEntriesSurvive, noPanic } = invariants;
-  const rows: readonly (readonly [ClusterProperty, boolean, ...(readonly Written[])])[] = [
+  const rows: readonly (readonly [ClusterInvariant, boolean, ...(readonly Written[])])[] = [
     [electionSafety, true, {}, leads],
     [electionSafety, false, {}, { ...leads, up: false }, { role: "candidate" }],
     [leaderAppendOnly, true, { ...leads, ...entry }],
@@ -251,7 +251,7 @@ test("a property has something to say of a state only where it could be broken t
 });
 
 /** Plainly: the term at each index that a log knows. */
-function termsByIndex({ base, runs }: Log): ReadonlyMap<number, number> {
+function termsByIndex({ base, runs }: RaftLog): ReadonlyMap<number, number> {
   const known = new Map<number, number>([[base.last, base.term]]);
   let at: number = base.last;
   for (const run of runs) {
@@ -270,7 +270,7 @@ const anyLog = fc
   .map(({ terms, base, baseTerm }) => logOf(terms, base, baseTerm));
 
 test("two logs are compared exactly where both are known", (context) => {
-  const holds = (one: Log, other: Log, to: number): void => {
+  const holds = (one: RaftLog, other: RaftLog, to: number): void => {
     const [ofOne, ofOther] = [termsByIndex(one), termsByIndex(other)];
     const both = [...ofOne].filter(([at]) => ofOther.has(at) && at <= to).sort(([a], [b]) => a - b);
     const expected = both.map(([at, own]) => [at, own, ofOther.get(at)]);
@@ -280,9 +280,9 @@ test("two logs are compared exactly where both are known", (context) => {
     assert.deepEqual(found, expected);
     const differs = expected.find(([, own, theirs]) => own !== theirs);
     assert.equal(findFirstLogConflict(one, other, to)?.first, differs?.[0]);
-    assert.equal(lastIndexOf(one), Math.max(...ofOne.keys()));
+    assert.equal(lastEntryIndexOf(one), Math.max(...ofOne.keys()));
   };
-  fc.assert(fc.property(anyLog, anyLog, fc.nat(12), holds), seededRunOptions(context, 2000));
+  fc.assert(fc.property(anyLog, anyLog, fc.nat(12), holds), seededFastCheckOptions(context, 2000));
 });
 
 test("a property is found by its name, a family's with its number", () => {
@@ -302,7 +302,7 @@ test("a property is found by its name, a family's with its number", () => {
   ]) {
     assert.equal(findInvariant(text), null, text);
   }
-  assert.equal(new Set(allProperties.map(({ name }) => name)).size, allProperties.length);
+  assert.equal(new Set(propertyCatalog.map(({ name }) => name)).size, propertyCatalog.length);
 });
 
 test("bounds on counts are broken just beyond their number", () => {

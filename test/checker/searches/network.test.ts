@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { describeNetwork } from "../../../checker/check/network.ts";
-import { defaultSearchConfig, overrideConfig } from "../../../model/cluster/config.ts";
+import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { quorate } from "../commands/in-process.ts";
 
 test("check, compare and odds name the same network and timing first, and agree", async () => {
@@ -32,7 +32,7 @@ test("each network has a distinct description", () => {
   const delays = (["sync", "async", 0, 1, 2] as const).map((delay) => ({ delay }));
   const texts = delays.flatMap((delay) =>
     [{}, { order: "any" }, { loss: 1 }, { dup: 1 }, { skew: 2 }, { skew: "async" }].map((more) =>
-      describeNetwork(overrideConfig(defaultSearchConfig, { ...delay, ...(more as object) })),
+      describeNetwork(overrideSearchConfig(defaultSearchConfig, { ...delay, ...(more as object) })),
     ),
   );
   assert.equal(new Set(texts).size, texts.length);

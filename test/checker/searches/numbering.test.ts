@@ -5,19 +5,22 @@ import test from "node:test";
 
 import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
-import type { Cluster } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { asIndex, noTerm, asTerm } from "../../../model/raft/ids.ts";
 import { enqueueMessage } from "../../../model/cluster/member.ts";
 import { createMessage } from "../../../model/raft/message.ts";
-import { computeRenumbering, serializeSignature } from "../../../model/reductions/numbering.ts";
+import {
+  computeTermIndexRenumbering,
+  serializeNumberingSignature,
+} from "../../../model/reductions/renumbering.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 
-type State = Cluster["initial"][number];
+type State = ClusterTransitionSystem["initial"][number];
 
 const nothingForgotten = { commits: [], appends: [], appending: [] };
 
 const signature = (liveTerm: number, positions: readonly number[]): string =>
-  serializeSignature({
+  serializeNumberingSignature({
     liveTerms: [liveTerm],
     extents: [],
     boundaries: [],
@@ -27,7 +30,7 @@ const signature = (liveTerm: number, positions: readonly number[]): string =>
 
 /** The gaps between positions, as they are numbered. */
 function gaps(positions: readonly number[]): readonly number[] {
-  const numbering = computeRenumbering([signature(5, positions)]);
+  const numbering = computeTermIndexRenumbering([signature(5, positions)]);
   const numbers = positions.map((at) => numbering?.indexOf(at) ?? at);
   return numbers.map((number, at) => number - (numbers[at - 1] ?? 0));
 }
@@ -43,7 +46,7 @@ test("neighbours stay neighbours, and every gap of two or more is far", () => {
 
 test("a position within a far gap is told, one at its end is not", () => {
   const isHit = (positions: readonly number[]): boolean | undefined =>
-    computeRenumbering([signature(5, positions)])?.isWithinFarGap;
+    computeTermIndexRenumbering([signature(5, positions)])?.isWithinFarGap;
   assert.equal(isHit([1, far]), true);
   assert.equal(isHit([1, far - 200]), true);
   assert.equal(isHit([1, 1 + far, 2 + 2 * far]), false);
@@ -52,7 +55,7 @@ test("a position within a far gap is told, one at its end is not", () => {
 
 test("a far gap that one more entry made shorter may be near or far; by more, it is not known", () => {
   const read = (positions: readonly number[], isNear: boolean) => {
-    const numbering = computeRenumbering([signature(5, positions)], true, false, isNear);
+    const numbering = computeTermIndexRenumbering([signature(5, positions)], true, false, isNear);
     return [numbering?.mayBeNear, (numbering?.indexOf(far) ?? 0) - (numbering?.indexOf(1) ?? 0)];
   };
   assert.deepEqual(
@@ -66,7 +69,7 @@ test("a far gap that one more entry made shorter may be near or far; by more, it
   assert.equal(read([1, far, 2 * far - 1], false)[0], false);
 });
 
-const cluster = (): Cluster =>
+const cluster = (): ClusterTransitionSystem =>
   createCluster(
     resolveSetup("etcd-3.4", { budgets: {}, searchConfig: { delay: "async", skew: "async" } }),
   );
@@ -83,7 +86,7 @@ const changed = (
 });
 
 /** All members at this term, with entries of the term before it, and an old vote request on its way. */
-function withOldRequest(system: Cluster, own: number, old: number): State {
+function withOldRequest(system: ClusterTransitionSystem, own: number, old: number): State {
   const [initial] = system.initial;
   const aged = initial.localStates.map((localState) => ({
     ...localState,

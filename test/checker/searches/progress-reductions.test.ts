@@ -18,10 +18,10 @@ import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { isUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
+import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
 import { edgeLabelBits } from "../../../model/cluster/edge-labels.ts";
-import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
 import { findProgressProperty, safetyProperties } from "../../../checker/properties/properties.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
@@ -33,13 +33,13 @@ import { classesOf } from "./classes.ts";
 import { exploring } from "./exploring.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-const asked = (variant: string, electionTick: number, searchConfig: ConfigOverrides) =>
+const asked = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
   resolveSetup(variant, { electionTick, budgets: {}, searchConfig });
 
-const found = (variant: string, electionTick: number, searchConfig: ConfigOverrides) =>
+const found = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
   exploring(createCluster(asked(variant, electionTick, searchConfig)), { keepsGraph: true });
 
-type Case = readonly [variant: string, electionTick: number, searchConfig: ConfigOverrides];
+type Case = readonly [variant: string, electionTick: number, searchConfig: SearchConfigOverrides];
 
 const cases: readonly Case[] = [
   ["etcd-3.1.4", 3, { delay: "sync", maxCampaigns: 2 }],
@@ -151,7 +151,7 @@ function viewOf(members: readonly Member[]): string {
   const rankIn = (values: readonly number[]) => (value: number) =>
     values.filter((one) => one < value).length;
   const isOlder = (one: Member, other: Member): boolean =>
-    !isUpToDate(other.node.log, lastTerm(one.node.log), lastIndex(one.node.log));
+    !isLogAtLeastAsUpToDate(other.node.log, lastTerm(one.node.log), lastIndex(one.node.log));
   const terms = rankIn([...new Set(members.map(({ node }) => node.term))]);
   const positions = members.flatMap(({ node }) => [node.commit, lastIndex(node.log)]);
   const position = rankIn([...new Set(positions)]);
@@ -182,7 +182,7 @@ slowTest(
       ["etcd-3.4", { delay: "sync", loss: 1 }],
       ["etcd-3.1.4", { delay: "sync" }],
     ] as const) {
-      const views = async (searchConfig: ConfigOverrides): Promise<ReadonlySet<string>> => {
+      const views = async (searchConfig: SearchConfigOverrides): Promise<ReadonlySet<string>> => {
         const { states, stateAt } = await exploring(
           createCluster(asked(variant, "loss" in bounds ? 4 : 3, { ...bounds, ...searchConfig })),
         );
@@ -200,7 +200,7 @@ slowTest(
 async function violatedWith(
   bug: MutationName,
   variant: string,
-  searchConfig: ConfigOverrides,
+  searchConfig: SearchConfigOverrides,
 ): Promise<readonly string[]> {
   const system = createCluster(asked(variant, 4, { delay: "sync", ...searchConfig }));
   (system.rules as { bug: MutationName | null }).bug = bug;

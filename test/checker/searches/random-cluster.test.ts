@@ -2,16 +2,20 @@
 
 import test from "node:test";
 
-import { anySetup, compareOnRandomInputs, forRandomSetups } from "../../support/random-config.ts";
+import {
+  arbitraryModelSetup,
+  compareOnRandomInputs,
+  assertForRandomSetups,
+} from "../../support/random-config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 import { assertPlain, assertReductions } from "./agree.ts";
 
 test("the explorer agrees with the naive search", (context) =>
-  forRandomSetups(context, isSlowSuite ? 10 : 3, async (setup) => {
+  assertForRandomSetups(context, isSlowSuite ? 10 : 3, async (setup) => {
     await assertPlain(setup, isSlowSuite ? 3000 : 1000);
   }));
 
 test("no reduction changes the findings", (context) =>
-  compareOnRandomInputs(context, anySetup, isSlowSuite ? 6 : 1, (setup) =>
+  compareOnRandomInputs(context, arbitraryModelSetup, isSlowSuite ? 6 : 1, (setup) =>
     assertReductions(setup, isSlowSuite ? 3000 : 1000),
   ));

@@ -10,17 +10,17 @@ import { findInvariant, safetyProperties } from "../../../checker/properties/pro
 import type { Property } from "../../../checker/explore/system.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
-import type { Cluster } from "../../../model/cluster/system.ts";
-import { noFaults } from "../../../model/cluster/config.ts";
-import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { EnvironmentObservation } from "../../../model/cluster/environment.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
-import { forRandomSetups, withOverrides } from "../../support/random-config.ts";
+import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
 import { exploring } from "./exploring.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
-type State = Cluster["initial"][number];
+type State = ClusterTransitionSystem["initial"][number];
 
 const times = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
 const sizeMax = isSlowSuite ? 2000 : 300;
@@ -85,7 +85,7 @@ const upTo = ({ depths }: Observation, to: number): readonly (readonly [string, 
   ]);
 
 /** Those that leave every step of an execution one step. Symmetry alone: symmetry.test.ts. */
-const stepwise: readonly (readonly [string, ConfigOverrides, ConfigOverrides])[] = [
+const stepwise: readonly (readonly [string, SearchConfigOverrides, SearchConfigOverrides])[] = [
   ["labels", {}, { termNormalization: false }],
   ["timeouts", {}, { timeouts: "eager" }],
   [
@@ -98,10 +98,10 @@ const stepwise: readonly (readonly [string, ConfigOverrides, ConfigOverrides])[]
 for (const [name, on, off] of stepwise) {
   test(`${name}: every property is broken at the same depth with and without`, async (context) => {
     let broken = 0;
-    await forRandomSetups(context, times(5), async (given) => {
-      const question = withOverrides(given, { por: false });
-      const reduced = await seen(withOverrides(question, on), sizeMax);
-      const full = await seen(withOverrides(question, off), sizeMax);
+    await assertForRandomSetups(context, times(5), async (given) => {
+      const question = withSearchOverrides(given, { por: false });
+      const reduced = await seen(withSearchOverrides(question, on), sizeMax);
+      const full = await seen(withSearchOverrides(question, off), sizeMax);
       const to = Math.min(reduced.wholeTo, full.wholeTo);
       assert.deepEqual(upTo(reduced, to), upTo(full, to));
       broken += upTo(full, to).filter(([, depth]) => depth !== null).length;
@@ -112,7 +112,10 @@ for (const [name, on, off] of stepwise) {
 }
 
 /** Of each canonical state found at the depths that a search has seen whole, the least depth. */
-async function canonicalDepths(cluster: Cluster, canonical: Cluster) {
+async function canonicalDepths(
+  cluster: ClusterTransitionSystem,
+  canonical: ClusterTransitionSystem,
+) {
   const limits = { ...noLimits, maxStates: sizeMax };
   const explored = await exploring(cluster, { limits, keepsGraph: true });
   const depths = new Map<string, number>();
@@ -141,8 +144,11 @@ function differences(one: Depths, other: Depths): readonly string[] {
 const comparable = { por: false, capacity: 8 } as const;
 
 test("with canonical labels a search finds the canonical form of each state, at its least depth", async (context) => {
-  await forRandomSetups(context, times(4), async (given) => {
-    const [reduced, full] = [createCluster(withOverrides(given, comparable)), absoluteOf(given)];
+  await assertForRandomSetups(context, times(4), async (given) => {
+    const [reduced, full] = [
+      createCluster(withSearchOverrides(given, comparable)),
+      absoluteOf(given),
+    ];
     const found = [
       await canonicalDepths(reduced, reduced),
       await canonicalDepths(full, reduced),
@@ -151,11 +157,11 @@ test("with canonical labels a search finds the canonical form of each state, at 
   });
 });
 
-const absoluteOf = (question: ModelSetup): Cluster =>
-  createCluster(withOverrides(question, { ...comparable, termNormalization: false }));
+const absoluteOf = (question: ModelSetup): ClusterTransitionSystem =>
+  createCluster(withSearchOverrides(question, { ...comparable, termNormalization: false }));
 
 /** Forgets who leads: members that a lease holds and members that it does not become one. */
-function leadless(cluster: Cluster): Cluster {
+function leadless(cluster: ClusterTransitionSystem): ClusterTransitionSystem {
   const { canonical } = cluster;
   if (canonical === null) return cluster;
   const forget = (localState: State["localStates"][number]) =>
@@ -175,7 +181,10 @@ function leadless(cluster: Cluster): Cluster {
 }
 
 test("a canonical form that drops a field which a step reads is caught", async () => {
-  const question = resolveSetup("etcd-3.1.4", { budgets: noFaults, searchConfig: comparable });
+  const question = resolveSetup("etcd-3.1.4", {
+    budgets: zeroFaultBudgets,
+    searchConfig: comparable,
+  });
   const planted = leadless(createCluster(question));
   const found = await canonicalDepths(planted, planted);
   const expected = await canonicalDepths(absoluteOf(question), planted);
@@ -185,7 +194,7 @@ test("a canonical form that drops a field which a step reads is caught", async (
 test("a mutation that gives old entries other indexes is found as soon with canonical labels", async () => {
   const question = resolveSetup("mutant:truncates-committed-entries", {
     scenario: "figure-8",
-    budgets: { ...noFaults, transfers: 1 },
+    budgets: { ...zeroFaultBudgets, transfers: 1 },
     searchConfig: { delay: "sync", maxCampaigns: 1, por: false },
   });
   const found = await seen(question, 4000);
@@ -195,7 +204,7 @@ test("a mutation that gives old entries other indexes is found as soon with cano
   );
   assert.deepEqual(
     found.depths,
-    (await seen(withOverrides(question, { termNormalization: false }), 4000)).depths,
+    (await seen(withSearchOverrides(question, { termNormalization: false }), 4000)).depths,
   );
 });
 
@@ -215,7 +224,7 @@ async function progressIn(question: ModelSetup, maxStates: number): Promise<unkn
  * enough to tell?
  */
 async function isAsWithout(question: ModelSetup): Promise<boolean> {
-  const plain = withOverrides(question, { por: false });
+  const plain = withSearchOverrides(question, { por: false });
   const full = await seen(plain, 8 * sizeMax);
   if (full.wholeTo !== Infinity) return false;
   const reduced = await seen(question, 16 * sizeMax);
@@ -231,17 +240,17 @@ async function isAsWithout(question: ModelSetup): Promise<boolean> {
 
 test("deliveries: the same properties are broken, none sooner, with the same worst cases", async (context) => {
   const searchConfig = { maxCampaigns: 1, capacity: 8, skew: 1, loss: 0, dup: 0 };
-  const options = { electionTick: 2, budgets: noFaults };
+  const options = { electionTick: 2, budgets: zeroFaultBudgets };
   const fixed = resolveSetup("etcd-3.1.4", {
     ...options,
     searchConfig: { ...searchConfig, delay: "sync" },
   });
   assert.ok(await isAsWithout(fixed), "too many states");
   let compared = 0;
-  await forRandomSetups(context, times(8), async (given) => {
+  await assertForRandomSetups(context, times(8), async (given) => {
     const delay = given.searchConfig.network.delay === 1 ? 1 : "sync";
     const scenario = { ...given.scenario, ...options };
-    const question = withOverrides({ ...given, scenario }, { ...searchConfig, delay });
+    const question = withSearchOverrides({ ...given, scenario }, { ...searchConfig, delay });
     if (await isAsWithout(question)) compared += 1;
   });
   context.diagnostic(`${compared} of ${times(8)} questions searched to their end`);

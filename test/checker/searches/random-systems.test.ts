@@ -13,7 +13,7 @@ import { plainSearch, reducedSuccessors } from "./plain-search.ts";
 import type { PlainCounts } from "./plain-search.ts";
 import type { Property, GlobalState } from "../../../checker/explore/system.ts";
 import { countsOf, edgesFrom, exploring } from "./exploring.ts";
-import { seededRunOptions } from "../../support/seeded.ts";
+import { seededFastCheckOptions } from "../../support/seeded.ts";
 import { systemOf, tables, withDoubt, withSinglePosts } from "./toys/random-system.ts";
 import type { RandomSystem, Tables } from "./toys/random-system.ts";
 import { isSlowSuite } from "../../support/suite.ts";
@@ -28,7 +28,7 @@ async function forRandomTables(
 ): Promise<void> {
   await fc.assert(
     fc.asyncProperty(tables, fc.boolean(), holds),
-    seededRunOptions(context, isSlowSuite ? 4 * runs : runs),
+    seededFastCheckOptions(context, isSlowSuite ? 4 * runs : runs),
   );
 }
 

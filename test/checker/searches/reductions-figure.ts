@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { createCluster, resolveSetup, summarizeNetwork } from "../../../checker/check/setup.ts";
 import type { SetupOptions } from "../../../checker/check/setup.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
-import type { ConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
 import { exploring } from "./exploring.ts";
 
 type Reductions = Required<Omit<SearchConfig["reductions"], "abstraction">>;
@@ -46,7 +46,7 @@ export interface ReductionsQuestion {
 const asked = (
   variant: string,
   scenario: string,
-  searchConfig: ConfigOverrides,
+  searchConfig: SearchConfigOverrides,
   more: Partial<SetupOptions> = {},
 ): ReductionsQuestion => ({
   variant,

@@ -10,11 +10,11 @@ import type { ProgressFindings } from "../../../checker/analysis/progress.ts";
 import { resolveSetup } from "../../../checker/check/setup.ts";
 import type { SetupOptions } from "../../../checker/check/setup.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
-import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { countedRow, reductionsQuestions, storedRows } from "./reductions-figure.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-const asked = (electionTick: number, searchConfig: ConfigOverrides): SetupOptions => ({
+const asked = (electionTick: number, searchConfig: SearchConfigOverrides): SetupOptions => ({
   electionTick,
   budgets: {},
   searchConfig,
@@ -45,7 +45,7 @@ const variants = [
   "etcd-3.1.4",
   ...(isSlowSuite ? ["etcd-3.4+prevote", "etcd-3.4", "etcd-3.1.4+no-check-quorum"] : []),
 ];
-const off: readonly ConfigOverrides[] = [
+const off: readonly SearchConfigOverrides[] = [
   { termNormalization: false },
   { timeouts: "eager" },
   { por: false },
@@ -96,10 +96,12 @@ slowTest("a smaller bound never makes a proof of what is violated or unbounded",
         [500, 5000, 30_000],
       ]
     : [[1], [500, 5000]];
-  const smaller: readonly [ConfigOverrides, number][] = [
-    ...campaigns.map((most) => [{ maxCampaigns: most }, Infinity] as [ConfigOverrides, number]),
-    ...[1, 2].map((capacity) => [{ capacity }, Infinity] as [ConfigOverrides, number]),
-    ...limits.map((maxStates) => [{}, maxStates] as [ConfigOverrides, number]),
+  const smaller: readonly [SearchConfigOverrides, number][] = [
+    ...campaigns.map(
+      (most) => [{ maxCampaigns: most }, Infinity] as [SearchConfigOverrides, number],
+    ),
+    ...[1, 2].map((capacity) => [{ capacity }, Infinity] as [SearchConfigOverrides, number]),
+    ...limits.map((maxStates) => [{}, maxStates] as [SearchConfigOverrides, number]),
   ];
   for (const [searchConfig, maxStates] of smaller) {
     const cut = await progress(

@@ -8,21 +8,21 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { overrideConfig } from "../../../model/cluster/config.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { checkStepViolation } from "../../../checker/check/concretize.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
 import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
-import type { Cluster } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import type { Log } from "../../../model/raft/node.ts";
+import type { RaftLog } from "../../../model/raft/node.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
-import { anySetup } from "../../support/random-config.ts";
-import { seededRunOptions } from "../../support/seeded.ts";
+import { arbitraryModelSetup } from "../../support/random-config.ts";
+import { seededFastCheckOptions } from "../../support/seeded.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-type State = Cluster["initial"][number];
+type State = ClusterTransitionSystem["initial"][number];
 
 /** Does this state, or the step that led to it, break the property? */
 type Broken = (before: State, after: State) => boolean;
@@ -38,29 +38,29 @@ function brokenOf(property: string): Broken | null {
 }
 
 /** The term of an entry; undefined where the log has none, or no longer knows. */
-function entry({ base, runs }: Log, at: number): number | undefined {
+function entry({ base, runs }: RaftLog, at: number): number | undefined {
   if (at < base.last) return undefined;
   return [base, ...runs].find(({ last }) => at <= last)?.term;
 }
 
 /** Between these indexes nothing changes in either log: where a run of one ends, and the next one. */
-const edges = (...logs: readonly Log[]): readonly number[] => [
+const edges = (...logs: readonly RaftLog[]): readonly number[] => [
   ...new Set(
     logs.flatMap(({ base, runs }) => [base, ...runs]).flatMap(({ last }) => [last, last + 1]),
   ),
 ];
 
 /** Is there an index, up to `to`, at which both logs know an entry, and not the same? */
-const differ = (a: Log, b: Log, to: number): boolean =>
+const differ = (a: RaftLog, b: RaftLog, to: number): boolean =>
   edges(a, b).some((at) => {
     const [one, other] = [entry(a, at), entry(b, at)];
     return at <= to && one !== undefined && other !== undefined && one !== other;
   });
 
-const lengthOf = ({ base, runs }: Log): number => runs.at(-1)?.last ?? base.last;
+const lengthOf = ({ base, runs }: RaftLog): number => runs.at(-1)?.last ?? base.last;
 
 /** Were entries up to `to` overwritten or cut off? */
-const lost = (before: Log, after: Log, to: number): boolean =>
+const lost = (before: RaftLog, after: RaftLog, to: number): boolean =>
   differ(before, after, to) || lengthOf(after) < Math.min(to, lengthOf(before));
 
 const leads = ({ up, node }: Member): boolean => up && node.role === "leader";
@@ -117,11 +117,11 @@ const safety: Readonly<Record<string, Broken>> = {
 };
 
 /** Does a log lack something, up to `to`, of what the other holds? */
-const lacks = (log: Log, other: Log, to: number): boolean =>
+const lacks = (log: RaftLog, other: RaftLog, to: number): boolean =>
   differ(log, other, to) || lengthOf(log) < Math.min(to, lengthOf(other));
 
 /** Is `a` as good a log as `b` (Raft §5.4.1)? */
-function isAsGood(a: Log, b: Log): boolean {
+function isAsGood(a: RaftLog, b: RaftLog): boolean {
   const [endA, endB] = [a, b].map((log) => log.runs.at(-1) ?? log.base);
   if (endA === undefined || endB === undefined) return false;
   return endA.term === endB.term ? endA.last >= endB.last : endA.term > endB.term;
@@ -143,7 +143,7 @@ function isDisturbance({ localStates }: State, sender: number): boolean {
 }
 
 test("both implementations of each invariant agree", (context) => {
-  const judge = (system: Cluster, before: State, after: State): void => {
+  const judge = (system: ClusterTransitionSystem, before: State, after: State): void => {
     for (const property of safetyProperties) {
       const isBroken = checkStepViolation(system, property, before, after) !== null;
       assert.equal(brokenOf(property.name)?.(before, after), isBroken, property.name);
@@ -158,29 +158,37 @@ test("both implementations of each invariant agree", (context) => {
   };
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
   fc.assert(
-    fc.property(anySetup, fc.constantFrom(...mutationNames), choices, (question, bug, some) => {
-      const { variant, searchConfig, scenario } = question;
-      const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
-      const system = createCluster({
-        variant: { ...variant, rules: { ...variant.rules, bug } },
-        scenario: { ...scenario, budgets },
-        searchConfig: overrideConfig(searchConfig, { maxCampaigns: null }),
-      });
-      let state: State | undefined = system.initial[0];
-      for (const choice of some) {
-        if (state === undefined) return;
-        const steps: readonly { readonly after: State }[] = computeSuccessors(system, state).steps;
-        const after = steps[choice % Math.max(1, steps.length)]?.after;
-        if (after !== undefined) judge(system, state, after);
-        state = after;
-      }
-    }),
-    seededRunOptions(context, isSlowSuite ? 3000 : 25),
+    fc.property(
+      arbitraryModelSetup,
+      fc.constantFrom(...mutationNames),
+      choices,
+      (question, bug, some) => {
+        const { variant, searchConfig, scenario } = question;
+        const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
+        const system = createCluster({
+          variant: { ...variant, rules: { ...variant.rules, bug } },
+          scenario: { ...scenario, budgets },
+          searchConfig: overrideSearchConfig(searchConfig, { maxCampaigns: null }),
+        });
+        let state: State | undefined = system.initial[0];
+        for (const choice of some) {
+          if (state === undefined) return;
+          const steps: readonly { readonly after: State }[] = computeSuccessors(
+            system,
+            state,
+          ).steps;
+          const after = steps[choice % Math.max(1, steps.length)]?.after;
+          if (after !== undefined) judge(system, state, after);
+          state = after;
+        }
+      },
+    ),
+    seededFastCheckOptions(context, isSlowSuite ? 3000 : 25),
   );
 });
 
 /** Where steps of these kinds lead to, one after the other, each the first of its kind. */
-function after(system: Cluster, ...kinds: readonly string[]): State {
+function after(system: ClusterTransitionSystem, ...kinds: readonly string[]): State {
   return kinds.reduce<State>((state, kind) => {
     const step = computeSuccessors(system, state).steps.find(
       ({ transition }) =>

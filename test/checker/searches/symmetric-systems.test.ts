@@ -10,7 +10,7 @@ import type { Property } from "../../../checker/explore/system.ts";
 import { canonicalize, applyRelabelling, stateKey } from "../../../checker/explore/successors.ts";
 import { plainSearch } from "./plain-search.ts";
 import { countsOf, exploring } from "./exploring.ts";
-import { seededRunOptions } from "../../support/seeded.ts";
+import { seededFastCheckOptions } from "../../support/seeded.ts";
 import {
   permutations,
   renaming,
@@ -31,7 +31,10 @@ async function forTables(
   numRuns: number,
   holds: (given: SymmetricTables) => Promise<void>,
 ): Promise<void> {
-  await fc.assert(fc.asyncProperty(symmetricTables, holds), seededRunOptions(context, numRuns));
+  await fc.assert(
+    fc.asyncProperty(symmetricTables, holds),
+    seededFastCheckOptions(context, numRuns),
+  );
 }
 
 /** The same text for a state and every renaming of it. */

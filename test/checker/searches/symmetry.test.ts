@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
 import { createStateMachine, concretizePath } from "../../../checker/check/concretize.ts";
-import type { ClusterProperty } from "../../../checker/properties/invariants.ts";
+import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { adaptUserProperty } from "../../../checker/properties/user-property.ts";
 import {
   canonicalize,
@@ -25,11 +25,11 @@ import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { rejectUnsoundReductions, planSearches } from "../../../checker/check/plan.ts";
-import type { Cluster } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { permuteEnvironment } from "../../../model/cluster/environment.ts";
-import { decodeSenderLabel } from "../../../model/cluster/edge-labels.ts";
-import { mutants } from "../../../model/cluster/variants.ts";
-import { defaultSearchConfig, overrideConfig } from "../../../model/cluster/config.ts";
+import { decodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
+import { mutantVariants } from "../../../model/cluster/variants.ts";
+import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 import {
   computeSymmetryClasses,
@@ -38,26 +38,26 @@ import {
 } from "../../../model/reductions/symmetry.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { replaySteps } from "../../../traces/trace/replay.ts";
-import { forRandomSetups, withOverrides } from "../../support/random-config.ts";
+import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
 import { exploring } from "./exploring.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-type State = Cluster["initial"][number];
+type State = ClusterTransitionSystem["initial"][number];
 
 const times = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
 
-const symmetricOf = (question: ModelSetup): Cluster =>
-  createCluster(withOverrides(question, { symmetry: true }));
+const symmetricOf = (question: ModelSetup): ClusterTransitionSystem =>
+  createCluster(withSearchOverrides(question, { symmetry: true }));
 
 /** What a state offers, without names: where each step leads, renamed as asked. */
 function offered(
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   state: State,
   renamed: (state: State) => State = (after) => after,
 ): readonly string[] {
   const { steps, refused } = computeSuccessors(cluster, state);
   const led = steps.map(({ transition, edgeLabels, after }) => {
-    const flags = edgeLabels - (decodeSenderLabel(edgeLabels) << 5);
+    const flags = edgeLabels - (decodeStepDownSender(edgeLabels) << 5);
     return `${transition.kind} ${flags} ${stateKey(cluster, renamed(after))}`;
   });
   // Which of several bounds refuses a step first is a matter of order.
@@ -66,7 +66,7 @@ function offered(
 
 test("renaming members commutes with every step of every variant, mutant, scenario and network", async (context) => {
   let compared = 0;
-  await forRandomSetups(context, times(10), async (question, random) => {
+  await assertForRandomSetups(context, times(10), async (question, random) => {
     const cluster = symmetricOf(question);
     const symmetries = cluster.canonical?.symmetries ?? [];
     let state: State = cluster.initial[0];
@@ -93,7 +93,10 @@ test("renaming members commutes with every step of every variant, mutant, scenar
 type OrbitOf = (state: State) => string;
 
 /** The same text for a state and every renaming of it; the key of each part is made once. */
-function orbitsIn(cluster: Cluster, { searchConfig, scenario }: ModelSetup): OrbitOf {
+function orbitsIn(
+  cluster: ClusterTransitionSystem,
+  { searchConfig, scenario }: ModelSetup,
+): OrbitOf {
   const unchanged = cluster.initial[0].localStates.map((_, processIndex) => processIndex);
   const classes = computeSymmetryClasses(cluster.processCount, scenario);
   const renamings = [unchanged, ...listSymmetryPermutations(cluster.processCount, classes)];
@@ -120,7 +123,7 @@ function orbitsIn(cluster: Cluster, { searchConfig, scenario }: ModelSetup): Orb
 const sizeMax = isSlowSuite ? 2000 : 250;
 
 /** Of each orbit found at the depths that a search has seen whole, the least depth. */
-async function orbitsOf(cluster: Cluster, orbitOf: OrbitOf) {
+async function orbitsOf(cluster: ClusterTransitionSystem, orbitOf: OrbitOf) {
   const limits = { ...noLimits, maxStates: sizeMax };
   const explored = await exploring(cluster, { limits, keepsGraph: true });
   const depths = new Map<string, number>();
@@ -135,7 +138,7 @@ async function orbitsOf(cluster: Cluster, orbitOf: OrbitOf) {
 
 /** Steps that can be taken from the real first state, to one that a state of a search stands for. */
 function walked(
-  cluster: Cluster,
+  cluster: ClusterTransitionSystem,
   explored: Awaited<ReturnType<typeof orbitsOf>>["explored"],
   to: number,
 ) {
@@ -146,8 +149,8 @@ function walked(
 
 test("with symmetry a search finds each class of states, at its least depth, and no other", async (context) => {
   let [classes, fewer] = [0, 0];
-  await forRandomSetups(context, times(8), async (given) => {
-    const question = withOverrides(given, { por: false });
+  await assertForRandomSetups(context, times(8), async (given) => {
+    const question = withSearchOverrides(given, { por: false });
     const [named, symmetric] = [createCluster(question), symmetricOf(question)];
     const orbitOf = orbitsIn(named, question);
     const [full, reduced] = [await orbitsOf(named, orbitOf), await orbitsOf(symmetric, orbitOf)];
@@ -199,7 +202,7 @@ const renamedSeen = (member: MemberObservation, to: readonly number[]): MemberOb
 
 /** Does it say the same of these states and steps, and of the same ones renamed? */
 function saysTheSame(
-  { checkState, checkTransition, relevant }: ClusterProperty,
+  { checkState, checkTransition, relevant }: ClusterInvariant,
   [before, after]: readonly [readonly MemberObservation[], readonly MemberObservation[]],
   to: readonly number[],
 ): boolean {
@@ -229,7 +232,7 @@ const seenSteps = fc
   });
 
 /** It names a member, as a property for this reduction must not. */
-const firstLeads: ClusterProperty = {
+const firstLeads: ClusterInvariant = {
   kind: "user",
   name: "The first member leads only in term 2",
   description: "",
@@ -242,7 +245,7 @@ const firstLeads: ClusterProperty = {
 
 /** The symmetry of the searches for these properties. */
 const symmetryFor = (
-  properties: readonly ClusterProperty[],
+  properties: readonly ClusterInvariant[],
   searchConfig: SearchConfig = defaultSearchConfig,
 ): string =>
   planSearches({ properties, progress: [] }, searchConfig)
@@ -282,7 +285,7 @@ const bootstrap = (variant: string): ModelSetup =>
     searchConfig: { delay: "sync", maxCampaigns: 2 },
   });
 
-const leadsFirst = (processIndex: number): ClusterProperty => ({
+const leadsFirst = (processIndex: number): ClusterInvariant => ({
   ...firstLeads,
   name: `Member ${processIndex + 1} never leads`,
   checkState: ({ localStates }) =>
@@ -295,7 +298,7 @@ test("symmetry would hide what a property that names a member asks, so it is ref
     createCluster(bootstrap("etcd-3.4")),
     symmetricOf(bootstrap("etcd-3.4")),
   ];
-  const broken = async (cluster: Cluster): Promise<readonly boolean[]> =>
+  const broken = async (cluster: ClusterTransitionSystem): Promise<readonly boolean[]> =>
     (await exploring(cluster, { properties })).violations.map((violation) => violation !== null);
   assert.deepEqual(await broken(named), [true, true, true]);
   assert.ok(
@@ -325,22 +328,27 @@ test("symmetry would hide what a property that names a member asks, so it is ref
   }
   assert.equal(symmetryFor([...safetyProperties, own]), "true,false");
   assert.equal(
-    symmetryFor(safetyProperties, overrideConfig(defaultSearchConfig, { symmetry: false })),
+    symmetryFor(safetyProperties, overrideSearchConfig(defaultSearchConfig, { symmetry: false })),
     "false",
   );
 });
 
 const run = createSilentContext(noLimits);
 
-for (const { name, caughtBy } of mutants.filter(({ scenario }) => scenario === "bootstrap")) {
+for (const { name, caughtBy } of mutantVariants.filter(
+  ({ scenario }) => scenario === "bootstrap",
+)) {
   test(`${name} is caught at the same depth with symmetry, by steps that its members can take`, async () => {
     const property = findInvariant(caughtBy);
     assert.ok(property !== null, caughtBy);
     const asked = (symmetry: boolean) =>
       evaluateInvariants(
-        withOverrides(resolveSetup(name, { scenario: "bootstrap", searchConfig: { por: false } }), {
-          symmetry,
-        }),
+        withSearchOverrides(
+          resolveSetup(name, { scenario: "bootstrap", searchConfig: { por: false } }),
+          {
+            symmetry,
+          },
+        ),
         [property],
         false,
         run,

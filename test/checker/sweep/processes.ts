@@ -10,13 +10,13 @@ import { join } from "node:path";
 
 import { build } from "esbuild";
 
-import { bundle } from "../../../.ci/build.ts";
+import { bundleEntryPoints } from "../../../.ci/build.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 
 /** The bundle is placed inside node_modules so that it can resolve external packages. */
 const folder = mkdtempSync(join(repositoryRoot, "node_modules", ".quorate-"));
 process.once("exit", () => rmSync(folder, { recursive: true }));
-await bundle(folder);
+await bundleEntryPoints(folder);
 
 /** The bundled CLI, which starts ten times faster than the sources. */
 export const bundledCliCommand = [process.execPath, join(folder, "cli.js")] as const;

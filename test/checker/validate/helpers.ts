@@ -1,14 +1,14 @@
 /** Helpers for reading histories and validating them without the command line. */
 
 import { variantsAndMutants } from "../../../checker/check/setup.ts";
-import type { Variant } from "../../../model/cluster/variants.ts";
+import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import type { Validation } from "../../../traces/schema/documents.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
 import { validateHistory } from "../../../checker/validate/validate.ts";
 import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
 
-export function getVariant(name: string): Variant {
+export function getVariant(name: string): RaftVariant {
   const found = variantsAndMutants.find((variant) => variant.name === name);
   if (found === undefined) throw new Error(`no variant ${name}`);
   return found;

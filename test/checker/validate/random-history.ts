@@ -4,11 +4,11 @@ import { createNode } from "../../../model/raft/restart.ts";
 import { asIndex, noNode, asNodeId, asTerm } from "../../../model/raft/ids.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
-import type { Input } from "../../../model/raft/inputs.ts";
+import type { NodeInput } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 import { compactLog } from "../../../model/raft/membership.ts";
-import { createSnapshotStatusMessage, step } from "../../../model/raft/step.ts";
+import { createSnapshotStatusMessage, stepNode } from "../../../model/raft/step.ts";
 import { formatRaftEvent, parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
 import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
 import { getVariant } from "./helpers.ts";
@@ -17,7 +17,7 @@ const ids = ["a1", "b2", "c3", "d4", "e5"];
 const electionTick = 5;
 
 interface Cluster {
-  readonly rules: Rules;
+  readonly rules: RaftRules;
   readonly nodes: NodeState[];
   readonly inboxes: Message[][];
   readonly isolated: boolean[];
@@ -51,7 +51,7 @@ export function generateRandomHistory(variant: string, seed: number, steps: numb
 export function generateMembershipHistory(variant: string, seed: number, steps: number): History {
   const random = createSeededRandom(seed);
   const cluster = createCluster(variant, 5);
-  const restart: Input = { kind: "restart", advance: 0, draws: "open" };
+  const restart: NodeInput = { kind: "restart", advance: 0, draws: "open" };
   for (const processIndex of cluster.nodes.keys())
     applyInput(cluster, processIndex, restart, random);
   const randomInt = (count: number): number => Math.floor(random() * count);
@@ -119,7 +119,7 @@ function createCluster(variant: string, size: 3 | 5): Cluster {
   const { rules: version } = getVariant(variant);
   const processIndexes = Array.from({ length: size }, (_, processIndex) => processIndex);
   const members = processIndexes.map((processIndex) => asNodeId(processIndex + 1));
-  const rules: Rules = {
+  const rules: RaftRules = {
     ...version,
     members,
     electionTick,
@@ -181,18 +181,18 @@ function randomStep(cluster: Cluster, random: () => number): void {
   applyInput(cluster, processIndex, { kind: "deliver", message, draws: "open" }, random);
 }
 
-const tick = (fires: boolean): Input => ({ kind: "tick", fires, draws: "open" });
+const tick = (fires: boolean): NodeInput => ({ kind: "tick", fires, draws: "open" });
 
 function applyInput(
   cluster: Cluster,
   processIndex: number,
-  input: Input,
+  input: NodeInput,
   random: () => number,
 ): void {
   const { nodes, inboxes, isolated, rules } = cluster;
   const node = nodes[processIndex];
   if (node === undefined) throw new Error(`no member ${processIndex}`);
-  const result = step(node, input, rules, cluster.defersApply[processIndex]);
+  const result = stepNode(node, input, rules, cluster.defersApply[processIndex]);
   if (result.panic !== null) return;
   nodes[processIndex] = result.node;
   if (input.kind === "restart")

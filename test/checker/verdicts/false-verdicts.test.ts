@@ -5,8 +5,8 @@ import test from "node:test";
 import fc from "fast-check";
 
 import {
-  anyConfig,
-  anyVariantFile,
+  arbitraryModelConfig,
+  arbitraryVariantFile,
   compareOnRandomInputs,
   memberNames,
 } from "../../support/random-config.ts";
@@ -19,21 +19,21 @@ for (const [name, kind] of Object.entries(kinds)) {
   test(`disabling all reductions changes no ${name} verdict`, (context) =>
     compareOnRandomInputs(
       context,
-      anyConfig,
+      arbitraryModelConfig,
       numRuns,
       reductionsJudge(kind, isSlowSuite ? 600 : 200),
     ));
 }
 
 test("odds agree with a simulation", (context) =>
-  compareOnRandomInputs(context, anyConfig, numRuns, oddsJudge(isSlowSuite ? 400 : 60)));
+  compareOnRandomInputs(context, arbitraryModelConfig, numRuns, oddsJudge(isSlowSuite ? 400 : 60)));
 
 test("links agrees with check, from the end of any round", (context) => {
   const links = memberNames.flatMap((from) =>
     memberNames.filter((to) => to !== from).map((to) => `${from}->${to}`),
   );
   const inputs = fc.record({
-    variant: anyVariantFile,
+    variant: arbitraryVariantFile,
     electionTick: fc.constant(3),
     broken: fc.subarray(links, { minLength: 1, maxLength: 4 }),
   });

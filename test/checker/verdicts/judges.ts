@@ -16,12 +16,16 @@ import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { defaultSearchConfig, noFaults, overrideConfig } from "../../../model/cluster/config.ts";
-import type { ConfigOverrides } from "../../../model/cluster/config.ts";
-import type { Cluster } from "../../../model/cluster/system.ts";
+import {
+  defaultSearchConfig,
+  zeroFaultBudgets,
+  overrideSearchConfig,
+} from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { LinksTable, VariantFile } from "../../../traces/schema/documents.ts";
-import type { RandomConfig } from "../../support/random-config.ts";
-import { tryResolve, withOverrides } from "../../support/random-config.ts";
+import type { RandomModelConfig } from "../../support/random-config.ts";
+import { tryResolveModel, withSearchOverrides } from "../../support/random-config.ts";
 import { exploring } from "../searches/exploring.ts";
 import { quorate } from "../commands/in-process.ts";
 import { chanceError, differenceOf, simulated } from "./simulation.ts";
@@ -32,13 +36,13 @@ interface LinksQuestion {
   readonly broken: readonly string[];
 }
 
-export type Judge = (question: RandomConfig) => Promise<number>;
+export type Judge = (question: RandomModelConfig) => Promise<number>;
 
 interface Kind {
   readonly properties: readonly string[];
-  readonly bounds: ConfigOverrides;
+  readonly bounds: SearchConfigOverrides;
   /** Every reduction off. */
-  readonly off: ConfigOverrides;
+  readonly off: SearchConfigOverrides;
 }
 
 const off = { por: false, symmetry: false, abstraction: "none", timeouts: "eager" } as const;
@@ -75,15 +79,18 @@ interface Answer {
 
 /** By property, without open ones; every trace must replay. */
 async function answersTo(
-  question: RandomConfig,
+  question: RandomModelConfig,
   { properties, bounds }: Kind,
-  reductions: ConfigOverrides,
+  reductions: SearchConfigOverrides,
   maxStates: number,
 ): Promise<ReadonlyMap<string, Answer>> {
-  const setup = withOverrides(tryResolve(question) ?? assert.fail("invalid configuration"), {
-    ...bounds,
-    ...reductions,
-  });
+  const setup = withSearchOverrides(
+    tryResolveModel(question) ?? assert.fail("invalid configuration"),
+    {
+      ...bounds,
+      ...reductions,
+    },
+  );
   const run = createSilentContext({ ...noLimits, maxStates });
   const { results } = await evaluateProperties(
     setup,
@@ -127,10 +134,10 @@ export const reductionsJudge =
 export const oddsJudge =
   (runs: number): Judge =>
   async (question) => {
-    const asked = tryResolve(question);
+    const asked = tryResolveModel(question);
     if (asked === null) return 0;
     // Odds refuse faults, so both sides start from the scenario's initial state without them.
-    const setup = { ...asked, scenario: { ...asked.scenario, budgets: noFaults } };
+    const setup = { ...asked, scenario: { ...asked.scenario, budgets: zeroFaultBudgets } };
     if (listUnscheduledFaults(setup.scenario).length > 0) return 0;
     const odds = computeOdds(setup, { maxStates: 2000 });
     if (!areOddsExact(odds)) return 0;
@@ -170,15 +177,20 @@ export async function linksJudge({
   if (code === 2) return 0;
   const row = (JSON.parse(out) as LinksTable).rows[0] ?? assert.fail("no row");
   const searchConfig = withProgressReductions(
-    overrideConfig(defaultSearchConfig, { delay: "sync" }),
+    overrideSearchConfig(defaultSearchConfig, { delay: "sync" }),
   );
-  const start = { scenario: "leader-crash", budgets: noFaults, electionTick, broken } as const;
+  const start = {
+    scenario: "leader-crash",
+    budgets: zeroFaultBudgets,
+    electionTick,
+    broken,
+  } as const;
   const setup = { ...resolveSetup(variant, start), searchConfig };
   const cluster = createCluster(setup);
   const limits = { ...noLimits, maxStates: 5000 };
   const found = [];
   for (const localStates of endsOfRounds(cluster.initial[0].localStates, electionTick)) {
-    const initial: Cluster["initial"] = [{ ...cluster.initial[0], localStates }];
+    const initial: ClusterTransitionSystem["initial"] = [{ ...cluster.initial[0], localStates }];
     const explored = await exploring({ ...cluster, initial }, { keepsGraph: true, limits });
     if (explored.stopReason !== null) return 0;
     found.push(analyzeProgress(explored));

@@ -23,20 +23,20 @@ import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import type { CheckReport } from "../../../traces/schema/documents.ts";
 import {
-  anyConfig,
-  anyReadsConfig,
+  arbitraryModelConfig,
+  arbitraryConfigWithReads,
   compareOnRandomInputs,
   memberNames,
-  tryResolve,
+  tryResolveModel,
 } from "../../support/random-config.ts";
-import type { RandomConfig } from "../../support/random-config.ts";
+import type { RandomModelConfig } from "../../support/random-config.ts";
 import { quorate } from "../commands/in-process.ts";
 
 const numRuns = 6;
 const maxStates = 2000;
 
 interface Case {
-  readonly config: RandomConfig;
+  readonly config: RandomModelConfig;
   readonly properties: readonly string[];
 }
 
@@ -50,11 +50,11 @@ const anyProperties = fc.constantFrom<string[][]>(
 );
 
 const anyCase: fc.Arbitrary<Case> = fc.oneof(
-  { weight: 3, arbitrary: fc.record({ config: anyConfig, properties: anyProperties }) },
+  { weight: 3, arbitrary: fc.record({ config: arbitraryModelConfig, properties: anyProperties }) },
   {
     weight: 1,
     arbitrary: fc.record({
-      config: anyReadsConfig,
+      config: arbitraryConfigWithReads,
       properties: fc.constant(["LinearizableReads"]),
     }),
   },
@@ -151,7 +151,7 @@ relation(
     else if (current[option] === "sync") value = 0;
     else if (typeof current[option] === "number") value = current[option] + 1;
     const relaxed = { ...given.config, [option]: value };
-    if (value === undefined || tryResolve(relaxed) === null) return 0;
+    if (value === undefined || tryResolveModel(relaxed) === null) return 0;
     return await compare(given, relaxed, (a, b) => {
       // This property asks whether a way out exists, and more behavior can provide one.
       if (a.property === "StableLeaderReachable") return;
@@ -165,7 +165,7 @@ relation(
 /** Without a scenario, the resolver chooses one for each property. */
 const anyDefaultScenarioCase = fc.record({
   config: fc.record({
-    variant: anyReadsConfig.map(({ variant }) => variant),
+    variant: arbitraryConfigWithReads.map(({ variant }) => variant),
     electionTick: fc.constantFrom(2, 3),
   }),
   properties: fc.constantFrom<string[][]>(["liveness"], ["StepDowns:1"]),
@@ -225,7 +225,11 @@ relation(
   },
 );
 
-function extendVariant(variant: RandomConfig["variant"], name: string, rules: object): VariantFile {
+function extendVariant(
+  variant: RandomModelConfig["variant"],
+  name: string,
+  rules: object,
+): VariantFile {
   if (typeof variant !== "string")
     return { ...variant, name, rules: { ...variant.rules, ...rules } };
   return { format: "quorate-variant", version: 2, name, extends: variant, rules };
@@ -257,7 +261,7 @@ relation(
       common: object,
       exception: object,
       members: readonly string[],
-    ): RandomConfig => ({
+    ): RandomModelConfig => ({
       ...config,
       variant: extendVariant(config.variant, "mixed", common),
       scenario: {
@@ -271,7 +275,7 @@ relation(
       before,
       memberNames.filter((name) => !upgraded.includes(name)),
     );
-    if (tryResolve(fromOld)?.scenario.members !== memberNames.length) return 0;
+    if (tryResolveModel(fromOld)?.scenario.members !== memberNames.length) return 0;
     return await compare({ config: fromOld, properties }, fromNew);
   },
 );
@@ -300,7 +304,7 @@ relation(
 relation(
   "renaming a user property changes nothing",
   fc.tuple(
-    anyConfig,
+    arbitraryModelConfig,
     fc.constantFrom("ElectionRounds:mine", "StepDowns:mine", "LinearizableReads2"),
   ),
   async ([config, name]) => {

@@ -6,15 +6,15 @@ import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { hasLeaderWithQuorum } from "../../../checker/properties/invariants.ts";
 import { isLinkUp } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { defaultSearchConfig, noFaults } from "../../../model/cluster/config.ts";
+import { defaultSearchConfig, zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import {
   createInitialState,
   resolveMemberRules,
   clusterSettingsOf,
 } from "../../../model/cluster/scenarios.ts";
 import type { Message } from "../../../model/raft/message.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
-import { step } from "../../../model/raft/step.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
+import { stepNode } from "../../../model/raft/step.ts";
 
 /** Of each run the tick of the last election; 0: there was none; Infinity: the leader never stayed. */
 export type Sampled = readonly number[];
@@ -51,7 +51,7 @@ export function simulated(
   const memberRules = resolveMemberRules(rules, scenario);
   const start = createInitialState(
     rules,
-    { ...scenario, budgets: noFaults },
+    { ...scenario, budgets: zeroFaultBudgets },
     defaultSearchConfig,
   ).localStates;
   const quiet = patience * 2 * Math.max(...memberRules.map(({ electionTick }) => electionTick));
@@ -63,7 +63,7 @@ const patiencesMax = 12;
 
 function lastElection(
   start: readonly Member[],
-  memberRules: readonly Rules[],
+  memberRules: readonly RaftRules[],
   random: () => number,
   quiet: number,
 ): number {
@@ -85,7 +85,7 @@ function lastElection(
     const rules = memberRules[processIndex];
     if (member === undefined || rules === undefined || !member.up) return;
     const draws = Array.from({ length: 4 }, () => drawFor(processIndex));
-    const { node, events, sent: own, panic } = step(member.node, { ...input, draws }, rules);
+    const { node, events, sent: own, panic } = stepNode(member.node, { ...input, draws }, rules);
     members[processIndex] = panic === null ? { ...member, node } : { ...member, up: false };
     if (events.some(({ kind }) => kind === "becameLeader")) last = disturbed = now;
     if (member.node.role === "leader" && node.role !== "leader") disturbed = now;

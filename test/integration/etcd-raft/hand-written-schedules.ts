@@ -2,10 +2,10 @@
 
 import { etcd34Rules } from "../../../model/cluster/variants.ts";
 import { asIndex, asNodeId, noNode, asTerm } from "../../../model/raft/ids.ts";
-import type { Log } from "../../../model/raft/node.ts";
+import type { RaftLog } from "../../../model/raft/node.ts";
 import { createNode } from "../../../model/raft/restart.ts";
 import { mergeEntryRuns, lastTerm } from "../../../model/raft/log.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 import type { MembershipSchedule } from "./random-schedules.ts";
 import type { ScheduleStep } from "./schedule.ts";
 
@@ -57,7 +57,7 @@ function schedule(
   transitions: readonly ScheduleStep[],
   { logs = [], oneEntryPerAppend = false }: Own = {},
 ): MembershipSchedule {
-  const rules: Rules = {
+  const rules: RaftRules = {
     ...etcd34Rules,
     checkQuorum: true,
     members: [1, 2, 3, 4].slice(0, members).map(asNodeId),
@@ -77,7 +77,7 @@ function schedule(
       last: asIndex(base.last + at + 1),
     }));
     const start = { term: asTerm(base.term), last: asIndex(base.last), membership };
-    const log: Log = { base: start, runs: mergeEntryRuns(entries) };
+    const log: RaftLog = { base: start, runs: mergeEntryRuns(entries) };
     const disk = { term: lastTerm(log), vote: noNode, commit: log.base.last, log };
     return createNode(id, disk, rules, id === 1 ? 3 : 5);
   });

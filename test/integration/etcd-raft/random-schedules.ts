@@ -8,7 +8,7 @@ import { votersOf } from "../../../model/raft/membership.ts";
 import { asIndex, noIndex, asNodeId, noNode, noTerm } from "../../../model/raft/ids.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { createNode } from "../../../model/raft/restart.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 import {
   duplicateMessageName,
   canCompactTo,
@@ -21,7 +21,7 @@ import type { ScheduleStep, ScheduleStart } from "./schedule.ts";
 export interface MembershipSchedule {
   readonly start: ScheduleStart;
   readonly transitions: readonly ScheduleStep[];
-  readonly rules: Rules;
+  readonly rules: RaftRules;
 }
 
 /**
@@ -40,7 +40,7 @@ export function generateMembershipSchedule(
     if (found === undefined) throw new Error("nothing to pick");
     return found;
   };
-  const drawn: Rules = {
+  const drawn: RaftRules = {
     ...etcd34Rules,
     preVote: pick([false, true]),
     checkQuorum: pick([true, true, false]),
@@ -52,7 +52,7 @@ export function generateMembershipSchedule(
   };
   // The library refuses leases without check-quorum.
   const isByLease = hasReads && drawn.checkQuorum && random.below(3) === 0;
-  const rules: Rules = isByLease ? { ...drawn, readOnly: "leaseBased" } : drawn;
+  const rules: RaftRules = isByLease ? { ...drawn, readOnly: "leaseBased" } : drawn;
   const voters = rules.members.slice(0, pick([1, 2, 3]));
   const learners = pick([[], rules.members.slice(voters.length, voters.length + 1)]);
   const base = { term: noTerm, last: noIndex, membership: { voters, learners } };
@@ -80,7 +80,7 @@ export function generateMembershipSchedule(
 }
 
 const pickRead = (
-  { members }: Rules,
+  { members }: RaftRules,
   common: { readonly name: string; readonly draws: readonly number[]; readonly hold?: boolean },
   random: SeededRandom,
 ): ScheduleStep => ({
@@ -99,7 +99,7 @@ interface Schedule {
 function pickStep(
   { nodes, flying }: Schedule,
   common: { readonly name: string; readonly draws: readonly number[]; readonly hold?: boolean },
-  rules: Rules,
+  rules: RaftRules,
   random: SeededRandom,
 ): ScheduleStep | null {
   const node = nodes[random.below(nodes.length)];
@@ -138,7 +138,11 @@ function pickStep(
 }
 
 /** Returns the state after one step. */
-function applyStep({ nodes, flying }: Schedule, transition: ScheduleStep, rules: Rules): Schedule {
+function applyStep(
+  { nodes, flying }: Schedule,
+  transition: ScheduleStep,
+  rules: RaftRules,
+): Schedule {
   const inFlight = flying.map(({ message }) => message);
   const named =
     "message" in transition ? flying.findIndex(({ name }) => name === transition.message) : -1;

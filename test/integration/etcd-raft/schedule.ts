@@ -6,12 +6,12 @@
 import type { RecordingHeader, JsonObject } from "../../../checker/conformance/recording.ts";
 import { toRecordedChange } from "../../../checker/conformance/replay.ts";
 import type { ConfChange, NodeState } from "../../../model/raft/node.ts";
-import type { Index, NodeId } from "../../../model/raft/ids.ts";
-import type { Input } from "../../../model/raft/inputs.ts";
+import type { LogIndex, NodeId } from "../../../model/raft/ids.ts";
+import type { NodeInput } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 import { compactLog } from "../../../model/raft/membership.ts";
-import { createSnapshotStatusMessage, step } from "../../../model/raft/step.ts";
+import { createSnapshotStatusMessage, stepNode } from "../../../model/raft/step.ts";
 import { toDriverHeader } from "../../../checker/modules/etcd-library/step.ts";
 
 /** One step. `name` is unique in its schedule, and `draws` supplies its random timeouts. */
@@ -23,7 +23,7 @@ export type ScheduleStep = { readonly name: string; readonly hold?: boolean } & 
       readonly draws: readonly number[];
     }
   /** Skipped if the index is not applied or is already compacted. */
-  | { readonly type: "compact"; readonly node: NodeId; readonly to: Index }
+  | { readonly type: "compact"; readonly node: NodeId; readonly to: LogIndex }
   | {
       readonly type: "reportSnapshot";
       readonly node: NodeId;
@@ -87,7 +87,7 @@ interface Sent {
 export function toDriverInput(
   start: ScheduleStart,
   transitions: readonly ScheduleStep[],
-  rules: Rules,
+  rules: RaftRules,
 ): DriverInput {
   const nodes = new Map(start.nodes.map((node) => [node.id, node]));
   const bag = new Map<string, Sent>();
@@ -127,9 +127,9 @@ export function toDriverInput(
     }
     const { id, input } = inputOf(transition, found, nodes);
     const node = getNode(nodes, id);
-    const { drawn } = step(node, input, rules, transition.hold);
+    const { drawn } = stepNode(node, input, rules, transition.hold);
     const draws = drawsOf(transition.draws, drawn, rules);
-    const made = step(node, { ...input, draws }, rules, transition.hold);
+    const made = stepNode(node, { ...input, draws }, rules, transition.hold);
     nodes.set(id, made.node);
     sent = made.sent;
     for (const [at, message] of made.sent.entries())
@@ -150,17 +150,17 @@ function getNode(nodes: ReadonlyMap<NodeId, NodeState>, id: NodeId): NodeState {
 const drawsOf = (
   given: readonly number[],
   count: number,
-  { electionTick }: Rules,
+  { electionTick }: RaftRules,
 ): readonly number[] => Array.from({ length: count }, (_, at) => given[at] ?? electionTick);
 
 type BagMove = Extract<ScheduleStep, { readonly type: "drop" | "duplicate" }>;
 type NodeMove = Exclude<ScheduleStep, BagMove | { readonly type: "compact" }>;
 
 /** Tests whether an index is applied and still in the log. */
-export const canCompactTo = ({ log, commit, applied = commit }: NodeState, to: Index): boolean =>
+export const canCompactTo = ({ log, commit, applied = commit }: NodeState, to: LogIndex): boolean =>
   to > log.base.last && to <= applied;
 
-const tryCompact = (node: NodeState | undefined, to: Index): NodeState | null =>
+const tryCompact = (node: NodeState | undefined, to: LogIndex): NodeState | null =>
   node !== undefined && canCompactTo(node, to) ? { ...node, log: compactLog(node.log, to) } : null;
 
 const isBagMove = (transition: ScheduleStep): transition is BagMove =>
@@ -170,7 +170,7 @@ function inputOf(
   transition: NodeMove,
   found: Sent | null,
   nodes: ReadonlyMap<NodeId, NodeState>,
-): { readonly id: NodeId; readonly input: Input } {
+): { readonly id: NodeId; readonly input: NodeInput } {
   const { draws } = transition;
   switch (transition.type) {
     case "tick":

@@ -5,16 +5,16 @@ import { etcd314Rules, etcd36Rules } from "../../../model/cluster/variants.ts";
 import {
   hasHeardLeaderOrCandidate,
   maxElectionTimeout,
-  timeoutOfAtLeast,
+  createTimeoutWithLowerBound,
 } from "../../../model/raft/election.ts";
-import type { Input } from "../../../model/raft/inputs.ts";
+import type { NodeInput } from "../../../model/raft/inputs.ts";
 import { messageTypes } from "../../../model/raft/message.ts";
 import type { MessageType } from "../../../model/raft/message.ts";
 import type { NodeState, Role } from "../../../model/raft/node.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
-import { step, stepUnfrozen } from "../../../model/raft/step.ts";
-import { assertFields, assertPredicate } from "../../support/assertions.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
+import { stepNode, stepNodeUnfrozen } from "../../../model/raft/step.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
   buildLeader,
   buildLog,
@@ -22,10 +22,10 @@ import {
   buildNode,
   buildProgress,
   buildRules,
-  withMembership,
+  buildMembershipFields,
 } from "../../support/builders.ts";
-import type { Fields } from "../../support/builders.ts";
-import { applyInput, deliver, tickOnce } from "./inputs.ts";
+import type { FieldOverrides } from "../../support/builders.ts";
+import { applyInputToNode, deliverToNode, tickOnce } from "./inputs.ts";
 
 const expiring = { electionElapsed: 4 };
 const candidate = buildNode({
@@ -54,8 +54,8 @@ test("every rule has a description and distinct values", () => {
 });
 
 test("a timeout starts a campaign in the next term", () => {
-  assertFields(tickOnce({ electionElapsed: 3 }), { node: buildNode(expiring), sent: [] });
-  assertFields(tickOnce(expiring), {
+  assertFieldsEqual(tickOnce({ electionElapsed: 3 }), { node: buildNode(expiring), sent: [] });
+  assertFieldsEqual(tickOnce(expiring), {
     node: { ...candidate, term: 6 },
     sent: [2, 3].map((to) => buildMessage("MsgVote", { ...nextRound, from: 1, to })),
     logged: [
@@ -68,7 +68,7 @@ test("a timeout starts a campaign in the next term", () => {
     ],
   });
   for (const rules of [{}, { preVote: true }, etcd36Rules]) {
-    assertFields(tickOnce(expiring, { ...rules, members: [1] }).node, {
+    assertFieldsEqual(tickOnce(expiring, { ...rules, members: [1] }).node, {
       role: "leader",
       term: 6,
       commit: 7,
@@ -77,9 +77,9 @@ test("a timeout starts a campaign in the next term", () => {
 });
 
 test("a pre-vote changes only what the rules say", () => {
-  const ask = (rules: Fields<Rules>, role: Role = "follower") =>
+  const ask = (rules: FieldOverrides<RaftRules>, role: Role = "follower") =>
     tickOnce({ ...expiring, vote: 2, role }, { preVote: true, ...rules });
-  assertFields(ask({}), {
+  assertFieldsEqual(ask({}), {
     node: { role: "preCandidate", term: 5, vote: 2, lead: 0, timeoutOpen: false },
     sent: [{ type: "MsgPreVote", term: 6 }, { context: "" }],
   });
@@ -93,12 +93,15 @@ test("a pre-vote changes only what the rules say", () => {
 });
 
 test("learners, sleeping followers and members with an unapplied change do not campaign", () => {
-  assertFields(tickOnce({ ...expiring, ...withMembership([2, 3], [1]) }), {
+  assertFieldsEqual(tickOnce({ ...expiring, ...buildMembershipFields([2, 3], [1]) }), {
     node: { electionElapsed: 5 },
     logged: [],
   });
-  const unapplied = { ...withMembership([1, 2], [], { kind: "addVoter", member: 3 }), commit: 6 };
-  assertFields(tickOnce({ ...expiring, ...unapplied }).events, [
+  const unapplied = {
+    ...buildMembershipFields([1, 2], [], { kind: "addVoter", member: 3 }),
+    commit: 6,
+  };
+  assertFieldsEqual(tickOnce({ ...expiring, ...unapplied }).events, [
     { kind: "changeNotApplied", term: 5, count: 1 },
     { kind: "switchedConfiguration", voters: [1, 2, 3] },
   ]);
@@ -112,7 +115,7 @@ test("learners, sleeping followers and members with an unapplied change do not c
 });
 
 test("a quorum of grants wins, and each voter counts once", () => {
-  assertFields(deliver(candidate, "MsgVoteResp"), {
+  assertFieldsEqual(deliverToNode(candidate, "MsgVoteResp"), {
     node: {
       role: "leader",
       lead: 1,
@@ -130,38 +133,41 @@ test("a quorum of grants wins, and each voter counts once", () => {
       { kind: "electedLeader", lead: 1 },
     ],
   });
-  assertFields(deliver(candidate, "MsgVoteResp", {}, etcd314Rules).node, {
+  assertFieldsEqual(deliverToNode(candidate, "MsgVoteResp", {}, etcd314Rules).node, {
     pendingConfIndex: 0,
     progress: [{ state: "probe" }, {}, {}],
   });
-  assert.ok(deliver(candidate, "MsgVoteResp", {}, etcd36Rules).node.progress[0]!.recentActive);
-  assertFields(
-    deliver({ ...candidate, ...withMembership([1, 3], [2]) }, "MsgVoteResp", { from: 3 }).node
-      .progress,
+  assert.ok(
+    deliverToNode(candidate, "MsgVoteResp", {}, etcd36Rules).node.progress[0]!.recentActive,
+  );
+  assertFieldsEqual(
+    deliverToNode({ ...candidate, ...buildMembershipFields([1, 3], [2]) }, "MsgVoteResp", {
+      from: 3,
+    }).node.progress,
     [{ id: 1 }, { id: 2 }, { id: 3 }],
   );
-  assertFields(deliver(preCandidate, "MsgPreVoteResp", { term: 6 }).node, {
+  assertFieldsEqual(deliverToNode(preCandidate, "MsgPreVoteResp", { term: 6 }).node, {
     role: "candidate",
     term: 6,
   });
-  assert.deepEqual(deliver(candidate, "MsgPreVoteResp").node, candidate);
-  const refused = deliver(candidate, "MsgVoteResp", { reject: true }).node;
-  assert.deepEqual(deliver(refused, "MsgVoteResp").node, refused);
+  assert.deepEqual(deliverToNode(candidate, "MsgPreVoteResp").node, candidate);
+  const refused = deliverToNode(candidate, "MsgVoteResp", { reject: true }).node;
+  assert.deepEqual(deliverToNode(refused, "MsgVoteResp").node, refused);
   assert.equal(
-    deliver({ ...candidate, ...withMembership([1, 3], [2]) }, "MsgVoteResp").node.role,
+    deliverToNode({ ...candidate, ...buildMembershipFields([1, 3], [2]) }, "MsgVoteResp").node.role,
     "candidate",
   );
   assert.match(
-    deliver({ ...candidate, ...withMembership([2]) }, "MsgVoteResp").panic!,
+    deliverToNode({ ...candidate, ...buildMembershipFields([2]) }, "MsgVoteResp").panic!,
     /nil pointer/,
   );
 });
 
 test("the tally rule decides when a campaign is lost or won", () => {
-  const refused = deliver(candidate, "MsgVoteResp", { from: 3, reject: true }).node;
-  assertPredicate(
-    (rules: Fields<Rules>) =>
-      deliver(refused, "MsgVoteResp", { reject: true }, rules).node.role === "follower",
+  const refused = deliverToNode(candidate, "MsgVoteResp", { from: 3, reject: true }).node;
+  assertAcceptsAndRejects(
+    (rules: FieldOverrides<RaftRules>) =>
+      deliverToNode(refused, "MsgVoteResp", { reject: true }, rules).node.role === "follower",
     {
       yes: [{}, { tally: "exactly" }, { members: [1, 2, 3, 4] }],
       no: [
@@ -172,8 +178,8 @@ test("the tally rule decides when a campaign is lost or won", () => {
     },
   );
   const ahead = { ...candidate, votes: [1, 3].map((from) => ({ from, granted: true })) };
-  assert.equal(deliver(ahead, "MsgVoteResp").node.role, "leader");
-  assertFields(deliver(ahead, "MsgVoteResp", {}, { tally: "exactly" }).node.votes, [
+  assert.equal(deliverToNode(ahead, "MsgVoteResp").node.role, "leader");
+  assertFieldsEqual(deliverToNode(ahead, "MsgVoteResp", {}, { tally: "exactly" }).node.votes, [
     { from: 1 },
     { from: 2 },
     { from: 3 },
@@ -182,64 +188,89 @@ test("the tally rule decides when a campaign is lost or won", () => {
 
 test("a vote needs a free vote and an up-to-date log", () => {
   const staleLog = { ...upToDate, index: 5 };
-  assertFields(deliver({ lead: 0, ...expiring }, "MsgVote", upToDate), {
+  assertFieldsEqual(deliverToNode({ lead: 0, ...expiring }, "MsgVote", upToDate), {
     ...granted,
     node: { vote: 3, electionElapsed: 0 },
   });
-  assertFields(deliver({ vote: 3 }, "MsgVote", upToDate), granted);
-  assertFields(deliver({}, "MsgVote", upToDate), rejected);
-  assertFields(deliver({}, "MsgVote", upToDate, { voteNeeds: "noVote" }), granted);
-  assertFields(deliver(candidate, "MsgVote", upToDate, { preVoteTerm: "present" }), rejected);
-  assertFields(deliver(candidate, "MsgVote", upToDate, { bug: "twoVotesInOneTerm" }), granted);
-  assertFields(deliver({ vote: 3 }, "MsgVote", staleLog), rejected);
-  assertFields(deliver({ vote: 3 }, "MsgVote", staleLog, { repeatedVote: "granted" }), granted);
-  assertFields(deliver({ vote: 3 }, "MsgPreVote", staleLog, { repeatedVote: "granted" }), rejected);
-  assertFields(
-    deliver({ lead: 0 }, "MsgVote", staleLog, {
+  assertFieldsEqual(deliverToNode({ vote: 3 }, "MsgVote", upToDate), granted);
+  assertFieldsEqual(deliverToNode({}, "MsgVote", upToDate), rejected);
+  assertFieldsEqual(deliverToNode({}, "MsgVote", upToDate, { voteNeeds: "noVote" }), granted);
+  assertFieldsEqual(
+    deliverToNode(candidate, "MsgVote", upToDate, { preVoteTerm: "present" }),
+    rejected,
+  );
+  assertFieldsEqual(
+    deliverToNode(candidate, "MsgVote", upToDate, { bug: "twoVotesInOneTerm" }),
+    granted,
+  );
+  assertFieldsEqual(deliverToNode({ vote: 3 }, "MsgVote", staleLog), rejected);
+  assertFieldsEqual(
+    deliverToNode({ vote: 3 }, "MsgVote", staleLog, { repeatedVote: "granted" }),
+    granted,
+  );
+  assertFieldsEqual(
+    deliverToNode({ vote: 3 }, "MsgPreVote", staleLog, { repeatedVote: "granted" }),
+    rejected,
+  );
+  assertFieldsEqual(
+    deliverToNode({ lead: 0 }, "MsgVote", staleLog, {
       repeatedVote: "granted",
       preVoteNeeds: "noLeader",
     }),
     rejected,
   );
-  const learner = { lead: 0, ...withMembership([2, 3], [1]) };
-  assertFields(deliver(learner, "MsgVote", upToDate), granted);
-  assertFields(deliver(learner, "MsgVote", upToDate, { learnerVotes: "never" }), ignored);
-  assertFields(deliver({ lead: 0 }, "MsgVote", upToDate, { learnerVotes: "never" }), granted);
+  const learner = { lead: 0, ...buildMembershipFields([2, 3], [1]) };
+  assertFieldsEqual(deliverToNode(learner, "MsgVote", upToDate), granted);
+  assertFieldsEqual(
+    deliverToNode(learner, "MsgVote", upToDate, { learnerVotes: "never" }),
+    ignored,
+  );
+  assertFieldsEqual(
+    deliverToNode({ lead: 0 }, "MsgVote", upToDate, { learnerVotes: "never" }),
+    granted,
+  );
 });
 
 test("a pre-vote is granted without being recorded", () => {
   const voter = { ...candidate, ...expiring };
-  assertFields(deliver(voter, "MsgPreVote", nextRound), {
+  assertFieldsEqual(deliverToNode(voter, "MsgPreVote", nextRound), {
     node: voter,
     sent: [{ type: "MsgPreVoteResp", term: 6, reject: false }],
   });
-  assertFields(
-    deliver(voter, "MsgPreVote", nextRound, {
+  assertFieldsEqual(
+    deliverToNode(voter, "MsgPreVote", nextRound, {
       grantedPreVote: "resetsTimer",
       preVoteGrantTerm: "voters",
     }),
     { node: candidate, sent: [{ term: 5 }] },
   );
-  assertFields(deliver(voter, "MsgPreVote", nextRound, { preVoteNeeds: "freeVote" }), rejected);
-  assertFields(
-    deliver({ electionElapsed: 5 }, "MsgPreVote", nextRound, { preVoteNeeds: "noLeader" }),
+  assertFieldsEqual(
+    deliverToNode(voter, "MsgPreVote", nextRound, { preVoteNeeds: "freeVote" }),
     rejected,
   );
-  assertFields(deliver(voter, "MsgPreVote", upToDate), rejected);
-  assertFields(deliver(voter, "MsgPreVote", upToDate, { preVoteTerm: "present" }), granted);
+  assertFieldsEqual(
+    deliverToNode({ electionElapsed: 5 }, "MsgPreVote", nextRound, { preVoteNeeds: "noLeader" }),
+    rejected,
+  );
+  assertFieldsEqual(deliverToNode(voter, "MsgPreVote", upToDate), rejected);
+  assertFieldsEqual(
+    deliverToNode(voter, "MsgPreVote", upToDate, { preVoteTerm: "present" }),
+    granted,
+  );
   const ignoring = { candidateOnPreVote: "ignores" } as const;
-  assertFields(deliver(voter, "MsgPreVote", upToDate, ignoring), ignored);
-  assertFields(deliver(voter, "MsgPreVote", nextRound, ignoring), granted);
-  assertFields(deliver(voter, "MsgVote", upToDate, ignoring), rejected);
-  assertFields(deliver({}, "MsgPreVote", upToDate, ignoring), rejected);
+  assertFieldsEqual(deliverToNode(voter, "MsgPreVote", upToDate, ignoring), ignored);
+  assertFieldsEqual(deliverToNode(voter, "MsgPreVote", nextRound, ignoring), granted);
+  assertFieldsEqual(deliverToNode(voter, "MsgVote", upToDate, ignoring), rejected);
+  assertFieldsEqual(deliverToNode({}, "MsgPreVote", upToDate, ignoring), rejected);
 });
 
 test("a rejected request wakes only a follower that sleeps until asked", () => {
-  assert.equal(deliver({}, "MsgVote").node.electionElapsed, 0);
+  assert.equal(deliverToNode({}, "MsgVote").node.electionElapsed, 0);
   assert.deepEqual(
     [{}, expiring].map(
       (node) =>
-        deliver(node, "MsgVote", {}, { idleFollower: "sleepsUntilAsked" }).node.electionElapsed,
+        deliverToNode(node, "MsgVote", {}, { idleFollower: "sleepsUntilAsked" }).node
+          .electionElapsed,
     ),
     [1, 4],
   );
@@ -247,9 +278,9 @@ test("a rejected request wakes only a follower that sleeps until asked", () => {
 
 test("a lease blocks vote requests, except those of a transfer", () => {
   const untilTimeout = { lease: "untilTimeout" } as const;
-  assertPredicate(
-    ([node, rules]: [Fields<NodeState>, Fields<Rules>?]) =>
-      deliver(node, "MsgVote", nextRound, rules).node.term === 5,
+  assertAcceptsAndRejects(
+    ([node, rules]: [FieldOverrides<NodeState>, FieldOverrides<RaftRules>?]) =>
+      deliverToNode(node, "MsgVote", nextRound, rules).node.term === 5,
     {
       yes: [
         [expiring],
@@ -266,21 +297,21 @@ test("a lease blocks vote requests, except those of a transfer", () => {
       ],
     },
   );
-  assertFields(deliver(expiring, "MsgVote", nextRound), {
+  assertFieldsEqual(deliverToNode(expiring, "MsgVote", nextRound), {
     ...ignored,
     events: [{ kind: "leaseNotExpired", type: "MsgVote", remaining: 1 }],
   });
-  assertFields(deliver({}, "MsgVote", nextRound, { refusedVote: "answered" }), rejected);
+  assertFieldsEqual(deliverToNode({}, "MsgVote", nextRound, { refusedVote: "answered" }), rejected);
   for (const rules of [{}, untilTimeout])
-    assertFields(
-      deliver({}, "MsgVote", { ...nextRound, context: "CampaignTransfer" }, rules),
+    assertFieldsEqual(
+      deliverToNode({}, "MsgVote", { ...nextRound, context: "CampaignTransfer" }, rules),
       granted,
     );
 });
 
 test("only a leader's message names the leader, except in etcd 3.1", () => {
   const findNaming = (term: number, rules = {}) =>
-    messageTypes.filter((type) => deliver(candidate, type, { term }, rules).node.lead === 2);
+    messageTypes.filter((type) => deliverToNode(candidate, type, { term }, rules).node.lead === 2);
   for (const term of [5, 6])
     assert.deepEqual(findNaming(term), ["MsgApp", "MsgHeartbeat", "MsgSnap"]);
   assert.ok(findNaming(6, etcd314Rules).includes("MsgAppResp"));
@@ -289,7 +320,7 @@ test("only a leader's message names the leader, except in etcd 3.1", () => {
 
 test("a message of a lower term is answered only to reveal the current term", () => {
   const findAnswered = (rules = {}) =>
-    messageTypes.filter((type) => deliver({}, type, { term: 4 }, rules).sent.length > 0);
+    messageTypes.filter((type) => deliverToNode({}, type, { term: 4 }, rules).sent.length > 0);
   assert.deepEqual(findAnswered(), ["MsgApp", "MsgPreVote", "MsgHeartbeat"]);
   assert.deepEqual(
     findAnswered({
@@ -299,9 +330,9 @@ test("a message of a lower term is answered only to reveal the current term", ()
     }),
     ["MsgVote"],
   );
-  assertPredicate(
-    (rules: Fields<Rules>) =>
-      deliver({}, "MsgApp", { term: 4 }, { checkQuorum: false, ...rules }).sent.length > 0,
+  assertAcceptsAndRejects(
+    (rules: FieldOverrides<RaftRules>) =>
+      deliverToNode({}, "MsgApp", { term: 4 }, { checkQuorum: false, ...rules }).sent.length > 0,
     {
       yes: [{ preVote: true }, { answersOldLeader: "always" }],
       no: [{}, { preVote: true, answersOldLeader: "checkQuorum" }],
@@ -313,9 +344,13 @@ const responses = ["MsgAppResp", "MsgHeartbeatResp", "MsgVoteResp", "MsgPreVoteR
 
 test("in hashicorp/raft only the role that sent a request reads its response", () => {
   const rpc = { refusedVote: "answered", deposedTerm: "own" } as const;
-  const findRead = (node: Fields<NodeState>, term = 7, rules: Fields<Rules> = rpc) =>
+  const findRead = (
+    node: FieldOverrides<NodeState>,
+    term = 7,
+    rules: FieldOverrides<RaftRules> = rpc,
+  ) =>
     responses.filter((type) =>
-      deliver(node, type, { term, reject: true }, rules).logged.includes("becameFollower"),
+      deliverToNode(node, type, { term, reject: true }, rules).logged.includes("becameFollower"),
     );
   assert.deepEqual(findRead({}, 6, {}), responses);
   assert.deepEqual(findRead({}), []);
@@ -323,31 +358,41 @@ test("in hashicorp/raft only the role that sent a request reads its response", (
   assert.deepEqual(findRead(preCandidate), ["MsgPreVoteResp"]);
   assert.deepEqual(findRead(preCandidate, 6), []);
   assert.deepEqual(findRead(buildLeader()), ["MsgAppResp", "MsgHeartbeatResp"]);
-  assert.equal(deliver(preCandidate, "MsgPreVoteResp", { term: 6 }, rpc).node.role, "candidate");
-  assertPredicate(
-    (type: MessageType) => deliver(buildLeader(), type, { term: 7 }, rpc).node.term === 5,
+  assert.equal(
+    deliverToNode(preCandidate, "MsgPreVoteResp", { term: 6 }, rpc).node.role,
+    "candidate",
+  );
+  assertAcceptsAndRejects(
+    (type: MessageType) => deliverToNode(buildLeader(), type, { term: 7 }, rpc).node.term === 5,
     { yes: responses, no: ["MsgApp"] },
   );
-  assert.equal(deliver(buildLeader(), "MsgAppResp", { term: 7 }).node.term, 7);
+  assert.equal(deliverToNode(buildLeader(), "MsgAppResp", { term: 7 }).node.term, 7);
 });
 
 test("responses of non-members are dropped", () => {
-  assertPredicate(
-    (type: MessageType) => deliver(withMembership([1, 3]), type, { term: 6 }).node.term === 5,
+  assertAcceptsAndRejects(
+    (type: MessageType) =>
+      deliverToNode(buildMembershipFields([1, 3]), type, { term: 6 }).node.term === 5,
     { yes: responses, no: ["MsgApp", "MsgReadIndexResp"] },
   );
-  assert.equal(deliver(withMembership([1, 3], [2]), "MsgAppResp", { term: 6 }).node.term, 6);
+  assert.equal(
+    deliverToNode(buildMembershipFields([1, 3], [2]), "MsgAppResp", { term: 6 }).node.term,
+    6,
+  );
 });
 
 test("a free-running timer survives a new term and may last three timeouts", () => {
   const rules = buildRules({ followersTimer: "runsOn" });
   const timer = { electionElapsed: 3, timeout: 7, timeoutOpen: false };
   const fresh = { electionElapsed: 0, timeout: 5, timeoutOpen: true };
-  assertFields(deliver(timer, "MsgAppResp", { term: 6 }, rules).node, timer);
-  assertFields(deliver(timer, "MsgAppResp", { term: 6 }).node, fresh);
-  assertFields(deliver({ ...candidate, ...timer }, "MsgAppResp", { term: 6 }, rules).node, fresh);
-  assertFields(deliver(timer, "MsgHeartbeat", {}, rules).node, fresh);
-  assertFields(deliver(timer, "MsgHeartbeat").node, { ...timer, electionElapsed: 0 });
+  assertFieldsEqual(deliverToNode(timer, "MsgAppResp", { term: 6 }, rules).node, timer);
+  assertFieldsEqual(deliverToNode(timer, "MsgAppResp", { term: 6 }).node, fresh);
+  assertFieldsEqual(
+    deliverToNode({ ...candidate, ...timer }, "MsgAppResp", { term: 6 }, rules).node,
+    fresh,
+  );
+  assertFieldsEqual(deliverToNode(timer, "MsgHeartbeat", {}, rules).node, fresh);
+  assertFieldsEqual(deliverToNode(timer, "MsgHeartbeat").node, { ...timer, electionElapsed: 0 });
   assert.deepEqual(
     [
       maxElectionTimeout(rules, true),
@@ -356,42 +401,45 @@ test("a free-running timer survives a new term and may last three timeouts", () 
     ],
     [13, 9, 9],
   );
-  assert.equal(timeoutOfAtLeast(9, rules).timeoutOpen, false);
-  assertPredicate((node: Fields<NodeState>) => hasHeardLeaderOrCandidate(buildNode(node)), {
-    yes: [{}, { lead: 0, vote: 2 }],
-    no: [{ lead: 0 }, candidate],
-  });
+  assert.equal(createTimeoutWithLowerBound(9, rules).timeoutOpen, false);
+  assertAcceptsAndRejects(
+    (node: FieldOverrides<NodeState>) => hasHeardLeaderOrCandidate(buildNode(node)),
+    {
+      yes: [{}, { lead: 0, vote: 2 }],
+      no: [{ lead: 0 }, candidate],
+    },
+  );
 });
 
 test("the last draw of a step sets the timeout, unless it is drawn once per process", () => {
   const node = buildNode({ electionElapsed: 5, timeout: 6, timeoutOpen: false });
-  const input: Input = { kind: "tick", fires: false, draws: [7, 8] };
+  const input: NodeInput = { kind: "tick", fires: false, draws: [7, 8] };
   const once = buildRules({ timeoutDrawn: "once" });
-  assertFields(step(node, input, buildRules({ members: [1] })), {
+  assertFieldsEqual(stepNode(node, input, buildRules({ members: [1] })), {
     drawn: 2,
     node: { timeout: 8, timeoutOpen: false },
   });
-  assertFields(step(node, input, once), { drawn: 0, node: { timeout: 6 } });
-  assert.equal(step(node, { kind: "restart", advance: 0, draws: [7] }, once).node.timeout, 7);
+  assertFieldsEqual(stepNode(node, input, once), { drawn: 0, node: { timeout: 6 } });
+  assert.equal(stepNode(node, { kind: "restart", advance: 0, draws: [7] }, once).node.timeout, 7);
 });
 
 test("a restart keeps only the hard state and the log", () => {
   const node = buildLeader({
     reads: { pending: [], postponed: [{ from: 0, context: "a" }], count: 0 },
   });
-  const reboot = (rules: Fields<Rules> = {}, before = node) =>
-    applyInput(before, { kind: "restart", advance: 3 }, rules);
+  const reboot = (rules: FieldOverrides<RaftRules> = {}, before = node) =>
+    applyInputToNode(before, { kind: "restart", advance: 3 }, rules);
   assert.deepEqual(reboot().node, buildNode({ lead: 0, vote: 1, commit: 6, electionElapsed: 3 }));
   assert.deepEqual(reboot().logged, ["switchedConfiguration", "becameFollower", "newRaft"]);
   assert.deepEqual(reboot(etcd314Rules).logged, ["becameFollower", "newRaft"]);
   assert.equal(reboot({ bug: "voteNotKeptOverRestart" }).node.vote, 0);
   assert.equal(reboot({ bug: "termNotKeptOverRestart" }).node.term, 0);
   const grown = buildNode({
-    ...withMembership([1, 2], [], { kind: "addVoter", member: 3 }),
+    ...buildMembershipFields([1, 2], [], { kind: "addVoter", member: 3 }),
     commit: 6,
     applied: 6,
   });
-  assertFields(reboot({}, grown).events, [
+  assertFieldsEqual(reboot({}, grown).events, [
     { voters: [1, 2] },
     { term: 5 },
     { peers: [1, 2], applied: 0 },
@@ -400,9 +448,12 @@ test("a restart keeps only the hard state and the log", () => {
 });
 
 test("a step leaves its argument unchanged and does not mistake a bug for a panic", () => {
-  const node = buildNode({ ...expiring, ...withMembership([1, 2, 3]), commit: 6 });
-  const input: Input = { kind: "tick", fires: true, draws: "open" };
-  assert.deepEqual(stepUnfrozen(node, input, buildRules()), step(node, input, buildRules()));
-  assert.equal(step(node, input, buildRules(), true).node.applied, 3);
-  assert.throws(() => applyInput({}, { kind: "unknown" } as never), /unhandled case/);
+  const node = buildNode({ ...expiring, ...buildMembershipFields([1, 2, 3]), commit: 6 });
+  const input: NodeInput = { kind: "tick", fires: true, draws: "open" };
+  assert.deepEqual(
+    stepNodeUnfrozen(node, input, buildRules()),
+    stepNode(node, input, buildRules()),
+  );
+  assert.equal(stepNode(node, input, buildRules(), true).node.applied, 3);
+  assert.throws(() => applyInputToNode({}, { kind: "unknown" } as never), /unhandled case/);
 });

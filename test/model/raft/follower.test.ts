@@ -3,13 +3,17 @@ import test from "node:test";
 
 import { etcd314Rules, etcd34Rules, etcd35Rules } from "../../../model/cluster/variants.ts";
 import { findConflictByTerm } from "../../../model/raft/log.ts";
-import { compactLog, membershipOf, unappliedChanges } from "../../../model/raft/membership.ts";
+import {
+  compactLog,
+  membershipOf,
+  listUnappliedConfChanges,
+} from "../../../model/raft/membership.ts";
 import { asIndex, asTerm } from "../../../model/raft/ids.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
-import { assertFields } from "../../support/assertions.ts";
-import { buildLog, buildNode, buildRules, withMembership } from "../../support/builders.ts";
-import type { Fields } from "../../support/builders.ts";
-import { applyInput, deliver } from "./inputs.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
+import { assertFieldsEqual } from "../../support/assertions.ts";
+import { buildLog, buildNode, buildRules, buildMembershipFields } from "../../support/builders.ts";
+import type { FieldOverrides } from "../../support/builders.ts";
+import { applyInputToNode, deliverToNode } from "./inputs.ts";
 
 const appendAfter = (index: number, logTerm: number, term: number, last: number) => ({
   index,
@@ -18,17 +22,17 @@ const appendAfter = (index: number, logTerm: number, term: number, last: number)
 });
 
 test("appends after a matching entry, and commits no further than the append reaches", () => {
-  assertFields(deliver({}, "MsgApp", { ...appendAfter(6, 5, 5, 8), commit: 7 }), {
+  assertFieldsEqual(deliverToNode({}, "MsgApp", { ...appendAfter(6, 5, 5, 8), commit: 7 }), {
     node: { log: buildLog("44455555"), commit: 7 },
     sent: [{ type: "MsgAppResp", index: 8 }],
     logged: [],
   });
-  assertFields(deliver({}, "MsgApp", { ...appendAfter(3, 4, 5, 4), commit: 7 }), {
+  assertFieldsEqual(deliverToNode({}, "MsgApp", { ...appendAfter(3, 4, 5, 4), commit: 7 }), {
     node: buildNode({ commit: 4 }),
     sent: [{ index: 4 }],
     logged: [],
   });
-  assertFields(deliver({ electionElapsed: 2 }, "MsgApp", appendAfter(2, 4, 5, 8)), {
+  assertFieldsEqual(deliverToNode({ electionElapsed: 2 }, "MsgApp", appendAfter(2, 4, 5, 8)), {
     node: buildNode(),
     sent: [{ type: "MsgAppResp", index: 3 }],
   });
@@ -40,25 +44,31 @@ test("replaces the log from the first conflict on", () => {
     { term: 4, last: 5 },
     { term: 5, last: 7 },
   ];
-  assertFields(deliver({ log: buildLog("333344") }, "MsgApp", { index: 3, logTerm: 3, entries }), {
-    node: { log: buildLog("3333455") },
-    events: [
-      { kind: "foundConflict", index: 6, existingTerm: 4, conflictingTerm: 5 },
-      { kind: "replacedUnstable", index: 6 },
-    ],
-  });
+  assertFieldsEqual(
+    deliverToNode({ log: buildLog("333344") }, "MsgApp", { index: 3, logTerm: 3, entries }),
+    {
+      node: { log: buildLog("3333455") },
+      events: [
+        { kind: "foundConflict", index: 6, existingTerm: 4, conflictingTerm: 5 },
+        { kind: "replacedUnstable", index: 6 },
+      ],
+    },
+  );
 });
 
 test("a rejection hints at where the logs may agree", () => {
   const mismatch = { index: 5, logTerm: 4 };
-  assertFields(deliver({}, "MsgApp", mismatch), {
+  assertFieldsEqual(deliverToNode({}, "MsgApp", mismatch), {
     sent: [{ type: "MsgAppResp", reject: true, index: 5, rejectHint: 6, logTerm: 0 }],
     events: [{ kind: "rejectedAppend", logTerm: 5, messageLogTerm: 4 }],
   });
-  assertFields(deliver({}, "MsgApp", mismatch, etcd35Rules).sent, [{ rejectHint: 3, logTerm: 4 }]);
-  assertFields(deliver({}, "MsgApp", mismatch, { bug: "appendWithoutConsistencyCheck" }).sent, [
-    { reject: false },
+  assertFieldsEqual(deliverToNode({}, "MsgApp", mismatch, etcd35Rules).sent, [
+    { rejectHint: 3, logTerm: 4 },
   ]);
+  assertFieldsEqual(
+    deliverToNode({}, "MsgApp", mismatch, { bug: "appendWithoutConsistencyCheck" }).sent,
+    [{ reject: false }],
+  );
   assert.deepEqual(
     [5, 4, 3, 2].map((term) => findConflictByTerm(buildLog("33|4455"), asIndex(6), asTerm(term))),
     [6, 4, 2, 1],
@@ -66,26 +76,30 @@ test("a rejection hints at where the logs may agree", () => {
 });
 
 test("a rejected append keeps the timer only by rule, until the log has the leader's term", () => {
-  const elapsedAfter = (log: string, rules: Fields<Rules>) =>
-    deliver({ electionElapsed: 2, log: buildLog(log) }, "MsgApp", { index: 9, logTerm: 5 }, rules)
-      .node.electionElapsed;
+  const elapsedAfter = (log: string, rules: FieldOverrides<RaftRules>) =>
+    deliverToNode(
+      { electionElapsed: 2, log: buildLog(log) },
+      "MsgApp",
+      { index: 9, logTerm: 5 },
+      rules,
+    ).node.electionElapsed;
   assert.equal(elapsedAfter("444", {}), 0);
   assert.equal(elapsedAfter("444", { refusedAppend: "changesNothing" }), 2);
   assert.equal(elapsedAfter("445", { refusedAppend: "changesNothing" }), 0);
 });
 
 test("a heartbeat raises the commit index, and panics beyond the log", () => {
-  assertFields(deliver({}, "MsgHeartbeat", { commit: 6, context: "a" }), {
+  assertFieldsEqual(deliverToNode({}, "MsgHeartbeat", { commit: 6, context: "a" }), {
     node: { commit: 6 },
     sent: [{ type: "MsgHeartbeatResp", context: "a" }],
   });
-  assert.equal(deliver({}, "MsgHeartbeat", { commit: 1 }).node.commit, 3);
+  assert.equal(deliverToNode({}, "MsgHeartbeat", { commit: 1 }).node.commit, 3);
   assert.equal(
-    deliver({}, "MsgHeartbeat", { commit: 1 }, { bug: "commitTakenFromMessage" }).node.commit,
+    deliverToNode({}, "MsgHeartbeat", { commit: 1 }, { bug: "commitTakenFromMessage" }).node.commit,
     1,
   );
-  assert.equal(deliver({ commit: 7 }, "MsgHeartbeat", { commit: 7 }).panic, null);
-  assertFields(deliver({}, "MsgHeartbeat", { term: 6, commit: 7 }), {
+  assert.equal(deliverToNode({ commit: 7 }, "MsgHeartbeat", { commit: 7 }).panic, null);
+  assertFieldsEqual(deliverToNode({}, "MsgHeartbeat", { term: 6, commit: 7 }), {
     node: buildNode(),
     sent: [],
     panic:
@@ -94,27 +108,32 @@ test("a heartbeat raises the commit index, and panics beyond the log", () => {
 });
 
 test("a snapshot replaces the log only if the log lacks its last entry", () => {
-  assertFields(deliver({}, "MsgSnap", { index: 3, logTerm: 4 }), {
+  assertFieldsEqual(deliverToNode({}, "MsgSnap", { index: 3, logTerm: 4 }), {
     logged: ["ignoredSnapshot"],
     sent: [{ type: "MsgAppResp", index: 3 }],
   });
-  assertFields(deliver({}, "MsgSnap", { index: 5, logTerm: 5 }), {
+  assertFieldsEqual(deliverToNode({}, "MsgSnap", { index: 5, logTerm: 5 }), {
     node: buildNode({ commit: 5 }),
     logged: ["fastForwarded", "ignoredSnapshot"],
     sent: [{ index: 5 }],
   });
   assert.deepEqual(
-    deliver({}, "MsgSnap", { index: 6, logTerm: 4 }).node,
+    deliverToNode({}, "MsgSnap", { index: 6, logTerm: 4 }).node,
     buildNode({ commit: 6, log: buildLog("444444|") }),
   );
   const keeping = { snapshotKeeps: "conflictingEntries" } as const;
   assert.deepEqual(
-    deliver({}, "MsgSnap", { index: 6, logTerm: 4 }, keeping).node,
+    deliverToNode({}, "MsgSnap", { index: 6, logTerm: 4 }, keeping).node,
     buildNode({ commit: 6 }),
   );
   const membership = { voters: [1, 2], learners: [3] };
-  assertFields(
-    deliver(withMembership([1, 2]), "MsgSnap", { index: 7, logTerm: 5, membership }, keeping),
+  assertFieldsEqual(
+    deliverToNode(
+      buildMembershipFields([1, 2]),
+      "MsgSnap",
+      { index: 7, logTerm: 5, membership },
+      keeping,
+    ),
     {
       node: { commit: 7, applied: 7, log: { base: { term: 5, last: 7, membership }, runs: [] } },
       sent: [{ type: "MsgAppResp", index: 7 }],
@@ -136,38 +155,41 @@ test("forwards requests to its leader, or drops them if it has none", () => {
   ] as const;
   const request = { from: 3, term: 0 };
   for (const [type, kind, term] of requests) {
-    assertFields(deliver({}, type, request).sent, [{ type, from: 1, to: 2, term }]);
-    assertFields(deliver({}, type, request, etcd35Rules).sent, [{ from: 3 }]);
-    assertFields(deliver({ lead: 0 }, type, request), { sent: [], events: [{ kind, term: 5 }] });
+    assertFieldsEqual(deliverToNode({}, type, request).sent, [{ type, from: 1, to: 2, term }]);
+    assertFieldsEqual(deliverToNode({}, type, request, etcd35Rules).sent, [{ from: 3 }]);
+    assertFieldsEqual(deliverToNode({ lead: 0 }, type, request), {
+      sent: [],
+      events: [{ kind, term: 5 }],
+    });
   }
-  assertFields(applyInput({}, { kind: "readIndex", context: "a" }, etcd35Rules).sent, [
+  assertFieldsEqual(applyInputToNode({}, { kind: "readIndex", context: "a" }, etcd35Rules).sent, [
     { from: 1, context: "a" },
   ]);
-  assert.deepEqual(applyInput({}, { kind: "propose" }).sent[0]!.entries, []);
-  assert.deepEqual(deliver({}, "MsgReadIndexResp", { context: "a", index: 4 }).readStates, [
+  assert.deepEqual(applyInputToNode({}, { kind: "propose" }).sent[0]!.entries, []);
+  assert.deepEqual(deliverToNode({}, "MsgReadIndexResp", { context: "a", index: 4 }).readStates, [
     { context: "a", index: 4 },
   ]);
-  assert.match(deliver({}, "MsgTransferLeader").panic!, /term should not be set/);
-  assert.equal(deliver({ role: "candidate" }, "MsgProp").error, "raft proposal dropped");
-  assert.equal(deliver({ role: "candidate" }, "MsgProp", {}, etcd314Rules).error, null);
+  assert.match(deliverToNode({}, "MsgTransferLeader").panic!, /term should not be set/);
+  assert.equal(deliverToNode({ role: "candidate" }, "MsgProp").error, "raft proposal dropped");
+  assert.equal(deliverToNode({ role: "candidate" }, "MsgProp", {}, etcd314Rules).error, null);
 });
 
 test("MsgTimeoutNow makes a voting follower campaign without a pre-vote", () => {
   const request = { type: "MsgVote", term: 6, context: "CampaignTransfer" };
   for (const rules of [etcd34Rules, etcd35Rules]) {
-    const { sent, logged } = deliver({}, "MsgTimeoutNow", {}, rules);
-    assertFields(sent, [request, request]);
+    const { sent, logged } = deliverToNode({}, "MsgTimeoutNow", {}, rules);
+    assertFieldsEqual(sent, [request, request]);
     assert.equal(logged.includes("startingElection"), rules === etcd35Rules);
   }
-  const learner = withMembership([2, 3], [1]);
-  assertFields(deliver(learner, "MsgTimeoutNow").events, [
+  const learner = buildMembershipFields([2, 3], [1]);
+  assertFieldsEqual(deliverToNode(learner, "MsgTimeoutNow").events, [
     { kind: "timeoutNowToLearner", from: 2 },
   ]);
-  assert.deepEqual(deliver(learner, "MsgTimeoutNow", {}, etcd35Rules).logged, [
+  assert.deepEqual(deliverToNode(learner, "MsgTimeoutNow", {}, etcd35Rules).logged, [
     "startedElectionForTransfer",
     "notPromotable",
   ]);
-  assertFields(deliver({ role: "candidate" }, "MsgTimeoutNow").events, [
+  assertFieldsEqual(deliverToNode({ role: "candidate" }, "MsgTimeoutNow").events, [
     { kind: "ignoredTimeoutNow", role: "candidate" },
   ]);
 });
@@ -180,7 +202,7 @@ test("a membership change counts once it is applied or, by rule, appended", () =
     ["remove", 2, [1, 3], []],
   ] as const;
   for (const [kind, member, voters, learners] of cases) {
-    const node = buildNode(withMembership([1, 3], [2], { kind, member }));
+    const node = buildNode(buildMembershipFields([1, 3], [2], { kind, member }));
     assert.deepEqual(membershipOf(node, buildRules()), { voters: [1, 3], learners: [2] });
     assert.deepEqual(membershipOf(node, buildRules({ changeCounts: "onceInLog" })), {
       voters,
@@ -190,7 +212,7 @@ test("a membership change counts once it is applied or, by rule, appended", () =
       base: { term: 5, last: 6, membership: { voters, learners } },
       runs: [],
     });
-    assert.deepEqual(unappliedChanges(buildNode({ ...node, commit: 6, applied: 6 })), []);
+    assert.deepEqual(listUnappliedConfChanges(buildNode({ ...node, commit: 6, applied: 6 })), []);
   }
   assert.deepEqual(compactLog(buildLog("4455"), asIndex(3)), buildLog("445|5"));
 });

@@ -5,36 +5,36 @@ import { etcd314Rules, etcd36Rules } from "../../../model/cluster/variants.ts";
 import { canProposeConfChange } from "../../../model/raft/leader.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { asIndex, asNodeId } from "../../../model/raft/ids.ts";
-import type { NodeState, Progress } from "../../../model/raft/node.ts";
+import type { NodeState, PeerProgress } from "../../../model/raft/node.ts";
 import { becomeProbe, canBumpCommit, needsSnapshot } from "../../../model/raft/progress.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 import { createSnapshotStatusMessage } from "../../../model/raft/step.ts";
-import { assertFields, assertPredicate } from "../../support/assertions.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
   buildLeader,
   buildLog,
   buildMessage,
   buildProgress,
   buildRules,
-  withMembership,
+  buildMembershipFields,
 } from "../../support/builders.ts";
-import type { Fields } from "../../support/builders.ts";
-import { applyInput, deliver, tickOnce } from "./inputs.ts";
+import type { FieldOverrides } from "../../support/builders.ts";
+import { applyInputToNode, deliverToNode, tickOnce } from "./inputs.ts";
 
 const leader = buildLeader();
 const probing = { state: "probe", match: 0, paused: true } as const;
 const fullWindow = { match: 3, next: 6, inflights: [4, 5] };
 
 /** Delivers a message from member 2, and returns the step together with that member's progress. */
-function respond(...args: Parameters<typeof deliver>) {
-  const result = deliver(...args);
+function respond(...args: Parameters<typeof deliverToNode>) {
+  const result = deliverToNode(...args);
   return { ...result, peer: result.node.progress[1]! };
 }
 
 test("sends heartbeats periodically, with no commit index beyond the peer's match", () => {
   const waiting = tickOnce(buildLeader({}, { match: 4 }), { heartbeatTick: 2 });
   assert.deepEqual(waiting.sent, []);
-  assertFields(tickOnce(waiting.node, { heartbeatTick: 2 }), {
+  assertFieldsEqual(tickOnce(waiting.node, { heartbeatTick: 2 }), {
     node: { heartbeatElapsed: 0, electionElapsed: 2 },
     sent: [2, 3].map((to) => buildMessage("MsgHeartbeat", { from: 1, to, commit: 4 })),
   });
@@ -43,23 +43,23 @@ test("sends heartbeats periodically, with no commit index beyond the peer's matc
 test("steps down unless a quorum of voters was active during an election timeout", () => {
   const due = buildLeader({ electionElapsed: 4, leadTransferee: 2 });
   const { node: heard } = respond(due, "MsgHeartbeatResp");
-  assertFields(tickOnce(due), {
+  assertFieldsEqual(tickOnce(due), {
     sent: [],
     logged: ["quorumNotActive", "becameFollower", "lostLeader"],
   });
   assert.equal(tickOnce(due, { checkQuorum: false }).node.role, "leader");
-  assertFields(tickOnce(heard).node, {
+  assertFieldsEqual(tickOnce(heard).node, {
     leadTransferee: 0,
     progress: [true, false, false].map((recentActive) => ({ recentActive })),
   });
   assert.equal(tickOnce(heard, etcd314Rules).node.progress[0]!.recentActive, false);
-  assert.equal(tickOnce({ ...heard, ...withMembership([1, 3], [2]) }).node.role, "follower");
+  assert.equal(tickOnce({ ...heard, ...buildMembershipFields([1, 3], [2]) }).node.role, "follower");
 });
 
 test("replicates a proposal, unless it is transferring leadership or has been removed", () => {
-  const propose = (node: Fields<NodeState>, rules: Fields<Rules> = {}) =>
-    applyInput(node, { kind: "propose" }, rules);
-  assertFields(propose(leader), {
+  const propose = (node: FieldOverrides<NodeState>, rules: FieldOverrides<RaftRules> = {}) =>
+    applyInputToNode(node, { kind: "propose" }, rules);
+  assertFieldsEqual(propose(leader), {
     node: { pendingConfIndex: 0, progress: [{ match: 7 }, { next: 8, inflights: [7] }, {}] },
     sent: [2, 3].map((to) => ({
       to,
@@ -74,7 +74,10 @@ test("replicates a proposal, unless it is transferring leadership or has been re
   for (const peer of [probing, fullWindow, { state: "snapshot" } as const])
     assert.deepEqual(propose(buildLeader({}, peer)).sent, []);
   for (const fields of [{ leadTransferee: 2 }, { progress: leader.progress.slice(1) }])
-    assertFields(propose({ ...leader, ...fields }), { sent: [], error: "raft proposal dropped" });
+    assertFieldsEqual(propose({ ...leader, ...fields }), {
+      sent: [],
+      error: "raft proposal dropped",
+    });
   assert.deepEqual(
     propose({ ...leader, commit: 3 }, { bug: "leaderOverwritesItsLog" }).node.log,
     buildLog("4445"),
@@ -90,16 +93,19 @@ test("commits only entries of its own term that a quorum of voters holds", () =>
     3,
   );
   assert.equal(
-    respond({ ...node, ...withMembership([1, 3], [2]), commit: 3 }, "MsgAppResp", { index: 6 }).node
-      .commit,
+    respond({ ...node, ...buildMembershipFields([1, 3], [2]), commit: 3 }, "MsgAppResp", {
+      index: 6,
+    }).node.commit,
     3,
   );
-  assertFields(respond(node, "MsgAppResp", { from: 4 }).events, [{ kind: "noProgress", peer: 4 }]);
+  assertFieldsEqual(respond(node, "MsgAppResp", { from: 4 }).events, [
+    { kind: "noProgress", peer: 4 },
+  ]);
 });
 
 test("an acknowledgement ends probing and frees the window", () => {
   const single = { oneEntryPerAppend: true };
-  assertFields(respond(buildLeader({}, probing), "MsgAppResp", { index: 2 }, single), {
+  assertFieldsEqual(respond(buildLeader({}, probing), "MsgAppResp", { index: 2 }, single), {
     peer: { state: "replicate", match: 2, inflights: [3, 4], paused: false, recentActive: true },
     logged: [],
   });
@@ -117,14 +123,17 @@ test("an acknowledgement ends probing and frees the window", () => {
     [5, 6],
   );
   const known = buildLeader({}, { ...probing, match: 6 });
-  assertFields(respond(known, "MsgAppResp", { index: 6 }).peer, { state: "probe", paused: true });
+  assertFieldsEqual(respond(known, "MsgAppResp", { index: 6 }).peer, {
+    state: "probe",
+    paused: true,
+  });
   assert.equal(respond(known, "MsgAppResp", { index: 6 }, etcd36Rules).peer.state, "replicate");
   assert.equal(respond(known, "MsgAppResp", { index: 5 }, etcd36Rules).peer.state, "probe");
 });
 
 test("sends its commit index to a paused peer or, in etcd 3.6, to one that lacks it", () => {
-  assertPredicate(
-    ([peer, rules]: [Fields<Progress>, Fields<Rules>?]) =>
+  assertAcceptsAndRejects(
+    ([peer, rules]: [FieldOverrides<PeerProgress>, FieldOverrides<RaftRules>?]) =>
       respond(buildLeader({}, { match: 5, ...peer }), "MsgAppResp", { index: 6 }, rules).sent
         .length > 0,
     {
@@ -132,20 +141,23 @@ test("sends its commit index to a paused peer or, in etcd 3.6, to one that lacks
       no: [[{}], [{ ...probing, sentCommit: 6 }, etcd36Rules], [{ match: 6 }, etcd36Rules]],
     },
   );
-  assertPredicate((peer: Fields<Progress>) => canBumpCommit(buildProgress(2, peer), asIndex(5)), {
-    yes: [{ sentCommit: 4 }],
-    no: [{ sentCommit: 5 }, { sentCommit: 4, next: 5 }],
-  });
+  assertAcceptsAndRejects(
+    (peer: FieldOverrides<PeerProgress>) => canBumpCommit(buildProgress(2, peer), asIndex(5)),
+    {
+      yes: [{ sentCommit: 4 }],
+      no: [{ sentCommit: 5 }, { sentCommit: 4, next: 5 }],
+    },
+  );
   assert.equal(becomeProbe(buildProgress(2, { match: 2, sentCommit: 5 })).sentCommit, 2);
   assert.deepEqual(becomeProbe(buildProgress(2)), buildProgress(2, { state: "probe" }));
 });
 
 test("a heartbeat response lets one more append through", () => {
-  assertFields(respond(buildLeader({}, fullWindow), "MsgHeartbeatResp").peer, {
+  assertFieldsEqual(respond(buildLeader({}, fullWindow), "MsgHeartbeatResp").peer, {
     inflights: [5, 6],
     sentCommit: undefined,
   });
-  assertFields(respond(buildLeader({}, fullWindow), "MsgHeartbeatResp", {}, etcd36Rules), {
+  assertFieldsEqual(respond(buildLeader({}, fullWindow), "MsgHeartbeatResp", {}, etcd36Rules), {
     peer: { ...fullWindow, paused: true, sentCommit: 6 },
     sent: [{ entries: [] }],
   });
@@ -154,7 +166,7 @@ test("a heartbeat response lets one more append through", () => {
     [6],
   );
   const known = buildLeader({}, { ...probing, match: 6 });
-  assertFields(respond(known, "MsgHeartbeatResp", {}, etcd36Rules), {
+  assertFieldsEqual(respond(known, "MsgHeartbeatResp", {}, etcd36Rules), {
     peer: { paused: false },
     sent: [{ entries: [] }],
   });
@@ -163,17 +175,20 @@ test("a heartbeat response lets one more append through", () => {
 });
 
 test("a rejection moves the next append back, unless it is stale", () => {
-  const reject = (peer: Fields<Progress>, fields: Fields<Message>, rules = {}) =>
-    respond(buildLeader({}, peer), "MsgAppResp", { reject: true, index: 6, ...fields }, rules);
-  assertFields(reject({ match: 2 }, {}), {
+  const reject = (
+    peer: FieldOverrides<PeerProgress>,
+    fields: FieldOverrides<Message>,
+    rules = {},
+  ) => respond(buildLeader({}, peer), "MsgAppResp", { reject: true, index: 6, ...fields }, rules);
+  assertFieldsEqual(reject({ match: 2 }, {}), {
     peer: { state: "probe", next: 3, paused: true },
     logged: ["receivedAppendRejection", "decreasedProgress"],
   });
-  assertFields(reject(probing, { rejectHint: 4 }).sent, [{ index: 4 }]);
-  assertFields(reject(probing, { rejectHint: 9 }).sent, [{ index: 5 }]);
-  assertFields(reject(probing, { rejectHint: 5, logTerm: 4 }).sent, [{ index: 3 }]);
-  assertFields(reject({ ...probing, match: 2 }, {}).sent, [{ index: 0 }]);
-  assertFields(reject({ ...probing, match: 2 }, {}, etcd36Rules).sent, [{ index: 2 }]);
+  assertFieldsEqual(reject(probing, { rejectHint: 4 }).sent, [{ index: 4 }]);
+  assertFieldsEqual(reject(probing, { rejectHint: 9 }).sent, [{ index: 5 }]);
+  assertFieldsEqual(reject(probing, { rejectHint: 5, logTerm: 4 }).sent, [{ index: 3 }]);
+  assertFieldsEqual(reject({ ...probing, match: 2 }, {}).sent, [{ index: 0 }]);
+  assertFieldsEqual(reject({ ...probing, match: 2 }, {}, etcd36Rules).sent, [{ index: 2 }]);
   assert.deepEqual(reject({}, {}).sent, []);
   assert.deepEqual(reject(probing, { index: 5 }).sent, []);
 });
@@ -182,11 +197,11 @@ const compacted = { log: buildLog("444|555") };
 
 test("sends a snapshot to an active peer that needs compacted entries", () => {
   const node = buildLeader(compacted, { ...probing, paused: false, next: 3 });
-  assertFields(applyInput(node, { kind: "propose" }), {
+  assertFieldsEqual(applyInputToNode(node, { kind: "propose" }), {
     sent: [],
     events: [2, 3].map((to) => ({ kind: "heldBackSnapshot", to })),
   });
-  assertFields(respond(node, "MsgHeartbeatResp"), {
+  assertFieldsEqual(respond(node, "MsgHeartbeatResp"), {
     peer: { state: "snapshot", pendingSnapshot: 3, next: 3, paused: false, inflights: [] },
     events: [
       { kind: "sentSnapshot", firstIndex: 4, pendingSnapshot: 0 },
@@ -196,13 +211,14 @@ test("sends a snapshot to an active peer that needs compacted entries", () => {
   assert.deepEqual(respond(node, "MsgHeartbeatResp").sent, [
     buildMessage("MsgSnap", { from: 1, to: 2, index: 3, logTerm: 4 }),
   ]);
-  assertFields(respond({ ...node, applied: 6 }, "MsgHeartbeatResp", {}, etcd36Rules).peer, {
+  assertFieldsEqual(respond({ ...node, applied: 6 }, "MsgHeartbeatResp", {}, etcd36Rules).peer, {
     next: 7,
     sentCommit: 6,
   });
-  assertFields(respond(buildLeader(compacted, { ...probing, next: 4 }), "MsgHeartbeatResp").sent, [
-    { type: "MsgApp", entries: [{ last: 6 }] },
-  ]);
+  assertFieldsEqual(
+    respond(buildLeader(compacted, { ...probing, next: 4 }), "MsgHeartbeatResp").sent,
+    [{ type: "MsgApp", entries: [{ last: 6 }] }],
+  );
   assert.deepEqual(
     respond(buildLeader(compacted, { match: 0, next: 2 }), "MsgAppResp", { index: 1 }).sent,
     [],
@@ -212,17 +228,17 @@ test("sends a snapshot to an active peer that needs compacted entries", () => {
 test("resumes replication after a snapshot is acknowledged or reported", () => {
   const node = buildLeader(compacted, { state: "snapshot", match: 0, next: 1, pendingSnapshot: 5 });
   const recovered = { peer: { state: "replicate" }, logged: ["recoveredFromSnapshot"] };
-  assertFields(respond(node, "MsgAppResp", { index: 5 }), recovered);
-  assertFields(respond(node, "MsgAppResp", { index: 3 }, etcd36Rules), recovered);
-  assertFields(respond(node, "MsgAppResp", { index: 3 }), {
+  assertFieldsEqual(respond(node, "MsgAppResp", { index: 5 }), recovered);
+  assertFieldsEqual(respond(node, "MsgAppResp", { index: 3 }, etcd36Rules), recovered);
+  assertFieldsEqual(respond(node, "MsgAppResp", { index: 3 }), {
     peer: { state: "snapshot" },
     logged: [],
   });
-  assertFields(respond(node, "MsgSnapStatus"), {
+  assertFieldsEqual(respond(node, "MsgSnapStatus"), {
     peer: { ...probing, next: 6 },
     logged: ["snapshotSucceeded"],
   });
-  assertFields(
+  assertFieldsEqual(
     respond(node, "MsgSnapStatus", createSnapshotStatusMessage(node, asNodeId(2), true)),
     { peer: { ...probing, next: 1 }, logged: ["snapshotFailed"] },
   );
@@ -232,8 +248,8 @@ test("resumes replication after a snapshot is acknowledged or reported", () => {
 
 test("accepts one membership change at a time", () => {
   const input = { kind: "propose", change: { kind: "remove", member: 3 } } as const;
-  const first = applyInput(leader, input);
-  assertFields(applyInput(first.node, input), {
+  const first = applyInputToNode(leader, input);
+  assertFieldsEqual(applyInputToNode(first.node, input), {
     node: {
       pendingConfIndex: 7,
       log: { runs: [{}, { last: 7, change: input.change }, { last: 8, change: undefined }] },
@@ -241,8 +257,8 @@ test("accepts one membership change at a time", () => {
     events: [{ kind: "refusedChange", index: 7, applied: 6 }],
   });
   const ownTerm = { changeNeeds: "ownTermCommitted" } as const;
-  assertPredicate(
-    ([node, rules]: [Fields<NodeState>, Fields<Rules>?]) =>
+  assertAcceptsAndRejects(
+    ([node, rules]: [FieldOverrides<NodeState>, FieldOverrides<RaftRules>?]) =>
       canProposeConfChange(buildLeader(node), buildRules(rules)),
     {
       yes: [
@@ -257,17 +273,21 @@ test("accepts one membership change at a time", () => {
 });
 
 test("applying a change updates the tracked peers, the commit index and a transfer", () => {
-  const apply = (node: Fields<NodeState>) => tickOnce(buildLeader(node), { heartbeatTick: 2 });
-  const adding = withMembership([1, 3], [], { kind: "addLearner", member: 2 });
-  assertFields(apply({ ...adding, progress: leader.progress.toSpliced(1, 1), leadTransferee: 3 }), {
-    node: {
-      leadTransferee: 3,
-      progress: [{ id: 1 }, { id: 2, ...probing, recentActive: true }, buildProgress(3)],
+  const apply = (node: FieldOverrides<NodeState>) =>
+    tickOnce(buildLeader(node), { heartbeatTick: 2 });
+  const adding = buildMembershipFields([1, 3], [], { kind: "addLearner", member: 2 });
+  assertFieldsEqual(
+    apply({ ...adding, progress: leader.progress.toSpliced(1, 1), leadTransferee: 3 }),
+    {
+      node: {
+        leadTransferee: 3,
+        progress: [{ id: 1 }, { id: 2, ...probing, recentActive: true }, buildProgress(3)],
+      },
+      sent: [{ to: 2, index: 5 }],
     },
-    sent: [{ to: 2, index: 5 }],
-  });
+  );
   const removing = (member: number) => {
-    const { applied, log } = withMembership([1, 2, 3, 4], [], { kind: "remove", member });
+    const { applied, log } = buildMembershipFields([1, 2, 3, 4], [], { kind: "remove", member });
     const progress = [7, 7, 6, 7].map((match, i) => buildProgress(i + 1, { match, next: 8 }));
     return apply({
       applied,
@@ -276,39 +296,42 @@ test("applying a change updates the tracked peers, the commit index and a transf
       log: { ...log, runs: [...log.runs, { term: 5, last: 7 }] },
     });
   };
-  assertFields(removing(4), {
+  assertFieldsEqual(removing(4), {
     node: { commit: 7, applied: 7, leadTransferee: 0 },
     sent: [{ to: 2 }, { to: 3 }],
   });
-  assertFields(removing(1), { node: { commit: 6 }, sent: [] });
+  assertFieldsEqual(removing(1), { node: { commit: 6 }, sent: [] });
 });
 
 test("transfers leadership to a voter as soon as that has the whole log", () => {
-  const transfer = (node: Fields<NodeState>, to = 2) =>
-    applyInput(node, { kind: "transferLeader", to });
-  assertFields(transfer(leader), {
+  const transfer = (node: FieldOverrides<NodeState>, to = 2) =>
+    applyInputToNode(node, { kind: "transferLeader", to });
+  assertFieldsEqual(transfer(leader), {
     sent: [{ type: "MsgTimeoutNow", to: 2 }],
     logged: ["transferStarted", "sentTimeoutNowAtOnce"],
   });
   const { node, sent } = transfer(buildLeader({}, { match: 4 }));
-  assertFields(sent, [{ type: "MsgApp" }]);
-  assertFields(respond(node, "MsgAppResp", { index: 6 }).events, [
+  assertFieldsEqual(sent, [{ type: "MsgApp" }]);
+  assertFieldsEqual(respond(node, "MsgAppResp", { index: 6 }).events, [
     { kind: "sentTimeoutNow", to: 2 },
   ]);
   for (const fields of [{ index: 5 }, { index: 6, from: 3 }])
     assert.deepEqual(respond(node, "MsgAppResp", fields).sent, []);
-  assertFields(transfer(node).events, [{ kind: "transferAlreadyPending", to: 2 }]);
-  assertFields(transfer(node, 1).events, [
+  assertFieldsEqual(transfer(node).events, [{ kind: "transferAlreadyPending", to: 2 }]);
+  assertFieldsEqual(transfer(node, 1).events, [
     { kind: "transferAborted", to: 2 },
     { kind: "transferToSelf" },
   ]);
-  assert.deepEqual(transfer(buildLeader(withMembership([1, 3], [2]))).logged, [
+  assert.deepEqual(transfer(buildLeader(buildMembershipFields([1, 3], [2]))).logged, [
     "transferToLearner",
   ]);
 });
 
-const read = (node: Fields<NodeState>, context: string, rules: Fields<Rules> = {}) =>
-  applyInput(node, { kind: "readIndex", context }, rules);
+const read = (
+  node: FieldOverrides<NodeState>,
+  context: string,
+  rules: FieldOverrides<RaftRules> = {},
+) => applyInputToNode(node, { kind: "readIndex", context }, rules);
 const answered = (...contexts: string[]) => ({
   readStates: contexts.map((context) => ({ context, index: 6 })),
 });
@@ -320,14 +343,14 @@ test("a quorum of heartbeat responses releases a read and all earlier ones", () 
   ] as const) {
     const rules = { heartbeatContext };
     const { node, sent } = read(read(leader, "a", rules).node, "b", rules);
-    assertFields(sent, [{ context: second }, { context: second }]);
+    assertFieldsEqual(sent, [{ context: second }, { context: second }]);
     assert.deepEqual(tickOnce(node, rules).sent, sent);
-    assertFields(respond(node, "MsgHeartbeatResp", { context: first }, rules), {
+    assertFieldsEqual(respond(node, "MsgHeartbeatResp", { context: first }, rules), {
       ...answered("a"),
       node: { reads: { pending: [{ context: "b", acks: [1] }] } },
     });
     const done = respond(node, "MsgHeartbeatResp", { context: second }, rules);
-    assertFields(done, answered("a", "b"));
+    assertFieldsEqual(done, answered("a", "b"));
     assert.equal(done.node.reads?.count, heartbeatContext === "number" ? 2 : undefined);
     assert.equal(
       read(node, "a", rules).node.reads!.pending.length,
@@ -338,17 +361,20 @@ test("a quorum of heartbeat responses releases a read and all earlier ones", () 
 });
 
 test("each voter confirms a read once", () => {
-  let { node } = read(buildLeader(withMembership([1, 3, 4, 5], [2])), "a");
+  let { node } = read(buildLeader(buildMembershipFields([1, 3, 4, 5], [2])), "a");
   for (const from of [3, 3, 2])
     node = respond(node, "MsgHeartbeatResp", { from, context: "a" }).node;
-  assertFields(node.reads, { pending: [{ acks: [1, 2, 3] }] });
+  assertFieldsEqual(node.reads, { pending: [{ acks: [1, 2, 3] }] });
 });
 
 test("a lease or a cluster of one answers reads at once", () => {
   const lease = { readOnly: "leaseBased" } as const;
-  assertFields(read(leader, "a", { members: [1] }), answered("a"));
-  assertFields(respond(leader, "MsgReadIndex", { from: 1, context: "a" }, lease), answered("a"));
-  assertFields(respond(leader, "MsgReadIndex", { context: "a" }, lease).sent, [
+  assertFieldsEqual(read(leader, "a", { members: [1] }), answered("a"));
+  assertFieldsEqual(
+    respond(leader, "MsgReadIndex", { from: 1, context: "a" }, lease),
+    answered("a"),
+  );
+  assertFieldsEqual(respond(leader, "MsgReadIndex", { context: "a" }, lease).sent, [
     { type: "MsgReadIndexResp", to: 2, context: "a", index: 6 },
   ]);
 });
@@ -356,9 +382,11 @@ test("a lease or a cluster of one answers reads at once", () => {
 test("a read before the first commit of the term is postponed, dropped or answered", () => {
   const early = buildLeader({ commit: 3 }, probing);
   assert.deepEqual(read(early, "a", { earlyRead: "dropped" }).node, early);
-  assertFields(read(early, "a", { earlyRead: "answered" }).node.reads, { pending: [{ index: 3 }] });
+  assertFieldsEqual(read(early, "a", { earlyRead: "answered" }).node.reads, {
+    pending: [{ index: 3 }],
+  });
   const { node } = read(read(early, "a").node, "b");
-  assertFields(respond(node, "MsgAppResp", { index: 6 }).node.reads, {
+  assertFieldsEqual(respond(node, "MsgAppResp", { index: 6 }).node.reads, {
     pending: answered("a", "b").readStates,
     postponed: [],
   });

@@ -1,47 +1,53 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noFaults } from "../../../model/cluster/config.ts";
-import type { ConfigOverrides } from "../../../model/cluster/config.ts";
-import { initialEnvironment } from "../../../model/cluster/environment.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
+import { createInitialEnvironment } from "../../../model/cluster/environment.ts";
 import { createCanonicalizer } from "../../../model/reductions/canonical.ts";
 import type { CanonicalizerOptions } from "../../../model/reductions/canonical.ts";
 import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
-import { assertFields, assertPredicate } from "../../support/assertions.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
-  buildConfig,
+  buildSearchConfig,
   buildLeader,
   buildLog,
   buildMember,
   buildMembers,
   buildProgress,
   buildRules,
-  inFlight,
+  buildInFlightMessage,
 } from "../../support/builders.ts";
-import type { MemberFields } from "../../support/builders.ts";
+import type { MemberFieldOverrides } from "../../support/builders.ts";
 
 const far = 2 ** 20;
 const leader = buildLeader();
 const safety = { abstraction: "safety", symmetry: true } as const;
 const progress = { abstraction: "progress" } as const;
-const environment = initialEnvironment([true, true, true], noFaults, buildConfig());
+const environment = createInitialEnvironment(
+  [true, true, true],
+  zeroFaultBudgets,
+  buildSearchConfig(),
+);
 
 /** Returns a function that canonicalizes states. Its calls share the canonicalizer's caches. */
-function setUp(overrides: ConfigOverrides = {}, options: Partial<CanonicalizerOptions> = {}) {
-  const config = buildConfig(overrides);
+function setUp(overrides: SearchConfigOverrides = {}, options: Partial<CanonicalizerOptions> = {}) {
+  const config = buildSearchConfig(overrides);
   const { rules = buildRules() } = options;
   const canonicalizer = createCanonicalizer(3, {
     numbers: true,
     classes: overrides.symmetry ? [[0, 1, 2]] : [],
     searchConfig: config,
-    settling: overrides.abstraction ? createStableLeaderReduction(rules, config, noFaults) : null,
+    settling: overrides.abstraction
+      ? createStableLeaderReduction(rules, config, zeroFaultBudgets)
+      : null,
     areTermsFar: false,
     isDownForGood: false,
     hasClients: false,
     rules,
     ...options,
   })!;
-  return (...fields: MemberFields[]) => {
+  return (...fields: MemberFieldOverrides[]) => {
     const before = buildMembers(fields);
     const relabelling = canonicalizer.relabelling(
       before.map((member, i) => canonicalizer.signature(i, member)),
@@ -52,7 +58,7 @@ function setUp(overrides: ConfigOverrides = {}, options: Partial<CanonicalizerOp
 }
 
 test("states that differ only in their numbering have the same canonical form", () => {
-  const build = (term: number, index: number): MemberFields => ({
+  const build = (term: number, index: number): MemberFieldOverrides => ({
     ...buildLeader(),
     term,
     commit: index + 1,
@@ -74,7 +80,7 @@ test("states that differ only in their numbering have the same canonical form", 
       count: 0,
     },
     inbox: [
-      inFlight(
+      buildInFlightMessage(
         "MsgApp",
         {
           term,
@@ -95,7 +101,10 @@ test("states that differ only in their numbering have the same canonical form", 
 });
 
 test("sorts an inbox again only if the network is unordered", () => {
-  const inbox = [inFlight("MsgVote", { term: 10 }), inFlight("MsgVote", { term: 9 })];
+  const inbox = [
+    buildInFlightMessage("MsgVote", { term: 10 }),
+    buildInFlightMessage("MsgVote", { term: 9 }),
+  ];
   const listTerms = (order: "any" | "fifo") =>
     setUp({ order })({ inbox }).members[0]!.inbox.map(({ message }) => message.term);
   assert.deepEqual(listTerms("any"), [6, 7]);
@@ -120,7 +129,11 @@ test("rounds the indexes that clients know up to an index of the state", () => {
 });
 
 test("a progress search ignores a member that has run and stays down", () => {
-  const listTerms = (config: ConfigOverrides, isDownForGood: boolean, fields: MemberFields = {}) =>
+  const listTerms = (
+    config: SearchConfigOverrides,
+    isDownForGood: boolean,
+    fields: MemberFieldOverrides = {},
+  ) =>
     setUp(config, { settling: null, isDownForGood })(
       { up: false, ...fields },
       { term: 9 },
@@ -136,7 +149,7 @@ test("a progress search keeps one state per stable leader", () => {
   const { members, relabelling } = canonicalize(
     leader,
     { electionElapsed: 1 },
-    { inbox: [inFlight("MsgApp", { from: 1 })] },
+    { inbox: [buildInFlightMessage("MsgApp", { from: 1 })] },
   );
   assert.deepEqual(members, canonicalize(leader, {}, {}).members);
   assert.deepEqual(relabelling!.applyShared!({ ...environment, inFlight: 1 }), environment);
@@ -147,10 +160,13 @@ test("a progress search keeps one state per stable leader", () => {
 });
 
 test("commit indexes are forgotten only for progress on lossless FIFO links before etcd 3.6", () => {
-  assertPredicate((config: ConfigOverrides) => setUp(config)({}, {}, {}).nodes[0]!.commit === 0, {
-    yes: [progress],
-    no: [{}, safety, { ...progress, loss: 1 }, { ...progress, order: "any" }],
-  });
+  assertAcceptsAndRejects(
+    (config: SearchConfigOverrides) => setUp(config)({}, {}, {}).nodes[0]!.commit === 0,
+    {
+      yes: [progress],
+      no: [{}, safety, { ...progress, loss: 1 }, { ...progress, order: "any" }],
+    },
+  );
   assert.notEqual(
     setUp(progress, { rules: buildRules({ commitNews: "ifItMoves" }) })({}).nodes[0]!.commit,
     0,
@@ -170,12 +186,12 @@ test("an abstraction merges the terms of entries once nobody can append in them"
 test("symmetry sorts the members together with their clocks", () => {
   const members = [7, 5, 6].map((term) => ({ term, lead: 0 }));
   const { relabelling, nodes } = setUp({ symmetry: true }, { numbers: false })(...members);
-  assertFields(nodes, [
+  assertFieldsEqual(nodes, [
     { id: 3, term: 7 },
     { id: 1, term: 5 },
     { id: 2, term: 6 },
   ]);
-  assertFields(relabelling, { processIndexes: [2, 0, 1], hit: null, other: undefined });
+  assertFieldsEqual(relabelling, { processIndexes: [2, 0, 1], hit: null, other: undefined });
   assert.deepEqual(
     relabelling!.applyShared!({ ...environment, clocks: [1, 0, 0] }).clocks,
     [0, 0, 1],
@@ -194,7 +210,7 @@ test("commit indexes break ties between members only for safety and reads", () =
 
 test("a safety search drops the timers of a stable cluster, and on FIFO links its clocks", () => {
   const { nodes, relabelling } = setUp(safety)(leader, { electionElapsed: 1 }, {});
-  assertFields(
+  assertFieldsEqual(
     nodes,
     [3, 1, 2].map((id) => ({ id, term: 2, electionElapsed: 0, timeout: 10 })),
   );
@@ -210,17 +226,20 @@ test("a safety search drops the timers of a stable cluster, and on FIFO links it
     { lead: 3 },
     { ...leader, lead: 3 },
   );
-  assertFields(sorted.nodes[0], { id: 1, term: 5, timeout: 10 });
+  assertFieldsEqual(sorted.nodes[0], { id: 1, term: 5, timeout: 10 });
 });
 
-const stale: MemberFields = { role: "preCandidate", lead: 0, log: buildLog("444") };
+const stale: MemberFieldOverrides = { role: "preCandidate", lead: 0, log: buildLog("444") };
 const withPreVote = { rules: buildRules({ preVote: true }) };
 
 test("a safety search without delay cancels the pre-vote of a stale member", () => {
   const reduce = (...args: Parameters<typeof setUp>) =>
     setUp(...args)({ lead: 0 }, { lead: 0 }, stale).nodes[2]!;
-  assertFields(reduce(safety, withPreVote), { role: "follower", term: 2 });
-  assertFields(reduce(safety, { ...withPreVote, numbers: false }), { role: "follower", term: 5 });
+  assertFieldsEqual(reduce(safety, withPreVote), { role: "follower", term: 2 });
+  assertFieldsEqual(reduce(safety, { ...withPreVote, numbers: false }), {
+    role: "follower",
+    term: 5,
+  });
   assert.equal(reduce(safety).role, "preCandidate");
   assert.equal(reduce({ ...safety, delay: 1 }, withPreVote).role, "preCandidate");
   assert.equal(reduce({ symmetry: true }, withPreVote).role, "preCandidate");
@@ -248,10 +267,10 @@ test("relabellings are cached, and different ones have different keys", () => {
 test("a safety search follows both lengths of a shortened gap; other searches hit a bound", () => {
   const member = { lead: 0, commit: far, log: { base: { term: 4, last: far }, runs: [] } };
   const { relabelling, nodes } = setUp(safety)(member, member, member);
-  assertFields(relabelling, { hit: null, other: { hit: null } });
+  assertFieldsEqual(relabelling, { hit: null, other: { hit: null } });
   assert.equal(nodes[0]!.commit, far + 1);
   assert.equal(relabelling!.other!.apply(0, buildMember(member)).node.commit, 2);
-  assertFields(setUp({ symmetry: true })(member, member, member).relabelling, {
+  assertFieldsEqual(setUp({ symmetry: true })(member, member, member).relabelling, {
     hit: "farGap",
     other: undefined,
   });

@@ -3,37 +3,50 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { stepWithoutOutput } from "../../../model/raft/inputs.ts";
-import type { Step } from "../../../model/raft/inputs.ts";
+import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 import { createReducedCluster } from "../../../model/reductions/compose.ts";
 import { createDeadMessageFilter } from "../../../model/reductions/dead-messages.ts";
 import { isAmpleDelivery } from "../../../model/reductions/partial-order.ts";
-import { assertFields, assertPredicate } from "../../support/assertions.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
-  buildConfig,
+  buildSearchConfig,
   buildLeader,
   buildMember,
   buildMessage,
   buildNode,
   buildRules,
   buildScenario,
-  inFlight,
+  buildInFlightMessage,
 } from "../../support/builders.ts";
-import type { Fields, MemberFields, ScenarioFields } from "../../support/builders.ts";
+import type {
+  FieldOverrides,
+  MemberFieldOverrides,
+  ScenarioFieldOverrides,
+} from "../../support/builders.ts";
 
 const createCluster = (
-  config: ConfigOverrides = {},
-  scenario: ScenarioFields = {},
-  rules: Fields<Rules> = {},
-) => createReducedCluster("test", buildRules(rules), buildScenario(scenario), buildConfig(config));
-const receiving = (node: MemberFields, ...args: Parameters<typeof inFlight>) => ({
+  config: SearchConfigOverrides = {},
+  scenario: ScenarioFieldOverrides = {},
+  rules: FieldOverrides<RaftRules> = {},
+) =>
+  createReducedCluster(
+    "test",
+    buildRules(rules),
+    buildScenario(scenario),
+    buildSearchConfig(config),
+  );
+const receiving = (
+  node: MemberFieldOverrides,
+  ...args: Parameters<typeof buildInFlightMessage>
+) => ({
   ...node,
-  inbox: [inFlight(...args)],
+  inbox: [buildInFlightMessage(...args)],
 });
-const hasAmple = (fields: MemberFields, cluster = createCluster()) =>
+const hasAmple = (fields: MemberFieldOverrides, cluster = createCluster()) =>
   cluster.transitions(0, buildMember(fields)).ample !== null;
 const leader = buildLeader();
 const oldVote = receiving({}, "MsgVote", { term: 4 });
@@ -41,7 +54,7 @@ const acknowledgement = receiving(leader, "MsgHeartbeatResp");
 const lateGrant = receiving({}, "MsgPreVoteResp", { term: 6 });
 
 test("a delivery is ample if it sends nothing and at most marks its sender active", () => {
-  assertPredicate(hasAmple, {
+  assertAcceptsAndRejects(hasAmple, {
     yes: [
       oldVote,
       acknowledgement,
@@ -69,8 +82,8 @@ test("a delivery is ample if it sends nothing and at most marks its sender activ
 test("a delivery that panics or changes the member is never ample", () => {
   const conditions = { hasQuietAnswers: true, ticksWait: true, mayLose: false };
   for (const { message } of [...oldVote.inbox, ...lateGrant.inbox]) {
-    assertPredicate(
-      (fields: Partial<Step>) =>
+    assertAcceptsAndRejects(
+      (fields: Partial<RaftStepResult>) =>
         isAmpleDelivery(
           buildNode(),
           message,
@@ -86,12 +99,15 @@ test("a delivery that panics or changes the member is never ample", () => {
 });
 
 test("a response is not ample if a tick, a loss or a request can come first", () => {
-  assertPredicate((config: ConfigOverrides) => hasAmple(acknowledgement, createCluster(config)), {
-    yes: [{ delay: "sync" }],
-    no: [{ por: false }, { delay: 1 }, { order: "any" }, { loss: 1 }],
-  });
-  assertPredicate(
-    (scenario: ScenarioFields) => hasAmple(acknowledgement, createCluster({}, scenario)),
+  assertAcceptsAndRejects(
+    (config: SearchConfigOverrides) => hasAmple(acknowledgement, createCluster(config)),
+    {
+      yes: [{ delay: "sync" }],
+      no: [{ por: false }, { delay: 1 }, { order: "any" }, { loss: 1 }],
+    },
+  );
+  assertAcceptsAndRejects(
+    (scenario: ScenarioFieldOverrides) => hasAmple(acknowledgement, createCluster({}, scenario)),
     {
       yes: [{ budgets: { partitions: 1 }, targets: [2] }],
       no: ["proposals", "transfers", "reads", "partitions"].map((name) => ({
@@ -99,7 +115,7 @@ test("a response is not ample if a tick, a loss or a request can come first", ()
       })),
     },
   );
-  const replacement: ScenarioFields = { start: "replace-member", steps: ["add"] };
+  const replacement: ScenarioFieldOverrides = { start: "replace-member", steps: ["add"] };
   assert.ok(!hasAmple(acknowledgement, createCluster({}, replacement)));
   assert.ok(hasAmple(acknowledgement, createCluster({ delay: "sync" }, replacement)));
   assert.ok(hasAmple(lateGrant, createCluster({ order: "any" })));
@@ -107,17 +123,24 @@ test("a response is not ample if a tick, a loss or a request can come first", ()
 });
 
 test("a tick that is made up after a restart is ample unless the timeout may expire", () => {
-  assertPredicate((timer: MemberFields) => hasAmple({ advancing: true, owedTicks: 2, ...timer }), {
-    yes: [{}],
-    no: [{ electionElapsed: 4 }, { electionElapsed: 4, timeoutOpen: false }],
-  });
+  assertAcceptsAndRejects(
+    (timer: MemberFieldOverrides) => hasAmple({ advancing: true, owedTicks: 2, ...timer }),
+    {
+      yes: [{}],
+      no: [{ electionElapsed: 4 }, { electionElapsed: 4, timeoutOpen: false }],
+    },
+  );
 });
 
-function isDead(fields: MemberFields, scenario: ScenarioFields = {}, config: ConfigOverrides = {}) {
+function isDead(
+  fields: MemberFieldOverrides,
+  scenario: ScenarioFieldOverrides = {},
+  config: SearchConfigOverrides = {},
+) {
   const filter = createDeadMessageFilter(
     createCluster(config, scenario),
     buildScenario(scenario),
-    buildConfig(config),
+    buildSearchConfig(config),
     (node) => node,
   );
   const member = buildMember(fields);
@@ -127,7 +150,7 @@ const activeLeader = buildLeader({}, { recentActive: true });
 
 test("a message is dead if it can never have an effect", () => {
   const reader = { reading: { count: 1, waiting: ["1.1"] } };
-  assertPredicate(isDead, {
+  assertAcceptsAndRejects(isDead, {
     yes: [
       oldVote,
       receiving({}, "MsgAppResp"),
@@ -150,8 +173,8 @@ test("a message is dead if it can never have an effect", () => {
 
 test("a leader keeps responses if its log may grow or a read id may recur", () => {
   const response = receiving(activeLeader, "MsgHeartbeatResp", { context: "1.1" });
-  const reusingIds: ScenarioFields = { memberOverrides: { 3: { repeatedRead: "sameId" } } };
-  assertPredicate((scenario: ScenarioFields) => isDead(response, scenario), {
+  const reusingIds: ScenarioFieldOverrides = { memberOverrides: { 3: { repeatedRead: "sameId" } } };
+  assertAcceptsAndRejects((scenario: ScenarioFieldOverrides) => isDead(response, scenario), {
     yes: [{}],
     no: [reusingIds, { budgets: { proposals: 1 } }, { steps: [] }],
   });
@@ -163,7 +186,7 @@ test("a leader keeps responses if its log may grow or a read id may recur", () =
 test("a cluster reports the abstraction that it really uses", () => {
   for (const loss of [0, 1]) {
     for (const config of [{ loss }, { loss, abstraction: "safety", delay: 2 } as const]) {
-      assertFields(createCluster(config), { abstraction: "none", unreduced: undefined });
+      assertFieldsEqual(createCluster(config), { abstraction: "none", unreduced: undefined });
     }
     const cluster = createCluster({ loss, abstraction: "safety" });
     const member = buildMember(oldVote);
@@ -183,13 +206,14 @@ test("a cluster reports the abstraction that it really uses", () => {
   );
 });
 
-const receive = (config: ConfigOverrides, fields: MemberFields, message: Message) =>
+const receive = (config: SearchConfigOverrides, fields: MemberFieldOverrides, message: Message) =>
   createCluster(config).receive(0, buildMember(fields), message).outcomes[0]!.localState;
 
 test("abstractions consume an ignored message on arrival", () => {
   const free = { timers: "free", delay: "async", skew: "async" } as const;
-  assertPredicate(
-    (config: ConfigOverrides) => receive(config, {}, oldVote.inbox[0]!.message).inbox.length === 0,
+  assertAcceptsAndRejects(
+    (config: SearchConfigOverrides) =>
+      receive(config, {}, oldVote.inbox[0]!.message).inbox.length === 0,
     {
       yes: [
         { abstraction: "safety" },
@@ -210,11 +234,11 @@ test("abstractions consume an ignored message on arrival", () => {
 });
 
 test("each abstraction normalizes timers in its own way", () => {
-  const hearLeader = (config: ConfigOverrides) =>
+  const hearLeader = (config: SearchConfigOverrides) =>
     receive(config, { electionElapsed: 2, timeout: 7 }, buildMessage("MsgHeartbeat")).node;
-  assertFields(hearLeader({ abstraction: "safety" }), { electionElapsed: 2, timeout: 5 });
-  assertFields(hearLeader({ abstraction: "progress" }), { electionElapsed: 0, timeout: 7 });
-  assertFields(hearLeader({ abstraction: "progress", delay: 1 }), {
+  assertFieldsEqual(hearLeader({ abstraction: "safety" }), { electionElapsed: 2, timeout: 5 });
+  assertFieldsEqual(hearLeader({ abstraction: "progress" }), { electionElapsed: 0, timeout: 7 });
+  assertFieldsEqual(hearLeader({ abstraction: "progress", delay: 1 }), {
     electionElapsed: 2,
     timeout: 7,
   });

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import type { ConfigOverrides } from "../../../model/cluster/config.ts";
-import { emptySharedEffect } from "../../../model/cluster/effect.ts";
-import type { MemberTransition } from "../../../model/cluster/effect.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
+import { createEmptySharedEffect } from "../../../model/cluster/member-transition.ts";
+import type { MemberTransition } from "../../../model/cluster/member-transition.ts";
 import { memberKey } from "../../../model/cluster/member.ts";
 import type { InFlightMessage, Member } from "../../../model/cluster/member.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 import {
   clearIrrelevantTimer,
   deliversBeforeNextTick,
@@ -16,24 +16,24 @@ import {
   normalizeIdleTimer,
   prioritizeFirstDelivery,
   rejectsStalePreVotes,
-  summarizeStaleness,
-  withAmpleDeliveries,
+  summarizeLogStaleness,
+  createAmpleDeliveryRunner,
 } from "../../../model/reductions/idle-members.ts";
-import { assertPredicate } from "../../support/assertions.ts";
+import { assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
-  buildConfig,
+  buildSearchConfig,
   buildLog,
   buildMember,
   buildMembers,
   buildRules,
-  inFlight,
+  buildInFlightMessage,
 } from "../../support/builders.ts";
-import type { Fields, MemberFields } from "../../support/builders.ts";
+import type { FieldOverrides, MemberFieldOverrides } from "../../support/builders.ts";
 
 const rules = buildRules();
 const running = { electionElapsed: 3, timeout: 7, timeoutOpen: false };
-const heartbeat = inFlight("MsgHeartbeat");
-const busyMembers: MemberFields[] = [
+const heartbeat = buildInFlightMessage("MsgHeartbeat");
+const busyMembers: MemberFieldOverrides[] = [
   { up: false },
   { role: "leader" },
   { owedTicks: 1 },
@@ -41,18 +41,24 @@ const busyMembers: MemberFields[] = [
 ];
 
 test("classifies networks", () => {
-  assertPredicate((config: ConfigOverrides) => deliversBeforeNextTick(buildConfig(config)), {
-    yes: [{}, { delay: "sync" }],
-    no: [{ delay: 1 }, { delay: "async" }, { loss: 1 }],
-  });
-  assertPredicate((config: ConfigOverrides) => isLosslessFifo(buildConfig(config)), {
-    yes: [{}],
-    no: [{ order: "any" }, { loss: 1 }],
-  });
+  assertAcceptsAndRejects(
+    (config: SearchConfigOverrides) => deliversBeforeNextTick(buildSearchConfig(config)),
+    {
+      yes: [{}, { delay: "sync" }],
+      no: [{ delay: 1 }, { delay: "async" }, { loss: 1 }],
+    },
+  );
+  assertAcceptsAndRejects(
+    (config: SearchConfigOverrides) => isLosslessFifo(buildSearchConfig(config)),
+    {
+      yes: [{}],
+      no: [{ order: "any" }, { loss: 1 }],
+    },
+  );
 });
 
 test("normalizeIdleTimer forgets the drawn timeout and caps the elapsed ticks", () => {
-  const normalize = (member: Member) => normalizeIdleTimer(member, rules, buildConfig());
+  const normalize = (member: Member) => normalizeIdleTimer(member, rules, buildSearchConfig());
   for (const fields of [{ timeout: 7 }, { timeoutOpen: false }, { electionElapsed: 6 }]) {
     assert.deepEqual(
       normalize(buildMember({ electionElapsed: 5, ...fields })),
@@ -67,16 +73,22 @@ test("normalizeIdleTimer forgets the drawn timeout and caps the elapsed ticks", 
 
 test("normalizeIdleTimer anticipates a reset only for a leaderless member without delay", () => {
   const isReset = (item: InFlightMessage, lead = 0, delay = 0) => {
-    const member = buildMember({ ...running, lead, inbox: [inFlight("MsgAppResp"), item] });
-    return normalizeIdleTimer(member, rules, buildConfig({ delay })).node.electionElapsed === 0;
+    const member = buildMember({
+      ...running,
+      lead,
+      inbox: [buildInFlightMessage("MsgAppResp"), item],
+    });
+    return (
+      normalizeIdleTimer(member, rules, buildSearchConfig({ delay })).node.electionElapsed === 0
+    );
   };
-  assertPredicate(isReset, {
-    yes: [heartbeat, inFlight("MsgApp"), inFlight("MsgVote", { term: 6 })],
+  assertAcceptsAndRejects(isReset, {
+    yes: [heartbeat, buildInFlightMessage("MsgApp"), buildInFlightMessage("MsgVote", { term: 6 })],
     no: [
-      inFlight("MsgVote"),
-      inFlight("MsgApp", { term: 4 }),
-      inFlight("MsgPreVote", { term: 6 }),
-      inFlight("MsgPreVoteResp", { term: 6 }),
+      buildInFlightMessage("MsgVote"),
+      buildInFlightMessage("MsgApp", { term: 4 }),
+      buildInFlightMessage("MsgPreVote", { term: 6 }),
+      buildInFlightMessage("MsgPreVoteResp", { term: 6 }),
     ],
   });
   assert.ok(!isReset(heartbeat, 2));
@@ -90,29 +102,29 @@ test("clearIrrelevantTimer anticipates exactly the reset that a message will cau
     { electionElapsed: 0, timeout: 5, timeoutOpen: true },
   ];
   const candidate = { role: "candidate", lead: 0 } as const;
-  const voteRequest = inFlight("MsgVote", { term: 6 });
+  const voteRequest = buildInFlightMessage("MsgVote", { term: 6 });
   const check = (
-    fields: MemberFields,
+    fields: MemberFieldOverrides,
     item: InFlightMessage,
-    timer: MemberFields,
+    timer: MemberFieldOverrides,
     ownRules = rules,
   ) => {
-    const before = { ...running, ...fields, inbox: [inFlight("MsgAppResp"), item] };
+    const before = { ...running, ...fields, inbox: [buildInFlightMessage("MsgAppResp"), item] };
     assert.deepEqual(
       clearIrrelevantTimer(buildMember(before), ownRules),
       buildMember({ ...before, ...timer }),
     );
   };
   check({}, heartbeat, restarted);
-  check({}, inFlight("MsgApp"), restarted);
+  check({}, buildInFlightMessage("MsgApp"), restarted);
   check({ lead: 0, electionElapsed: 5 }, heartbeat, restarted);
   check(candidate, heartbeat, redrawn);
   check(candidate, voteRequest, redrawn);
-  check({}, inFlight("MsgAppResp", { term: 6 }), redrawn);
-  check({}, inFlight("MsgPreVoteResp", { term: 6, reject: true }), redrawn);
-  check({}, inFlight("MsgPreVoteResp", { term: 6 }), kept);
-  check(candidate, inFlight("MsgPreVote", { term: 6 }), kept);
-  check({}, inFlight("MsgApp", { term: 4 }), kept);
+  check({}, buildInFlightMessage("MsgAppResp", { term: 6 }), redrawn);
+  check({}, buildInFlightMessage("MsgPreVoteResp", { term: 6, reject: true }), redrawn);
+  check({}, buildInFlightMessage("MsgPreVoteResp", { term: 6 }), kept);
+  check(candidate, buildInFlightMessage("MsgPreVote", { term: 6 }), kept);
+  check({}, buildInFlightMessage("MsgApp", { term: 4 }), kept);
   check({ lead: 0 }, voteRequest, kept);
   check({ role: "preCandidate" }, voteRequest, kept);
   check({}, heartbeat, kept, buildRules({ timeoutDrawn: "once" }));
@@ -136,11 +148,11 @@ test("a stable member takes its first delivery before other transitions", () => 
 
 test("ample deliveries are chained, and cached, until one affects another member", () => {
   for (const effect of [
-    { sharedEffect: emptySharedEffect(0) },
+    { sharedEffect: createEmptySharedEffect(0) },
     { messages: [{ to: 1, message: heartbeat.message }] },
   ]) {
     let calls = 0;
-    const deliverAll = withAmpleDeliveries((_, { node: { term } }) => {
+    const deliverAll = createAmpleDeliveryRunner((_, { node: { term } }) => {
       calls += 1;
       const transition: Partial<MemberTransition> = {
         localState: buildMember({ term: term + 1 }),
@@ -163,8 +175,9 @@ test("ample deliveries are chained, and cached, until one affects another member
 });
 
 test("detects rules under which a stale member cannot win a pre-vote", () => {
-  assertPredicate(
-    (fields: Fields<Rules>) => rejectsStalePreVotes(buildRules({ preVote: true, ...fields })),
+  assertAcceptsAndRejects(
+    (fields: FieldOverrides<RaftRules>) =>
+      rejectsStalePreVotes(buildRules({ preVote: true, ...fields })),
     {
       yes: [{}, { members: [1, 2] }],
       no: [
@@ -179,13 +192,13 @@ test("detects rules under which a stale member cannot win a pre-vote", () => {
 });
 
 const stale = { lead: 0, log: buildLog("444") };
-const findStale = (members: MemberFields[]) =>
-  findStaleMembers(buildMembers(members).map(summarizeStaleness));
+const findStale = (members: MemberFieldOverrides[]) =>
+  findStaleMembers(buildMembers(members).map(summarizeLogStaleness));
 
 test("a stale member is idle, leaderless and has no pre-vote but its own", () => {
   assert.deepEqual(findStale([{}, stale, {}]), [1]);
-  assertPredicate(
-    (fields: MemberFields) => findStale([{ ...stale, ...fields }, {}, {}]).includes(0),
+  assertAcceptsAndRejects(
+    (fields: MemberFieldOverrides) => findStale([{ ...stale, ...fields }, {}, {}]).includes(0),
     {
       yes: [
         {
@@ -195,7 +208,7 @@ test("a stale member is idle, leaderless and has no pre-vote but its own", () =>
             { from: 2, granted: false },
           ],
         },
-        { inbox: [heartbeat, inFlight("MsgPreVoteResp", { reject: true })] },
+        { inbox: [heartbeat, buildInFlightMessage("MsgPreVoteResp", { reject: true })] },
       ],
       no: [
         { up: false },
@@ -204,7 +217,7 @@ test("a stale member is idle, leaderless and has no pre-vote but its own", () =>
         { role: "candidate" },
         { lead: 2 },
         { votes: [{ from: 2, granted: true }] },
-        { inbox: [inFlight("MsgPreVoteResp")] },
+        { inbox: [buildInFlightMessage("MsgPreVoteResp")] },
       ],
     },
   );
@@ -212,20 +225,23 @@ test("a stale member is idle, leaderless and has no pre-vote but its own", () =>
 
 test("every other member must hold a stale member's log and more, and keep it", () => {
   const appends = (...indexes: number[]) => ({
-    inbox: indexes.map((index) => inFlight("MsgApp", { index })),
+    inbox: indexes.map((index) => buildInFlightMessage("MsgApp", { index })),
   });
-  assertPredicate((other: MemberFields) => findStale([stale, {}, other]).includes(0), {
-    yes: [{ term: 4 }, { inbox: [heartbeat] }, appends(3, 6)],
-    no: [{ term: 6 }, { log: stale.log }, { log: buildLog("4455") }, appends(6, 2)],
-  });
+  assertAcceptsAndRejects(
+    (other: MemberFieldOverrides) => findStale([stale, {}, other]).includes(0),
+    {
+      yes: [{ term: 4 }, { inbox: [heartbeat] }, appends(3, 6)],
+      no: [{ term: 6 }, { log: stale.log }, { log: buildLog("4455") }, appends(6, 2)],
+    },
+  );
 });
 
 test("drops the pre-vote traffic of stale members only", () => {
   const inbox = [
-    inFlight("MsgPreVote"),
-    inFlight("MsgPreVote", { from: 3 }),
+    buildInFlightMessage("MsgPreVote"),
+    buildInFlightMessage("MsgPreVote", { from: 3 }),
     heartbeat,
-    inFlight("MsgPreVoteResp"),
+    buildInFlightMessage("MsgPreVoteResp"),
   ];
   const member = buildMember({
     ...running,

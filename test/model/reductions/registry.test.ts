@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { faultBudgetDescriptions, readBudgetDescriptions } from "../../../model/cluster/config.ts";
-import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InitialMemberSpec } from "../../../model/cluster/scenarios.ts";
 import {
   mutationNames,
@@ -10,27 +10,27 @@ import {
   optionalRuleDefinitions,
   requiredRuleDefinitions,
 } from "../../../model/raft/rules.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 import {
   findUnsupportedRule,
   isReductionApplicable,
 } from "../../../model/reductions/applicability.ts";
-import type { ReductionArgument } from "../../../model/reductions/applicability.ts";
+import type { SoundnessArgumentName } from "../../../model/reductions/applicability.ts";
 import {
   mayTermsDiverge,
   reductionRegistry,
   selectReductions,
 } from "../../../model/reductions/registry.ts";
 import type { ReductionName } from "../../../model/reductions/registry.ts";
-import { assertPredicate } from "../../support/assertions.ts";
-import { buildConfig, buildRules, buildScenario } from "../../support/builders.ts";
-import type { Fields, ScenarioFields } from "../../support/builders.ts";
+import { assertAcceptsAndRejects } from "../../support/assertions.ts";
+import { buildSearchConfig, buildRules, buildScenario } from "../../support/builders.ts";
+import type { FieldOverrides, ScenarioFieldOverrides } from "../../support/builders.ts";
 
-const allArguments: ReductionArgument[] = ["numbers", "names", "ample", "timers", "messages"];
+const allArguments: SoundnessArgumentName[] = ["numbers", "names", "ample", "timers", "messages"];
 const listExcluded = (
-  rules: Fields<Rules>,
-  scenario: ScenarioFields = {},
-  config: ConfigOverrides = {},
+  rules: FieldOverrides<RaftRules>,
+  scenario: ScenarioFieldOverrides = {},
+  config: SearchConfigOverrides = {},
 ) =>
   allArguments.filter(
     (argument) =>
@@ -38,13 +38,13 @@ const listExcluded = (
         argument,
         [buildRules(), buildRules(rules)],
         buildScenario(scenario),
-        buildConfig(config),
+        buildSearchConfig(config),
       ),
   );
-const select = (config: ConfigOverrides, scenario: ScenarioFields = {}) =>
-  selectReductions(buildRules(), buildScenario(scenario), buildConfig(config));
+const select = (config: SearchConfigOverrides, scenario: ScenarioFieldOverrides = {}) =>
+  selectReductions(buildRules(), buildScenario(scenario), buildSearchConfig(config));
 const links = [{ from: 1, to: 2, oneWay: false }];
-const lastingFaults: ScenarioFields[] = [
+const lastingFaults: ScenarioFieldOverrides[] = [
   { broken: links },
   { flappingLinks: links },
   { pauseTicks: 2 },
@@ -117,7 +117,7 @@ test("each reduction is described, can be selected, and is disabled by its optio
     symmetry: false,
     abstraction: "none",
   } as const;
-  const requests: Record<ReductionName, [ConfigOverrides, ScenarioFields?]> = {
+  const requests: Record<ReductionName, [SearchConfigOverrides, ScenarioFieldOverrides?]> = {
     "lazy timeouts": [{}],
     "term normalization": [{}],
     "partial order": [{}],
@@ -150,8 +150,8 @@ test("a requested reduction is not selected unless its preconditions hold", () =
       "down members",
     ),
   );
-  assertPredicate(
-    (fields: ScenarioFields) =>
+  assertAcceptsAndRejects(
+    (fields: ScenarioFieldOverrides) =>
       select(progress, { ...withCondition("down"), ...fields }).includes("down members"),
     {
       yes: [{}],
@@ -165,8 +165,8 @@ test("a requested reduction is not selected unless its preconditions hold", () =
 });
 
 test("terms may diverge if a member can stay out of touch", () => {
-  assertPredicate(
-    (fields: ScenarioFields) => mayTermsDiverge(buildRules(), buildScenario(fields)),
+  assertAcceptsAndRejects(
+    (fields: ScenarioFieldOverrides) => mayTermsDiverge(buildRules(), buildScenario(fields)),
     {
       yes: [
         ...lastingFaults,

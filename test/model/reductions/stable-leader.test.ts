@@ -1,54 +1,59 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noFaults } from "../../../model/cluster/config.ts";
-import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InFlightMessage } from "../../../model/cluster/member.ts";
 import type { Message } from "../../../model/raft/message.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
 import {
   createStableLeaderReduction,
   isInStableCluster,
 } from "../../../model/reductions/stable-leader.ts";
-import { assertFields, assertPredicate } from "../../support/assertions.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
-  buildConfig,
+  buildSearchConfig,
   buildLeader,
   buildLog,
   buildMember,
   buildMembers,
   buildProgress,
   buildRules,
-  inFlight,
+  buildInFlightMessage,
 } from "../../support/builders.ts";
-import type { Fields, MemberFields } from "../../support/builders.ts";
+import type { FieldOverrides, MemberFieldOverrides } from "../../support/builders.ts";
 
-const createReduction = (config: ConfigOverrides = {}, rules: Fields<Rules> = {}) =>
-  createStableLeaderReduction(buildRules(rules), buildConfig(config), noFaults);
+const createReduction = (
+  config: SearchConfigOverrides = {},
+  rules: FieldOverrides<RaftRules> = {},
+) => createStableLeaderReduction(buildRules(rules), buildSearchConfig(config), zeroFaultBudgets);
 
 /** With a delay of 1, a follower waits up to 3 ticks for a heartbeat, and a round trip takes 4. */
 const delayed = createReduction({ delay: 1 })!;
-const mayBeStable = (fields: MemberFields, reduction = delayed) =>
+const mayBeStable = (fields: MemberFieldOverrides, reduction = delayed) =>
   reduction.localView(buildMember(fields)) !== "";
-const findLeader = (members: MemberFields[], reduction = delayed) =>
+const findLeader = (members: MemberFieldOverrides[], reduction = delayed) =>
   reduction.leaderOf(buildMembers(members).map(reduction.localView));
-const heartbeat = inFlight("MsgHeartbeat");
+const heartbeat = buildInFlightMessage("MsgHeartbeat");
 const leader = buildLeader();
 
 test("applies only if heartbeats and their responses arrive within an election timeout", () => {
-  assertPredicate((config: ConfigOverrides) => createReduction(config) !== null, {
+  assertAcceptsAndRejects((config: SearchConfigOverrides) => createReduction(config) !== null, {
     yes: [{}, { delay: "sync" }, { skew: 2 }, { loss: 2 }, { delay: 1, loss: 1 }],
     no: [{ dup: 1 }, { delay: "async" }, { skew: "async" }, { skew: 3 }, { loss: 3 }, { delay: 2 }],
   });
   assert.equal(createReduction({ loss: 1 }, { heartbeatTick: 2 }), null);
   assert.equal(
-    createStableLeaderReduction(buildRules(), buildConfig(), { ...noFaults, crashes: 1 }),
+    createStableLeaderReduction(buildRules(), buildSearchConfig(), {
+      ...zeroFaultBudgets,
+      crashes: 1,
+    }),
     null,
   );
 });
 
 test("a stable follower is healthy and can wait for the next heartbeat", () => {
-  assertPredicate(mayBeStable, {
+  assertAcceptsAndRejects(mayBeStable, {
     yes: [{}, { electionElapsed: 1 }, { electionElapsed: 2, timeout: 6 }],
     no: [
       { electionElapsed: 2 },
@@ -64,28 +69,28 @@ test("a stable follower is healthy and can wait for the next heartbeat", () => {
 });
 
 test("no message in flight may raise the term or start a campaign", () => {
-  assertPredicate((item: InFlightMessage) => mayBeStable({ inbox: [heartbeat, item] }), {
+  assertAcceptsAndRejects((item: InFlightMessage) => mayBeStable({ inbox: [heartbeat, item] }), {
     yes: [
-      inFlight("MsgVote"),
-      inFlight("MsgVote", { term: 4 }),
-      inFlight("MsgPreVote", { term: 6 }),
-      inFlight("MsgPreVoteResp", { term: 6 }),
+      buildInFlightMessage("MsgVote"),
+      buildInFlightMessage("MsgVote", { term: 4 }),
+      buildInFlightMessage("MsgPreVote", { term: 6 }),
+      buildInFlightMessage("MsgPreVoteResp", { term: 6 }),
     ],
     no: [
-      inFlight("MsgProp"),
-      inFlight("MsgTransferLeader"),
-      inFlight("MsgTimeoutNow"),
-      inFlight("MsgVote", { term: 6 }),
-      inFlight("MsgPreVoteResp", { term: 6, reject: true }),
+      buildInFlightMessage("MsgProp"),
+      buildInFlightMessage("MsgTransferLeader"),
+      buildInFlightMessage("MsgTimeoutNow"),
+      buildInFlightMessage("MsgVote", { term: 6 }),
+      buildInFlightMessage("MsgPreVoteResp", { term: 6, reject: true }),
     ],
   });
-  assert.ok(!mayBeStable({ ...leader, inbox: [inFlight("MsgApp", { term: 6 })] }));
+  assert.ok(!mayBeStable({ ...leader, inbox: [buildInFlightMessage("MsgApp", { term: 6 })] }));
 });
 
 test("the oldest message of the latest leader must arrive before the timeout", () => {
-  const due = inFlight("MsgApp", {}, 1);
-  const newer = inFlight("MsgApp", { term: 6 });
-  assertPredicate(
+  const due = buildInFlightMessage("MsgApp", {}, 1);
+  const newer = buildInFlightMessage("MsgApp", { term: 6 });
+  assertAcceptsAndRejects(
     (inbox: InFlightMessage[]) => mayBeStable({ lead: 0, electionElapsed: 4, inbox }),
     {
       yes: [[due], [heartbeat, due], [due, heartbeat], [heartbeat, { ...newer, age: 1 }]],
@@ -93,8 +98,8 @@ test("the oldest message of the latest leader must arrive before the timeout", (
         [heartbeat],
         [newer, due],
         [due, newer],
-        [inFlight("MsgApp", { term: 4 }, 1)],
-        [inFlight("MsgVote", {}, 1)],
+        [buildInFlightMessage("MsgApp", { term: 4 }, 1)],
+        [buildInFlightMessage("MsgVote", {}, 1)],
       ],
     },
   );
@@ -104,20 +109,20 @@ test("the oldest message of the latest leader must arrive before the timeout", (
 });
 
 test("an election that may be decided before the leader's message arrives prevents stability", () => {
-  assertPredicate(
+  assertAcceptsAndRejects(
     (item: InFlightMessage) =>
       mayBeStable({ role: "preCandidate", term: 4, inbox: [heartbeat, item] }),
     {
       yes: [
-        inFlight("MsgVote"),
-        inFlight("MsgVoteResp", { term: 4, reject: true }),
-        inFlight("MsgAppResp", { term: 4 }),
-        inFlight("MsgPreVoteResp", { reject: true }),
+        buildInFlightMessage("MsgVote"),
+        buildInFlightMessage("MsgVoteResp", { term: 4, reject: true }),
+        buildInFlightMessage("MsgAppResp", { term: 4 }),
+        buildInFlightMessage("MsgPreVoteResp", { reject: true }),
       ],
       no: [
-        inFlight("MsgVote", { term: 4 }),
-        inFlight("MsgVoteResp", { term: 4 }),
-        inFlight("MsgPreVoteResp"),
+        buildInFlightMessage("MsgVote", { term: 4 }),
+        buildInFlightMessage("MsgVoteResp", { term: 4 }),
+        buildInFlightMessage("MsgPreVoteResp"),
       ],
     },
   );
@@ -125,8 +130,8 @@ test("an election that may be decided before the leader's message arrives preven
 
 test("if a round trip may take a whole timeout, the leader needs an active quorum", () => {
   const late = buildLeader({ electionElapsed: 1 });
-  assertPredicate(
-    (node: MemberFields) => mayBeStable(node, createReduction({ delay: 1, loss: 1 })!),
+  assertAcceptsAndRejects(
+    (node: MemberFieldOverrides) => mayBeStable(node, createReduction({ delay: 1, loss: 1 })!),
     {
       yes: [{ ...late, progress: late.progress.with(1, buildProgress(2, { recentActive: true })) }],
       no: [leader, late],
@@ -148,33 +153,40 @@ test("all members must agree on the leader and the term", () => {
 });
 
 test("a pre-candidate prevents stability only if it may still be granted a pre-vote", () => {
-  const fromLeader = inFlight("MsgHeartbeat", { from: 1 });
-  const preCandidate: MemberFields = { role: "preCandidate", inbox: [fromLeader] };
-  const asked = (fields: Fields<Message> = {}, age = 0) => ({
+  const fromLeader = buildInFlightMessage("MsgHeartbeat", { from: 1 });
+  const preCandidate: MemberFieldOverrides = { role: "preCandidate", inbox: [fromLeader] };
+  const asked = (fields: FieldOverrides<Message> = {}, age = 0) => ({
     timeout: 9,
     inbox: [
       fromLeader,
-      inFlight("MsgPreVote", { from: 3, term: 6, logTerm: 5, index: 6, ...fields }, age),
+      buildInFlightMessage(
+        "MsgPreVote",
+        { from: 3, term: 6, logTerm: 5, index: 6, ...fields },
+        age,
+      ),
     ],
   });
   const leaseEnding = { electionElapsed: 4 };
-  assertPredicate((voter: MemberFields) => findLeader([leader, voter, preCandidate]) === 1, {
-    yes: [
-      { ...asked(), electionElapsed: 3 },
-      { ...asked({}, 1), ...leaseEnding },
-      { ...asked({ index: 5 }), ...leaseEnding },
-      { ...asked({ term: 4 }), ...leaseEnding },
-      { ...asked({ term: 5 }), vote: 1 },
-      asked({ type: "MsgVote", term: 5 }),
-    ],
-    no: [
-      { ...asked(), ...leaseEnding },
-      asked({ term: 5 }),
-      { ...asked({ term: 5 }), vote: 3 },
-      { ...asked(), lead: 0 },
-      { ...asked(), term: 4 },
-    ],
-  });
+  assertAcceptsAndRejects(
+    (voter: MemberFieldOverrides) => findLeader([leader, voter, preCandidate]) === 1,
+    {
+      yes: [
+        { ...asked(), electionElapsed: 3 },
+        { ...asked({}, 1), ...leaseEnding },
+        { ...asked({ index: 5 }), ...leaseEnding },
+        { ...asked({ term: 4 }), ...leaseEnding },
+        { ...asked({ term: 5 }), vote: 1 },
+        asked({ type: "MsgVote", term: 5 }),
+      ],
+      no: [
+        { ...asked(), ...leaseEnding },
+        asked({ term: 5 }),
+        { ...asked({ term: 5 }), vote: 3 },
+        { ...asked(), lead: 0 },
+        { ...asked(), term: 4 },
+      ],
+    },
+  );
   assert.equal(findLeader([leader, asked({ term: 5 }), {}]), 1);
   assert.equal(findLeader([{ ...leader, ...asked(), ...leaseEnding }, {}, preCandidate]), 1);
   assert.equal(
@@ -186,8 +198,8 @@ test("a pre-candidate prevents stability only if it may still be granted a pre-v
 test("the representative of a stable cluster is fully replicated", () => {
   const common = { term: 1, lead: 2, commit: 1, log: buildLog("1") };
   const peer = { match: 1, recentActive: true };
-  assertFields(delayed.memberOf(0, 2).node, { ...common, id: 1, role: "follower" });
-  assertFields(delayed.memberOf(1, 2).node, {
+  assertFieldsEqual(delayed.memberOf(0, 2).node, { ...common, id: 1, role: "follower" });
+  assertFieldsEqual(delayed.memberOf(1, 2).node, {
     ...common,
     id: 2,
     role: "leader",

@@ -10,19 +10,19 @@ import {
   sortKeyWithoutTimer,
 } from "../../../model/reductions/symmetry.ts";
 import type { MemberSortKey } from "../../../model/reductions/symmetry.ts";
-import { assertFields } from "../../support/assertions.ts";
+import { assertFieldsEqual } from "../../support/assertions.ts";
 import {
-  buildConfig,
+  buildSearchConfig,
   buildLog,
   buildMember,
   buildProgress,
   buildScenario,
-  inFlight,
+  buildInFlightMessage,
 } from "../../support/builders.ts";
-import type { MemberFields, ScenarioFields } from "../../support/builders.ts";
+import type { MemberFieldOverrides, ScenarioFieldOverrides } from "../../support/builders.ts";
 
 test("members are interchangeable unless the scenario tells them apart", () => {
-  const classify = (fields: ScenarioFields) =>
+  const classify = (fields: ScenarioFieldOverrides) =>
     computeSymmetryClasses(4, buildScenario({ targets: [1, 3], ...fields }));
   const byTarget = [
     [0, 2],
@@ -37,11 +37,11 @@ test("members are interchangeable unless the scenario tells them apart", () => {
 });
 
 test("sort keys distinguish states, but not names", () => {
-  const keyOf = (fields: MemberFields, isFiner = true) =>
+  const keyOf = (fields: MemberFieldOverrides, isFiner = true) =>
     computeMemberSortKey(buildMember(fields), isFiner);
-  const countKeys = (list: MemberFields[], isFiner: boolean) =>
+  const countKeys = (list: MemberFieldOverrides[], isFiner: boolean) =>
     new Set(list.map((fields) => JSON.stringify(keyOf(fields, isFiner)))).size;
-  const inbox = [inFlight("MsgVote"), inFlight("MsgApp")];
+  const inbox = [buildInFlightMessage("MsgVote"), buildInFlightMessage("MsgApp")];
   const coarse = [
     {},
     { vote: 1 },
@@ -109,7 +109,7 @@ test("renames every reference to a member and restores the order of lists", () =
         count: 1,
       },
       inbox: peers.map((from) =>
-        inFlight(
+        buildInFlightMessage(
           "MsgHeartbeat",
           { from, to: self, context: from === a ? request.context : "2" },
           1,
@@ -117,5 +117,8 @@ test("renames every reference to a member and restores the order of lists", () =
       ),
     });
   };
-  assertFields(createMemberPermuter([1, 2, 0], buildConfig())(build(1, 2, 3)), build(2, 3, 1));
+  assertFieldsEqual(
+    createMemberPermuter([1, 2, 0], buildSearchConfig())(build(1, 2, 3)),
+    build(2, 3, 1),
+  );
 });

@@ -8,7 +8,7 @@ import fc from "fast-check";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import { readLogs } from "../../../traces/logs/ingest/read-logs.ts";
-import { seededRunOptions } from "../../support/seeded.ts";
+import { seededFastCheckOptions } from "../../support/seeded.ts";
 
 /** What stands above each answer: files with their lines. */
 const cases = ["field.txt", "forum.txt", "hashicorp.txt"]
@@ -71,6 +71,6 @@ test("advice that empties a data directory begins with a copy and asks who has t
       const hasTrouble = chosen.some(({ trouble }) => trouble !== null);
       if (isComforted) assert.ok(!hasTrouble, "a line tells of lost data");
     }),
-    seededRunOptions(context, 300),
+    seededFastCheckOptions(context, 300),
   );
 });

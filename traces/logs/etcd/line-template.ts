@@ -1,6 +1,6 @@
 /** Templates of log lines: text with typed fields, which print a line and parse it. */
 
-import type { ConfChange, Progress, Role } from "../../../model/raft/node.ts";
+import type { ConfChange, PeerProgress, Role } from "../../../model/raft/node.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import type { MessageType } from "../../../model/raft/message.ts";
 
@@ -114,12 +114,12 @@ const kinds = {
     ["preCandidate", "StatePreCandidate"],
     ["leader", "StateLeader"],
   ]),
-  progress31: oneOf<Progress["state"]>([
+  progress31: oneOf<PeerProgress["state"]>([
     ["probe", "ProgressStateProbe"],
     ["replicate", "ProgressStateReplicate"],
     ["snapshot", "ProgressStateSnapshot"],
   ]),
-  progress34: oneOf<Progress["state"]>([
+  progress34: oneOf<PeerProgress["state"]>([
     ["probe", "StateProbe"],
     ["replicate", "StateReplicate"],
     ["snapshot", "StateSnapshot"],

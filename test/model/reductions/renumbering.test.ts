@@ -3,20 +3,26 @@ import test from "node:test";
 
 import {
   committedEntryInCurrentTerm,
-  computeRenumbering,
-  createSignatureFunction,
-  emptySignature,
-  serializeSignature,
-} from "../../../model/reductions/numbering.ts";
-import type { NumberingSignature } from "../../../model/reductions/numbering.ts";
-import { assertFields, assertPredicate } from "../../support/assertions.ts";
-import { buildLeader, buildLog, buildMember, buildNode, inFlight } from "../../support/builders.ts";
-import type { MemberFields } from "../../support/builders.ts";
+  computeTermIndexRenumbering,
+  createNumberingSignatureFunction,
+  emptyNumberingSignature,
+  serializeNumberingSignature,
+} from "../../../model/reductions/renumbering.ts";
+import type { NumberingSignature } from "../../../model/reductions/renumbering.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
+import {
+  buildLeader,
+  buildLog,
+  buildMember,
+  buildNode,
+  buildInFlightMessage,
+} from "../../support/builders.ts";
+import type { MemberFieldOverrides } from "../../support/builders.ts";
 
 /** The length that every gap of two or more positions gets. */
 const far = 2 ** 20;
 const serialize = (fields: Partial<NumberingSignature>, areTermsFar = false) =>
-  serializeSignature(
+  serializeNumberingSignature(
     {
       liveTerms: [1],
       extents: [],
@@ -33,8 +39,8 @@ const renumber = (
   fields: Partial<NumberingSignature>,
   { forgets = false, areTermsFar = false, isNear = false } = {},
 ) =>
-  computeRenumbering(
-    [serialize(fields, areTermsFar), emptySignature],
+  computeTermIndexRenumbering(
+    [serialize(fields, areTermsFar), emptyNumberingSignature],
     forgets,
     areTermsFar,
     isNear,
@@ -42,10 +48,10 @@ const renumber = (
 const extent = (term: number, first: number, last: number) => ({ term, first, last });
 
 function readSignature(
-  fields: MemberFields,
-  ...options: Parameters<typeof createSignatureFunction>
+  fields: MemberFieldOverrides,
+  ...options: Parameters<typeof createNumberingSignatureFunction>
 ) {
-  const text = createSignatureFunction(...options)(buildMember(fields));
+  const text = createNumberingSignatureFunction(...options)(buildMember(fields));
   const [liveTerms, extents, boundaries, positions, commits, appends, appending] = JSON.parse(
     text,
   ) as number[][];
@@ -56,9 +62,9 @@ test("a canonical state needs no renumbering, unless clients hold indexes", () =
   assert.equal(renumber({ positions: [0, 1, 2, far + 2], commits: [0] }), null);
   assert.equal(renumber({ liveTerms: [0, 7] }, { areTermsFar: true }), null);
   assert.equal(renumber({ liveTerms: [1, 3] }, { areTermsFar: true }), null);
-  assert.equal(computeRenumbering([serialize({ liveTerms: [1, 9] }, true)]), null);
-  assert.notEqual(computeRenumbering([serialize({})], false, false, false, true), null);
-  assert.equal(serialize({ liveTerms: [] }, true), emptySignature);
+  assert.equal(computeTermIndexRenumbering([serialize({ liveTerms: [1, 9] }, true)]), null);
+  assert.notEqual(computeTermIndexRenumbering([serialize({})], false, false, false, true), null);
+  assert.equal(serialize({ liveTerms: [] }, true), emptyNumberingSignature);
 });
 
 test("shifts live terms, and merges dead terms whose entries do not overlap", () => {
@@ -80,7 +86,7 @@ test("dead terms stay distinct if they overlap across members", () => {
   const signatures = [3, 5].map((end) =>
     serialize({ liveTerms: [9], extents: [extent(2, 1, end), extent(4, end + 1, 8)] }),
   );
-  assert.deepEqual([2, 4, 9].map(computeRenumbering(signatures)!.entryTermOf), [1, 2, 3]);
+  assert.deepEqual([2, 4, 9].map(computeTermIndexRenumbering(signatures)!.entryTermOf), [1, 2, 3]);
 });
 
 test("forgets gaps of three or more terms if terms may diverge", () => {
@@ -120,13 +126,16 @@ test("keeps a boundary between runs only if their terms stay distinct", () => {
 });
 
 test("reports a far gap that a step has shortened", () => {
-  assertFields(renumber({ positions: [far] }), { isWithinFarGap: true, mayBeNear: true });
+  assertFieldsEqual(renumber({ positions: [far] }), { isWithinFarGap: true, mayBeNear: true });
   for (const positions of [[far - 1], [far - 1023], [far, 2 * far - 1]])
-    assertFields(renumber({ positions }), { isWithinFarGap: true, mayBeNear: false });
+    assertFieldsEqual(renumber({ positions }), { isWithinFarGap: true, mayBeNear: false });
   for (const positions of [[far + 2], [far - 1024]])
-    assertFields(renumber({ positions }), { isWithinFarGap: false, mayBeNear: false });
+    assertFieldsEqual(renumber({ positions }), { isWithinFarGap: false, mayBeNear: false });
   assert.equal(renumber({ positions: [far] }, { areTermsFar: true }).mayBeNear, false);
-  assert.equal(computeRenumbering([serialize({ positions: [far] })])!.indexOf(far), far + 1);
+  assert.equal(
+    computeTermIndexRenumbering([serialize({ positions: [far] })])!.indexOf(far),
+    far + 1,
+  );
   assert.deepEqual(
     [far, far + 5].map(renumber({ positions: [far, far + 5] }, { isNear: true }).indexOf),
     [2, far + 2],
@@ -136,7 +145,7 @@ test("reports a far gap that a step has shortened", () => {
 test("forgets commit indexes unless an append starts below one", () => {
   assert.equal(renumber({ commits: [0, 4], appends: [4] }).commitOf(4), 0);
   assert.equal(renumber({ positions: [4] }).commitOf(4), far + 1);
-  const numbering = computeRenumbering([
+  const numbering = computeTermIndexRenumbering([
     serialize({ commits: [0, 4], appends: [9] }),
     serialize({ appends: [3, 8] }),
   ])!;
@@ -165,8 +174,15 @@ test("a signature lists the terms and indexes of the log and the inbox", () => {
     { term: 5, last: 25 },
   ] as const;
   const inbox = [
-    inFlight("MsgApp", { term: 7, logTerm: 2, index: 10, commit: 30, rejectHint: 40, entries }),
-    inFlight("MsgProp", { term: 0 }),
+    buildInFlightMessage("MsgApp", {
+      term: 7,
+      logTerm: 2,
+      index: 10,
+      commit: 30,
+      rejectHint: 40,
+      entries,
+    }),
+    buildInFlightMessage("MsgProp", { term: 0 }),
   ];
   assert.deepEqual(readSignature({ role: "candidate", inbox }), {
     liveTerms: [5],
@@ -185,14 +201,14 @@ test("a signature lists the terms and indexes of the log and the inbox", () => {
     appends: [],
     appending: [],
   });
-  assertFields(readSignature({ inbox }, "termsAndCommits", false, true), {
+  assertFieldsEqual(readSignature({ inbox }, "termsAndCommits", false, true), {
     liveTerms: [5, 7],
     positions: [0, 1, 6, 7, 10, 11, 22, 23, 25, 26, 40, 41],
     commits: [0, 3, 30],
     appends: [10],
     appending: [],
   });
-  assertFields(readSignature({ log: buildLog("444|"), role: "candidate" }, "terms"), {
+  assertFieldsEqual(readSignature({ log: buildLog("444|"), role: "candidate" }, "terms"), {
     extents: [[4, 3, 3]],
     positions: [3, 4, 5],
     appending: [5],
@@ -209,13 +225,13 @@ test("a leader's signature lists its progress, reads and applied index", () => {
     { applied: 60, pendingConfIndex: 70, reads },
     { match: 10, next: 20, inflights: [30], sentCommit: 40, pendingSnapshot: 50 },
   );
-  assertFields(readSignature(leader, "termsAndCommits"), {
+  assertFieldsEqual(readSignature(leader, "termsAndCommits"), {
     positions: [0, 1, 6, 7, 8, 10, 11, 19, 20, 30, 40, 50, 51, 60, 61, 70, 80],
     commits: [],
     appends: [19],
     appending: [5],
   });
-  assertPredicate(committedEntryInCurrentTerm, {
+  assertAcceptsAndRejects(committedEntryInCurrentTerm, {
     yes: [leader],
     no: [buildLeader({ commit: 3 }), buildNode({ commit: 6 })],
   });

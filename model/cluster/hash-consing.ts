@@ -7,21 +7,23 @@ import { memoizeByObject } from "../memoize.ts";
 import type { Message } from "../raft/message.ts";
 import type { NodeState } from "../raft/node.ts";
 import type { SearchConfig } from "./config.ts";
-import { messageKey, nodeKey } from "./member.ts";
+import { messageKey, nodeStateKey } from "./member.ts";
 
 /** Each function returns the first object that it saw with the same value. */
-export interface SharedValues {
+export interface HashConsTables {
   readonly node: (node: NodeState) => NodeState;
   readonly message: (message: Message) => Message;
 }
 
-export const createSharedValues = (): SharedValues => ({
-  node: shareByKey(nodeKey),
+export const createHashConsTables = (): HashConsTables => ({
+  node: shareByKey(nodeStateKey),
   message: shareByKey(messageKey),
 });
 
 /** Returns the tables that all relabellings of one search use. They are freed with its configuration. */
-export const sharedValuesFor = memoizeByObject<SearchConfig, SharedValues>(createSharedValues);
+export const hashConsTablesFor = memoizeByObject<SearchConfig, HashConsTables>(
+  createHashConsTables,
+);
 
 function shareByKey<Value>(keyOf: (value: Value) => string): (value: Value) => Value {
   const values = new Map<string, Value>();

@@ -6,13 +6,13 @@
  * a hash never reads a file. `checker/modules` loads and validates the code.
  */
 
-import type { TimeoutDraws, InputWithoutDraws, Step } from "../raft/inputs.ts";
+import type { TimeoutDraws, InputWithoutTimeoutDraws, RaftStepResult } from "../raft/inputs.ts";
 import type { NodeState } from "../raft/node.ts";
-import type { Rules, VersionRules } from "../raft/rules.ts";
+import type { RaftRules, VersionRules } from "../raft/rules.ts";
 
 /** One of the results that an input can have, depending on the random election timeouts. */
 export interface TimeoutBranch {
-  readonly step: Step;
+  readonly step: RaftStepResult;
   readonly draws: TimeoutDraws;
   /** The probabilities of all branches of an input add up to 1. */
   readonly probability: number;
@@ -32,17 +32,17 @@ export interface ModuleTransitions {
   /** Returns every result of an input. For a tick, `input.fires` is ignored. */
   readonly branches: (
     node: NodeState,
-    input: InputWithoutDraws,
-    rules: Rules,
+    input: InputWithoutTimeoutDraws,
+    rules: RaftRules,
     options: BranchOptions,
   ) => readonly TimeoutBranch[];
   /** Returns the state of a member that has just restarted when a scenario begins. */
-  readonly restart: (node: NodeState, advance: number, rules: Rules) => NodeState;
+  readonly restart: (node: NodeState, advance: number, rules: RaftRules) => NodeState;
 }
 
 const modulesByHash = new Map<string, ModuleTransitions>();
 
-export function registerTransitions(hash: string, transitions: ModuleTransitions): void {
+export function registerModuleTransitions(hash: string, transitions: ModuleTransitions): void {
   modulesByHash.set(hash, transitions);
 }
 

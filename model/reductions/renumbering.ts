@@ -3,7 +3,7 @@
 import { noTerm } from "../raft/ids.ts";
 import type { Member } from "../cluster/member.ts";
 import type { Message } from "../raft/message.ts";
-import type { NodeState, EntryRun } from "../raft/node.ts";
+import type { NodeState, LogEntryRun } from "../raft/node.ts";
 import { memoizeByObject, memoizeByString } from "../memoize.ts";
 import { termAt } from "../raft/log.ts";
 
@@ -37,7 +37,7 @@ export interface NumberingSignature {
 }
 
 /** The signature of a member that does not affect the numbering. */
-export const emptySignature = JSON.stringify([[], [], [], [], [], [], []]);
+export const emptyNumberingSignature = JSON.stringify([[], [], [], [], [], [], []]);
 
 export interface TermIndexRenumbering {
   readonly key: string;
@@ -63,7 +63,10 @@ const maxShrink = 2 ** 10;
 const nearTerms = 3;
 
 /** Serializes a signature. Members that affect the numbering alike get equal strings. */
-export function serializeSignature(signature: NumberingSignature, areTermsFar = false): string {
+export function serializeNumberingSignature(
+  signature: NumberingSignature,
+  areTermsFar = false,
+): string {
   const { liveTerms, extents, boundaries, positions, commits, appends, appending } = signature;
   const live = areTermsFar ? sortedDistinct(liveTerms) : [Math.min(...liveTerms)];
   const byTerm = [...new Set(extents.map(({ term }) => term))].sort(ascending).map((term) => {
@@ -110,7 +113,7 @@ function signatureFrom(text: string): NumberingSignature {
  * @param isNear - Treats a far gap that has shrunk as near; see `mayBeNear`.
  * @param hasClients - Forces a numbering, because the environment holds indexes too.
  */
-export function computeRenumbering(
+export function computeTermIndexRenumbering(
   signatures: readonly string[],
   forgets = false,
   areTermsFar = false,
@@ -242,7 +245,7 @@ const sortedDistinct = (values: readonly number[]): readonly number[] =>
  * @param growsLogs - Whether elections or proposals can still add entries.
  * @param areTermsFar - Whether terms can diverge without bound.
  */
-export function createSignatureFunction(
+export function createNumberingSignatureFunction(
   forgets: AbstractedLogDetail = "nothing",
   growsLogs = true,
   areTermsFar = false,
@@ -262,7 +265,7 @@ export function createSignatureFunction(
   );
   const textOf = memoizeByString((all) => {
     const signatures = all.split(",").flatMap((number) => added[Number(number)] ?? []);
-    return serializeSignature(
+    return serializeNumberingSignature(
       {
         liveTerms: signatures.flatMap(({ liveTerms }) => liveTerms),
         extents: signatures.flatMap(({ extents }) => extents),
@@ -317,7 +320,7 @@ const ofKnownTerms = (extents: readonly TermIndexRange[]): readonly TermIndexRan
   extents.filter((extent) => extent.term !== noTerm);
 
 /** Returns the extent of each run; of the base only its last index is known. */
-function runsExtents(base: EntryRun, runs: readonly EntryRun[]): readonly TermIndexRange[] {
+function runsExtents(base: LogEntryRun, runs: readonly LogEntryRun[]): readonly TermIndexRange[] {
   const starts = [base, ...runs].map(({ last }) => last + 1);
   return [
     { term: base.term, first: base.last, last: base.last },
@@ -325,7 +328,7 @@ function runsExtents(base: EntryRun, runs: readonly EntryRun[]): readonly TermIn
   ];
 }
 
-const boundariesOf = (runs: readonly EntryRun[]): NumberingSignature["boundaries"] =>
+const boundariesOf = (runs: readonly LogEntryRun[]): NumberingSignature["boundaries"] =>
   runs.slice(1).map((next, i) => {
     const before = runs[i] ?? next;
     return { at: before.last, before: before.term, after: next.term };
@@ -359,7 +362,7 @@ function nodePositions(node: NodeState, growsLogs: boolean): readonly number[] {
 }
 
 /** Returns the indexes of configuration changes, at which an append may end. */
-const listChangeIndexes = (runs: readonly EntryRun[]): readonly number[] =>
+const listChangeIndexes = (runs: readonly LogEntryRun[]): readonly number[] =>
   runs.flatMap(({ change, last }) => (change === undefined ? [] : withNext(last)));
 
 /** A response's index or hint becomes a match, or a `next`, which is one more. */

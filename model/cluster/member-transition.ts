@@ -1,21 +1,21 @@
 /** Converts a Raft step into a transition of the cluster. */
 
 import type { SharedEffect, BudgetKind } from "./environment.ts";
-import type { Action } from "./actions.ts";
+import type { ClusterAction } from "./actions.ts";
 import type { RaftEvent } from "../raft/events.ts";
 import { noIndex, noNode } from "../raft/ids.ts";
 import type { NodeState } from "../raft/node.ts";
 import type { NodeId } from "../raft/ids.ts";
-import type { ReadState, Step } from "../raft/inputs.ts";
+import type { ReadIndexResult, RaftStepResult } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
-import { edgeLabelBits, encodeSenderLabel } from "./edge-labels.ts";
+import { edgeLabelBits, encodeStepDownSender } from "./edge-labels.ts";
 import { isLinkUp } from "./member.ts";
 import type { Member } from "./member.ts";
 
 /** A transition of one member. `messages` excludes those that a partition drops. */
 export interface MemberTransition {
-  readonly action: Action;
-  readonly kind: Action["kind"];
+  readonly action: ClusterAction;
+  readonly kind: ClusterAction["kind"];
   readonly localState: Member;
   readonly sharedEffect: SharedEffect | null;
   readonly messages: readonly { readonly to: number; readonly message: Message }[];
@@ -25,11 +25,11 @@ export interface MemberTransition {
   /** Every message that Raft sent, including dropped ones. */
   readonly sent: readonly Message[];
   /** The ReadIndex results returned to the member's own server, if any. */
-  readonly readStates?: readonly ReadState[];
+  readonly readStates?: readonly ReadIndexResult[];
 }
 
 /** The effects of a step on clocks, budgets and channels. */
-export interface SideEffects {
+export interface StepSideEffects {
   readonly clock: SharedEffect["clock"];
   readonly spends: BudgetKind | null;
   /** The sender of the delivered message, or `noNode`. */
@@ -38,7 +38,12 @@ export interface SideEffects {
   readonly taken: number;
 }
 
-export const noSideEffects: SideEffects = { clock: null, spends: null, sender: noNode, taken: 0 };
+export const noSideEffects: StepSideEffects = {
+  clock: null,
+  spends: null,
+  sender: noNode,
+  taken: 0,
+};
 
 /** The aspects of a Raft step that matter to the cluster. */
 export interface StepSummary {
@@ -55,7 +60,7 @@ export interface StepSummary {
 
 export function summarizeStep(
   before: NodeState,
-  { node, sent, events, panic }: Step,
+  { node, sent, events, panic }: RaftStepResult,
   isModule = false,
 ): StepSummary {
   const has = (wanted: RaftEvent["kind"]): boolean => events.some(({ kind }) => kind === wanted);
@@ -82,14 +87,14 @@ const appliesOwnRemoval = ({ applied = noIndex }: NodeState, node: NodeState): b
 
 /** Creates the transition for an action from the Raft step that it caused. */
 export function createMemberTransition(
-  action: Action,
+  action: ClusterAction,
   processIndex: number,
   member: Member,
   {
     step: { events, sent, panic, readStates },
     result,
-  }: { readonly step: Step; readonly result: StepSummary },
-  { clock, spends, sender, taken }: SideEffects,
+  }: { readonly step: RaftStepResult; readonly result: StepSummary },
+  { clock, spends, sender, taken }: StepSideEffects,
 ): MemberTransition {
   const { kind } = action;
   const { node, campaigns, isElected, isDeposed, isRemoved } = result;
@@ -99,7 +104,7 @@ export function createMemberTransition(
     const messages = node === null ? [] : filterDeliverable(member, result.messages);
     const lost = taken + member.inbox.length;
     const sharedEffect = {
-      ...emptySharedEffect(processIndex),
+      ...createEmptySharedEffect(processIndex),
       clock: "stops",
       spends,
       inFlight: -lost,
@@ -118,7 +123,7 @@ export function createMemberTransition(
     edgeLabels:
       (campaigns > 0 ? edgeLabelBits.campaign : 0) |
       (isElected ? edgeLabelBits.election : 0) |
-      (isDeposed ? edgeLabelBits.stepDown | encodeSenderLabel(sender) : 0),
+      (isDeposed ? edgeLabelBits.stepDown | encodeStepDownSender(sender) : 0),
     events,
     sent,
     ...(readStates && { readStates }),
@@ -154,7 +159,7 @@ function withoutUnread(node: NodeState, isModule: boolean): NodeState {
 
 /** Creates a transition that involves no Raft step, such as a crash. */
 export const createEnvironmentTransition = (
-  action: Action,
+  action: ClusterAction,
   localState: Member,
   sharedEffect: SharedEffect | null,
 ): MemberTransition => ({
@@ -168,7 +173,7 @@ export const createEnvironmentTransition = (
   sent: [],
 });
 
-export const emptySharedEffect = (processIndex: number): SharedEffect => ({
+export const createEmptySharedEffect = (processIndex: number): SharedEffect => ({
   processIndex,
   clock: null,
   spends: null,
@@ -178,12 +183,12 @@ export const emptySharedEffect = (processIndex: number): SharedEffect => ({
 });
 
 /** Returns an effect that spends one unit of a budget and removes `taken` messages. */
-export const spendBudgetEffect = (
+export const createBudgetSpendingEffect = (
   processIndex: number,
   spends: BudgetKind,
   taken: number,
 ): SharedEffect => ({
-  ...emptySharedEffect(processIndex),
+  ...createEmptySharedEffect(processIndex),
   spends,
   inFlight: -taken,
 });
