@@ -44,7 +44,7 @@ import type { ClusterSearchResult } from "../analysis/progress.ts";
 import { startSearchClock, remainingLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import type { ModelSetup } from "../check/setup.ts";
-import { explore } from "../explore/explore.ts";
+import { exploreStateSpace } from "../explore/explore.ts";
 import { ModuleError } from "../modules/transition.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { LimitMonitor } from "./limit-monitor.ts";
@@ -113,7 +113,7 @@ export async function verifyAbsentMember(
     throw error;
   }
 
-  const explored = await explore(buildTimedCluster(setup, automaton), {
+  const explored = await exploreStateSpace(buildTimedCluster(setup, automaton), {
     properties: [noSuspiciousEdge],
     keepsGraph: false,
     exploresAll: false,

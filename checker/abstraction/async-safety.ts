@@ -8,7 +8,7 @@ import type { Trace } from "../../traces/schema/documents.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import { createCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
-import type { StopReason } from "../explore/explore.ts";
+import type { SearchStopReason } from "../explore/explore.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import type { Assumption } from "./assumptions.ts";
@@ -38,7 +38,7 @@ export interface AsyncSafetyOutcome {
   /** The invariants that no abstract state exercises, for example because nobody is ever elected. */
   readonly vacuous: readonly ClusterInvariant[];
   readonly brokenAssumption: Assumption | null;
-  readonly stopReason: StopReason | null;
+  readonly stopReason: SearchStopReason | null;
   /** In terms. */
   readonly depth: number;
   readonly states: number;
@@ -68,7 +68,7 @@ export async function checkAsyncSafety(
   const attempts = new Map<ClusterInvariant, Set<Boundary>>();
   const monitor = new LimitMonitor(run, `${setup.variant.name}, any network`);
   let lastState = Infinity;
-  let stopReason: StopReason | null = null;
+  let stopReason: SearchStopReason | null = null;
 
   const examine = (property: ClusterInvariant, boundary: Boundary): void => {
     const tried = attempts.get(property) ?? new Set();

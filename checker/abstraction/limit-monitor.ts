@@ -2,7 +2,7 @@
 
 import { remainingLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
-import type { StopReason, SearchLimits } from "../explore/explore.ts";
+import type { SearchStopReason, SearchLimits } from "../explore/explore.ts";
 
 const msBetweenYields = 60;
 
@@ -20,7 +20,7 @@ export class LimitMonitor {
   }
 
   /** Returns why the search must stop, or null. Periodically shows progress and lets signals through. */
-  async poll(states: number): Promise<StopReason | null> {
+  async poll(states: number): Promise<SearchStopReason | null> {
     const { run } = this;
     const nowMs = run.nowMs();
     if (states >= this.#limits.maxStates) return "states";

@@ -3,7 +3,7 @@
 import type { StateGraph } from "../explore/graph.ts";
 import { findSccs, flagBackwardReachable, flagStatesWithEdge, findSccsCached } from "./scc.ts";
 import { findShortLasso, findShortestPath } from "./paths.ts";
-import type { Lasso, LassoOptions, GraphPath } from "./paths.ts";
+import type { Lasso, LassoSearchOptions, GraphPath } from "./paths.ts";
 
 export interface EventuallyOptions {
   /** The label bits of edges on which time passes. */
@@ -11,7 +11,7 @@ export interface EventuallyOptions {
   /** The label bits of fault edges. */
   readonly faults: number;
   /** See `LassoOptions`. */
-  readonly isTelling?: LassoOptions["isTelling"];
+  readonly isTelling?: LassoSearchOptions["isTelling"];
 }
 
 /** The size of a set of states, and the shortest path to one of them. */
@@ -20,7 +20,7 @@ interface StateSet {
   readonly path: GraphPath;
 }
 
-export type EventuallyResult =
+export type AlwaysEventuallyResult =
   | { readonly kind: "holds" }
   | { readonly kind: "violated"; readonly lasso: Lasso }
   | ({ readonly kind: "stuck" } & StateSet);
@@ -43,7 +43,7 @@ export function checkAlwaysEventually(
   graph: StateGraph,
   good: Uint8Array,
   options: EventuallyOptions,
-): EventuallyResult {
+): AlwaysEventuallyResult {
   if (!good.includes(0)) return { kind: "holds" };
   const { time, faults } = options;
   const components = findSccs(graph, { without: faults, avoid: good });

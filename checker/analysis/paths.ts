@@ -34,15 +34,15 @@ export function findShortestPath(
   isGoal: (state: number) => boolean,
   walker = new BfsPathFinder(graph),
 ): GraphPath | null {
-  if (isGoal(0)) return emptyPath;
+  if (isGoal(0)) return emptyGraphPath;
   const visitor: EdgeVisitor = (_edge, _source, target) => (isGoal(target) ? "arrive" : "follow");
   return walker.find(0, visitor);
 }
 
-export const emptyPath: GraphPath = { states: [0], edges: [] };
+export const emptyGraphPath: GraphPath = { states: [0], edges: [] };
 
 /** Tests whether the graph has no frontier states. */
-export function isFullyExplored(graph: StateGraph): boolean {
+export function isGraphFullyExplored(graph: StateGraph): boolean {
   const { states, targets } = graph;
   for (const target of targets) if (target >= states) return false;
   return states > 0;
@@ -135,7 +135,7 @@ export class BfsPathFinder {
 
 /* Constraints on the cycle of a lasso. */
 
-export interface LassoOptions {
+export interface LassoSearchOptions {
   /** The label bits of excluded edges. They must match those used for the components. */
   readonly without: number;
   /** The cycle must have such an edge; both its ends are in one component. */
@@ -153,7 +153,7 @@ const maxCandidates = 64;
 export function findShortLasso(
   graph: StateGraph,
   componentOf: Int32Array,
-  { without, isWanted, isTelling }: LassoOptions,
+  { without, isWanted, isTelling }: LassoSearchOptions,
 ): Lasso | null {
   if (isTelling !== undefined) {
     const isBoth = (edge: number, source: number): boolean =>

@@ -8,11 +8,11 @@ import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { SearchResult } from "../explore/explore.ts";
 import type { StateGraph } from "../explore/graph.ts";
-import { weightsForEdgeLabels, findWorstCase } from "./worst-case.ts";
+import { createEdgeWeightsForLabels, findWorstCasePath } from "./worst-case.ts";
 import type { EdgeWeights, WorstCasePath } from "./worst-case.ts";
 import { checkAlwaysEventually, checkAlwaysReachable, findStableStates } from "./liveness.ts";
 import { unionOfEdgeLabels } from "./scc.ts";
-import { BfsPathFinder, emptyPath, isFullyExplored } from "./paths.ts";
+import { BfsPathFinder, emptyGraphPath, isGraphFullyExplored } from "./paths.ts";
 import type { Lasso, GraphPath } from "./paths.ts";
 import {
   hasLeaderWithQuorum,
@@ -72,7 +72,7 @@ export const searchBoundNames = ["capacity", "campaigns", "farGap"] as const;
 export type SearchBoundName = (typeof searchBoundNames)[number];
 
 /** What a counterexample to each liveness property claims. A replay accepts no other text. */
-export const livenessReasons: Readonly<Record<LivenessPropertyName, string>> = {
+export const livenessViolationMessages: Readonly<Record<LivenessPropertyName, string>> = {
   EventuallyStableLeader: "livelock: no leader becomes stable",
   StableLeaderReachable: "no stable leader can be reached any more",
   EventuallyFollowed: "a member never follows the leader",
@@ -80,24 +80,24 @@ export const livenessReasons: Readonly<Record<LivenessPropertyName, string>> = {
 };
 
 /** Replaces "livelock" if a leader lasts throughout the cycle, for example while a member delays its return. */
-export const threatenedLeaderReason =
+export const unstableLeaderMessage =
   "the leader can still be forced to step down after any length of time";
 
-export const deadlockReason = "time cannot pass, because no member can tick within the bounds";
+export const timeDeadlockMessage = "time cannot pass, because no member can tick within the bounds";
 
-export type FindingName = WorstCaseMetric | LivenessPropertyName;
+export type ProgressPropertyName = WorstCaseMetric | LivenessPropertyName;
 
 /** All findings except those about every member, which must unpack each state. */
-export const standardFindings: readonly FindingName[] = [
+export const defaultProgressPropertyNames: readonly ProgressPropertyName[] = [
   ...worstCaseMetrics,
   "EventuallyStableLeader",
   "StableLeaderReachable",
 ];
 
 /** Computes the requested findings. The graph may be partial; nothing "holds" then. */
-export function analyzeProgress(
+export function analyzeProgressProperties(
   explored: ClusterSearchResult,
-  asked: readonly FindingName[] = standardFindings,
+  asked: readonly ProgressPropertyName[] = defaultProgressPropertyNames,
 ): ProgressFindings {
   const { graph } = explored;
   if (graph === null) throw new Error("the exploration did not keep its graph");
@@ -151,7 +151,7 @@ export function canKeepInitialLeader(
     if (((graph.edgeLabels[edge] ?? 0) & edgeLabelBits.election) !== 0) return "ignore";
     return target < graph.states && isKept(target) ? "arrive" : "follow";
   });
-  return path !== null || (isFullyExplored(graph) ? false : null);
+  return path !== null || (isGraphFullyExplored(graph) ? false : null);
 }
 
 /** The edges that end stability. A failed campaign neither deposes nor elects a leader. */
@@ -186,12 +186,12 @@ function worstOf(
   explored: ClusterSearchResult,
 ): WorstCasePath {
   const labels = unionOfEdgeLabels(graph);
-  const zero = { kind: "bounded", worst: 0, path: emptyPath } as const;
+  const zero = { kind: "bounded", worst: 0, path: emptyGraphPath } as const;
   const counting = (
     label: number,
-    weights: EdgeWeights = weightsForEdgeLabels(label),
+    weights: EdgeWeights = createEdgeWeightsForLabels(label),
   ): WorstCasePath =>
-    (labels & label) === 0 ? zero : findWorstCase(graph, { weights, until: null, endsWith: 0 });
+    (labels & label) === 0 ? zero : findWorstCasePath(graph, { weights, until: null, endsWith: 0 });
   switch (name) {
     case "ElectionRounds":
       return counting(edgeLabelBits.campaign);
@@ -201,8 +201,8 @@ function worstOf(
       return counting(edgeLabelBits.stepDown);
     case "TimeToStableLeader":
       if ((labels & edgeLabelBits.election) === 0 && !stable.includes(0)) return zero;
-      return findWorstCase(graph, {
-        weights: weightsForEdgeLabels(edgeLabelBits.time),
+      return findWorstCasePath(graph, {
+        weights: createEdgeWeightsForLabels(edgeLabelBits.time),
         until: stable,
         endsWith: edgeLabelBits.election,
         isTelling: isLeaderless,
@@ -292,14 +292,14 @@ function afOf(
         isTelling !== undefined &&
         !lasso.cycle.states.some(isTelling) &&
         lasso.cycle.edges.every((edge) => ((graph.edgeLabels[edge] as number) & restless) === 0);
-      const reason = keepsLeader ? threatenedLeaderReason : livenessReasons[name];
+      const reason = keepsLeader ? unstableLeaderMessage : livenessViolationMessages[name];
       return { name, verdict: "violated", reason, shown: { kind: "lasso", lasso, keepsLeader } };
     }
     case "stuck": {
       return {
         name,
         verdict: "unknown",
-        reason: deadlockReason,
+        reason: timeDeadlockMessage,
         shown: { kind: "witness", path: found.path },
       };
     }
@@ -317,7 +317,7 @@ function stableLeaderReachable(
   if (found.kind === "holds") {
     return { name, verdict: isWhole ? "holds" : "unknown", reason: null, shown: null };
   }
-  const reason = livenessReasons[name];
+  const reason = livenessViolationMessages[name];
   // Unexplored states count as a way out, but a step that a bound excluded might have been one too.
   const verdict = isBoundHit ? "unknown" : "violated";
   // The path to such a state may be empty and does not show what goes wrong, so the trace continues into a

@@ -3,14 +3,14 @@
 import type { StateGraph } from "../explore/graph.ts";
 
 /** The part of the graph that an analysis covers. */
-export interface Subgraph {
+export interface SubgraphFilter {
   /** Edges with any of these label bits are excluded. */
   readonly without: number;
   /** Flagged states are excluded, with their edges. */
   readonly avoid: Uint8Array | null;
 }
 
-export const entireGraph: Subgraph = { without: 0, avoid: null };
+export const entireGraph: SubgraphFilter = { without: 0, avoid: null };
 
 /**
  * Components are numbered in reverse topological order: an edge leads into its own component or one with a
@@ -29,7 +29,10 @@ export interface SccDecomposition {
  * components", 2016), with explicit stacks. Targets outside the graph are skipped: states at the frontier
  * have no known successors, so they close no cycle.
  */
-export function findSccs(graph: StateGraph, subgraph: Subgraph = entireGraph): SccDecomposition {
+export function findSccs(
+  graph: StateGraph,
+  subgraph: SubgraphFilter = entireGraph,
+): SccDecomposition {
   const tarjan = new Tarjan(graph, subgraph);
   for (let root = 0; root < graph.states; root += 1) tarjan.visitFrom(root);
   return tarjan.components();
@@ -80,7 +83,7 @@ class Tarjan {
   #waiting: number;
   #count = 0;
 
-  constructor(graph: StateGraph, { without, avoid }: Subgraph) {
+  constructor(graph: StateGraph, { without, avoid }: SubgraphFilter) {
     this.#graph = graph;
     this.#without = without;
     this.#found = new Int32Array(graph.states);

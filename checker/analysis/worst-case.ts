@@ -3,8 +3,8 @@
 import type { StateGraph } from "../explore/graph.ts";
 import { findSccsCached } from "./scc.ts";
 import type { SccDecomposition } from "./scc.ts";
-import { BfsPathFinder, emptyPath, findShortLasso } from "./paths.ts";
-import type { Lasso, LassoOptions, GraphPath } from "./paths.ts";
+import { BfsPathFinder, emptyGraphPath, findShortLasso } from "./paths.ts";
+import type { Lasso, LassoSearchOptions, GraphPath } from "./paths.ts";
 
 /**
  * Non-negative integer weights, as a table indexed by label or as a function of the edge. A
@@ -22,7 +22,7 @@ export interface WorstCaseOptions {
    */
   readonly endsWith: number;
   /** See `LassoOptions`. */
-  readonly isTelling?: LassoOptions["isTelling"];
+  readonly isTelling?: LassoSearchOptions["isTelling"];
 }
 
 export type WorstCasePath =
@@ -36,7 +36,7 @@ export type WorstCasePath =
   | { readonly kind: "unbounded"; readonly lasso: Lasso };
 
 /** Returns weights of 1 for edges with any of these label bits, and 0 for the others. */
-export const weightsForEdgeLabels = (bits: number): Uint8Array =>
+export const createEdgeWeightsForLabels = (bits: number): Uint8Array =>
   Uint8Array.from({ length: 256 }, (_none, edgeLabels) => ((edgeLabels & bits) === 0 ? 0 : 1));
 
 /**
@@ -50,7 +50,7 @@ export const weightsForEdgeLabels = (bits: number): Uint8Array =>
  * excluded. If a later fault ends stability, the time until the next election is added. A cycle on
  * which time passes outside the stable states makes the result unbounded.
  */
-export function findWorstCase(graph: StateGraph, options: WorstCaseOptions): WorstCasePath {
+export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions): WorstCasePath {
   const { endsWith, isTelling } = options;
   const counting = { weigh: createWeightFunction(graph, options), endsWith };
   const components = findSccsCached(graph, 0);
@@ -65,7 +65,7 @@ export function findWorstCase(graph: StateGraph, options: WorstCaseOptions): Wor
   }
   const worst = graph.states === 0 ? noEnd : (longest[componentOf[0] as number] as number);
   if (worst === noEnd || (worst === 0 && endsWith === 0)) {
-    return { kind: "bounded", worst: 0, path: emptyPath };
+    return { kind: "bounded", worst: 0, path: emptyGraphPath };
   }
   const path = shortestWorst(graph, componentOf, longest, counting, new BfsPathFinder(graph));
   return { kind: "bounded", worst, path };

@@ -14,10 +14,10 @@ import type { Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
 import {
-  canonicalize,
+  canonicalizeState,
   computeSuccessors,
   applyRelabelling,
-  stateKey,
+  globalStateKey,
 } from "../explore/successors.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 
@@ -31,8 +31,9 @@ export function createStateMachine(cluster: ClusterTransitionSystem): StateMachi
     successors: (state) => listEnabledSteps(cluster, state).map(({ step }) => step),
     limitingBounds: (state) => computeSuccessors(cluster, state).refused,
     hashOf: (state) =>
-      bytesToHex(sha256(utf8ToBytes(stateKey(cluster, state)))).slice(0, digitsOfHash),
-    canonicalKey: (state) => stateKey(cluster, canonicalize(cluster, withoutDead(cluster, state))),
+      bytesToHex(sha256(utf8ToBytes(globalStateKey(cluster, state)))).slice(0, digitsOfHash),
+    canonicalKey: (state) =>
+      globalStateKey(cluster, canonicalizeState(cluster, withoutDead(cluster, state))),
   };
 }
 
@@ -151,12 +152,12 @@ export function concretizeGraphPath(
 ): readonly (readonly MachineStep[])[] | null {
   const real = cluster.unreduced ?? cluster;
   let state: MachineState = cluster.initial[0];
-  let kept = canonicalize(cluster, state);
+  let kept = canonicalizeState(cluster, state);
   const walked: MachineStep[][] = [];
   for (const { to, edgeLabels } of edges) {
-    const target = stateKey(cluster, to);
+    const target = globalStateKey(cluster, to);
     const isArrival = ({ after }: MachineStep): boolean =>
-      stateKey(cluster, canonicalize(cluster, after)) === target;
+      globalStateKey(cluster, canonicalizeState(cluster, after)) === target;
     const taken: MachineStep[] = [];
     let at = listEnabledSteps(cluster, kept).findIndex(
       (step) => step.edgeLabels === edgeLabels && isArrival(step.step),
@@ -199,17 +200,17 @@ function isRepresentativeOf(
   cluster: ClusterTransitionSystem,
   canonical: MachineState,
 ): (state: MachineState) => boolean {
-  const target = stateKey(cluster, canonical);
+  const target = globalStateKey(cluster, canonical);
   const targetSignatures = sortedSignatures(cluster, canonical);
   const symmetries = cluster.canonical?.symmetries ?? [];
   return (state) => {
-    const form = canonicalize(cluster, state);
-    if (stateKey(cluster, form) === target) return true;
+    const form = canonicalizeState(cluster, state);
+    if (globalStateKey(cluster, form) === target) return true;
     if (symmetries.length === 0 || sortedSignatures(cluster, form) !== targetSignatures)
       return false;
     return symmetries.some((renaming) => {
-      const renamed = canonicalize(cluster, applyRelabelling(state, renaming));
-      return stateKey(cluster, renamed) === target;
+      const renamed = canonicalizeState(cluster, applyRelabelling(state, renaming));
+      return globalStateKey(cluster, renamed) === target;
     });
   };
 }

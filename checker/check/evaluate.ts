@@ -17,7 +17,7 @@ import type {
 import { recordTrace } from "../../traces/trace/record.ts";
 import { searchBoundNames } from "../analysis/progress.ts";
 import type { ClusterSearchResult, SearchBoundName } from "../analysis/progress.ts";
-import { explore } from "../explore/explore.ts";
+import { exploreStateSpace } from "../explore/explore.ts";
 import type { Violation } from "../explore/explore.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { isUserProperty, withFullStateObservation } from "../properties/user-property.ts";
@@ -153,7 +153,7 @@ export async function evaluateInvariants(
   const label = `${setup.variant.name}, ${setup.scenario.name}`;
   // A violation found under an abstraction must be confirmed without it.
   let isUnconfirmed = false;
-  const explored = await explore(cluster, {
+  const explored = await exploreStateSpace(cluster, {
     properties,
     keepsGraph,
     exploresAll: keepsGraph,
@@ -245,7 +245,7 @@ async function shortestViolations(
     searchConfig: overrideSearchConfig(setup.searchConfig, { por: false }),
   };
   const cluster = clusterFor(plain, properties);
-  const again = await explore(cluster, {
+  const again = await exploreStateSpace(cluster, {
     properties: unsure,
     keepsGraph: false,
     exploresAll: false,

@@ -10,16 +10,16 @@ import type { Scenario } from "../../model/cluster/scenarios.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { Odds } from "../../traces/schema/documents.ts";
 import {
-  probabilityOfAtLeast,
+  computeTailProbability,
   probabilityTolerance,
   toTickDistribution,
   isCompleteDistribution,
   computeLastElectionDistribution,
-  relativeMeanError,
+  computeRelativeMeanError,
   computeMeanTicks,
   mixDistributions,
   computeQuantileTicks,
-  scaleDistribution,
+  scaleDistributionToTimeout,
   secondsToTicks,
 } from "../analysis/markov/distribution.ts";
 import type { LastElectionDistribution } from "../analysis/markov/distribution.ts";
@@ -102,7 +102,7 @@ export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): Odds 
     neverStableProbability: found.neverStableProbability,
     atLeast: seconds.map((least) => {
       const ticks = secondsToTicks(least, tickMs);
-      return { seconds: least, ticks, probability: probabilityOfAtLeast(distribution, ticks) };
+      return { seconds: least, ticks, probability: computeTailProbability(distribution, ticks) };
     }),
     states,
     assumptions,
@@ -170,11 +170,12 @@ function solveOrScale(setup: ModelSetup, options: OddsOptions): Solved {
   const mayScale =
     electionTick > scaledFrom && members === 3 && options.maxStates === undefined && isShared;
   // The other orders have about as many states.
-  if (!mayScale || !rounds.chain(orders[0] ?? []).isCut) return solveAllOrders(rounds, orders);
+  if (!mayScale || !rounds.build(orders[0] ?? []).isTruncated)
+    return solveAllOrders(rounds, orders);
   const half = solveAllOrders(roundsWith(scaledFrom / 2), orders);
   const whole = solveAllOrders(roundsWith(scaledFrom), orders);
-  const error = relativeMeanError(
-    scaleDistribution(half.found, scaledFrom / 2, scaledFrom),
+  const error = computeRelativeMeanError(
+    scaleDistributionToTimeout(half.found, scaledFrom / 2, scaledFrom),
     whole.found,
   );
   const says =
@@ -183,7 +184,7 @@ function solveOrScale(setup: ModelSetup, options: OddsOptions): Solved {
     "Small probabilities may be entirely wrong. --max-states 1000000 disables the scaling.";
   return {
     ...whole,
-    found: scaleDistribution(whole.found, scaledFrom, electionTick),
+    found: scaleDistributionToTimeout(whole.found, scaledFrom, electionTick),
     approximations: [says, ...whole.approximations],
   };
 }
@@ -193,13 +194,13 @@ function solveAllOrders(
   rounds: MarkovChainBuilder,
   orders: readonly (readonly number[])[],
 ): Solved {
-  const chains = orders.map(rounds.chain);
+  const chains = orders.map(rounds.build);
   return {
     found: mixDistributions(chains.map(computeLastElectionDistribution)),
     states: chains.reduce((sum, { transitions }) => sum + transitions.length, 0),
     assumptions: assumptionsOf(orders.length),
     approximations: rounds
-      .hits()
+      .boundHits()
       .map((bound) => `Term normalization may have merged different states (${bound}).`),
   };
 }

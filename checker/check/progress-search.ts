@@ -1,9 +1,13 @@
 /** Explores the state graph for liveness properties and worst cases, analyzing it as it grows. */
 
 import { maxDelayTicks, overrideSearchConfig } from "../../model/cluster/config.ts";
-import { analyzeProgress, standardFindings } from "../analysis/progress.ts";
-import type { ClusterSearchResult, FindingName, ProgressFindings } from "../analysis/progress.ts";
-import { explore } from "../explore/explore.ts";
+import { analyzeProgressProperties, defaultProgressPropertyNames } from "../analysis/progress.ts";
+import type {
+  ClusterSearchResult,
+  ProgressPropertyName,
+  ProgressFindings,
+} from "../analysis/progress.ts";
+import { exploreStateSpace } from "../explore/explore.ts";
 import { confirmProgressFindings } from "./progress.ts";
 import type { FinishedSearch } from "./progress.ts";
 import { allocateTimeShare, remainingLimits, startSearchClock } from "./search-context.ts";
@@ -37,7 +41,7 @@ class AnalysisAborted extends Error {}
 export async function runProgressAnalyses(
   setup: ModelSetup,
   given: SearchContext,
-  findings: readonly FindingName[] = standardFindings,
+  findings: readonly ProgressPropertyName[] = defaultProgressPropertyNames,
 ): Promise<readonly [ProgressAnalysis, ...ProgressAnalysis[]]> {
   const context = startSearchClock(given);
   const { network } = setup.searchConfig;
@@ -68,7 +72,7 @@ export async function runProgressAnalyses(
 
 /** Returns the analysis of the requested network, unless only the stricter one refutes the finding. */
 export function pickDecidingAnalysis(
-  name: FindingName,
+  name: ProgressPropertyName,
   [requested, stricter]: readonly ProgressAnalysis[],
 ): ProgressAnalysis {
   if (requested === undefined) throw new Error(`nothing was analyzed for ${name}`);
@@ -83,7 +87,7 @@ export function pickDecidingAnalysis(
 async function searchAndAnalyze(
   setup: ModelSetup,
   context: SearchContext,
-  findings: readonly FindingName[],
+  findings: readonly ProgressPropertyName[],
 ): Promise<ProgressAnalysis> {
   const cluster = createCluster(setup);
   const label = `${setup.variant.name}, ${setup.scenario.name}`;
@@ -101,7 +105,7 @@ async function searchAndAnalyze(
       throwIfAborted();
       context.progress.note(`${label}: analyzing ${explored.states.toLocaleString("en")} states`);
       const graph = explored.graph && { ...explored.graph, throwIfAborted };
-      return confirmProgressFindings(analyzeProgress({ ...explored, graph }, findings), {
+      return confirmProgressFindings(analyzeProgressProperties({ ...explored, graph }, findings), {
         setup,
         cluster,
         explored,
@@ -112,7 +116,7 @@ async function searchAndAnalyze(
     }
   };
 
-  const explored = await explore(cluster, {
+  const explored = await exploreStateSpace(cluster, {
     properties: [],
     keepsGraph: true,
     exploresAll: true,
@@ -148,10 +152,10 @@ async function searchAndAnalyze(
   return { setup, cluster, explored: { ...explored, stopReason }, progress };
 }
 
-const isUndecided = (name: FindingName, { worst, liveness }: ProgressFindings): boolean =>
+const isUndecided = (name: ProgressPropertyName, { worst, liveness }: ProgressFindings): boolean =>
   worst.some((finding) => finding.name === name && finding.worst === null) ||
   liveness.some((finding) => finding.name === name && finding.verdict === "unknown");
 
-const isRefuted = (name: FindingName, { worst, liveness }: ProgressFindings): boolean =>
+const isRefuted = (name: ProgressPropertyName, { worst, liveness }: ProgressFindings): boolean =>
   worst.some((finding) => finding.name === name && finding.worst === "unbounded") ||
   liveness.some((finding) => finding.name === name && finding.verdict === "violated");

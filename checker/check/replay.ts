@@ -9,11 +9,11 @@ import type { MachineState } from "../../traces/trace/record.ts";
 import type { StepReplayResult } from "../../traces/trace/replay.ts";
 import {
   allMemberLivenessGoals,
-  deadlockReason,
-  threatenedLeaderReason,
-  livenessReasons,
+  timeDeadlockMessage,
+  unstableLeaderMessage,
+  livenessViolationMessages,
 } from "../analysis/progress.ts";
-import { canonicalize, stateKey } from "../explore/successors.ts";
+import { canonicalizeState, globalStateKey } from "../explore/successors.ts";
 import { hasLeaderWithQuorum, isDisruptiveServer } from "../properties/invariants.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { metricUnitNames, findProgressProperty } from "../properties/properties.ts";
@@ -112,11 +112,13 @@ function findUnsupportedClaim(
   const taken = computeEdgeLabels(trace, cluster, states);
   if (trace.violatedAt !== undefined) return `a ${kind} has no single violating step (violatedAt)`;
   const { finding } = property;
-  const claim = isLiveness(finding) ? livenessReasons[finding] : describeUnbounded(finding);
+  const claim = isLiveness(finding)
+    ? livenessViolationMessages[finding]
+    : describeUnbounded(finding);
   if (kind === "witness" && isLiveness(finding)) {
     if (keepsTicking(cluster, states.at(-1) ?? cluster.initial[0]))
       return `it has neither a cycle nor a deadlock, so it shows nothing about ${name}`;
-    const expected = finding === "StableLeaderReachable" ? claim : deadlockReason;
+    const expected = finding === "StableLeaderReachable" ? claim : timeDeadlockMessage;
     return reason === expected ? null : `its reason should be "${expected}"`;
   }
   if (kind === "witness") {
@@ -137,12 +139,12 @@ function findUnsupportedClaim(
       canLeaderChange(cluster, states[loop] ?? cluster.initial[0]));
   if (!isShown) return `nothing in its cycle breaks ${name}`;
   const keepsLeader = finding === "EventuallyStableLeader" && !isRestless(cycle, within);
-  const expected = keepsLeader ? threatenedLeaderReason : claim;
+  const expected = keepsLeader ? unstableLeaderMessage : claim;
   return reason === expected ? null : `its reason should be "${expected}"`;
 }
 
 const isLiveness = (finding: ProgressProperty["finding"]): finding is LivenessPropertyName =>
-  Object.hasOwn(livenessReasons, finding);
+  Object.hasOwn(livenessViolationMessages, finding);
 
 /** Follows one fault-free execution that delivers messages first, and tests whether time keeps passing on it. */
 function keepsTicking(cluster: ClusterTransitionSystem, from: MachineState): boolean {
@@ -220,13 +222,13 @@ const maxStates = 20_000;
 /** Tests whether an election or step-down is reachable without further faults. */
 function canLeaderChange(cluster: ClusterTransitionSystem, from: MachineState): boolean {
   const found = new Set<string>();
-  const open = [canonicalize(cluster, from)];
+  const open = [canonicalizeState(cluster, from)];
   for (let i = 0; i < open.length && i < maxStates; i += 1) {
     for (const { step, edgeLabels: taken } of listEnabledSteps(cluster, open[i] ?? from)) {
       if ((taken & edgeLabelBits.fault) !== 0) continue;
       if ((taken & (edgeLabelBits.election | edgeLabelBits.stepDown)) !== 0) return true;
-      const next = canonicalize(cluster, step.after);
-      const key = stateKey(cluster, next);
+      const next = canonicalizeState(cluster, step.after);
+      const key = globalStateKey(cluster, next);
       if (!found.has(key)) open.push(next);
       found.add(key);
     }

@@ -33,7 +33,7 @@ import { createNamespaceNetwork } from "../drill/netns.ts";
 import { DrillFailure } from "../drill/nemesis.ts";
 import { isOlderThanEtcd34 } from "../drill/servers.ts";
 import type { DrillCluster, EtcdBinary, ServerSettings } from "../drill/servers.ts";
-import { noLimits } from "../explore/explore.ts";
+import { noSearchLimits } from "../explore/explore.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import { runStaleReadDrill } from "./drill-reads.ts";
 import { buildDrillTable, formatDrillReport, listFailedDrillChecks } from "../report/drill.ts";
@@ -226,7 +226,7 @@ async function rowsFor(
       }
       progress.note(`${name}, ${variant}: asking the model`);
       const model = await predictDrillOutcome(fault, setting, {
-        ...createSilentContext(noLimits),
+        ...createSilentContext(noSearchLimits),
         progress,
       });
       const runs = own.flatMap((cluster) => cluster.runs);

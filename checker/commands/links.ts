@@ -189,15 +189,22 @@ function rowOf(
   // Winning an election and remaining leader both require responses from a majority.
   const found =
     able.length === 0
-      ? { worst: null, mean: null, p99: null, never: 1, states: 0, isWhole: true }
+      ? {
+          worst: null,
+          meanTicks: null,
+          p99Ticks: null,
+          neverStableProbability: 1,
+          states: 0,
+          isComplete: true,
+        }
       : computeStabilizationTimes(
           (...sizes) => createCluster(sized(...sizes)),
           electionTick,
           maxStates,
         );
-  const isLasting = found.never === 0;
-  const isArgued = isLasting && !found.isWhole;
-  const isOpen = isLasting && (found.worst === null || (!found.isWhole && !isArgued));
+  const isLasting = found.neverStableProbability === 0;
+  const isArgued = isLasting && !found.isComplete;
+  const isOpen = isLasting && (found.worst === null || (!found.isComplete && !isArgued));
   const outcome = !isLasting ? "never" : found.worst === 0 ? "undisturbed" : "settles";
   const numbersOf = broken.map((link) => link.split(/--|->/).map(Number));
   return {
@@ -209,8 +216,8 @@ function rowOf(
       .filter((number) => number !== leader)
       .map((number) => nameOf(number - 1)),
     worst: found.worst,
-    meanTicks: found.mean,
-    p99Ticks: found.p99,
+    meanTicks: found.meanTicks,
+    p99Ticks: found.p99Ticks,
     states: found.states,
     stopReason: isOpen ? "states" : null,
     ...(isArgued && !isOpen ? { isArgued } : {}),

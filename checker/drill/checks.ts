@@ -11,7 +11,7 @@ import type {
 } from "../../traces/schema/drill.ts";
 import { readHistory } from "../../traces/logs/ingest/read-files.ts";
 import { validateHistory, rankLikelyVariants } from "../validate/validate.ts";
-import { canKeepInitialLeader, analyzeProgress } from "../analysis/progress.ts";
+import { canKeepInitialLeader, analyzeProgressProperties } from "../analysis/progress.ts";
 import type { ClusterSearchResult } from "../analysis/progress.ts";
 import { evaluateInvariants } from "../check/evaluate.ts";
 import { computeOdds } from "../check/odds.ts";
@@ -94,7 +94,7 @@ export async function predictDrillOutcome(
 function createWorstCaseLookup(
   explored: ClusterSearchResult,
 ): (name: WorstCaseMetric) => DrillPrediction["ticksMax"] {
-  const { worst } = analyzeProgress(explored);
+  const { worst } = analyzeProgressProperties(explored);
   return (asked) => worst.find(({ name }) => name === asked)?.worst ?? null;
 }
 

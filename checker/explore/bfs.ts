@@ -4,14 +4,14 @@
  */
 
 import { ChunkedArray } from "./chunked-array.ts";
-import { GraphBuilder } from "./graph.ts";
-import { KernelHost, IdOverflowError } from "./kernel-host.ts";
+import { StateGraphBuilder } from "./graph.ts";
+import { WasmKernelHost, IdOverflowError } from "./kernel-host.ts";
 import * as at from "./kernel/layout.ts";
-import { loadKernel } from "./load-kernel.ts";
-import type { Kernel } from "./load-kernel.ts";
-import { chooseStateBitLayout, maxIdBits } from "./packing.ts";
+import { instantiateWasmKernel } from "./load-kernel.ts";
+import type { WasmKernelExports } from "./load-kernel.ts";
+import { chooseStateBitLayout, maxInternedIdBits } from "./packing.ts";
 import type { StateBitLayout } from "./packing.ts";
-import type { Property, TransitionSystem, GlobalState } from "./system.ts";
+import type { InvariantProperty, TransitionSystem, GlobalState } from "./system.ts";
 
 /** The first step that violates a property, or leads to a state that does. */
 export interface FoundViolation<LocalState, Shared> {
@@ -35,7 +35,7 @@ export class BreadthFirstSearch<
   SharedObservation,
 > {
   readonly host;
-  readonly edges: GraphBuilder | null;
+  readonly edges: StateGraphBuilder | null;
   readonly violations: (FoundViolation<LocalState, Shared> | null)[];
   transitions = 0;
   /** The depth of the deepest state found. */
@@ -50,7 +50,7 @@ export class BreadthFirstSearch<
   readonly #parents = new ChunkedArray(1);
   #states: ChunkedArray;
   #layout: StateBitLayout;
-  #kernel: Kernel;
+  #kernel: WasmKernelExports;
   #levelStart = 0;
   #levelEnd = 0;
   #hostCallsInBatch = 0;
@@ -66,7 +66,7 @@ export class BreadthFirstSearch<
       Observation,
       SharedObservation
     >,
-    properties: readonly Property<Observation, SharedObservation>[],
+    properties: readonly InvariantProperty<Observation, SharedObservation>[],
     keepsGraph: boolean,
     maxCacheSlots?: number,
   ) {
@@ -75,8 +75,8 @@ export class BreadthFirstSearch<
       throw new Error(`more slots than a search has room for: ${system.processCount}`);
     this.#system = system;
     this.#maxCacheSlots = maxCacheSlots;
-    this.host = new KernelHost(system, properties, layout);
-    this.edges = keepsGraph ? new GraphBuilder() : null;
+    this.host = new WasmKernelHost(system, properties, layout);
+    this.edges = keepsGraph ? new StateGraphBuilder() : null;
     this.violations = properties.map(() => null);
     this.#layout = layout;
     this.#states = new ChunkedArray(2 * layout.words);
@@ -183,7 +183,7 @@ export class BreadthFirstSearch<
   }
 
   #recoverFromOverflow({ of }: IdOverflowError, sources: number): void {
-    const partBits = Math.min(this.#layout.partBits, maxIdBits) + Number(of === "part");
+    const partBits = Math.min(this.#layout.partBits, maxInternedIdBits) + Number(of === "part");
     const sharedBits = this.#layout.sharedBits + Number(of === "shared");
     const wider =
       of === "rules" ? null : chooseStateBitLayout(this.#system.processCount, partBits, sharedBits);
@@ -253,8 +253,8 @@ export class BreadthFirstSearch<
     this.#parents.append(parents);
   }
 
-  #startKernel({ words, partBits, sharedShift, sharedBits }: StateBitLayout): Kernel {
-    const kernel = loadKernel(words, this.host.memory, {
+  #startKernel({ words, partBits, sharedShift, sharedBits }: StateBitLayout): WasmKernelExports {
+    const kernel = instantiateWasmKernel(words, this.host.memory, {
       answer: (question, a, b) => {
         this.#hostCallsInBatch += 1;
         return this.host.answer(question, a, b);

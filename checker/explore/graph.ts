@@ -12,7 +12,7 @@ export interface StateGraph {
   readonly throwIfAborted?: () => void;
 }
 
-export class GraphBuilder {
+export class StateGraphBuilder {
   #count = 0;
   #sources = 0;
   #starts = new Int32Array(2 ** 10);

@@ -7,7 +7,12 @@
 import { Interner } from "./interner.ts";
 import * as at from "./kernel/layout.ts";
 import type { StateBitLayout } from "./packing.ts";
-import type { Property, Relabelling, TransitionSystem, GlobalState } from "./system.ts";
+import type {
+  InvariantProperty,
+  StateRelabelling,
+  TransitionSystem,
+  GlobalState,
+} from "./system.ts";
 
 /** Thrown when there are more distinct values of a kind than the state layout has ids for. */
 export class IdOverflowError extends Error {
@@ -29,7 +34,7 @@ interface Counted {
   readonly refused: readonly string[];
 }
 
-export class KernelHost<
+export class WasmKernelHost<
   LocalState,
   Shared,
   Action,
@@ -62,14 +67,14 @@ export class KernelHost<
     Observation,
     SharedObservation
   >;
-  readonly #properties: readonly Property<Observation, SharedObservation>[];
+  readonly #properties: readonly InvariantProperty<Observation, SharedObservation>[];
   readonly #slotOf: number[] = [-1];
   readonly #messages: Interner<Message>;
   readonly #demands: Interner<SharedEffect>;
   readonly #signatures = new Interner<string>((signature) => signature);
   readonly #seen = new Interner<Observation>((seen) => JSON.stringify(seen));
   readonly #sharedSeen = new Interner<SharedObservation>((seen) => JSON.stringify(seen));
-  readonly #relabellings: Interner<Relabelling<LocalState, Shared>>;
+  readonly #relabellings: Interner<StateRelabelling<LocalState, Shared>>;
   readonly #tuples = new TupleTable();
   /** Corrections for batches that were counted but discarded. */
   readonly #corrections: ActionCounts = { actions: {}, refusals: {} };
@@ -86,7 +91,7 @@ export class KernelHost<
       Observation,
       SharedObservation
     >,
-    properties: readonly Property<Observation, SharedObservation>[],
+    properties: readonly InvariantProperty<Observation, SharedObservation>[],
     layout: StateBitLayout,
   ) {
     if (system.processCount > at.maxProcesses)
@@ -115,7 +120,7 @@ export class KernelHost<
     this.shareds = new Interner(system.sharedKey, onShared, [undefined]);
     this.#messages = new Interner(system.messageKey);
     this.#demands = new Interner(system.sharedEffectKey, undefined, [undefined]);
-    const onRelabelling = (id: number, relabelling: Relabelling<LocalState, Shared>): void =>
+    const onRelabelling = (id: number, relabelling: StateRelabelling<LocalState, Shared>): void =>
       this.#record(id, relabelling);
     this.#relabellings = new Interner(({ key }) => key, onRelabelling, [undefined]);
   }
@@ -288,7 +293,7 @@ export class KernelHost<
     return this.#relabellings.idOf(relabelling);
   }
 
-  #record(id: number, { hit, processIndexes, other }: Relabelling<LocalState, Shared>): void {
+  #record(id: number, { hit, processIndexes, other }: StateRelabelling<LocalState, Shared>): void {
     if (id >= at.maxRelabellings) throw new IdOverflowError("rules");
     const places = this.localStates.map(
       (_, processIndex) => processIndexes?.[processIndex] ?? processIndex,
@@ -300,7 +305,7 @@ export class KernelHost<
       this.words[record + at.relabellingOtherOffset / 4] = this.#relabellings.idOf(other);
   }
 
-  #relabelled(id: number, { apply, processIndexes }: Relabelling<LocalState, Shared>): number {
+  #relabelled(id: number, { apply, processIndexes }: StateRelabelling<LocalState, Shared>): number {
     const processIndex = this.#slotOf[id] ?? 0;
     return this.#interner(processIndexes?.[processIndex] ?? processIndex).idOf(
       apply(processIndex, this.#interner(processIndex).valueOf(id)),

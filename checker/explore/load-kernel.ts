@@ -4,7 +4,7 @@ import { inflateSync, strFromU8 } from "fflate";
 
 import { compressedModules } from "./kernel/wasm.generated.ts";
 
-export interface Kernel {
+export interface WasmKernelExports {
   readonly packAs: (partBits: number, sharedShift: number, sharedBits: number) => void;
   readonly start: (
     processCount: number,
@@ -33,11 +33,16 @@ type KernelImports = Record<"answer" | "violation", (a: number, b: number, c: nu
 let modules: readonly WebAssembly.Module[] | undefined;
 
 /** Creates a kernel for packed states of `words` 64-bit words. */
-export function loadKernel(words: number, memory: WebAssembly.Memory, host: KernelImports): Kernel {
+export function instantiateWasmKernel(
+  words: number,
+  memory: WebAssembly.Memory,
+  host: KernelImports,
+): WasmKernelExports {
   modules ??= compileModules();
   const module = modules[words - 1];
   if (module === undefined) throw new Error(`no kernel for states of ${words} words`);
-  return new WebAssembly.Instance(module, { host, env: { memory } }).exports as unknown as Kernel;
+  return new WebAssembly.Instance(module, { host, env: { memory } })
+    .exports as unknown as WasmKernelExports;
 }
 
 function compileModules(): readonly WebAssembly.Module[] {

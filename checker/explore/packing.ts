@@ -10,7 +10,7 @@ export interface StateBitLayout {
 }
 
 const maxIdsPerWord = 4;
-export const maxIdBits = 22;
+export const maxInternedIdBits = 22;
 
 /**
  * Returns the smallest layout with at least the given id widths, or null if none fits the kernel.
@@ -25,9 +25,9 @@ export function chooseStateBitLayout(
     const last = processCount - (words - 1) * perWord;
     const room = last === perWord ? 64 - sharedBits : 64;
     const bits = Math.floor(room / perWord);
-    const left = Math.min(64 - last * bits, maxIdBits);
+    const left = Math.min(64 - last * bits, maxInternedIdBits);
     if (words > at.maxWords) return null;
-    if (Math.min(bits, maxIdBits) < partBits || left < sharedBits) continue;
+    if (Math.min(bits, maxInternedIdBits) < partBits || left < sharedBits) continue;
     return { words, partBits: bits, sharedShift: last * bits, sharedBits: left };
   }
   return null;

@@ -1,16 +1,21 @@
 /** A straightforward successor function, without packing or caching, for building traces. */
 
-import type { Transition, Relabelling, TransitionSystem, GlobalState } from "./system.ts";
+import type {
+  ProcessTransition,
+  StateRelabelling,
+  TransitionSystem,
+  GlobalState,
+} from "./system.ts";
 
 export interface SuccessorStep<LocalState, Shared, Action, Message, SharedEffect> {
   readonly processIndex: number;
-  readonly transition: Transition<LocalState, Action, Message, SharedEffect>;
+  readonly transition: ProcessTransition<LocalState, Action, Message, SharedEffect>;
   readonly edgeLabels: number;
   /** The target state, not canonicalized. */
   readonly after: GlobalState<LocalState, Shared>;
 }
 
-export interface Successors<LocalState, Shared, Action, Message, SharedEffect> {
+export interface StateSuccessors<LocalState, Shared, Action, Message, SharedEffect> {
   readonly steps: readonly SuccessorStep<LocalState, Shared, Action, Message, SharedEffect>[];
   /** One bound name for each step that a bound prevented. */
   readonly refused: readonly string[];
@@ -36,7 +41,7 @@ export function computeSuccessors<
     SharedObservation
   >,
   state: GlobalState<LocalState, Shared>,
-): Successors<LocalState, Shared, Action, Message, SharedEffect> {
+): StateSuccessors<LocalState, Shared, Action, Message, SharedEffect> {
   const refused: string[] = [];
   const steps = state.localStates.flatMap((localState, processIndex) => {
     const offered = system.transitions(processIndex, localState);
@@ -69,7 +74,7 @@ export function applyTransition<
   >,
   state: GlobalState<LocalState, Shared>,
   processIndex: number,
-  transition: Transition<LocalState, Action, Message, SharedEffect>,
+  transition: ProcessTransition<LocalState, Action, Message, SharedEffect>,
   refused: string[],
 ): readonly SuccessorStep<LocalState, Shared, Action, Message, SharedEffect>[] {
   const moved = {
@@ -159,7 +164,7 @@ function afterMessage<
 }
 
 /** Returns the canonical form of a state; the state itself if the system has none. */
-export const canonicalize = <
+export const canonicalizeState = <
   LocalState,
   Shared,
   Action,
@@ -216,7 +221,7 @@ export function listCanonicalForms<
 
 export function applyRelabelling<LocalState, Shared>(
   { localStates, shared }: GlobalState<LocalState, Shared>,
-  { apply, processIndexes, applyShared }: Relabelling<LocalState, Shared>,
+  { apply, processIndexes, applyShared }: StateRelabelling<LocalState, Shared>,
 ): GlobalState<LocalState, Shared> {
   const applied = localStates.map((localState, processIndex) => apply(processIndex, localState));
   const placed = applied.slice();
@@ -227,7 +232,7 @@ export function applyRelabelling<LocalState, Shared>(
 }
 
 /** Two states are equal exactly when their keys are. */
-export function stateKey<
+export function globalStateKey<
   LocalState,
   Shared,
   Action,

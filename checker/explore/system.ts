@@ -29,7 +29,7 @@ export interface TransitionSystem<
     localState: LocalState,
   ) => EnabledTransitions<LocalState, Action, Message, SharedEffect>;
   /** Returns the shared state after an effect, or the bound that forbids it. */
-  readonly guard: (shared: Shared, sharedEffect: SharedEffect) => GuardResult<Shared>;
+  readonly guard: (shared: Shared, sharedEffect: SharedEffect) => TransitionGuardResult<Shared>;
   /**
    * Returns the part of the shared state that `receive` depends on, as an integer from 0 to 255.
    */
@@ -40,9 +40,9 @@ export interface TransitionSystem<
     localState: LocalState,
     message: Message,
     view: number,
-  ) => ReceiveResult<LocalState, SharedEffect>;
+  ) => MessageReceiveResult<LocalState, SharedEffect>;
   /** Maps equivalent states to one representative. Null disables this. */
-  readonly canonical: Canonicalizer<LocalState, Shared> | null;
+  readonly canonical: StateCanonicalizer<LocalState, Shared> | null;
   /** Returns what properties can see of a local state. They run once per distinct observation. */
   readonly observe: (processIndex: number, localState: LocalState) => Observation;
   readonly observeShared: (shared: Shared) => SharedObservation;
@@ -58,7 +58,7 @@ export interface GlobalState<LocalState, Shared> {
 }
 
 export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
-  readonly transitions: readonly Transition<LocalState, Action, Message, SharedEffect>[];
+  readonly transitions: readonly ProcessTransition<LocalState, Action, Message, SharedEffect>[];
   /**
    * The index of a transition that is an ample set by itself, or null. It is invisible to
    * properties and commutes with every step that can precede it, so the search takes it alone.
@@ -68,7 +68,7 @@ export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
   readonly refused: readonly string[];
 }
 
-export interface Transition<LocalState, Action, Message, SharedEffect> {
+export interface ProcessTransition<LocalState, Action, Message, SharedEffect> {
   readonly action: Action;
   /** One of `actionKinds`. */
   readonly kind: string;
@@ -88,11 +88,11 @@ export interface AddressedMessage<Message> {
 }
 
 /** The result of a guard. Its `edgeLabels` are added to those of the transition. */
-export type GuardResult<Shared> =
+export type TransitionGuardResult<Shared> =
   | { readonly shared: Shared; readonly edgeLabels: number; readonly refusedBy: null }
   | { readonly shared: null; readonly refusedBy: string };
 
-export interface ReceiveResult<LocalState, SharedEffect> {
+export interface MessageReceiveResult<LocalState, SharedEffect> {
   /** Each outcome is a successor. Its shared effect, if any, is passed to `guard`. */
   readonly outcomes: readonly {
     readonly localState: LocalState;
@@ -106,19 +106,21 @@ export interface ReceiveResult<LocalState, SharedEffect> {
  * Chooses one representative of the states that differ only by a relabelling, from the signatures
  * of their local states.
  */
-export interface Canonicalizer<LocalState, Shared = unknown> {
+export interface StateCanonicalizer<LocalState, Shared = unknown> {
   /** Serializes everything in a local state that the relabelling depends on. */
   readonly signature: (processIndex: number, localState: LocalState) => string;
   /** Returns the relabelling to the canonical form, or null if the state is canonical. */
-  readonly relabelling: (signatures: readonly string[]) => Relabelling<LocalState, Shared> | null;
+  readonly relabelling: (
+    signatures: readonly string[],
+  ) => StateRelabelling<LocalState, Shared> | null;
   /**
    * All process permutations except the identity. They preserve the set of signatures, and are used
    * only to concretize paths.
    */
-  readonly symmetries?: readonly Relabelling<LocalState, Shared>[];
+  readonly symmetries?: readonly StateRelabelling<LocalState, Shared>[];
 }
 
-export interface Relabelling<LocalState, Shared = unknown> {
+export interface StateRelabelling<LocalState, Shared = unknown> {
   /** Two relabellings are equal exactly when their keys are. */
   readonly key: string;
   readonly apply: (processIndex: number, localState: LocalState) => LocalState;
@@ -129,13 +131,13 @@ export interface Relabelling<LocalState, Shared = unknown> {
   /**
    * If the canonical form is ambiguous, the relabelling to the second candidate. Both are explored.
    */
-  readonly other?: Relabelling<LocalState, Shared>;
+  readonly other?: StateRelabelling<LocalState, Shared>;
   /** Relabels the shared state. If absent, it is unchanged. */
   readonly applyShared?: (shared: Shared) => Shared;
 }
 
 /** A property of states and steps. It sees only what the system lets it observe. */
-export interface Property<Observation, SharedObservation> {
+export interface InvariantProperty<Observation, SharedObservation> {
   readonly name: string;
   readonly description: string;
   readonly source: string;

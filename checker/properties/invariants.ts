@@ -4,14 +4,17 @@
  */
 
 import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
-import type { Property } from "../explore/system.ts";
+import type { InvariantProperty } from "../explore/system.ts";
 import type { RaftLog } from "../../model/raft/node.ts";
 import type { Member, MemberObservation } from "../../model/cluster/member.ts";
 
 /** What an invariant observes. This decides which reductions are sound for it; its name is only a label. */
 export type InvariantKind = "safety" | "reads" | "counter" | "user";
 
-export interface ClusterInvariant extends Property<MemberObservation, EnvironmentObservation> {
+export interface ClusterInvariant extends InvariantProperty<
+  MemberObservation,
+  EnvironmentObservation
+> {
   readonly kind: InvariantKind;
   /** For a counter: the events that the environment must count, and how many are allowed. */
   readonly bound?: { readonly counter: "campaigns" | "stepDowns"; readonly max: number };

@@ -2,7 +2,7 @@
 
 import { parentPort, workerData } from "node:worker_threads";
 
-import { noLimits } from "../explore/explore.ts";
+import { noSearchLimits } from "../explore/explore.ts";
 import { formatProgress, createSilentContext } from "../check/search-context.ts";
 import { runJob } from "./jobs.ts";
 import type { Job } from "./jobs.ts";
@@ -11,7 +11,7 @@ import type { ThreadData } from "./threads.ts";
 const { interrupted, ...options } = workerData as ThreadData;
 const note = (text: string): void => parentPort?.postMessage(text);
 const run = {
-  ...createSilentContext(noLimits),
+  ...createSilentContext(noSearchLimits),
   progress: {
     note,
     say: () => undefined,

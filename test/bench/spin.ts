@@ -9,15 +9,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { explore, noLimits } from "../../checker/explore/explore.ts";
-import type { Property } from "../../checker/explore/system.ts";
+import { exploreStateSpace, noSearchLimits } from "../../checker/explore/explore.ts";
+import type { InvariantProperty } from "../../checker/explore/system.ts";
 import {
-  boundsOf,
-  knownCounts,
-  knownParameters,
+  parseRejoinTBounds,
+  rejoinTReferenceCounts,
+  rejoinTInstanceNames,
 } from "../checker/searches/toys/rejoin-t-counts.ts";
-import type { Parameters } from "../checker/searches/toys/rejoin-t-counts.ts";
-import { rejoinT } from "../checker/searches/toys/rejoin-t.ts";
+import type { RejoinTInstanceName } from "../checker/searches/toys/rejoin-t-counts.ts";
+import { createRejoinTSystem } from "../checker/searches/toys/rejoin-t.ts";
 
 interface Run {
   readonly states: number;
@@ -27,7 +27,10 @@ interface Run {
 }
 
 /** Spin's model checks it in every state, so ours has the same to do. */
-const oneLeaderPerTerm: Property<{ readonly role: string; readonly term: number }, unknown> = {
+const oneLeaderPerTerm: InvariantProperty<
+  { readonly role: string; readonly term: number },
+  unknown
+> = {
   name: "ElectionSafety",
   description: "At most one node leads in any one term.",
   source: "Raft §5.2, Figure 3",
@@ -39,23 +42,26 @@ const oneLeaderPerTerm: Property<{ readonly role: string; readonly term: number 
   relevant: ({ localStates }) => localStates.some(({ role }) => role === "leader"),
 };
 
-async function ourRun(parameters: Parameters): Promise<Run> {
+async function ourRun(parameters: RejoinTInstanceName): Promise<Run> {
   const before = process.cpuUsage();
-  const { states, transitions, bytes } = await explore(rejoinT(boundsOf(parameters)), {
-    properties: [oneLeaderPerTerm],
-    limits: noLimits,
-    keepsGraph: false,
-    exploresAll: true,
-    nowMs: () => performance.now(),
-    isInterrupted: () => false,
-    onProgress: () => undefined,
-  });
+  const { states, transitions, bytes } = await exploreStateSpace(
+    createRejoinTSystem(parseRejoinTBounds(parameters)),
+    {
+      properties: [oneLeaderPerTerm],
+      limits: noSearchLimits,
+      keepsGraph: false,
+      exploresAll: true,
+      nowMs: () => performance.now(),
+      isInterrupted: () => false,
+      onProgress: () => undefined,
+    },
+  );
   const { user, system } = process.cpuUsage(before);
   return { states, transitions, cpuSeconds: (user + system) / 1e6, bytesPerState: bytes / states };
 }
 
 /** In a process of its own, which has compiled nothing yet. */
-function ours(parameters: Parameters): Run {
+function ours(parameters: RejoinTInstanceName): Run {
   const command = ["--import", "tsx", fileURLToPath(import.meta.url), parameters, "--one"];
   return JSON.parse(ran(process.execPath, command, process.cwd()).stdout) as Run;
 }
@@ -72,9 +78,9 @@ function ran(
 }
 
 /** Exact, depth first, its steps in embedded C: Spin at its fastest. */
-function buildSpin(parameters: Parameters, folder: string): void {
+function buildSpin(parameters: RejoinTInstanceName, folder: string): void {
   cpSync(fileURLToPath(new URL("./peers/", import.meta.url)), folder, { recursive: true });
-  const { electionTick, termMax, capacity, inFlightMax } = boundsOf(parameters);
+  const { electionTick, termMax, capacity, inFlightMax } = parseRejoinTBounds(parameters);
   const model = [
     `-DET=${electionTick}`,
     `-DTMAX=${termMax}`,
@@ -87,8 +93,8 @@ function buildSpin(parameters: Parameters, folder: string): void {
 }
 
 /** Its own start counts as one state and two transitions. */
-function spin(parameters: Parameters, folder: string): Run {
-  const tableBits = Math.ceil(Math.log2(knownCounts[parameters].states)) + 1;
+function spin(parameters: RejoinTInstanceName, folder: string): Run {
+  const tableBits = Math.ceil(Math.log2(rejoinTReferenceCounts[parameters].states)) + 1;
   const { stdout, stderr } = ran(
     "bash",
     ["-c", `time -p ./pan -E -m100000 -w${tableBits}`],
@@ -104,11 +110,11 @@ function spin(parameters: Parameters, folder: string): Run {
   };
 }
 
-function compare(parameters: Parameters): void {
+function compare(parameters: RejoinTInstanceName): void {
   const folder = mkdtempSync(join(tmpdir(), "quorate-bench-"));
   try {
     buildSpin(parameters, folder);
-    const { states, transitions } = knownCounts[parameters];
+    const { states, transitions } = rejoinTReferenceCounts[parameters];
     const runs = { quorate: ours(parameters), Spin: spin(parameters, folder) };
     console.log(`REJOIN-T: ${states} states, ${transitions} transitions`);
     for (const [name, run] of Object.entries(runs)) {
@@ -124,8 +130,8 @@ function compare(parameters: Parameters): void {
 }
 
 const asked = process.argv[2] ?? "2 3 1 6";
-const parameters = knownParameters.find((one) => one === asked);
+const parameters = rejoinTInstanceNames.find((one) => one === asked);
 if (parameters === undefined)
-  throw new Error(`"${asked}" is not known. Known: ${knownParameters.join("; ")}`);
+  throw new Error(`"${asked}" is not known. Known: ${rejoinTInstanceNames.join("; ")}`);
 if (process.argv.includes("--one")) console.log(JSON.stringify(await ourRun(parameters)));
 else compare(parameters);

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noLimits } from "../../checker/explore/explore.ts";
-import { canonicalize, stateKey } from "../../checker/explore/successors.ts";
-import { reducedSuccessors } from "../checker/searches/plain-search.ts";
-import type { Property } from "../../checker/explore/system.ts";
+import { noSearchLimits } from "../../checker/explore/explore.ts";
+import { canonicalizeState, globalStateKey } from "../../checker/explore/successors.ts";
+import { computeReducedSuccessors } from "../checker/searches/naive-search.ts";
+import type { InvariantProperty } from "../../checker/explore/system.ts";
 import { findInvariant, safetyProperties } from "../../checker/properties/properties.ts";
 import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
 import type { ModelSetup } from "../../checker/check/setup.ts";
@@ -16,10 +16,10 @@ import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
 import type { MemberObservation } from "../../model/cluster/member.ts";
-import { exploring } from "../checker/searches/exploring.ts";
+import { exploreWithTestDefaults } from "../checker/searches/search-helpers.ts";
 import { isSlowSuite, slowTest } from "../support/suite.ts";
 
-type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
+type ClusterProperty = InvariantProperty<MemberObservation, EnvironmentObservation>;
 type State = ClusterTransitionSystem["initial"][number];
 
 function named(name: string): ClusterProperty {
@@ -37,12 +37,13 @@ const withoutBug = (question: ModelSetup): ModelSetup => ({
   variant: { ...question.variant, rules: { ...question.variant.rules, bug: null } },
 });
 
-const upTo = (maxStates: number) => ({ ...noLimits, maxStates });
+const upTo = (maxStates: number) => ({ ...noSearchLimits, maxStates });
 
 /** The steps of the plain search from one state to another. */
 const stepsBetween = (system: ClusterTransitionSystem, from: State, to: State) =>
-  reducedSuccessors(system, from).steps.filter(
-    ({ after }) => stateKey(system, canonicalize(system, after)) === stateKey(system, to),
+  computeReducedSuccessors(system, from).steps.filter(
+    ({ after }) =>
+      globalStateKey(system, canonicalizeState(system, after)) === globalStateKey(system, to),
   );
 
 /** Checks a counterexample by the plain search: all are steps, and the last breaks the property. */
@@ -79,7 +80,7 @@ for (const mutant of mutantVariants) {
       const property = named(mutant.caughtBy);
       const system = createCluster(question);
       const limits = upTo(1_000_000);
-      const explored = await exploring(system, {
+      const explored = await exploreWithTestDefaults(system, {
         properties: [property],
         limits,
         exploresAll: false,
@@ -92,7 +93,7 @@ for (const mutant of mutantVariants) {
       assertBreaks(system, property, path);
       context.diagnostic(`${violation.depth} steps, ${explored.states} states`);
 
-      const sound = await exploring(createCluster(withoutBug(question)), {
+      const sound = await exploreWithTestDefaults(createCluster(withoutBug(question)), {
         properties: [property],
         limits: upTo(
           isSlowSuite
@@ -131,7 +132,10 @@ for (const variant of asked) {
         resolveSetup(variant.name, { scenario, budgets: {}, searchConfig: {} }),
       );
       const limits = upTo(isSlowSuite ? 8_000 : 1_500);
-      const explored = await exploring(system, { properties: safetyProperties, limits });
+      const explored = await exploreWithTestDefaults(system, {
+        properties: safetyProperties,
+        limits,
+      });
       safetyProperties.forEach(({ name }, i) => {
         assert.equal(explored.violations[i], null, `${scenario}: ${name}`);
         if ((explored.relevant[i] ?? 0) > 0) idle.delete(name);

@@ -8,7 +8,7 @@ import { etcdVariants } from "../../model/cluster/variants.ts";
 import type { Comparison } from "../../traces/schema/documents.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { quorate } from "../checker/commands/in-process.ts";
-import { writeReductions } from "../checker/searches/reductions-figure.ts";
+import { writeGoldenReductionSavings } from "../checker/searches/reduction-savings.ts";
 
 export const repositoryRoot = join(fileURLToPath(new URL(".", import.meta.url)), "../..");
 const golden = (name: string): string => join(repositoryRoot, "test", "golden", `${name}.json`);
@@ -68,7 +68,7 @@ async function main(names: readonly string[]): Promise<void> {
       `${JSON.stringify(await computeGoldenComparison(figure), null, 1)}\n`,
     );
   }
-  if (names.length === 0 || names.includes("reductions")) await writeReductions();
+  if (names.length === 0 || names.includes("reductions")) await writeGoldenReductionSavings();
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) await main(process.argv.slice(2));

@@ -345,7 +345,7 @@ const linksRow = Type.Object(
     /** "states" if the state limit was reached before the worst case was known, otherwise null. */
     stopReason: nullableTextSchema,
     /**
-     * True if the outcome follows from an argument in checker/analysis/odds instead of a complete
+     * True if the outcome follows from an argument in checker/analysis/markov instead of a complete
      * search.
      */
     isArgued: optional(Type.Boolean()),

@@ -4,7 +4,7 @@ import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { Interner } from "../../explore/interner.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
-import { findStatesReaching } from "./distribution.ts";
+import { flagStatesReachingTargets } from "./distribution.ts";
 import type { MarkovChain, MarkovTransition } from "./distribution.ts";
 import { connectRestartedMembers, tickAndDeliverAll } from "./schedule.ts";
 import type { TickOutcome } from "./schedule.ts";
@@ -12,9 +12,9 @@ import { memoizeByObject } from "../../../model/memoize.ts";
 
 export interface MarkovChainBuilder {
   /** Builds the chain for one tick order. `isCut` is set if the state limit truncated it. */
-  readonly chain: (order: readonly number[]) => MarkovChain & { readonly isCut: boolean };
+  readonly build: (order: readonly number[]) => MarkovChain & { readonly isTruncated: boolean };
   /** Returns the bounds that canonicalization hit. If there are any, probabilities are inexact. */
-  readonly hits: () => readonly string[];
+  readonly boundHits: () => readonly string[];
 }
 
 /** Creates a builder that shares tick outcomes between orders and limits the size of each chain. */
@@ -49,8 +49,8 @@ export function createMarkovChainBuilder(
     );
   const hasLeader = (state: number): boolean => hasLeaderWithQuorum(states.membersOf(state));
   return {
-    chain: (order) => chainFrom(initial, maxStates, hasLeader, (state) => roundFrom(state, order)),
-    hits: states.hits,
+    build: (order) => chainFrom(initial, maxStates, hasLeader, (state) => roundFrom(state, order)),
+    boundHits: states.hits,
   };
 }
 
@@ -97,7 +97,7 @@ function chainFrom(
   maxStates: number,
   hasLeader: (state: number) => boolean,
   roundFrom: (state: number) => readonly MarkovTransition[],
-): ReturnType<MarkovChainBuilder["chain"]> {
+): ReturnType<MarkovChainBuilder["build"]> {
   const positions = new Map([[initial, 0]]);
   const states = [initial];
   const positionOf = (state: number): number => {
@@ -116,8 +116,8 @@ function chainFrom(
     const isDisturbed = leaving.some(({ elections, stepDowns }) => elections + stepDowns > 0);
     return leaving.length === 0 || isDisturbed || !hasLeader(states[i] ?? initial);
   });
-  const isGoal = findStatesReaching(transitions, isUnsettled).map((reaches) => !reaches);
-  return { initial: 0, transitions, isGoal, isCut: states.length > maxStates };
+  const isGoal = flagStatesReachingTargets(transitions, isUnsettled).map((reaches) => !reaches);
+  return { initial: 0, transitions, isGoal, isTruncated: states.length > maxStates };
 }
 
 export interface CanonicalStateTable {

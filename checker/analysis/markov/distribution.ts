@@ -68,7 +68,7 @@ export function computeQuantileTicks(
 }
 
 /** Returns the tail probability, including executions that never terminate or were truncated. */
-export const probabilityOfAtLeast = (
+export const computeTailProbability = (
   { pairs, neverStableProbability, truncatedProbability }: TickDistribution,
   least: number,
 ): number =>
@@ -90,7 +90,7 @@ export const secondsToTicks = (seconds: number, tickMs: number): number =>
  * timeouts grow with the election timeout, and so do the times that they add up to. The finer the
  * ticks, the better this fits.
  */
-export function scaleDistribution(
+export function scaleDistributionToTimeout(
   found: LastElectionDistribution,
   from: number,
   to: number,
@@ -112,7 +112,7 @@ export function scaleDistribution(
 }
 
 /** Returns the relative difference of two means. */
-export function relativeMeanError(
+export function computeRelativeMeanError(
   a: LastElectionDistribution,
   b: LastElectionDistribution,
 ): number {
@@ -273,7 +273,7 @@ function computeNoElectionProbabilities(
 /** Flags the states that reach neither a goal nor an unexplored state. */
 function findTrapStates({ transitions, isGoal }: MarkovChain): readonly boolean[] {
   const ends = transitions.map((leaving, state) => isGoal[state] === true || leaving.length === 0);
-  return findStatesReaching(transitions, ends).map((reaches) => !reaches);
+  return flagStatesReachingTargets(transitions, ends).map((reaches) => !reaches);
 }
 
 function assertTotalProbability(found: LastElectionDistribution): LastElectionDistribution {
@@ -284,7 +284,7 @@ function assertTotalProbability(found: LastElectionDistribution): LastElectionDi
 }
 
 /** Flags the states that are marked or reach a marked state. */
-export function findStatesReaching(
+export function flagStatesReachingTargets(
   successors: readonly (readonly { readonly to: number }[])[],
   isMarked: readonly boolean[],
 ): readonly boolean[] {

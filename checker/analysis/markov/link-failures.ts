@@ -4,19 +4,23 @@
  */
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import { findWorstCase } from "../worst-case.ts";
+import { findWorstCasePath } from "../worst-case.ts";
 import { flagBackwardReachable, flagStatesWithEdge, findSccsCached } from "../scc.ts";
 import {
   RandomTickOrderExplorer,
   stableStateId,
   createTickTransitionTable,
 } from "./random-tick-order.ts";
-import type { StabilityPredicate, TickRoundGraph, WeightedTimers } from "./random-tick-order.ts";
+import type {
+  StabilityPredicate,
+  TickRoundGraph,
+  TimersWithProbability,
+} from "./random-tick-order.ts";
 import { computeMeanTicks, computeQuantileTicks } from "./distribution.ts";
 import type { TickDistribution } from "./distribution.ts";
 import { canDeliverBetween, createTimerAbstraction, electionTimerOf } from "./timer-abstraction.ts";
 import type { ClusterFactory, ElectionTimer } from "./timer-abstraction.ts";
-import { isFullyExplored } from "../paths.ts";
+import { isGraphFullyExplored } from "../paths.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
@@ -25,13 +29,13 @@ export interface StabilizationTimes {
   /** The worst-case number of rounds until the last election, or null if unknown. */
   readonly worst: number | "unbounded" | null;
   /** The mean and the 99th percentile. They are null if unknown or infinite. */
-  readonly mean: number | null;
-  readonly p99: number | null;
+  readonly meanTicks: number | null;
+  readonly p99Ticks: number | null;
   /** The probability of never stabilizing. */
-  readonly never: number;
+  readonly neverStableProbability: number;
   readonly states: number;
   /** Whether the search was complete. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
 }
 
 /** The state limit for estimating the mean when the worst case is unbounded. */
@@ -64,7 +68,7 @@ export function computeStabilizationTimes(
       worst,
       ...timesOf(rounds),
       states: rounds.graph.states,
-      isWhole: isFullyExplored(rounds.graph),
+      isComplete: isGraphFullyExplored(rounds.graph),
     };
   }
 }
@@ -76,7 +80,7 @@ export function computeStabilizationTimes(
 function startsOf(
   { initial: [{ localStates }], processCount }: ClusterTransitionSystem,
   electionTick: number,
-): readonly WeightedTimers[] {
+): readonly TimersWithProbability[] {
   const timers = localStates.map(({ node }) => electionTimerOf(node));
   const leader = localStates.findIndex(({ node }) => node.role === "leader");
   return Array.from({ length: electionTick << processCount }, (_, i) => {
@@ -97,9 +101,9 @@ const factorial = (of: number): number => (of < 2 ? 1 : of * factorial(of - 1));
 
 function worstOf({ graph, lengths }: TickRoundGraph): StabilizationTimes["worst"] {
   const weights = (_edge: number, source: number): number => lengths[source] as number;
-  const found = findWorstCase(graph, { weights, until: null, endsWith: 0 });
+  const found = findWorstCasePath(graph, { weights, until: null, endsWith: 0 });
   if (found.kind === "unbounded") return "unbounded";
-  return isFullyExplored(graph) ? found.worst : null;
+  return isGraphFullyExplored(graph) ? found.worst : null;
 }
 
 /* The distribution: probability moves along the edges, round by round. */
@@ -109,13 +113,15 @@ const negligible = 1e-12;
 /** A mean is reported only if the truncated probability is at most this. */
 const maxTruncatedProbability = 1e-3;
 
-function timesOf(rounds: TickRoundGraph): Pick<StabilizationTimes, "mean" | "p99" | "never"> {
+function timesOf(
+  rounds: TickRoundGraph,
+): Pick<StabilizationTimes, "meanTicks" | "p99Ticks" | "neverStableProbability"> {
   const found = distributionOf(rounds);
   const isSeen = found.truncatedProbability <= maxTruncatedProbability;
   return {
-    mean: computeMeanTicks(isSeen ? { ...found, truncatedProbability: 0 } : found),
-    p99: computeQuantileTicks(found, 0.99),
-    never: found.neverStableProbability,
+    meanTicks: computeMeanTicks(isSeen ? { ...found, truncatedProbability: 0 } : found),
+    p99Ticks: computeQuantileTicks(found, 0.99),
+    neverStableProbability: found.neverStableProbability,
   };
 }
 

@@ -8,9 +8,9 @@ import type { StateGraph } from "../../explore/graph.ts";
 import {
   outOfBoundsStateId,
   concretizeTimer,
-  nextTickExpiryProbability,
-  timerRegionOf,
-  timerRegions,
+  computeNextTickExpiryProbability,
+  classifyTimerRegion,
+  timerRegionRepresentatives,
 } from "./timer-abstraction.ts";
 import type { TimerAbstraction, TimerRegion, ElectionTimer } from "./timer-abstraction.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
@@ -29,7 +29,7 @@ export interface TickRoundGraph {
 }
 
 /** The members' timers at the end of a round, with their probability. */
-export interface WeightedTimers {
+export interface TimersWithProbability {
   readonly timers: readonly ElectionTimer[];
   readonly probability: number;
 }
@@ -93,7 +93,7 @@ export class RandomTickOrderExplorer {
     return this.#lengths.length === this.#states.length;
   }
 
-  begin(form: number, starts: readonly WeightedTimers[]): void {
+  begin(form: number, starts: readonly TimersWithProbability[]): void {
     const ends: Chances = new Map();
     for (const { timers, probability } of starts) {
       add(ends, this.#ended(form, timers.map(this.#turns.codeOf)), probability);
@@ -222,7 +222,7 @@ interface Way {
   readonly after: readonly Int32Array[];
 }
 
-const stands = Object.keys(timerRegions) as readonly TimerRegion[];
+const stands = Object.keys(timerRegionRepresentatives) as readonly TimerRegion[];
 const expiring = stands.indexOf("expiring");
 
 export function createTickTransitionTable(
@@ -232,9 +232,9 @@ export function createTickTransitionTable(
 ): TickTransitionTable {
   const { timers, codeOf } = codesOf(electionTick);
   const standingOf = (ticks: boolean): readonly number[] =>
-    timers.map((timer) => stands.indexOf(timerRegionOf(timer, electionTick, ticks)));
+    timers.map((timer) => stands.indexOf(classifyTimerRegion(timer, electionTick, ticks)));
   const [standing, ticking] = [standingOf(false), standingOf(true)];
-  const chances = timers.map((timer) => nextTickExpiryProbability(timer, electionTick));
+  const chances = timers.map((timer) => computeNextTickExpiryProbability(timer, electionTick));
   const idle = timers.map(({ elapsed, timeout }) => timeout - 1 - elapsed);
   const afterIdle = timers.map((timer, code) =>
     idle[code] === 0 ? -1 : codeOf({ ...timer, elapsed: timer.elapsed + 1 }),
@@ -336,7 +336,7 @@ function waysFrom(
       // A region contains only some of the timers.
       const { elapsed, timeout, isOpen } = concretizeTimer(
         after,
-        timerRegions[stand],
+        timerRegionRepresentatives[stand],
         before,
         electionTick,
       );

@@ -79,7 +79,7 @@ function tickMember(
   const { role, electionElapsed, timeout, timeoutOpen } = node;
   const runsOn = rules.followersTimer === "runsOn" && cluster.hasHeard(node);
   const isReached = role !== "leader" && timeoutOpen && electionElapsed + 1 >= timeout;
-  const chanceOf = runsOn ? freeRunningExpiryProbability : timeoutExpiryProbability;
+  const chanceOf = runsOn ? computeFreeRunningExpiryProbability : computeTimeoutExpiryProbability;
   const chance =
     cluster.steps.expiryProbability(node) ??
     (isReached ? chanceOf(timeout, rules.electionTick) : 0);
@@ -104,7 +104,7 @@ function tickMember(
  *    does b. The next question is again asked at b.
  *  - Resets draw independently, and nothing else in the cluster depends on an open draw.
  */
-export const timeoutExpiryProbability = (timeout: number, electionTick: number): number =>
+export const computeTimeoutExpiryProbability = (timeout: number, electionTick: number): number =>
   1 / (2 * electionTick - timeout);
 
 /**
@@ -112,7 +112,7 @@ export const timeoutExpiryProbability = (timeout: number, electionTick: number):
  * message arrives, the timer has r ticks left with a probability proportional to that of a period
  * of at least r ticks. If r is too small, another period follows.
  */
-export function freeRunningExpiryProbability(timeout: number, electionTick: number): number {
+export function computeFreeRunningExpiryProbability(timeout: number, electionTick: number): number {
   const runs = Array.from({ length: electionTick }, (_, more) => electionTick + more);
   const chances = new Map<number, number>();
   const add = (ticks: number, chance: number): void =>

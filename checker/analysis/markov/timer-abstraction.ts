@@ -10,7 +10,7 @@
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { createCanonicalStateTable } from "./chain.ts";
-import { timeoutExpiryProbability, tickAndDeliverAll } from "./schedule.ts";
+import { computeTimeoutExpiryProbability, tickAndDeliverAll } from "./schedule.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 
 /** A member's election timer, as in `NodeState`: while it is open, the timeout is at least `timeout`. */
@@ -52,7 +52,7 @@ interface Renaming {
 /** The election timeout against which the regions' representatives are defined. */
 const standingTick = 8;
 const fresh: ElectionTimer = { elapsed: 0, timeout: standingTick, isOpen: true };
-export const timerRegions = {
+export const timerRegionRepresentatives = {
   /** Below the election timeout, also after one more tick. */
   young: { elapsed: 3, timeout: 13, isOpen: true },
   /** Its next tick reaches the election timeout, but not its own. */
@@ -62,7 +62,7 @@ export const timerRegions = {
   /** Its next tick reaches its own timeout, and it campaigns. */
   expiring: { elapsed: 10, timeout: 11, isOpen: false },
 } as const;
-export type TimerRegion = keyof typeof timerRegions;
+export type TimerRegion = keyof typeof timerRegionRepresentatives;
 
 /** Creates the cluster for an election timeout, with or without symmetry. */
 export type ClusterFactory = (
@@ -109,10 +109,10 @@ const beginning = (timer: ElectionTimer): ((member: Member) => Member) =>
   memoizeByObject((member) => withTimer(member, timer));
 
 const begunAs: Readonly<Record<TimerRegion, (member: Member) => Member>> = {
-  young: beginning(timerRegions.young),
-  due: beginning(timerRegions.due),
-  old: beginning(timerRegions.old),
-  expiring: beginning(timerRegions.expiring),
+  young: beginning(timerRegionRepresentatives.young),
+  due: beginning(timerRegionRepresentatives.due),
+  old: beginning(timerRegionRepresentatives.old),
+  expiring: beginning(timerRegionRepresentatives.expiring),
 };
 
 function renamingsOf(
@@ -153,16 +153,16 @@ function renamingsOf(
  * Returns the probability that the timeout of a member that does not lead expires with its next
  * tick.
  */
-export function nextTickExpiryProbability(
+export function computeNextTickExpiryProbability(
   { elapsed, timeout, isOpen }: ElectionTimer,
   electionTick: number,
 ): number {
   if (elapsed + 1 < timeout) return 0;
-  return isOpen ? timeoutExpiryProbability(timeout, electionTick) : 1;
+  return isOpen ? computeTimeoutExpiryProbability(timeout, electionTick) : 1;
 }
 
 /** Returns a timer's region. For the ticking member, the value after its tick decides. */
-export function timerRegionOf(
+export function classifyTimerRegion(
   { elapsed }: ElectionTimer,
   electionTick: number,
   ticks: boolean,

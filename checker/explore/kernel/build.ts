@@ -44,7 +44,7 @@ function compileKernel(words: number, folder: string): Buffer {
 }
 
 /** Returns the first line of `wasm.generated.ts`. Its source hash detects a stale build cheaply. */
-export function sourceHashHeader(): string {
+export function computeKernelSourceHashHeader(): string {
   const hash = createHash("sha256");
   for (const name of ["kernel.ts", "layout.ts", "package.json"])
     hash.update(readFileSync(join(here, name)));
@@ -61,7 +61,7 @@ export function generateWasmModuleSource(): string {
   rmSync(folder, { recursive: true });
   const text = deflateRawSync(Buffer.concat(modules), { level: 9 }).toString("base64");
   const lines = text.match(new RegExp(`.{1,${columns}}`, "g")) ?? [];
-  return `${sourceHashHeader()}\n\nexport const compressedModules = [\n${lines.map((line) => `  "${line}",\n`).join("")}].join("");\n`;
+  return `${computeKernelSourceHashHeader()}\n\nexport const compressedModules = [\n${lines.map((line) => `  "${line}",\n`).join("")}].join("");\n`;
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

@@ -11,13 +11,13 @@ import { resolveModel } from "../../../checker/check/resolve.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { createCluster } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { nodeStateKey } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import { slowTest } from "../../support/suite.ts";
-import { exploring } from "../searches/exploring.ts";
+import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 
 const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>
   resolveModel(variant, {
@@ -28,7 +28,7 @@ const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>
   });
 
 const verify = (setup: ModelSetup, maxStates = Infinity) =>
-  verifyAbsentMember(setup, createSilentContext({ ...noLimits, maxStates }));
+  verifyAbsentMember(setup, createSilentContext({ ...noSearchLimits, maxStates }));
 
 test("check verifies PreVote with delayed messages", async () => {
   const { results } = await check(
@@ -108,7 +108,7 @@ slowTest("covers every state of an exact search with a write", async () => {
     Array.from({ length: explored.states }, (_, i) => timingKey(explored.stateAt(i).localStates)),
   );
 
-  const exact = await exploring(createCluster(setup));
+  const exact = await exploreWithTestDefaults(createCluster(setup));
   let hasStaleLog = false;
   for (let i = 0; i < exact.states; i += 1) {
     const { localStates } = exact.stateAt(i);

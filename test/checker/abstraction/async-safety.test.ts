@@ -12,7 +12,7 @@ import { TermSearch } from "../../../checker/abstraction/term-search.ts";
 import { check, replay } from "../../../checker/api.ts";
 import { createAsyncSetup } from "../../../checker/check/evaluate-async-safety.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
 import { mutantVariants } from "../../../model/cluster/variants.ts";
@@ -31,7 +31,7 @@ function search(request: Partial<AsyncSafetyRequest>) {
     maxEntries: 1,
     step: stepNodeUnfrozen,
   };
-  return checkAsyncSafety({ ...defaults, ...request }, createSilentContext(noLimits));
+  return checkAsyncSafety({ ...defaults, ...request }, createSilentContext(noSearchLimits));
 }
 
 test("runs alone on the async network, and reports its bound", async () => {

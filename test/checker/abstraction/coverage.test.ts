@@ -12,12 +12,12 @@ import {
 import { TermSearch } from "../../../checker/abstraction/term-search.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { SetupOptions } from "../../../checker/check/setup.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
-import { exploring } from "../searches/exploring.ts";
+import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 
 /** By the members' logs, the abstract states: for each member, the descriptions of its nodes. */
 type Coverage = Map<string, Set<string>[][]>;
@@ -101,8 +101,8 @@ async function searchExactly(
       searchConfig: { termNormalization: false, symmetry: true, ...searchConfig },
     }),
   );
-  const { states, stateAt, stopReason } = await exploring(cluster, {
-    limits: { ...noLimits, maxStates: 150_000 },
+  const { states, stateAt, stopReason } = await exploreWithTestDefaults(cluster, {
+    limits: { ...noSearchLimits, maxStates: 150_000 },
   });
   assert.equal(stopReason, null);
   const distinct = new Map<string, NodeState[]>();

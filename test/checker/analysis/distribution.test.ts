@@ -6,10 +6,10 @@ import {
   computeMeanTicks,
   computeQuantileTicks,
   mixDistributions,
-  probabilityOfAtLeast,
+  computeTailProbability,
   probabilityTolerance,
-  relativeMeanError,
-  scaleDistribution,
+  computeRelativeMeanError,
+  scaleDistributionToTimeout,
   secondsToTicks,
   toTickDistribution,
 } from "../../../checker/analysis/markov/distribution.ts";
@@ -84,7 +84,7 @@ test("computes the mean, quantiles and tails of a complete distribution", () => 
     [1, 3, 4],
   );
   assert.deepEqual(
-    [1, 3, 5].map((min) => probabilityOfAtLeast(ticks, min)),
+    [1, 3, 5].map((min) => computeTailProbability(ticks, min)),
     [1, 0.5, 0],
   );
   assert.deepEqual(
@@ -104,18 +104,21 @@ test("withholds figures that unfinished executions could change", () => {
       [0.5, 0.75, 0.9].map((share) => computeQuantileTicks(ticks, share)),
       quantiles,
     );
-    assert.equal(probabilityOfAtLeast(ticks, 2), 0.5);
+    assert.equal(computeTailProbability(ticks, 2), 0.5);
   }
 });
 
 test("scaling interpolates between ticks and keeps the mass at zero", () => {
   const original = ending([0.2, 0.16, 0.64], { campaigns: 3 });
-  assertApproximatelyEqual(scaleDistribution(original, 3, 6), {
+  assertApproximatelyEqual(scaleDistributionToTimeout(original, 3, 6), {
     ...original,
     distribution: [0.2, 0.04, 0.08, 0.2, 0.32, 0.16, 0],
   });
-  assertApproximatelyEqual(relativeMeanError(ending([0, 0.5, 0.5]), ending([0, 0, 1])), 0.25);
-  assert.equal(relativeMeanError(original, ending([1])), 0);
+  assertApproximatelyEqual(
+    computeRelativeMeanError(ending([0, 0.5, 0.5]), ending([0, 0, 1])),
+    0.25,
+  );
+  assert.equal(computeRelativeMeanError(original, ending([1])), 0);
 });
 
 test("only the last election before the goal counts", () => {

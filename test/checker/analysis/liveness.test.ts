@@ -8,32 +8,32 @@ import {
   checkAlwaysReachable,
   findStableStates,
 } from "../../../checker/analysis/liveness.ts";
-import { isFullyExplored } from "../../../checker/analysis/paths.ts";
-import type { EventuallyResult } from "../../../checker/analysis/liveness.ts";
+import { isGraphFullyExplored } from "../../../checker/analysis/paths.ts";
+import type { AlwaysEventuallyResult } from "../../../checker/analysis/liveness.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 import {
-  assertLasso,
-  assertWalk,
+  assertValidLasso,
+  assertValidPath,
   campaign,
-  chain,
-  cutTo,
-  deposition,
-  distance,
-  edgesOf,
+  buildChainGraph,
+  truncateGraph,
+  stepDown,
+  computeShortestDistance,
+  listGraphEdges,
   election,
-  exploredGraphs,
+  arbitraryStateGraph,
   fault,
-  flags,
-  graphOf,
-  reachability,
+  arbitraryStateFlags,
+  buildStateGraph,
+  computeTransitiveClosure,
   time,
-} from "./toys.ts";
+} from "./graph-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 const edgeLabels = { time, faults: fault };
 
 test("reports a cycle outside the good states on which time passes", () => {
-  const graph = graphOf(4, [
+  const graph = buildStateGraph(4, [
     [0, 1, fault],
     [0, 3, 0],
     [1, 2, 0],
@@ -49,7 +49,7 @@ test("reports a cycle outside the good states on which time passes", () => {
 });
 
 test("ignores a cycle on which no time passes", () => {
-  const graph = graphOf(3, [
+  const graph = buildStateGraph(3, [
     [0, 1, 0],
     [1, 0, campaign],
     [1, 2, time],
@@ -60,7 +60,7 @@ test("ignores a cycle on which no time passes", () => {
 });
 
 test("ignores a cycle that needs a fault", () => {
-  const graph = graphOf(2, [
+  const graph = buildStateGraph(2, [
     [0, 0, time | fault],
     [0, 1, time],
   ]);
@@ -69,7 +69,7 @@ test("ignores a cycle that needs a fault", () => {
 });
 
 test("reports deadlocks and Zeno executions as stuck", () => {
-  const graph = graphOf(6, [
+  const graph = buildStateGraph(6, [
     [0, 1, time],
     [0, 2, time],
     [0, 3, time],
@@ -84,7 +84,7 @@ test("reports deadlocks and Zeno executions as stuck", () => {
 });
 
 test("does not count a goal as reachable through a fault", () => {
-  const graph = graphOf(3, [
+  const graph = buildStateGraph(3, [
     [0, 1, 0],
     [0, 2, 0],
     [1, 2, fault],
@@ -99,9 +99,9 @@ test("does not count a goal as reachable through a fault", () => {
 
 /** The same by brute force, over pairs of states. */
 function plainly(graph: StateGraph, good: Uint8Array): { isViolated: boolean; isStuck: boolean[] } {
-  const edges = edgesOf(graph);
+  const edges = listGraphEdges(graph);
   const isBad = (state: number): boolean => state < graph.states && good[state] === 0;
-  const reaches = reachability(graph.states, edges, ([source, target, bits]) => {
+  const reaches = computeTransitiveClosure(graph.states, edges, ([source, target, bits]) => {
     return isBad(source) && isBad(target) && (bits & fault) === 0;
   });
   const isViolated = edges.some(([source, target, bits]) => {
@@ -119,10 +119,10 @@ function plainly(graph: StateGraph, good: Uint8Array): { isViolated: boolean; is
   return { isViolated, isStuck };
 }
 
-function assertShown(graph: StateGraph, good: Uint8Array, found: EventuallyResult): void {
+function assertShown(graph: StateGraph, good: Uint8Array, found: AlwaysEventuallyResult): void {
   if (found.kind === "violated") {
-    assertLasso(graph, found.lasso);
-    const edges = edgesOf(graph);
+    assertValidLasso(graph, found.lasso);
+    const edges = listGraphEdges(graph);
     const bits = found.lasso.cycle.edges.map((edge) => edges[edge]?.[2] ?? 0);
     assert.ok(
       bits.some((some) => (some & time) !== 0),
@@ -138,11 +138,11 @@ function assertShown(graph: StateGraph, good: Uint8Array, found: EventuallyResul
       "a good state",
     );
   }
-  if (found.kind === "stuck") assertWalk(graph, found.path);
+  if (found.kind === "stuck") assertValidPath(graph, found.path);
 }
 
-const questions = exploredGraphs(8, [time, fault]).chain((graph) =>
-  fc.tuple(fc.constant(graph), flags(graph.states), fc.nat(graph.states)),
+const questions = arbitraryStateGraph(8, [time, fault]).chain((graph) =>
+  fc.tuple(fc.constant(graph), arbitraryStateFlags(graph.states), fc.nat(graph.states)),
 );
 
 test("AG AF agrees with brute force", () => {
@@ -158,7 +158,7 @@ test("AG AF agrees with brute force", () => {
         assert.equal(found.states, stuck);
         assert.equal(
           found.path.edges.length,
-          distance(graph, (state) => isStuck[state] === true),
+          computeShortestDistance(graph, (state) => isStuck[state] === true),
         );
       }
       assertShown(graph, good, found);
@@ -172,10 +172,10 @@ test("AG AF agrees with brute force", () => {
 test("a violation in a partial graph is one in the full graph", () => {
   fc.assert(
     fc.property(questions, ([graph, good, states]) => {
-      const found = checkAlwaysEventually(cutTo(graph, states), good, edgeLabels);
+      const found = checkAlwaysEventually(truncateGraph(graph, states), good, edgeLabels);
       const whole = checkAlwaysEventually(graph, good, edgeLabels);
       assertShown(graph, good, found);
-      if (isFullyExplored(cutTo(graph, states))) assert.deepEqual(found, whole);
+      if (isGraphFullyExplored(truncateGraph(graph, states))) assert.deepEqual(found, whole);
       if (found.kind === "violated") assert.equal(whole.kind, "violated");
       if (found.kind === "stuck") assert.notEqual(whole.kind, "holds");
     }),
@@ -186,8 +186,8 @@ test("a violation in a partial graph is one in the full graph", () => {
 test("AG EF agrees with brute force, including on partial graphs", () => {
   fc.assert(
     fc.property(questions, ([graph, good, states]) => {
-      const edges = edgesOf(graph).filter(([, , bits]) => (bits & fault) === 0);
-      const reaches = reachability(graph.states, edges);
+      const edges = listGraphEdges(graph).filter(([, , bits]) => (bits & fault) === 0);
+      const reaches = computeTransitiveClosure(graph.states, edges);
       const isLost = [...good].map((_good, from) => {
         return !good.some((isGood, to) => isGood === 1 && reaches(from, to));
       });
@@ -196,12 +196,14 @@ test("AG EF agrees with brute force, including on partial graphs", () => {
       const length = found.kind === "violated" ? found.path.edges.length : Infinity;
       assert.equal(
         length,
-        distance(graph, (state) => isLost[state] === true),
+        computeShortestDistance(graph, (state) => isLost[state] === true),
       );
-      const localState = checkAlwaysReachable(cutTo(graph, states), good, { without: fault });
-      if (isFullyExplored(cutTo(graph, states))) assert.deepEqual(localState, found);
+      const localState = checkAlwaysReachable(truncateGraph(graph, states), good, {
+        without: fault,
+      });
+      if (isGraphFullyExplored(truncateGraph(graph, states))) assert.deepEqual(localState, found);
       if (localState.kind === "holds") return;
-      assertWalk(graph, localState.path);
+      assertValidPath(graph, localState.path);
       assert.equal(isLost[localState.path.states.at(-1) ?? 0], true);
     }),
     { numRuns: 1000 },
@@ -212,13 +214,13 @@ test("handles long chains and rings without recursion", () => {
   const states = isSlowSuite ? 1_000_000 : 200_000;
   const good = new Uint8Array(states);
   const row = checkAlwaysEventually(
-    chain(states, () => time),
+    buildChainGraph(states, () => time),
     good,
     edgeLabels,
   );
   assert.equal(row.kind === "stuck" && row.path.edges.length, states - 1);
   const ring = checkAlwaysEventually(
-    chain(states, () => time, 0),
+    buildChainGraph(states, () => time, 0),
     good,
     edgeLabels,
   );
@@ -226,7 +228,7 @@ test("handles long chains and rings without recursion", () => {
   good[states - 1] = 1;
   assert.equal(
     checkAlwaysEventually(
-      chain(states, () => time),
+      buildChainGraph(states, () => time),
       good,
       edgeLabels,
     ).kind,
@@ -234,13 +236,13 @@ test("handles long chains and rings without recursion", () => {
   );
 });
 
-const unrest = { restless: campaign | deposition, faults: fault };
+const unrest = { restless: campaign | stepDown, faults: fault };
 
 test("a leader is stable once nothing but a fault can disturb it", () => {
-  const graph = graphOf(5, [
+  const graph = buildStateGraph(5, [
     [0, 1, campaign | election],
     [1, 2, time],
-    [1, 0, deposition],
+    [1, 0, stepDown],
     [2, 2, time],
     [2, 3, fault],
     [3, 4, 0],
@@ -253,32 +255,32 @@ test("a leader is stable once nothing but a fault can disturb it", () => {
 });
 
 test("a leader that is there but may see a campaign is not stable", () => {
-  const graph = graphOf(3, [
+  const graph = buildStateGraph(3, [
     [0, 1, time],
     [1, 2, campaign],
   ]);
   assert.deepEqual([...findStableStates(graph, Uint8Array.of(1, 1, 1), unrest)], [0, 0, 1]);
 });
 
-const leaderGraphs = exploredGraphs(9, [deposition, fault]).chain((graph) =>
-  fc.tuple(fc.constant(graph), flags(graph.states), fc.nat(graph.states)),
+const leaderGraphs = arbitraryStateGraph(9, [stepDown, fault]).chain((graph) =>
+  fc.tuple(fc.constant(graph), arbitraryStateFlags(graph.states), fc.nat(graph.states)),
 );
 
 test("stable states are those that brute force finds, and more in a partial graph", () => {
   fc.assert(
     fc.property(leaderGraphs, ([graph, someLead, states]) => {
       const hasLeader = someLead.map((flag, state) => (state % 3 === 0 ? flag : 1));
-      const edges = edgesOf(graph).filter(([, , bits]) => (bits & fault) === 0);
-      const reaches = reachability(graph.states, edges);
+      const edges = listGraphEdges(graph).filter(([, , bits]) => (bits & fault) === 0);
+      const reaches = computeTransitiveClosure(graph.states, edges);
       const plain = [...hasLeader].map((_has, from) => {
         const isLeft = hasLeader.some((has, to) => has === 0 && reaches(from, to));
         const isDisturbed = edges.some(([source, , bits]) => {
-          return (bits & deposition) !== 0 && reaches(from, source);
+          return (bits & stepDown) !== 0 && reaches(from, source);
         });
         return isLeft || isDisturbed ? 0 : 1;
       });
       assert.deepEqual([...findStableStates(graph, hasLeader, unrest)], plain);
-      const localState = findStableStates(cutTo(graph, states), hasLeader, unrest);
+      const localState = findStableStates(truncateGraph(graph, states), hasLeader, unrest);
       assert.equal(localState.length, states);
       const lost = plain.filter((flag, state) => flag > (localState[state] ?? 1));
       assert.deepEqual(lost, []);
@@ -289,7 +291,7 @@ test("stable states are those that brute force finds, and more in a partial grap
 
 test("propagates instability through a million states", () => {
   const states = 1_000_000;
-  const graph = chain(states, (at) => (at === states - 2 ? campaign : time));
+  const graph = buildChainGraph(states, (at) => (at === states - 2 ? campaign : time));
   const stable = findStableStates(graph, new Uint8Array(states).fill(1), unrest);
   assert.deepEqual([stable[0], stable[states - 2], stable[states - 1]], [0, 0, 1]);
 });

@@ -15,7 +15,7 @@ import {
 import { createTickTransitionTable } from "../../../checker/analysis/markov/random-tick-order.ts";
 import {
   connectRestartedMembers,
-  freeRunningExpiryProbability,
+  computeFreeRunningExpiryProbability,
   tickAndDeliverAll,
 } from "../../../checker/analysis/markov/schedule.ts";
 import {
@@ -23,9 +23,9 @@ import {
   concretizeTimer,
   createTimerAbstraction,
   electionTimerOf,
-  nextTickExpiryProbability,
-  timerRegionOf,
-  timerRegions,
+  computeNextTickExpiryProbability,
+  classifyTimerRegion,
+  timerRegionRepresentatives,
 } from "../../../checker/analysis/markov/timer-abstraction.ts";
 import type {
   ClusterFactory,
@@ -105,7 +105,7 @@ test("a tick branches on an open timeout and delivers all resulting messages", (
 test("a free-running timer has its own distribution once a leader has been heard", () => {
   // With runs of 2 or 3 ticks, the timer expires after 2, 3 or 4 ticks in the ratio 2 : 2 : 1.
   assertApproximatelyEqual(
-    [2, 3, 4].map((ticks) => freeRunningExpiryProbability(ticks, 2)),
+    [2, 3, 4].map((ticks) => computeFreeRunningExpiryProbability(ticks, 2)),
     [2 / 5, 2 / 3, 1],
   );
   const expiry = (lead: number) =>
@@ -135,25 +135,25 @@ test("the first of two timeouts decides an election", () => {
     createCluster([waiting, waiting, down], { electionTick: 2 }),
     100,
   );
-  const solved = builder.chain([0, 1, 2]);
+  const solved = builder.build([0, 1, 2]);
   assertApproximatelyEqual(computeLastElectionDistribution(solved), {
     distribution: [0, 0, 0.75, 0.25],
     campaigns: 1,
     stepDowns: 0,
   });
-  assert.equal(solved.isCut, false);
-  assert.deepEqual(builder.hits(), []);
+  assert.equal(solved.isTruncated, false);
+  assert.deepEqual(builder.boundHits(), []);
 });
 
 test("a chain is truncated beyond its state limit, and only stable leaders are goals", () => {
   const build = (members: MemberFieldOverrides[], maxStates: number) =>
-    createMarkovChainBuilder(createCluster(members), maxStates).chain([0, 1, 2]);
+    createMarkovChainBuilder(createCluster(members), maxStates).build([0, 1, 2]);
   assertFieldsEqual(build([leader, {}, {}], 2), {
-    isCut: true,
+    isTruncated: true,
     isGoal: [false, false, false],
     transitions: [[{ to: 1 }], [{ to: 2 }], []],
   });
-  assertFieldsEqual(build([down, down, down], 1), { isCut: false, isGoal: [false] });
+  assertFieldsEqual(build([down, down, down], 1), { isTruncated: false, isGoal: [false] });
   assert.ok(build([leader, {}, {}], 50).isGoal.every(Boolean));
 });
 
@@ -173,7 +173,7 @@ test("merging the outcomes of a round preserves the expected counts", () => {
       }
     };
     visit(cluster.initial[0].localStates, 0, 1);
-    const [round] = createMarkovChainBuilder(cluster, 1).chain([0, 1, 2]).transitions;
+    const [round] = createMarkovChainBuilder(cluster, 1).build([0, 1, 2]).transitions;
     for (const name of counters)
       assertApproximatelyEqual(
         round!.reduce((sum, edge) => sum + edge.probability * edge[name], 0),
@@ -205,17 +205,17 @@ const timer = (elapsed: number, timeout = 5, isOpen = true) => ({ elapsed, timeo
 
 test("timer regions preserve what a tick does to a timer", () => {
   assert.deepEqual(
-    [3, 4, 5].map((elapsed) => timerRegionOf(timer(elapsed), 5, true)),
+    [3, 4, 5].map((elapsed) => classifyTimerRegion(timer(elapsed), 5, true)),
     ["young", "due", "old"],
   );
-  assert.equal(timerRegionOf(timer(4), 5, false), "young");
+  assert.equal(classifyTimerRegion(timer(4), 5, false), "young");
   assert.deepEqual(
     [timer(3), timer(4), timer(7, 8), timer(4, 5, false)].map((before) =>
-      nextTickExpiryProbability(before, 5),
+      computeNextTickExpiryProbability(before, 5),
     ),
     [0, 0.2, 0.5, 1],
   );
-  const { old, expiring } = timerRegions;
+  const { old, expiring } = timerRegionRepresentatives;
   const ticked = { ...old, elapsed: old.elapsed + 1 };
   assert.deepEqual(
     [timer(5, 8), timer(5, 6), timer(7, 8)].map((before) =>
@@ -393,11 +393,11 @@ test("stabilization times of a healthy, a hopeless and a truncated search", () =
   const active = buildLeader({}, { recentActive: true });
   assertApproximatelyEqual(computeStabilizationTimes(createFactory([active, {}, {}]), 3, 100), {
     worst: 0,
-    mean: 0,
-    p99: 0,
-    never: 0,
+    meanTicks: 0,
+    p99Ticks: 0,
+    neverStableProbability: 0,
     states: 2,
-    isWhole: true,
+    isComplete: true,
   });
   assertFieldsEqual(
     computeStabilizationTimes(
@@ -405,7 +405,7 @@ test("stabilization times of a healthy, a hopeless and a truncated search", () =
       3,
       3,
     ),
-    { worst: null, mean: null, p99: null, never: 0, isWhole: false },
+    { worst: null, meanTicks: null, p99Ticks: null, neverStableProbability: 0, isComplete: false },
   );
   const neverWaking = createFactory(
     [{ ...active, ...buildBrokenLinkFields(2, 3) }, { vote: 1 }, { vote: 1 }],
@@ -413,10 +413,10 @@ test("stabilization times of a healthy, a hopeless and a truncated search", () =
   );
   assertApproximatelyEqual(computeStabilizationTimes(neverWaking, 2, 1000), {
     worst: "unbounded",
-    mean: null,
-    p99: null,
-    never: 1,
-    isWhole: true,
+    meanTicks: null,
+    p99Ticks: null,
+    neverStableProbability: 1,
+    isComplete: true,
   });
 });
 
@@ -432,10 +432,10 @@ test("without leases, an isolated leader is replaced at the first timeout", () =
     computeStabilizationTimes(createFactory(members, { checkQuorum: false }), 3, 1000),
     {
       worst: 5,
-      mean: 3,
-      p99: 5,
-      never: 0,
-      isWhole: true,
+      meanTicks: 3,
+      p99Ticks: 5,
+      neverStableProbability: 0,
+      isComplete: true,
     },
   );
 });

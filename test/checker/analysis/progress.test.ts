@@ -3,15 +3,18 @@ import test from "node:test";
 
 import { checkAlwaysEventually, checkAlwaysReachable } from "../../../checker/analysis/liveness.ts";
 import {
-  emptyPath,
+  emptyGraphPath,
   findShortestPath,
   findShortLasso,
-  isFullyExplored,
+  isGraphFullyExplored,
 } from "../../../checker/analysis/paths.ts";
-import { analyzeProgress, canKeepInitialLeader } from "../../../checker/analysis/progress.ts";
+import {
+  analyzeProgressProperties,
+  canKeepInitialLeader,
+} from "../../../checker/analysis/progress.ts";
 import type { ClusterSearchResult } from "../../../checker/analysis/progress.ts";
 import { findSccs, findSccsCached, flagBackwardReachable } from "../../../checker/analysis/scc.ts";
-import { findWorstCase } from "../../../checker/analysis/worst-case.ts";
+import { findWorstCasePath } from "../../../checker/analysis/worst-case.ts";
 import { livenessPropertyNames, worstCaseMetrics } from "../../../checker/properties/properties.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { createInitialEnvironment } from "../../../model/cluster/environment.ts";
@@ -26,8 +29,8 @@ import {
   buildBrokenLinkFields,
 } from "../../support/builders.ts";
 import type { MemberFieldOverrides } from "../../support/builders.ts";
-import { campaign, deposition, election, fault, graphOf, time } from "./toys.ts";
-import type { Edge } from "./toys.ts";
+import { campaign, stepDown, election, fault, buildStateGraph, time } from "./graph-helpers.ts";
+import type { LabelledEdge } from "./graph-helpers.ts";
 
 const led: MemberFieldOverrides[] = [buildLeader(), {}, {}];
 const leaderless: MemberFieldOverrides[] = [{}, {}, {}];
@@ -35,13 +38,13 @@ const leaderless: MemberFieldOverrides[] = [{}, {}, {}];
 /** Builds the result of a search that found these states and edges. */
 function buildSearch(
   states: MemberFieldOverrides[][],
-  edges: Edge[],
+  edges: LabelledEdge[],
   fields: Partial<ClusterSearchResult> = {},
 ) {
   const members = states.map(buildMembers);
   const shared = createInitialEnvironment([], zeroFaultBudgets, buildSearchConfig());
   const result: Partial<ClusterSearchResult> = {
-    graph: graphOf(states.length, edges),
+    graph: buildStateGraph(states.length, edges),
     frontier: 0,
     boundHits: {},
     stateAt: (state) => ({ localStates: members[state]!, shared }),
@@ -57,7 +60,7 @@ function buildSearch(
 const recovery = buildSearch(
   [led, leaderless, leaderless, led],
   [
-    [0, 1, deposition | time],
+    [0, 1, stepDown | time],
     [1, 2, campaign | time],
     [2, 3, campaign | election | time],
     [3, 3, time],
@@ -65,7 +68,7 @@ const recovery = buildSearch(
 );
 
 test("computes the requested worst cases and verdicts of a complete search", () => {
-  assertFieldsEqual(analyzeProgress(recovery), {
+  assertFieldsEqual(analyzeProgressProperties(recovery), {
     stableStates: 1,
     worst: [2, 1, 1, 3, 0].map((worst, i) => ({
       name: worstCaseMetrics[i],
@@ -77,15 +80,15 @@ test("computes the requested worst cases and verdicts of a complete search", () 
       .slice(0, 2)
       .map((name) => ({ name, verdict: "holds", shown: null })),
   });
-  assertFieldsEqual(analyzeProgress(recovery, ["StepDowns"]), {
+  assertFieldsEqual(analyzeProgressProperties(recovery, ["StepDowns"]), {
     worst: [{ name: "StepDowns", shown: { path: { states: [0, 1] } } }],
     liveness: [],
   });
   assertFieldsEqual(
-    analyzeProgress(buildSearch([led], [[0, 0, time]])).worst,
-    Array(5).fill({ worst: 0, shown: { path: emptyPath } }),
+    analyzeProgressProperties(buildSearch([led], [[0, 0, time]])).worst,
+    Array(5).fill({ worst: 0, shown: { path: emptyGraphPath } }),
   );
-  assert.throws(() => analyzeProgress({ ...recovery, graph: null }), /graph/);
+  assert.throws(() => analyzeProgressProperties({ ...recovery, graph: null }), /graph/);
 });
 
 test("a frontier or a search bound leaves lower bounds, but a spent budget does not", () => {
@@ -94,7 +97,10 @@ test("a frontier or a search bound leaves lower bounds, but a spent budget does 
     liveness: livenessPropertyNames.map((name) => ({ name, verdict: "unknown" })),
   };
   const analyze = (fields: Partial<ClusterSearchResult>) =>
-    analyzeProgress({ ...recovery, ...fields }, ["ElectionRounds", ...livenessPropertyNames]);
+    analyzeProgressProperties({ ...recovery, ...fields }, [
+      "ElectionRounds",
+      ...livenessPropertyNames,
+    ]);
   assertFieldsEqual(analyze({ frontier: 1 }), unknown);
   for (const bound of ["capacity", "campaigns", "farGap"])
     assertFieldsEqual(analyze({ boundHits: { [bound]: 2 } }), {
@@ -112,12 +118,12 @@ test("a livelock is shown by a cycle without a leader, if there is one", () => {
     [led, leaderless],
     [
       [0, 0, time],
-      [0, 1, deposition],
+      [0, 1, stepDown],
       [1, 1, time | campaign],
     ],
   );
   const shown = { kind: "lasso", lasso: { cycle: { states: [1, 1] } } };
-  const { worst, liveness } = analyzeProgress(search, [
+  const { worst, liveness } = analyzeProgressProperties(search, [
     "TimeToStableLeader",
     ...livenessPropertyNames,
   ]);
@@ -125,14 +131,14 @@ test("a livelock is shown by a cycle without a leader, if there is one", () => {
   assertFieldsEqual(liveness, Array(4).fill({ verdict: "violated", shown }));
   for (const [i, pattern] of [/livelock/, /stable leader/, /follow/, /log/].entries())
     assert.match(liveness[i]!.reason!, pattern);
-  assertFieldsEqual(analyzeProgress({ ...search, boundHits: { capacity: 1 } }).liveness, [
+  assertFieldsEqual(analyzeProgressProperties({ ...search, boundHits: { capacity: 1 } }).liveness, [
     { verdict: "violated" },
     { verdict: "unknown" },
   ]);
 });
 
 test("a state that only a fault can leave is a dead end, not a livelock", () => {
-  const { liveness, stableStates } = analyzeProgress(
+  const { liveness, stableStates } = analyzeProgressProperties(
     buildSearch(
       [led, leaderless],
       [
@@ -156,7 +162,7 @@ test("a stable leader needs a quorum, but tolerates failed campaigns", () => {
   const faulty = [{ up: false }, { cut: true }, buildBrokenLinkFields(1)];
   assertAcceptsAndRejects(
     (state: MemberFieldOverrides[]) =>
-      analyzeProgress(buildSearch([state], [[0, 0, campaign]]), []).stableStates === 1,
+      analyzeProgressProperties(buildSearch([state], [[0, 0, campaign]]), []).stableStates === 1,
     {
       yes: faulty.map((member) => led.with(1, member)),
       no: [leaderless, ...faulty.map((member) => [buildLeader(), member, member])],
@@ -167,24 +173,24 @@ test("a stable leader needs a quorum, but tolerates failed campaigns", () => {
 test("a step-down is a disruption only if a stale member caused it", () => {
   const state = led.with(2, { log: buildLog("444") });
   const count = (labels: number, sender: number) =>
-    analyzeProgress(
+    analyzeProgressProperties(
       buildSearch(
         [state, led, led],
         [
           [0, 1, labels | encodeStepDownSender(asNodeId(sender))],
-          [1, 2, deposition],
+          [1, 2, stepDown],
         ],
       ),
       ["Disruptions"],
     ).worst[0]!.worst;
   assert.deepEqual(
-    [count(deposition, 3), count(deposition, 2), count(deposition, 0), count(time, 3)],
+    [count(stepDown, 3), count(stepDown, 2), count(stepDown, 0), count(time, 3)],
     [1, 0, 0, 0],
   );
 });
 
 test("the initial leader can stay if a final stable state is reachable without an election", () => {
-  const canKeep = (edges: Edge[], isOver = true) =>
+  const canKeep = (edges: LabelledEdge[], isOver = true) =>
     canKeepInitialLeader(buildSearch([led, leaderless, led], [[0, 1, 0], ...edges]), () => isOver);
   assert.equal(canKeep([[1, 2, time]]), true);
   assert.equal(canKeep([[1, 2, time]], false), false);
@@ -200,7 +206,7 @@ test("each pass over a small graph polls for cancellation once", () => {
     () => findSccsCached(graph, 0),
     () => findShortestPath(graph, () => false),
     () => flagBackwardReachable(graph, findSccsCached(graph, fault), 0, new Uint8Array(4)),
-    () => findWorstCase(graph, { weights: () => 0, until: null, endsWith: 0 }),
+    () => findWorstCasePath(graph, { weights: () => 0, until: null, endsWith: 0 }),
   ];
   for (const [i, pass] of passes.entries()) {
     pass();
@@ -209,14 +215,14 @@ test("each pass over a small graph polls for cancellation once", () => {
 });
 
 test("a lasso minimizes the stem plus the cycle, and prefers the nearer of equals", () => {
-  const ring: Edge[] = [
+  const ring: LabelledEdge[] = [
     [0, 1, time],
     [1, 2, 0],
     [2, 3, 0],
     [3, 0, 0],
   ];
-  const findCycle = (...more: Edge[]) => {
-    const graph = graphOf(4, [...ring, ...more]);
+  const findCycle = (...more: LabelledEdge[]) => {
+    const graph = buildStateGraph(4, [...ring, ...more]);
     return findShortLasso(graph, findSccs(graph).componentOf, {
       without: fault,
       isWanted: (edge) => graph.edgeLabels[edge] !== 0,
@@ -224,7 +230,7 @@ test("a lasso minimizes the stem plus the cycle, and prefers the nearer of equal
   };
   assert.deepEqual(findCycle([2, 2, time]), [2, 2]);
   assert.deepEqual(findCycle([1, 2, time], [2, 1, 0]), [1, 2, 1]);
-  const noShorter: Edge[] = [
+  const noShorter: LabelledEdge[] = [
     [3, 3, time],
     [2, 1, time],
     [1, 1, fault],
@@ -234,15 +240,18 @@ test("a lasso minimizes the stem plus the cycle, and prefers the nearer of equal
 });
 
 test("rejects a graph with unreachable states, and a count that overflows", () => {
-  const graph = graphOf(2, [[1, 1, time]]);
+  const graph = buildStateGraph(2, [[1, 1, time]]);
   const good = Uint8Array.of(1, 0);
   const weighing = (weight: number) => ({ weights: () => weight, until: null, endsWith: 0 });
   assert.throws(() => checkAlwaysEventually(graph, good, { time, faults: fault }), /reachable/);
   assert.throws(() => checkAlwaysReachable(graph, good, { without: 0 }), /reachable/);
-  assert.throws(() => findWorstCase(graph, weighing(1)), /reachable/);
-  assertFieldsEqual(findWorstCase(graphOf(2, [[0, 1, 0]]), weighing(2 ** 31 - 1)), {
+  assert.throws(() => findWorstCasePath(graph, weighing(1)), /reachable/);
+  assertFieldsEqual(findWorstCasePath(buildStateGraph(2, [[0, 1, 0]]), weighing(2 ** 31 - 1)), {
     worst: 2 ** 31 - 1,
   });
-  assert.throws(() => findWorstCase(graphOf(2, [[0, 1, 0]]), weighing(2 ** 31)), /2\^31/);
-  assert.ok(!isFullyExplored(graphOf(0, [])));
+  assert.throws(
+    () => findWorstCasePath(buildStateGraph(2, [[0, 1, 0]]), weighing(2 ** 31)),
+    /2\^31/,
+  );
+  assert.ok(!isGraphFullyExplored(buildStateGraph(0, [])));
 });

@@ -4,38 +4,41 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { findSccs, entireGraph } from "../../../checker/analysis/scc.ts";
-import type { SccDecomposition, Subgraph } from "../../../checker/analysis/scc.ts";
+import type { SccDecomposition, SubgraphFilter } from "../../../checker/analysis/scc.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 import {
-  assertLasso,
-  assertWalk,
+  assertValidLasso,
+  assertValidPath,
   campaign,
-  chain,
-  cutTo,
-  distance,
-  edgesOf,
+  buildChainGraph,
+  truncateGraph,
+  computeShortestDistance,
+  listGraphEdges,
   election,
-  exploredGraphs,
+  arbitraryStateGraph,
   fault,
-  flags,
-  graphOf,
-  grid,
-  reachability,
+  arbitraryStateFlags,
+  buildStateGraph,
+  buildGridGraph,
+  computeTransitiveClosure,
   time,
-} from "./toys.ts";
+} from "./graph-helpers.ts";
 import {
   BfsPathFinder,
-  isFullyExplored,
+  isGraphFullyExplored,
   findShortestPath,
   findEdgeSource,
 } from "../../../checker/analysis/paths.ts";
 import type { EdgeVisitor } from "../../../checker/analysis/paths.ts";
-import { weightsForEdgeLabels, findWorstCase } from "../../../checker/analysis/worst-case.ts";
+import {
+  createEdgeWeightsForLabels,
+  findWorstCasePath,
+} from "../../../checker/analysis/worst-case.ts";
 import type { WorstCasePath, WorstCaseOptions } from "../../../checker/analysis/worst-case.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 test("numbers components in reverse topological order", () => {
-  const graph = graphOf(5, [
+  const graph = buildStateGraph(5, [
     [0, 1, 0],
     [1, 0, 0],
     [1, 2, 0],
@@ -49,7 +52,7 @@ test("numbers components in reverse topological order", () => {
 });
 
 test("ignores excluded edges and states", () => {
-  const ring = graphOf(3, [
+  const ring = buildStateGraph(3, [
     [0, 1, 0],
     [1, 2, fault],
     [2, 0, 0],
@@ -64,15 +67,15 @@ test("ignores excluded edges and states", () => {
 /** Do states share a component exactly when they reach each other, in the right order? */
 function assertComponents(
   graph: StateGraph,
-  { without, avoid }: Subgraph,
+  { without, avoid }: SubgraphFilter,
   found: SccDecomposition,
 ): void {
   const { states } = graph;
   const isIn = (state: number): boolean => state < states && (avoid === null || avoid[state] === 0);
-  const edges = edgesOf(graph).filter(([source, target, edgeLabels]) => {
+  const edges = listGraphEdges(graph).filter(([source, target, edgeLabels]) => {
     return isIn(source) && isIn(target) && (edgeLabels & without) === 0;
   });
-  const reaches = reachability(states, edges);
+  const reaches = computeTransitiveClosure(states, edges);
   const { count, componentOf, order } = found;
   for (let one = 0; one < states; one += 1) {
     assert.equal(componentOf[one] === -1, !isIn(one));
@@ -97,11 +100,11 @@ function assertComponents(
 }
 
 test("components are the classes of states that reach each other, in reverse order", () => {
-  const cases = exploredGraphs(9, [fault]).chain((graph) =>
+  const cases = arbitraryStateGraph(9, [fault]).chain((graph) =>
     fc.tuple(
       fc.constant(graph),
       fc.constantFrom(0, fault),
-      fc.option(flags(graph.states), { freq: 1 }),
+      fc.option(arbitraryStateFlags(graph.states), { freq: 1 }),
       fc.nat(graph.states),
     ),
   );
@@ -119,25 +122,25 @@ test("components are the classes of states that reach each other, in reverse ord
 
 test("millions of states in a row, in a ring or in a grid need no deep stack", () => {
   const states = 1_000_000;
-  assert.equal(findSccs(chain(states, () => 0)).count, states);
-  assert.equal(findSccs(chain(states, () => 0, 0)).count, 1);
-  assert.equal(findSccs(grid(1000, 0)).count, 1_000_000);
+  assert.equal(findSccs(buildChainGraph(states, () => 0)).count, states);
+  assert.equal(findSccs(buildChainGraph(states, () => 0, 0)).count, 1);
+  assert.equal(findSccs(buildGridGraph(1000, 0)).count, 1_000_000);
 });
 
 test("a path found is a shortest one", () => {
-  const cases = exploredGraphs(9, [1]).chain((graph) =>
+  const cases = arbitraryStateGraph(9, [1]).chain((graph) =>
     fc.tuple(fc.constant(graph), fc.nat(graph.states - 1)),
   );
   fc.assert(
     fc.property(cases, ([graph, goal]) => {
       const path = findShortestPath(graph, (state) => state === goal);
       assert.ok(path !== null, "every state is reachable");
-      assertWalk(graph, path);
+      assertValidPath(graph, path);
       assert.equal(path.states[0], 0);
       assert.equal(path.states.at(-1), goal);
       assert.equal(
         path.edges.length,
-        distance(graph, (state) => state === goal),
+        computeShortestDistance(graph, (state) => state === goal),
       );
     }),
   );
@@ -145,14 +148,16 @@ test("a path found is a shortest one", () => {
 
 test("every edge has its source, also where states without edges come between", () => {
   fc.assert(
-    fc.property(exploredGraphs(9, []), (graph) => {
-      edgesOf(graph).forEach(([source], edge) => assert.equal(findEdgeSource(graph, edge), source));
+    fc.property(arbitraryStateGraph(9, []), (graph) => {
+      listGraphEdges(graph).forEach(([source], edge) =>
+        assert.equal(findEdgeSource(graph, edge), source),
+      );
     }),
   );
 });
 
 test("reports path lengths and resets between searches", () => {
-  const walker = new BfsPathFinder(chain(10, () => 0));
+  const walker = new BfsPathFinder(buildChainGraph(10, () => 0));
   const lengths: number[] = [];
   const toFive: EdgeVisitor = (_edge, _source, target, length) => {
     lengths.push(length);
@@ -167,8 +172,8 @@ test("reports path lengths and resets between searches", () => {
 });
 
 test("allows a frontier state only at the end of a path", () => {
-  const cut = cutTo(
-    graphOf(3, [
+  const cut = truncateGraph(
+    buildStateGraph(3, [
       [0, 1, 0],
       [1, 2, 0],
     ]),
@@ -185,20 +190,22 @@ test("allows a frontier state only at the end of a path", () => {
 });
 
 test("a graph is closed when it has a state and no edge leaves it", () => {
-  const graph = chain(3, () => 0);
-  const closed = [graph, cutTo(graph, 2), cutTo(graph, 0)].map(isFullyExplored);
+  const graph = buildChainGraph(3, () => 0);
+  const closed = [graph, truncateGraph(graph, 2), truncateGraph(graph, 0)].map(
+    isGraphFullyExplored,
+  );
   assert.deepEqual(closed, [true, false, false]);
 });
 
 const counting = (bits: number, rest: Partial<WorstCaseOptions> = {}): WorstCaseOptions => ({
-  weights: weightsForEdgeLabels(bits),
+  weights: createEdgeWeightsForLabels(bits),
   until: null,
   endsWith: 0,
   ...rest,
 });
 
 /** Two ways to one end: the longer one counts less. */
-const diamond = graphOf(5, [
+const diamond = buildStateGraph(5, [
   [0, 1, campaign],
   [0, 2, 0],
   [1, 4, campaign | election],
@@ -207,22 +214,22 @@ const diamond = graphOf(5, [
 ]);
 
 test("chooses the heavier of two paths", () => {
-  const found = findWorstCase(diamond, counting(campaign));
+  const found = findWorstCasePath(diamond, counting(campaign));
   const path = { states: [0, 1, 4], edges: [0, 2] };
   assert.deepEqual(found, { kind: "bounded", worst: 2, path });
 });
 
 test("weights may be given per edge", () => {
   const weights = (edge: number, source: number): number => (edge === 3 ? 7 : source === 3 ? 2 : 0);
-  const found = findWorstCase(diamond, counting(0, { weights }));
+  const found = findWorstCasePath(diamond, counting(0, { weights }));
   const path = { states: [0, 2, 3, 4], edges: [1, 3, 4] };
   assert.deepEqual(found, { kind: "bounded", worst: 9, path });
 });
 
 test("finds a cycle after a hundred weighted acyclic edges", () => {
   const way = Array.from({ length: 100 }, (_none, at) => [at, at + 1, campaign] as const);
-  const found = findWorstCase(
-    graphOf(102, [...way, [100, 101, campaign], [101, 100, 0]]),
+  const found = findWorstCasePath(
+    buildStateGraph(102, [...way, [100, 101, campaign], [101, 100, 0]]),
     counting(campaign),
   );
   assert.ok(found.kind === "unbounded");
@@ -231,25 +238,25 @@ test("finds a cycle after a hundred weighted acyclic edges", () => {
 });
 
 test("ignores a cycle of weight zero", () => {
-  const graph = graphOf(3, [
+  const graph = buildStateGraph(3, [
     [0, 1, campaign],
     [1, 0, time],
     [1, 1, 0],
     [1, 2, time],
   ]);
-  assert.equal(findWorstCase(graph, counting(campaign)).kind, "unbounded");
-  const harmless = graphOf(3, [
+  assert.equal(findWorstCasePath(graph, counting(campaign)).kind, "unbounded");
+  const harmless = buildStateGraph(3, [
     [0, 1, 0],
     [1, 0, time],
     [1, 2, campaign],
   ]);
-  const found = findWorstCase(harmless, counting(campaign));
+  const found = findWorstCasePath(harmless, counting(campaign));
   const path = { states: [0, 1, 2], edges: [0, 2] };
   assert.deepEqual(found, { kind: "bounded", worst: 1, path });
 });
 
 test("returns a short lasso for an unbounded weight", () => {
-  const graph = graphOf(5, [
+  const graph = buildStateGraph(5, [
     [0, 1, 0],
     [1, 2, 0],
     [2, 3, 0],
@@ -258,14 +265,14 @@ test("returns a short lasso for an unbounded weight", () => {
     [4, 1, 0],
     [3, 2, 0],
   ]);
-  const found = findWorstCase(graph, counting(campaign));
+  const found = findWorstCasePath(graph, counting(campaign));
   const stem = { states: [0, 1, 2], edges: [0, 1] };
   const cycle = { states: [2, 3, 2], edges: [3, 5] };
   assert.deepEqual(found, { kind: "unbounded", lasso: { stem, cycle } });
 });
 
 test("of two cycles the one that makes the lasso shorter is shown", () => {
-  const graph = graphOf(7, [
+  const graph = buildStateGraph(7, [
     [0, 1, campaign],
     [1, 2, 0],
     [2, 3, 0],
@@ -276,12 +283,12 @@ test("of two cycles the one that makes the lasso shorter is shown", () => {
     [5, 6, 0],
     [6, 6, campaign],
   ]);
-  const found = findWorstCase(graph, counting(campaign));
+  const found = findWorstCasePath(graph, counting(campaign));
   assert.deepEqual(found.kind === "unbounded" && found.lasso.cycle.states, [4, 5, 4]);
 });
 
 /** An election that fails, one that lasts, a tick till all know; then nothing but time. */
-const settling = graphOf(5, [
+const settling = buildStateGraph(5, [
   [0, 1, time | election],
   [1, 2, time],
   [2, 3, election],
@@ -291,22 +298,22 @@ const settling = graphOf(5, [
 
 test("ticks until stable end with the stable leader's election", () => {
   const until = Uint8Array.of(0, 0, 0, 0, 1);
-  const found = findWorstCase(settling, counting(time, { until, endsWith: election }));
+  const found = findWorstCasePath(settling, counting(time, { until, endsWith: election }));
   const path = { states: [0, 1, 2, 3], edges: [0, 1, 2] };
   assert.deepEqual(found, { kind: "bounded", worst: 2, path });
-  const untilKnown = findWorstCase(settling, counting(time, { until }));
+  const untilKnown = findWorstCasePath(settling, counting(time, { until }));
   assert.equal(untilKnown.kind === "bounded" && untilKnown.worst, 3);
 });
 
 test("time without end outside the stable states is unbounded, election or not", () => {
   const until = new Uint8Array(5);
-  const found = findWorstCase(settling, counting(time, { until, endsWith: election }));
+  const found = findWorstCasePath(settling, counting(time, { until, endsWith: election }));
   assert.equal(found.kind, "unbounded");
 });
 
 test("without an election nothing counts", () => {
-  const graph = chain(3, () => time);
-  const found = findWorstCase(graph, counting(time, { endsWith: election }));
+  const graph = buildChainGraph(3, () => time);
+  const found = findWorstCasePath(graph, counting(time, { endsWith: election }));
   const path = { states: [0], edges: [] };
   assert.deepEqual(found, { kind: "bounded", worst: 0, path });
 });
@@ -322,7 +329,7 @@ const weighed = (
   graph: StateGraph,
   { weights, until, endsWith }: WorstCaseOptions,
 ): readonly WeighedEdge[] =>
-  edgesOf(graph).map(([source, target, edgeLabels], edge) => {
+  listGraphEdges(graph).map(([source, target, edgeLabels], edge) => {
     const isOver = until !== null && until[source] !== 0;
     const weight =
       typeof weights === "function" ? weights(edge, source) : (weights[edgeLabels] ?? 0);
@@ -363,14 +370,14 @@ function assertWitness(graph: StateGraph, options: WorstCaseOptions, found: Wors
   const all = weighed(graph, options);
   const weigh = (edge: number): number => all[edge]?.weight ?? 0;
   if (found.kind === "unbounded") {
-    assertLasso(graph, found.lasso);
+    assertValidLasso(graph, found.lasso);
     assert.ok(
       found.lasso.cycle.edges.some((edge) => weigh(edge) > 0),
       "nothing counts",
     );
     return;
   }
-  assertWalk(graph, found.path);
+  assertValidPath(graph, found.path);
   assert.equal(found.path.states[0], 0);
   assert.equal(
     found.path.edges.reduce((sum, edge) => sum + weigh(edge), 0),
@@ -380,7 +387,7 @@ function assertWitness(graph: StateGraph, options: WorstCaseOptions, found: Wors
   if (last !== undefined) assert.equal(all[last]?.isEnd, true);
 }
 
-const questions = exploredGraphs(7, [campaign, election, time]).chain((graph) => {
+const questions = arbitraryStateGraph(7, [campaign, election, time]).chain((graph) => {
   const perEdge = fc.array(fc.nat(3), { minLength: 20, maxLength: 20 }).map(
     (list) =>
       (edge: number): number =>
@@ -393,11 +400,11 @@ const questions = exploredGraphs(7, [campaign, election, time]).chain((graph) =>
   );
   const options = fc.record({
     weights: fc.oneof(
-      fc.constantFrom(weightsForEdgeLabels(time), weightsForEdgeLabels(campaign)),
+      fc.constantFrom(createEdgeWeightsForLabels(time), createEdgeWeightsForLabels(campaign)),
       perEdge,
       rare,
     ),
-    until: fc.option(flags(graph.states)),
+    until: fc.option(arbitraryStateFlags(graph.states)),
     endsWith: fc.constantFrom(0, election),
   });
   return fc.tuple(fc.constant(graph), options, fc.nat(graph.states));
@@ -407,7 +414,7 @@ test("worst cases are those of all walks, and their witnesses attain them", () =
   const kinds = { bounded: 0, unbounded: 0 };
   fc.assert(
     fc.property(questions, ([graph, options]) => {
-      const found = findWorstCase(graph, options);
+      const found = findWorstCasePath(graph, options);
       const worst = found.kind === "unbounded" ? null : found.worst;
       assert.equal(worst, plainWorst(graph, options));
       assertWitness(graph, options, found);
@@ -421,11 +428,11 @@ test("worst cases are those of all walks, and their witnesses attain them", () =
 test("a partial graph gives a lower bound or a real lasso", () => {
   fc.assert(
     fc.property(questions, ([graph, options, states]) => {
-      const localState = cutTo(graph, states);
-      const found = findWorstCase(localState, options);
-      const whole = findWorstCase(graph, options);
+      const localState = truncateGraph(graph, states);
+      const found = findWorstCasePath(localState, options);
+      const whole = findWorstCasePath(graph, options);
       assertWitness(graph, options, found);
-      if (isFullyExplored(localState)) assert.deepEqual(found, whole);
+      if (isGraphFullyExplored(localState)) assert.deepEqual(found, whole);
       if (found.kind === "unbounded") assert.equal(whole.kind, "unbounded");
       else if (whole.kind === "bounded") assert.ok(found.worst <= whole.worst, "too much");
       if (found.kind === "bounded") assert.equal(found.worst, plainWorst(localState, options));
@@ -437,7 +444,7 @@ test("a partial graph gives a lower bound or a real lasso", () => {
 test("no shorter path than the witness counts as much", () => {
   fc.assert(
     fc.property(questions, ([graph, options]) => {
-      const found = findWorstCase(graph, options);
+      const found = findWorstCasePath(graph, options);
       if (found.kind === "unbounded" || found.worst === 0) return;
       const lengthMax = found.path.edges.length - 1;
       const worst = worstOfWalks(weighed(graph, options), lengthMax);
@@ -450,14 +457,14 @@ test("no shorter path than the witness counts as much", () => {
 test("very many states in a row, in a ring or in a grid are counted without a deep stack", () => {
   const states = isSlowSuite ? 1_000_000 : 200_000;
   const side = isSlowSuite ? 1000 : 500;
-  const row = findWorstCase(
-    chain(states, (at) => (at % (states / 1000) === 0 ? time : 0)),
+  const row = findWorstCasePath(
+    buildChainGraph(states, (at) => (at % (states / 1000) === 0 ? time : 0)),
     counting(time),
   );
   assert.equal(row.kind === "bounded" && row.worst, 1000);
-  const ring = chain(states, (at) => (at === states - 1 ? time : 0), 0);
-  const round = findWorstCase(ring, counting(time));
+  const ring = buildChainGraph(states, (at) => (at === states - 1 ? time : 0), 0);
+  const round = findWorstCasePath(ring, counting(time));
   assert.equal(round.kind === "unbounded" && round.lasso.cycle.edges.length, states);
-  const square = findWorstCase(grid(side, time), counting(time));
+  const square = findWorstCasePath(buildGridGraph(side, time), counting(time));
   assert.equal(square.kind === "bounded" && square.path.edges.length, side - 1);
 });

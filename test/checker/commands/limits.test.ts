@@ -8,13 +8,13 @@ import { evaluateProperties } from "../../../checker/check/evaluate.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { resolveSetup } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchProgress } from "../../../checker/explore/explore.ts";
-import { exploring } from "../searches/exploring.ts";
-import { counters } from "../searches/toys/formulas.ts";
+import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
+import { createCountersSystem } from "../searches/toys/closed-form-systems.ts";
 import { slowTest } from "../../support/suite.ts";
 
-const wide = counters(3, 40);
+const wide = createCountersSystem(3, 40);
 const states = 41 ** 3;
 
 /** A clock that is `ms` later each time it is read. */
@@ -28,7 +28,9 @@ function clockOf(ms: number): () => number {
 
 test("a search stops at the number of states asked for", async () => {
   for (const maxStates of [1, 100, 4096, 4097, states - 1]) {
-    const explored = await exploring(wide, { limits: { ...noLimits, maxStates } });
+    const explored = await exploreWithTestDefaults(wide, {
+      limits: { ...noSearchLimits, maxStates },
+    });
     assert.equal(explored.stopReason, "states");
     assert.ok(explored.states >= maxStates && explored.states <= states);
     assert.ok(explored.frontier > 0);
@@ -37,14 +39,16 @@ test("a search stops at the number of states asked for", async () => {
 
 test("a search whose levels hold one state each stops at exactly as many as asked for", async () => {
   for (const maxStates of [1, 7, 30]) {
-    const explored = await exploring(counters(1, 40), { limits: { ...noLimits, maxStates } });
+    const explored = await exploreWithTestDefaults(createCountersSystem(1, 40), {
+      limits: { ...noSearchLimits, maxStates },
+    });
     assert.deepEqual([explored.stopReason, explored.states], ["states", maxStates]);
   }
 });
 
 test("a search that fits its state limit exactly is complete", async () => {
-  const explored = await exploring(wide, {
-    limits: { ...noLimits, maxStates: states + 1 },
+  const explored = await exploreWithTestDefaults(wide, {
+    limits: { ...noSearchLimits, maxStates: states + 1 },
   });
   assert.equal(explored.stopReason, null);
   assert.equal(explored.states, states);
@@ -52,8 +56,8 @@ test("a search that fits its state limit exactly is complete", async () => {
 });
 
 test("a search stops when its time is over", async () => {
-  const limits = { ...noLimits, maxSeconds: 0.5 };
-  const explored = await exploring(wide, { limits, nowMs: clockOf(100) });
+  const limits = { ...noSearchLimits, maxSeconds: 0.5 };
+  const explored = await exploreWithTestDefaults(wide, { limits, nowMs: clockOf(100) });
   assert.equal(explored.stopReason, "time");
   assert.ok(explored.states < states && explored.frontier > 0);
 });
@@ -65,7 +69,7 @@ test("a search stops when it is interrupted, with what it has", async () => {
       asked += 1;
       return asked === asks;
     };
-    const explored = await exploring(wide, { isInterrupted, keepsGraph: true });
+    const explored = await exploreWithTestDefaults(wide, { isInterrupted, keepsGraph: true });
     assert.equal(explored.stopReason, "interrupted");
     assert.ok(explored.states < states && explored.frontier > 0);
     const expanded = explored.states - explored.frontier;
@@ -80,7 +84,10 @@ test("reports progress and yields to the event loop", async () => {
   const timer = setInterval(() => {
     turns += 1;
   }, 0);
-  await exploring(wide, { nowMs: clockOf(40), onProgress: (progress) => told.push(progress) });
+  await exploreWithTestDefaults(wide, {
+    nowMs: clockOf(40),
+    onProgress: (progress) => told.push(progress),
+  });
   clearInterval(timer);
   assert.ok(told.length > 3);
   assert.ok(turns > 0);
@@ -89,8 +96,8 @@ test("reports progress and yields to the event loop", async () => {
 });
 
 test("the frontier is every state found whose successors were not computed", async () => {
-  const explored = await exploring(wide, {
-    limits: { ...noLimits, maxStates: 5000 },
+  const explored = await exploreWithTestDefaults(wide, {
+    limits: { ...noSearchLimits, maxStates: 5000 },
     keepsGraph: true,
   });
   const { graph } = explored;
@@ -103,7 +110,7 @@ test("the frontier is every state found whose successors were not computed", asy
 test("the searches of one check share its time limit", async () => {
   const nowMs = clockOf(10);
   const startMs = nowMs();
-  const run = { ...createSilentContext({ ...noLimits, maxSeconds: 2 }), nowMs };
+  const run = { ...createSilentContext({ ...noSearchLimits, maxSeconds: 2 }), nowMs };
   const setup = resolveSetup("etcd-3.4", { searchConfig: { delay: 2, loss: 1 } });
   const { explorations } = await evaluateProperties(
     setup,

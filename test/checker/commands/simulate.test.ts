@@ -17,7 +17,7 @@ import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { MachineStep } from "../../../traces/trace/record.ts";
 import { recordTrace } from "../../../traces/trace/record.ts";
 import { replaySteps } from "../../../traces/trace/replay.ts";
-import { actionsOf } from "../searches/exploring.ts";
+import { listRandomWalkActions } from "../searches/search-helpers.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { serializeDocument } from "../../../traces/schema/write.ts";
 
@@ -52,8 +52,8 @@ const anything = {
 test("a walk is deterministic and takes every kind of enabled action", () => {
   const options = { scenario: "bootstrap", electionTick: 4, ...anything };
   const machine = createStateMachine(createCluster(resolveSetup("etcd-3.4", options)));
-  const walks = Array.from({ length: 16 }, (_, seed) => actionsOf(machine, seed, 120));
-  assert.deepEqual(walks[3], actionsOf(machine, 3, 150).slice(0, 120));
+  const walks = Array.from({ length: 16 }, (_, seed) => listRandomWalkActions(machine, seed, 120));
+  assert.deepEqual(walks[3], listRandomWalkActions(machine, 3, 150).slice(0, 120));
   assert.notDeepEqual(walks[3], walks[4]);
   const kinds = new Set(walks.flat().map(({ kind }) => kind));
   assert.deepEqual([...kinds].sort(), [

@@ -8,7 +8,7 @@ import test from "node:test";
 import type { TestContext } from "node:test";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { explore, noLimits } from "../../../checker/explore/explore.ts";
+import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { MemberView, UserProperty, ScenarioFile } from "../../../checker/api.ts";
 import { check, parseTrace, replay } from "../../../checker/api.ts";
 import { importUserProperties } from "../../../checker/check/user-files.ts";
@@ -47,9 +47,9 @@ const oneAnswer = own("OneAnswerAtATime", (members) =>
 /** Does a search under this regime find what breaks it? It visits every state. */
 async function finds(property: UserProperty, searchConfig: SearchConfig): Promise<boolean> {
   const question = { ...resolveSetup(prompt.variant, prompt), searchConfig };
-  const explored = await explore(withFullStateObservation(createCluster(question)), {
+  const explored = await exploreStateSpace(withFullStateObservation(createCluster(question)), {
     properties: [adaptUserProperty(property, "test")],
-    limits: noLimits,
+    limits: noSearchLimits,
     keepsGraph: false,
     exploresAll: false,
     nowMs: () => 0,

@@ -20,7 +20,7 @@ import { runKsTest, passesKsTest } from "../../../checker/drill/ks-test.ts";
 import { compareDrillWithModel, predictDrillOutcome } from "../../../checker/drill/checks.ts";
 import { drillFaults } from "../../../checker/drill/faults.ts";
 import type { FaultName } from "../../../checker/drill/faults.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import {
   validateDrillTiming,
   inspectEtcdBinary,
@@ -259,7 +259,7 @@ test("rarely rejects samples from the model's own distribution", (context) => {
 });
 
 test("predicts the outcome of each fault", async () => {
-  const silent = createSilentContext(noLimits);
+  const silent = createSilentContext(noSearchLimits);
   const most = async (fault: FaultName, preVote: boolean) => {
     const variant = preVote ? "etcd-3.4+prevote" : "etcd-3.4";
     const found = await predictDrillOutcome(

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { freeRunningExpiryProbability } from "../../../checker/analysis/markov/schedule.ts";
+import { computeFreeRunningExpiryProbability } from "../../../checker/analysis/markov/schedule.ts";
 import { areOddsExact, computeOdds } from "../../../checker/check/odds.ts";
 import { resolveSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
@@ -91,7 +91,7 @@ test("a timer that heartbeats do not restart has the distribution found by enume
       const remaining = expiries.filter((expiry) => expiry >= ticks);
       const expected = remaining.filter((expiry) => expiry === ticks).length / remaining.length;
       assert.ok(
-        Math.abs(freeRunningExpiryProbability(ticks, electionTick) - expected) < 1e-12,
+        Math.abs(computeFreeRunningExpiryProbability(ticks, electionTick) - expected) < 1e-12,
         `${ticks} ticks`,
       );
     }

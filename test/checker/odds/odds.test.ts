@@ -7,8 +7,8 @@ import type { OddsOptions } from "../../../checker/check/odds.ts";
 import { runOddsCommand } from "../../../checker/commands/odds.ts";
 import type { OddsCommandOptions } from "../../../checker/commands/odds.ts";
 import {
-  probabilityOfAtLeast,
-  findStatesReaching,
+  computeTailProbability,
+  flagStatesReachingTargets,
   computeLastElectionDistribution,
   computeMeanTicks,
   computeQuantileTicks,
@@ -98,7 +98,7 @@ test("a cluster without a quorum never stabilizes, and nothing is truncated", ()
     1000,
   );
   const { neverStableProbability, truncatedProbability, distribution } =
-    computeLastElectionDistribution(rounds.chain([0, 1, 2]));
+    computeLastElectionDistribution(rounds.build([0, 1, 2]));
   assert.deepEqual([neverStableProbability, truncatedProbability, distribution], [1, 0, []]);
 });
 
@@ -171,15 +171,15 @@ test("quantiles and tails are those of the distribution, or null where they are 
     [1, 2, 5, 9],
   );
   near(computeMeanTicks(whole) ?? NaN, 0.25 + 0.5 + 2 + 0.9, "meanTicks");
-  near(probabilityOfAtLeast(whole, 5), 0.5, "5 or more");
-  near(probabilityOfAtLeast(whole, 10), 0, "10 or more");
+  near(computeTailProbability(whole, 5), 0.5, "5 or more");
+  near(computeTailProbability(whole, 10), 0, "10 or more");
   const never = { pairs, neverStableProbability: 0.1, truncatedProbability: 0 };
   assert.deepEqual(
     [0.9, 0.99].map((share) => computeQuantileTicks(never, share)),
     [5, null],
   );
   assert.equal(computeMeanTicks(never), null);
-  near(probabilityOfAtLeast(never, 6), 0.1, "what never ends takes any time");
+  near(computeTailProbability(never, 6), 0.1, "what never ends takes any time");
   const cut = { pairs, neverStableProbability: 0, truncatedProbability: 0.1 };
   assert.deepEqual(
     [0.2, 0.45, 0.95].map((share) => computeQuantileTicks(cut, share)),
@@ -343,9 +343,15 @@ test("probabilities that do not add up to 1 are an error", () => {
 test("a state reaches what it leads to, and nothing else", () => {
   const successors = [[1], [2], [2], [4], [3, 0]].map((each) => each.map((one) => ({ to: one })));
   const edgeLabels = [false, false, true, false, false];
-  assert.deepEqual(findStatesReaching(successors, edgeLabels), [true, true, true, true, true]);
+  assert.deepEqual(flagStatesReachingTargets(successors, edgeLabels), [
+    true,
+    true,
+    true,
+    true,
+    true,
+  ]);
   const first = [true, false, false, false, false];
-  assert.deepEqual(findStatesReaching(successors, first), [true, false, false, true, true]);
+  assert.deepEqual(flagStatesReachingTargets(successors, first), [true, false, false, true, true]);
 });
 
 test("there are n! orders, all different", () => {

@@ -6,7 +6,7 @@ import test from "node:test";
 import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { resolveSetup } from "../../../checker/check/setup.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../model/cluster/variants.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
@@ -28,7 +28,10 @@ for (const mutant of mutantVariants) {
         scenario: mutant.scenario,
         searchConfig: { countedStepDowns: 1, ...searchConfig },
       });
-      const run = createSilentContext({ ...noLimits, maxStates: isSlowSuite ? 60_000 : 8_000 });
+      const run = createSilentContext({
+        ...noSearchLimits,
+        maxStates: isSlowSuite ? 60_000 : 8_000,
+      });
       const { evaluated, exploration } = await evaluateInvariants(question, [property], false, run);
       const told = `${JSON.stringify(searchConfig)}: ${exploration.states} states`;
       assert.notEqual(evaluated[0]?.result.verdict, "holds", told);

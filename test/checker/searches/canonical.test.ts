@@ -6,7 +6,11 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { canonicalize, computeSuccessors, stateKey } from "../../../checker/explore/successors.ts";
+import {
+  canonicalizeState,
+  computeSuccessors,
+  globalStateKey,
+} from "../../../checker/explore/successors.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -22,7 +26,7 @@ import { isSlowSuite } from "../../support/suite.ts";
 type State = ClusterTransitionSystem["initial"][number];
 
 const keyOf = (system: ClusterTransitionSystem, state: State): string =>
-  stateKey(system, canonicalize(system, state));
+  globalStateKey(system, canonicalizeState(system, state));
 
 /** Does the form of this state rest on the length of a gap that was forgotten? A search tells that. */
 function hasHit(system: ClusterTransitionSystem, state: State): boolean {
@@ -39,8 +43,12 @@ function hasHit(system: ClusterTransitionSystem, state: State): boolean {
  * what rests on a far gap, as when so many entries are sent one by one that a channel is full.
  */
 function assertCommutes(system: ClusterTransitionSystem, state: State): void {
-  const form = canonicalize(system, state);
-  assert.equal(keyOf(system, form), stateKey(system, form), "the form of the form is another");
+  const form = canonicalizeState(system, state);
+  assert.equal(
+    keyOf(system, form),
+    globalStateKey(system, form),
+    "the form of the form is another",
+  );
   const [real, reduced] = [state, form].map((from) => computeSuccessors(system, from));
   const isTold = reduced?.refused.includes("capacity") === true;
   if (isTold || reduced?.steps.some(({ after }) => hasHit(system, after)) === true) return;

@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noLimits } from "../../../checker/explore/explore.ts";
-import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
-import { reducedSuccessors } from "./plain-search.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
+import { canonicalizeState, globalStateKey } from "../../../checker/explore/successors.ts";
+import { computeReducedSuccessors } from "./naive-search.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { SetupOptions } from "../../../checker/check/setup.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
-import { edgesFrom, exploring } from "./exploring.ts";
+import { listOutgoingEdges, exploreWithTestDefaults } from "./search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type Options = Pick<SetupOptions, "budgets" | "searchConfig">;
@@ -34,21 +34,25 @@ const settings: Readonly<Record<string, Options>> = {
 /** Compares what leaves each of the first states, in order, with its marks. */
 async function assertPlain(variant: string, scenario: string, options: Options): Promise<void> {
   const system = createCluster(resolveSetup(variant, { scenario, ...options }));
-  const limits = { ...noLimits, maxStates: isSlowSuite ? 250 : 100 };
-  const explored = await exploring(system, { limits, keepsGraph: true });
+  const limits = { ...noSearchLimits, maxStates: isSlowSuite ? 250 : 100 };
+  const explored = await exploreWithTestDefaults(system, { limits, keepsGraph: true });
   const { graph, states, stateAt } = explored;
   assert.ok(graph !== null && graph.states > 0);
-  const keys = Array.from({ length: states }, (_, number) => stateKey(system, stateAt(number)));
+  const keys = Array.from({ length: states }, (_, number) =>
+    globalStateKey(system, stateAt(number)),
+  );
   for (let number = 0; number < graph.states; number += 1) {
-    const edges = edgesFrom(graph, number);
+    const edges = listOutgoingEdges(graph, number);
     const found: readonly unknown[] = edges.map(([target, edgeLabels]) => [
       keys[target],
       edgeLabels,
     ]);
-    const plain = reducedSuccessors(system, stateAt(number)).steps.map(({ after, edgeLabels }) => [
-      stateKey(system, canonicalize(system, after)),
-      edgeLabels,
-    ]);
+    const plain = computeReducedSuccessors(system, stateAt(number)).steps.map(
+      ({ after, edgeLabels }) => [
+        globalStateKey(system, canonicalizeState(system, after)),
+        edgeLabels,
+      ],
+    );
     assert.deepEqual(found, plain, `${variant}, ${scenario}, state ${number}`);
   }
 }

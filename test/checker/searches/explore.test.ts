@@ -2,41 +2,43 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { BreadthFirstSearch } from "../../../checker/explore/bfs.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
-import { plainSearch } from "./plain-search.ts";
-import type { Property } from "../../../checker/explore/system.ts";
-import { countsOf, exploring } from "./exploring.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
+import { runNaiveSearch } from "./naive-search.ts";
+import type { InvariantProperty } from "../../../checker/explore/system.ts";
+import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import {
-  counters,
-  dials,
-  ledger,
-  philosophers,
-  relay,
-  rounds,
-  tokenRing,
-} from "./toys/formulas.ts";
-import { boundsOf, knownCounts } from "./toys/rejoin-t-counts.ts";
-import type { Parameters } from "./toys/rejoin-t-counts.ts";
-import { rejoinT } from "./toys/rejoin-t.ts";
+  createCountersSystem,
+  createFullyConnectedSystem,
+  createSharedCounterSystem,
+  createDiningPhilosophersSystem,
+  createSequentialCountersSystem,
+  createLockstepClocksSystem,
+  createTokenRingSystem,
+} from "./toys/closed-form-systems.ts";
+import { parseRejoinTBounds, rejoinTReferenceCounts } from "./toys/rejoin-t-counts.ts";
+import type { RejoinTInstanceName } from "./toys/rejoin-t-counts.ts";
+import { createRejoinTSystem } from "./toys/rejoin-t.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-const rejoinLines: readonly Parameters[] = ["2 3 1 1", "2 4 1 1"];
-const deepRejoinLines: readonly Parameters[] = ["2 3 1 3", "2 3 1 6"];
+const rejoinLines: readonly RejoinTInstanceName[] = ["2 3 1 1", "2 4 1 1"];
+const deepRejoinLines: readonly RejoinTInstanceName[] = ["2 3 1 3", "2 3 1 6"];
 
 for (const parameters of [...rejoinLines, ...(isSlowSuite ? deepRejoinLines : [])]) {
   test(`REJOIN-T ${parameters} has the counts that other checkers find`, async () => {
-    const explored = await exploring(rejoinT(boundsOf(parameters)));
-    assert.deepEqual(countsOf(explored), knownCounts[parameters]);
+    const explored = await exploreWithTestDefaults(
+      createRejoinTSystem(parseRejoinTBounds(parameters)),
+    );
+    assert.deepEqual(pickSearchCounts(explored), rejoinTReferenceCounts[parameters]);
     assert.equal(explored.frontier, 0);
     assert.equal(explored.stopReason, null);
   });
 }
 
 slowTest("the plain search finds the counts of REJOIN-T 2 3 1 1 too", async () => {
-  const system = rejoinT(boundsOf("2 3 1 1"));
-  const plain = plainSearch(system);
-  const explored = await exploring(system);
-  assert.deepEqual(countsOf(plain), knownCounts["2 3 1 1"]);
+  const system = createRejoinTSystem(parseRejoinTBounds("2 3 1 1"));
+  const plain = runNaiveSearch(system);
+  const explored = await exploreWithTestDefaults(system);
+  assert.deepEqual(pickSearchCounts(plain), rejoinTReferenceCounts["2 3 1 1"]);
   assert.deepEqual(explored.boundHits, plain.refused);
 });
 
@@ -54,7 +56,7 @@ test("n counters up to m have (m+1)^n states, n*m steps deep", async () => {
       depth: processCount * most,
     };
     assert.deepEqual(
-      countsOf(await exploring(counters(processCount, most))),
+      pickSearchCounts(await exploreWithTestDefaults(createCountersSystem(processCount, most))),
       counts,
       `${processCount} ${most}`,
     );
@@ -64,16 +66,18 @@ test("n counters up to m have (m+1)^n states, n*m steps deep", async () => {
 test("counts stay exact when ids outgrow their bits", async () => {
   for (const keepsGraph of [false, true]) {
     // 4 slots have 13 bits each in one word, and 3 leave 10 bits to the shared part.
-    const ring = await exploring(tokenRing(4, 3000), { keepsGraph });
-    assert.deepEqual(countsOf(ring), { states: 12_004, transitions: 24_004, depth: 3003 });
-    const ledgers = await exploring(ledger(3, 2000), { keepsGraph });
-    assert.deepEqual(countsOf(ledgers), { states: 2001, transitions: 6000, depth: 2000 });
+    const ring = await exploreWithTestDefaults(createTokenRingSystem(4, 3000), { keepsGraph });
+    assert.deepEqual(pickSearchCounts(ring), { states: 12_004, transitions: 24_004, depth: 3003 });
+    const ledgers = await exploreWithTestDefaults(createSharedCounterSystem(3, 2000), {
+      keepsGraph,
+    });
+    assert.deepEqual(pickSearchCounts(ledgers), { states: 2001, transitions: 6000, depth: 2000 });
     assert.equal(ledgers.actions["count"], 6000);
   }
 });
 
 test("widening the states keeps all progress and the cached model results", () => {
-  const ring = tokenRing(4, 3000);
+  const ring = createTokenRingSystem(4, 3000);
   const expanded: string[] = [];
   const transitions: typeof ring.transitions = (processIndex, localState) => {
     expanded.push(`${processIndex} ${ring.localStateKey(localState)}`);
@@ -93,7 +97,7 @@ test("widening the states keeps all progress and the cached model results", () =
 });
 
 test("a full cache of model results does not stop the search", () => {
-  const search = new BreadthFirstSearch(tokenRing(3, 3000), [], false, 4096);
+  const search = new BreadthFirstSearch(createTokenRingSystem(3, 3000), [], false, 4096);
   while (search.frontier > 0 && !search.isFull) search.advance();
   assert.deepEqual([search.count, search.transitions], [9003, 18_003]);
 });
@@ -106,13 +110,13 @@ test("passes a token by message to the next process", async () => {
     // So many slots that a part has 4 bits, and the 17th part of a slot needs a fifth.
     [13, 16],
   ] as const) {
-    const explored = await exploring(tokenRing(processCount, most));
+    const explored = await exploreWithTestDefaults(createTokenRingSystem(processCount, most));
     const counts = {
       states: processCount * (most + 1),
       transitions: processCount * most + processCount * (most + 1),
       depth: processCount - 1 + most,
     };
-    assert.deepEqual(countsOf(explored), counts, `${processCount} ${most}`);
+    assert.deepEqual(pickSearchCounts(explored), counts, `${processCount} ${most}`);
     assert.equal(explored.actions["pass"], processCount * (most + 1));
     assert.equal(explored.actions["work"], processCount * most);
   }
@@ -126,10 +130,12 @@ const lucas = (at: number): number => fibonacci(at - 1) + fibonacci(at + 1);
 
 test("n dining philosophers have a Lucas number of states", async () => {
   for (const processCount of [3, 4, 5, 8, 13]) {
-    const explored = await exploring(philosophers(processCount), { keepsGraph: true });
+    const explored = await exploreWithTestDefaults(createDiningPhilosophersSystem(processCount), {
+      keepsGraph: true,
+    });
     const transitions = 2 * processCount * fibonacci(processCount - 1);
     assert.deepEqual(
-      countsOf(explored),
+      pickSearchCounts(explored),
       { states: lucas(processCount), transitions, depth: Math.floor(processCount / 2) },
       String(processCount),
     );
@@ -145,26 +151,26 @@ test("n dining philosophers have a Lucas number of states", async () => {
 
 test("a canonical form makes a graph without end finite", async () => {
   for (const processCount of [1, 2, 3, 6]) {
-    const explored = await exploring(rounds(processCount));
+    const explored = await exploreWithTestDefaults(createLockstepClocksSystem(processCount));
     const counts = {
       states: 2 ** processCount - 1,
       transitions: processCount * 2 ** (processCount - 1),
       depth: processCount - 1,
     };
-    assert.deepEqual(countsOf(explored), counts, String(processCount));
+    assert.deepEqual(pickSearchCounts(explored), counts, String(processCount));
   }
 });
 
 test("without canonicalization the same graph stops at the state limit", async () => {
-  const unreduced = { ...rounds(3), canonical: null };
-  const explored = await exploring(unreduced, {
-    limits: { ...noLimits, maxStates: 1000 },
+  const unreduced = { ...createLockstepClocksSystem(3), canonical: null };
+  const explored = await exploreWithTestDefaults(unreduced, {
+    limits: { ...noSearchLimits, maxStates: 1000 },
   });
   assert.equal(explored.stopReason, "states");
   assert.ok(explored.states >= 1000 && explored.frontier > 0);
 });
 
-type CounterProperty = Property<number, number>;
+type CounterProperty = InvariantProperty<number, number>;
 
 const never: CounterProperty = {
   name: "Never",
@@ -187,7 +193,7 @@ const noStepTo = (value: number): CounterProperty => ({
 });
 
 test("a property is found broken at the least depth, on a state or on a step", async () => {
-  const explored = await exploring(counters(3, 4), {
+  const explored = await exploreWithTestDefaults(createCountersSystem(3, 4), {
     properties: [sumBelow(7), noStepTo(3), sumBelow(0), never],
   });
   const depths = explored.violations.map((violation) => violation?.depth ?? null);
@@ -197,7 +203,9 @@ test("a property is found broken at the least depth, on a state or on a step", a
 });
 
 test("a violation names the step on which it happens, and the path to it is shortest", async () => {
-  const explored = await exploring(counters(2, 4), { properties: [noStepTo(3)] });
+  const explored = await exploreWithTestDefaults(createCountersSystem(2, 4), {
+    properties: [noStepTo(3)],
+  });
   const [violation] = explored.violations;
   assert.ok(violation !== null && violation !== undefined);
   const path = violation.path();
@@ -212,14 +220,14 @@ test("a violation names the step on which it happens, and the path to it is shor
 });
 
 test("the search stops once every property is broken, unless it is to go on", async () => {
-  const stopped = await exploring(counters(2, 400), {
+  const stopped = await exploreWithTestDefaults(createCountersSystem(2, 400), {
     properties: [sumBelow(1)],
     exploresAll: false,
   });
   assert.equal(stopped.isDecided, true);
   assert.equal(stopped.stopReason, null);
   assert.ok(stopped.frontier > 0 && stopped.states < 401 ** 2);
-  const wentOn = await exploring(counters(2, 400), {
+  const wentOn = await exploreWithTestDefaults(createCountersSystem(2, 400), {
     properties: [sumBelow(1)],
     exploresAll: true,
   });
@@ -229,7 +237,7 @@ test("the search stops once every property is broken, unless it is to go on", as
 
 test("throws on an undeclared bound", async () => {
   await assert.rejects(
-    () => exploring({ ...philosophers(3), bounds: [] }),
+    () => exploreWithTestDefaults({ ...createDiningPhilosophersSystem(3), bounds: [] }),
     /does not list its bound/,
   );
 });
@@ -241,7 +249,9 @@ test("states of one, two and three words are found alike, however far their tabl
     [15, 1],
   ] as const) {
     for (const keepsGraph of [false, true]) {
-      const explored = await exploring(counters(processCount, most), { keepsGraph });
+      const explored = await exploreWithTestDefaults(createCountersSystem(processCount, most), {
+        keepsGraph,
+      });
       assert.equal(explored.states, (most + 1) ** processCount);
       assert.equal(explored.transitions, processCount * most * (most + 1) ** (processCount - 1));
       assert.equal(explored.depth, processCount * most);
@@ -261,8 +271,11 @@ test("states that have all but their last word in common are told apart", async 
       depth: runners * most + 2 * most,
     };
     for (const keepsGraph of [false, true]) {
-      const explored = await exploring(relay(runners, most), { keepsGraph });
-      assert.deepEqual(countsOf(explored), counts, `${words} words`);
+      const explored = await exploreWithTestDefaults(
+        createSequentialCountersSystem(runners, most),
+        { keepsGraph },
+      );
+      assert.deepEqual(pickSearchCounts(explored), counts, `${words} words`);
     }
   }
 });
@@ -272,12 +285,19 @@ test("a table that grows loses none of its states: all of them are found again l
   const states = (most + 1) ** processCount;
   const counts = { states, transitions: processCount * most * states, depth: processCount };
   for (const keepsGraph of [false, true]) {
-    assert.deepEqual(countsOf(await exploring(dials(processCount, most), { keepsGraph })), counts);
+    assert.deepEqual(
+      pickSearchCounts(
+        await exploreWithTestDefaults(createFullyConnectedSystem(processCount, most), {
+          keepsGraph,
+        }),
+      ),
+      counts,
+    );
   }
 });
 
 test("reports each violation once and continues with the other properties", async () => {
-  const above = (most: number): Property<number, number> => ({
+  const above = (most: number): InvariantProperty<number, number> => ({
     name: `AtMost:${most}`,
     description: "",
     source: "",
@@ -286,7 +306,7 @@ test("reports each violation once and continues with the other properties", asyn
     relevant: () => true,
   });
   const heard: (readonly number[])[] = [];
-  const explored = await exploring(counters(2, 5), {
+  const explored = await exploreWithTestDefaults(createCountersSystem(2, 5), {
     properties: [above(1), above(9), above(3)],
     onViolation: (...found) => heard.push(found),
   });

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import test from "node:test";
 
 import {
-  sourceHashHeader,
+  computeKernelSourceHashHeader,
   generateWasmModuleSource,
 } from "../../../checker/explore/kernel/build.ts";
 import { slowTest } from "../../support/suite.ts";
@@ -16,7 +16,7 @@ const stored = readFileSync(
 );
 
 test("the kernel was compiled from the sources that are here", () => {
-  assert.equal(stored.split("\n")[0], sourceHashHeader(), "run: npm run kernel");
+  assert.equal(stored.split("\n")[0], computeKernelSourceHashHeader(), "run: npm run kernel");
 });
 
 slowTest("the kernel is what its AssemblyScript compiles to", () => {

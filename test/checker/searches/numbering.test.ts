@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
+import { canonicalizeState, globalStateKey } from "../../../checker/explore/successors.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { asIndex, noTerm, asTerm } from "../../../model/raft/ids.ts";
@@ -116,7 +116,7 @@ test("a message of an old term stays one: neither a local one, nor one of a livi
     [900, 2],
     [155, 154],
   ] as const) {
-    const { localStates } = canonicalize(system, withOldRequest(system, own, old));
+    const { localStates } = canonicalizeState(system, withOldRequest(system, own, old));
     const request = localStates[2]?.inbox[0]?.message.term ?? noTerm;
     assert.ok(request > noTerm, `${own} ${old}`);
     assert.ok(request < (localStates[2]?.node.term ?? 0), `${own} ${old}`);
@@ -133,11 +133,11 @@ test("what a leader sends next keeps its place, wherever no log ends", () => {
       progress: node.progress.map((peer) => ({ ...peer, match: asIndex(0), next: asIndex(next) })),
     }));
   const keys = [1000, 1001, 500_000].map((next) =>
-    stateKey(system, canonicalize(system, probing(next))),
+    globalStateKey(system, canonicalizeState(system, probing(next))),
   );
   assert.equal(new Set(keys).size, 1, "places far from all others are one");
   const [next, end] = [1000, 2_603_551].map((at) => {
-    const { node } = canonicalize(system, probing(at)).localStates[leader] ?? {};
+    const { node } = canonicalizeState(system, probing(at)).localStates[leader] ?? {};
     return [node?.progress[0]?.next ?? 0, node?.log.runs[0]?.last ?? 0] as const;
   });
   assert.ok(next !== undefined && end !== undefined);

@@ -3,7 +3,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { standardFindings, analyzeProgress } from "../../../checker/analysis/progress.ts";
+import {
+  defaultProgressPropertyNames,
+  analyzeProgressProperties,
+} from "../../../checker/analysis/progress.ts";
 import {
   flagBackwardReachable,
   flagStatesWithEdge,
@@ -16,7 +19,7 @@ import { verifyTrace } from "../../../checker/check/replay.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
@@ -29,15 +32,17 @@ import type { MachineState } from "../../../traces/trace/record.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
 import type { MutationName } from "../../../model/raft/rules.ts";
-import { classesOf } from "./classes.ts";
-import { exploring } from "./exploring.ts";
+import { countBisimulationClasses } from "./bisimulation.ts";
+import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
 const asked = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
   resolveSetup(variant, { electionTick, budgets: {}, searchConfig });
 
 const found = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
-  exploring(createCluster(asked(variant, electionTick, searchConfig)), { keepsGraph: true });
+  exploreWithTestDefaults(createCluster(asked(variant, electionTick, searchConfig)), {
+    keepsGraph: true,
+  });
 
 type Case = readonly [variant: string, electionTick: number, searchConfig: SearchConfigOverrides];
 
@@ -69,12 +74,12 @@ for (const [variant, electionTick, searchConfig] of cases) {
     ];
     assert.ok(reduced.states < whole.states);
     const answers = [whole, reduced].map((one) => {
-      const { worst, liveness } = analyzeProgress(one);
+      const { worst, liveness } = analyzeProgressProperties(one);
       const most = worst.map((one) => one.worst ?? one.atLeast);
       return [most, liveness.map(({ verdict }) => verdict)];
     });
     assert.deepEqual(answers[0], answers[1]);
-    assert.equal(classesOf(reduced), classesOf(whole));
+    assert.equal(countBisimulationClasses(reduced), countBisimulationClasses(whole));
   });
 }
 
@@ -124,8 +129,8 @@ slowTest("no campaign follows a detected stable state, even on slow networks", a
     ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
   ] as const) {
     const question = asked(variant, electionTick, searchConfig);
-    const limits = { ...noLimits, maxStates: 600_000 };
-    const { graph, states, stateAt } = await exploring(createCluster(question), {
+    const limits = { ...noSearchLimits, maxStates: 600_000 };
+    const { graph, states, stateAt } = await exploreWithTestDefaults(createCluster(question), {
       keepsGraph: true,
       limits,
     });
@@ -183,7 +188,7 @@ slowTest(
       ["etcd-3.1.4", { delay: "sync" }],
     ] as const) {
       const views = async (searchConfig: SearchConfigOverrides): Promise<ReadonlySet<string>> => {
-        const { states, stateAt } = await exploring(
+        const { states, stateAt } = await exploreWithTestDefaults(
           createCluster(asked(variant, "loss" in bounds ? 4 : 3, { ...bounds, ...searchConfig })),
         );
         const all = Array.from({ length: states }, (_, at) => stateAt(at).localStates);
@@ -204,7 +209,7 @@ async function violatedWith(
 ): Promise<readonly string[]> {
   const system = createCluster(asked(variant, 4, { delay: "sync", ...searchConfig }));
   (system.rules as { bug: MutationName | null }).bug = bug;
-  const { violations } = await exploring(system, { properties: safetyProperties });
+  const { violations } = await exploreWithTestDefaults(system, { properties: safetyProperties });
   return safetyProperties.flatMap(({ name }, at) => (violations[at] === null ? [] : [name]));
 }
 
@@ -249,13 +254,18 @@ test("ignoring a permanently crashed member changes no result", async () => {
       scenario: { ...header, electionTick: 3, cluster },
       searchConfig: { delay: "sync", abstraction },
     } as const;
-    return exploring(createCluster(resolveSetup("etcd-3.4", asked)), { keepsGraph: true });
+    return exploreWithTestDefaults(createCluster(resolveSetup("etcd-3.4", asked)), {
+      keepsGraph: true,
+    });
   };
   const [whole, reduced] = [await explored("none"), await explored("progress")];
   assert.ok(reduced.states < whole.states);
-  assert.equal(classesOf(reduced), classesOf(whole));
+  assert.equal(countBisimulationClasses(reduced), countBisimulationClasses(whole));
   const answers = [whole, reduced].map((one) => {
-    const { worst, liveness } = analyzeProgress(one, [...standardFindings, "EventuallyFollowed"]);
+    const { worst, liveness } = analyzeProgressProperties(one, [
+      ...defaultProgressPropertyNames,
+      "EventuallyFollowed",
+    ]);
     return [worst.map((one) => one.worst), liveness.map(({ verdict }) => verdict)];
   });
   assert.deepEqual(answers[1], answers[0]);
@@ -267,7 +277,7 @@ slowTest("a lasso on the strictest network replays on a more permissive one", as
   );
   const searchConfig = { delay: 1, order: "any", loss: 1 } as const;
   const traces: Trace[] = [];
-  const run = createSilentContext({ ...noLimits, maxStates: 36_000 });
+  const run = createSilentContext({ ...noSearchLimits, maxStates: 36_000 });
   const setup = resolveSetup("etcd-3.4", { searchConfig });
   const keep = (trace: Trace): string => String(traces.push(trace));
   const { results } = await evaluateProperties(setup, { properties: [], progress }, run, keep);

@@ -7,7 +7,7 @@ import { check, replay } from "../../../checker/api.ts";
 import { runProgressAnalyses } from "../../../checker/check/progress-search.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { resolveSetup } from "../../../checker/check/setup.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { slowTest } from "../../support/suite.ts";
 
 slowTest("stops at the first lasso", async () => {
@@ -42,7 +42,7 @@ for (const reason of ["time", "interrupted"]) {
       electionTick: 4,
       searchConfig: { delay: "sync" },
     });
-    const silent = createSilentContext({ ...noLimits, maxSeconds: 1 });
+    const silent = createSilentContext({ ...noSearchLimits, maxSeconds: 1 });
     let analyses = 0;
     const [{ explored, progress }] = await runProgressAnalyses(setup, {
       ...silent,

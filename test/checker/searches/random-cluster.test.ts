@@ -8,14 +8,17 @@ import {
   assertForRandomSetups,
 } from "../../support/random-config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
-import { assertPlain, assertReductions } from "./agree.ts";
+import {
+  assertExplorerMatchesNaiveSearch,
+  assertReductionsPreserveResults,
+} from "./compare-searches.ts";
 
 test("the explorer agrees with the naive search", (context) =>
   assertForRandomSetups(context, isSlowSuite ? 10 : 3, async (setup) => {
-    await assertPlain(setup, isSlowSuite ? 3000 : 1000);
+    await assertExplorerMatchesNaiveSearch(setup, isSlowSuite ? 3000 : 1000);
   }));
 
 test("no reduction changes the findings", (context) =>
   compareOnRandomInputs(context, arbitraryModelSetup, isSlowSuite ? 6 : 1, (setup) =>
-    assertReductions(setup, isSlowSuite ? 3000 : 1000),
+    assertReductionsPreserveResults(setup, isSlowSuite ? 3000 : 1000),
   ));

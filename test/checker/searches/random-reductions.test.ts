@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noLimits } from "../../../checker/explore/explore.ts";
-import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
-import { analyzeProgress } from "../../../checker/analysis/progress.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
+import { canonicalizeState, globalStateKey } from "../../../checker/explore/successors.ts";
+import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
-import type { Property } from "../../../checker/explore/system.ts";
+import type { InvariantProperty } from "../../../checker/explore/system.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -16,10 +16,10 @@ import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { EnvironmentObservation } from "../../../model/cluster/environment.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
-import { exploring } from "./exploring.ts";
+import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
+type ClusterProperty = InvariantProperty<MemberObservation, EnvironmentObservation>;
 type State = ClusterTransitionSystem["initial"][number];
 
 const times = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
@@ -66,11 +66,14 @@ interface Observation {
 }
 
 async function seen(question: ModelSetup, maxStates: number): Promise<Observation> {
-  const limits = { ...noLimits, maxStates };
-  const { states, stopReason, depth, violations } = await exploring(createCluster(question), {
-    properties,
-    limits,
-  });
+  const limits = { ...noSearchLimits, maxStates };
+  const { states, stopReason, depth, violations } = await exploreWithTestDefaults(
+    createCluster(question),
+    {
+      properties,
+      limits,
+    },
+  );
   return {
     states,
     wholeTo: stopReason === null ? Infinity : depth - 1,
@@ -116,12 +119,12 @@ async function canonicalDepths(
   cluster: ClusterTransitionSystem,
   canonical: ClusterTransitionSystem,
 ) {
-  const limits = { ...noLimits, maxStates: sizeMax };
-  const explored = await exploring(cluster, { limits, keepsGraph: true });
+  const limits = { ...noSearchLimits, maxStates: sizeMax };
+  const explored = await exploreWithTestDefaults(cluster, { limits, keepsGraph: true });
   const depths = new Map<string, number>();
   for (let number = 0; number < explored.states; number += 1) {
     const state: State = explored.stateAt(number);
-    const key = stateKey(canonical, canonicalize(canonical, state));
+    const key = globalStateKey(canonical, canonicalizeState(canonical, state));
     const depth = explored.pathTo(number).length - 1;
     depths.set(key, Math.min(depths.get(key) ?? depth, depth));
   }
@@ -209,10 +212,13 @@ test("a mutation that gives old entries other indexes is found as soon with cano
 });
 
 async function progressIn(question: ModelSetup, maxStates: number): Promise<unknown> {
-  const limits = { ...noLimits, maxStates };
-  const explored = await exploring(createCluster(question), { limits, keepsGraph: true });
+  const limits = { ...noSearchLimits, maxStates };
+  const explored = await exploreWithTestDefaults(createCluster(question), {
+    limits,
+    keepsGraph: true,
+  });
   if (explored.stopReason !== null) return null;
-  const { worst, liveness } = analyzeProgress(explored);
+  const { worst, liveness } = analyzeProgressProperties(explored);
   return [
     worst.map((found) => [found.name, found.worst ?? found.atLeast]),
     liveness.map(({ name, verdict }) => [name, verdict]),

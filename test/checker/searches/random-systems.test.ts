@@ -6,28 +6,33 @@ import type { TestContext } from "node:test";
 
 import fc from "fast-check";
 
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
-import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
-import { plainSearch, reducedSuccessors } from "./plain-search.ts";
-import type { PlainCounts } from "./plain-search.ts";
-import type { Property, GlobalState } from "../../../checker/explore/system.ts";
-import { countsOf, edgesFrom, exploring } from "./exploring.ts";
+import { canonicalizeState, globalStateKey } from "../../../checker/explore/successors.ts";
+import { runNaiveSearch, computeReducedSuccessors } from "./naive-search.ts";
+import type { NaiveSearchResult } from "./naive-search.ts";
+import type { InvariantProperty, GlobalState } from "../../../checker/explore/system.ts";
+import { pickSearchCounts, listOutgoingEdges, exploreWithTestDefaults } from "./search-helpers.ts";
 import { seededFastCheckOptions } from "../../support/seeded.ts";
-import { systemOf, tables, withDoubt, withSinglePosts } from "./toys/random-system.ts";
-import type { RandomSystem, Tables } from "./toys/random-system.ts";
+import {
+  createSystemFromTables,
+  arbitrarySystemTables,
+  withAmbiguousCanonicalForm,
+  withOneMessagePerReceiver,
+} from "./toys/random-system.ts";
+import type { RandomTransitionSystem, RandomSystemTables } from "./toys/random-system.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-type State = RandomSystem["initial"][number];
+type State = RandomTransitionSystem["initial"][number];
 
 /** Checks that it holds for random tables; a failure prints the seed, and so does the test. */
 async function forRandomTables(
   context: TestContext,
   runs: number,
-  holds: (given: Tables, isReduced: boolean) => Promise<void>,
+  holds: (given: RandomSystemTables, isReduced: boolean) => Promise<void>,
 ): Promise<void> {
   await fc.assert(
-    fc.asyncProperty(tables, fc.boolean(), holds),
+    fc.asyncProperty(arbitrarySystemTables, fc.boolean(), holds),
     seededFastCheckOptions(context, isSlowSuite ? 4 * runs : runs),
   );
 }
@@ -39,30 +44,37 @@ const nonZero = (counts: Readonly<Record<string, number>>): Readonly<Record<stri
   Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
 
 /** Every state's successors by the plain rules, in canonical form, with the marks of the steps. */
-function successorsOf(system: RandomSystem, state: State): readonly (readonly [string, number])[] {
-  return reducedSuccessors(system, state).steps.map(({ after, edgeLabels }) => [
-    stateKey(system, canonicalize(system, after)),
+function successorsOf(
+  system: RandomTransitionSystem,
+  state: State,
+): readonly (readonly [string, number])[] {
+  return computeReducedSuccessors(system, state).steps.map(({ after, edgeLabels }) => [
+    globalStateKey(system, canonicalizeState(system, after)),
     edgeLabels,
   ]);
 }
 
-function tally(system: RandomSystem, states: readonly State[]): Readonly<Record<string, number>> {
+function tally(
+  system: RandomTransitionSystem,
+  states: readonly State[],
+): Readonly<Record<string, number>> {
   const counts: Record<string, number> = {};
   const add = (name: string): void => {
     counts[name] = (counts[name] ?? 0) + 1;
   };
   for (const state of states) {
-    for (const { transition } of reducedSuccessors(system, state).steps) add(transition.kind);
+    for (const { transition } of computeReducedSuccessors(system, state).steps)
+      add(transition.kind);
   }
   return counts;
 }
 
 test("both searches find as many states, transitions, levels and refusals", async (context) => {
   await forRandomTables(context, 120, async (given, isReduced) => {
-    const system = systemOf(given, isReduced);
-    const explored = await exploring(system);
-    const plain = plainSearch(system);
-    assert.deepEqual(countsOf(explored), countsOf(plain));
+    const system = createSystemFromTables(given, isReduced);
+    const explored = await exploreWithTestDefaults(system);
+    const plain = runNaiveSearch(system);
+    assert.deepEqual(pickSearchCounts(explored), pickSearchCounts(plain));
     assert.deepEqual(nonZero(explored.boundHits), plain.refused);
     assert.equal(explored.frontier, 0);
   });
@@ -71,10 +83,11 @@ test("both searches find as many states, transitions, levels and refusals", asyn
 test("where a state may be one of two, both searches go on with both", async (context) => {
   let more = 0;
   await forRandomTables(context, 40, async (given) => {
-    const system = withDoubt(systemOf(given, true));
-    const found = countsOf(await exploring(system));
-    assert.deepEqual(found, countsOf(plainSearch(system)));
-    if (found.transitions > plainSearch(systemOf(given, true)).transitions) more += 1;
+    const system = withAmbiguousCanonicalForm(createSystemFromTables(given, true));
+    const found = pickSearchCounts(await exploreWithTestDefaults(system));
+    assert.deepEqual(found, pickSearchCounts(runNaiveSearch(system)));
+    if (found.transitions > runNaiveSearch(createSystemFromTables(given, true)).transitions)
+      more += 1;
   });
   context.diagnostic(`in ${more} systems it made a difference`);
   assert.ok(more > 0, "in no system did it make a difference");
@@ -82,8 +95,8 @@ test("where a state may be one of two, both searches go on with both", async (co
 
 test("both searches take each kind of action as often", async (context) => {
   await forRandomTables(context, 40, async (given, isReduced) => {
-    const system = systemOf(given, isReduced);
-    const explored = await exploring(system);
+    const system = createSystemFromTables(given, isReduced);
+    const explored = await exploreWithTestDefaults(system);
     const taken = nonZero(explored.actions);
     assert.deepEqual(taken, tally(system, statesOf(explored)));
   });
@@ -91,10 +104,10 @@ test("both searches take each kind of action as often", async (context) => {
 
 test("every state is found once, those of less depth first", async (context) => {
   await forRandomTables(context, 40, async (given, isReduced) => {
-    const system = systemOf(given, isReduced);
-    const explored = await exploring(system);
-    const { depths } = plainSearch(system);
-    const keys = statesOf(explored).map((state) => stateKey(system, state));
+    const system = createSystemFromTables(given, isReduced);
+    const explored = await exploreWithTestDefaults(system);
+    const { depths } = runNaiveSearch(system);
+    const keys = statesOf(explored).map((state) => globalStateKey(system, state));
     assert.equal(keys.length, depths.size);
     assert.deepEqual(new Set(keys), new Set(depths.keys()));
     const found = keys.map((key) => depths.get(key) ?? NaN);
@@ -107,16 +120,16 @@ test("every state is found once, those of less depth first", async (context) => 
 
 test("the graph holds each state's plain successors, in order", async (context) => {
   await forRandomTables(context, 40, async (given, isReduced) => {
-    const system = systemOf(given, isReduced);
-    const explored = await exploring(system, { keepsGraph: true });
+    const system = createSystemFromTables(given, isReduced);
+    const explored = await exploreWithTestDefaults(system, { keepsGraph: true });
     const { graph } = explored;
     assert.ok(graph !== null);
     const states = statesOf(explored);
-    const keys = states.map((state) => stateKey(system, state));
+    const keys = states.map((state) => globalStateKey(system, state));
     assert.equal(graph.states, states.length);
     assert.equal(graph.targets.length, explored.transitions);
     states.forEach((state, number) => {
-      const edges = edgesFrom(graph, number).map(([target, edgeLabels]) => [
+      const edges = listOutgoingEdges(graph, number).map(([target, edgeLabels]) => [
         keys[target],
         edgeLabels,
       ]);
@@ -127,14 +140,19 @@ test("the graph holds each state's plain successors, in order", async (context) 
 
 test("the canonical form merges exactly the states that turn into each other", async (context) => {
   await forRandomTables(context, 40, async (given) => {
-    const [reduced, unreduced] = [systemOf(given, true), systemOf(given, false)];
-    const states = statesOf(await exploring(unreduced));
-    const merged = new Set(states.map((state) => stateKey(reduced, canonicalize(reduced, state))));
-    assert.deepEqual(new Set(plainSearch(reduced).depths.keys()), merged);
+    const [reduced, unreduced] = [
+      createSystemFromTables(given, true),
+      createSystemFromTables(given, false),
+    ];
+    const states = statesOf(await exploreWithTestDefaults(unreduced));
+    const merged = new Set(
+      states.map((state) => globalStateKey(reduced, canonicalizeState(reduced, state))),
+    );
+    assert.deepEqual(new Set(runNaiveSearch(reduced).depths.keys()), merged);
   });
 });
 
-type RandomProperty = Property<number, number>;
+type RandomProperty = InvariantProperty<number, number>;
 
 /** Broken where the places, as digits, and the shared part make up certain numbers. */
 const stateProperty = (divisor: number, rest: number): RandomProperty => ({
@@ -165,18 +183,18 @@ const properties = [
 /** The least depth at which a state or a step breaks a property; null: none does. */
 function leastBreach(
   { checkState, checkTransition }: RandomProperty,
-  system: RandomSystem,
+  system: RandomTransitionSystem,
   states: readonly State[],
-  { depths }: PlainCounts,
+  { depths }: NaiveSearchResult,
 ): number | null {
   const places = ({
     localStates,
   }: GlobalState<{ readonly place: number }, number>): readonly number[] =>
     localStates.map(({ place }) => place);
   const found = states.flatMap((state) => {
-    const depth = depths.get(stateKey(system, state)) ?? 0;
+    const depth = depths.get(globalStateKey(system, state)) ?? 0;
     const isBroken = checkState?.({ localStates: places(state), shared: state.shared }) ?? null;
-    const broken = reducedSuccessors(system, state).steps.filter(({ after }) =>
+    const broken = computeReducedSuccessors(system, state).steps.filter(({ after }) =>
       places(state).some((place, processIndex) => {
         const next = places(after)[processIndex] ?? place;
         return place !== next && (checkTransition?.(place, next) ?? null) !== null;
@@ -189,16 +207,16 @@ function leastBreach(
 
 test("a broken property is found at its least depth, and only a broken one", async (context) => {
   await forRandomTables(context, 60, async (given, isReduced) => {
-    const system = withSinglePosts(systemOf(given, isReduced));
-    const explored = await exploring(system, { properties });
-    const plain = plainSearch(system);
+    const system = withOneMessagePerReceiver(createSystemFromTables(given, isReduced));
+    const explored = await exploreWithTestDefaults(system, { properties });
+    const plain = runNaiveSearch(system);
     const states = statesOf(explored);
-    const byKey = new Map(states.map((state) => [stateKey(system, state), state]));
+    const byKey = new Map(states.map((state) => [globalStateKey(system, state), state]));
     properties.forEach((property, at) => {
       const violation = explored.violations[at] ?? null;
       const least = leastBreach(property, system, states, plain);
       assert.equal(violation?.depth ?? null, least, property.name);
-      const keys = (violation?.path() ?? []).map((state) => stateKey(system, state));
+      const keys = (violation?.path() ?? []).map((state) => globalStateKey(system, state));
       assert.equal(keys.length, violation === null ? 0 : violation.depth + 1, property.name);
       keys.forEach((key, step) => {
         if (step === 0) return;
@@ -216,14 +234,16 @@ test("a broken property is found at its least depth, and only a broken one", asy
 
 test("a search that is stopped anywhere says so", async (context) => {
   await forRandomTables(context, 25, async (given, isReduced) => {
-    const system = systemOf(given, isReduced);
-    const full = await exploring(system);
+    const system = createSystemFromTables(given, isReduced);
+    const full = await exploreWithTestDefaults(system);
     const stride = Math.ceil(full.states / 12);
     for (let maxStates = 1; maxStates <= full.states + stride; maxStates += stride) {
-      const explored = await exploring(system, { limits: { ...noLimits, maxStates } });
+      const explored = await exploreWithTestDefaults(system, {
+        limits: { ...noSearchLimits, maxStates },
+      });
       if (explored.stopReason === null) {
         assert.equal(explored.frontier, 0);
-        assert.deepEqual(countsOf(explored), countsOf(full));
+        assert.deepEqual(pickSearchCounts(explored), pickSearchCounts(full));
       } else {
         assert.equal(explored.stopReason, "states");
         assert.ok(explored.frontier > 0 && explored.states >= maxStates);

@@ -3,15 +3,19 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
-import { analyzeProgress } from "../../../checker/analysis/progress.ts";
+import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import type { ProgressFindings } from "../../../checker/analysis/progress.ts";
 import { resolveSetup } from "../../../checker/check/setup.ts";
 import type { SetupOptions } from "../../../checker/check/setup.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { countedRow, reductionsQuestions, storedRows } from "./reductions-figure.ts";
+import {
+  measureReductionSavings,
+  reductionBenchmarks,
+  readGoldenReductionSavings,
+} from "./reduction-savings.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
 const asked = (electionTick: number, searchConfig: SearchConfigOverrides): SetupOptions => ({
@@ -29,9 +33,9 @@ async function progress(
     resolveSetup(variant, options),
     [],
     true,
-    createSilentContext({ ...noLimits, maxStates }),
+    createSilentContext({ ...noSearchLimits, maxStates }),
   );
-  return { progress: analyzeProgress(answer.explored), states: answer.explored.states };
+  return { progress: analyzeProgressProperties(answer.explored), states: answer.explored.states };
 }
 
 /** What was found, proved to be all or not. */
@@ -118,16 +122,16 @@ slowTest("a smaller bound never makes a proof of what is violated or unbounded",
   }
 });
 
-reductionsQuestions.forEach((question, at) => {
+reductionBenchmarks.forEach((question, at) => {
   const { variant, options } = question;
   const title = `the figure of what reductions save in ${JSON.stringify(options.scenario)} under ${variant} is true`;
   slowTest(title, async () => {
-    assert.deepEqual(await countedRow(question), storedRows()[at]);
+    assert.deepEqual(await measureReductionSavings(question), readGoldenReductionSavings()[at]);
   });
 });
 
 test("in each row of that figure all verdicts are the same, and no reduction adds states", () => {
-  for (const { counted } of storedRows()) {
+  for (const { counted } of readGoldenReductionSavings()) {
     const columns = Object.values(counted);
     assert.equal(new Set(columns.map(({ verdict }) => verdict)).size, 1);
     for (const { states } of columns)

@@ -6,21 +6,25 @@ import type { TestContext } from "node:test";
 
 import fc from "fast-check";
 
-import type { Property } from "../../../checker/explore/system.ts";
-import { canonicalize, applyRelabelling, stateKey } from "../../../checker/explore/successors.ts";
-import { plainSearch } from "./plain-search.ts";
-import { countsOf, exploring } from "./exploring.ts";
+import type { InvariantProperty } from "../../../checker/explore/system.ts";
+import {
+  canonicalizeState,
+  applyRelabelling,
+  globalStateKey,
+} from "../../../checker/explore/successors.ts";
+import { runNaiveSearch } from "./naive-search.ts";
+import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import { seededFastCheckOptions } from "../../support/seeded.ts";
 import {
-  permutations,
-  renaming,
-  symmetricSystem,
-  symmetricTables,
+  listProcessPermutations,
+  createPermutationRelabelling,
+  createSymmetricSystem,
+  arbitrarySymmetricSystemTables,
 } from "./toys/symmetric-system.ts";
-import type { SymmetricSystem, SymmetricTables } from "./toys/symmetric-system.ts";
+import type { SymmetricTransitionSystem, SymmetricSystemTables } from "./toys/symmetric-system.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-type State = SymmetricSystem["initial"][number];
+type State = SymmetricTransitionSystem["initial"][number];
 
 const runs = isSlowSuite ? 250 : 25;
 /** So many that something is caught in one of them for certain: it is in each fourth. */
@@ -29,25 +33,25 @@ const plantedRuns = 80;
 async function forTables(
   context: TestContext,
   numRuns: number,
-  holds: (given: SymmetricTables) => Promise<void>,
+  holds: (given: SymmetricSystemTables) => Promise<void>,
 ): Promise<void> {
   await fc.assert(
-    fc.asyncProperty(symmetricTables, holds),
+    fc.asyncProperty(arbitrarySymmetricSystemTables, holds),
     seededFastCheckOptions(context, numRuns),
   );
 }
 
 /** The same text for a state and every renaming of it. */
-function orbitOf(system: SymmetricSystem, state: State): string {
-  const keys = permutations(system.processCount).map((to) =>
-    stateKey(system, applyRelabelling(state, renaming(to))),
+function orbitOf(system: SymmetricTransitionSystem, state: State): string {
+  const keys = listProcessPermutations(system.processCount).map((to) =>
+    globalStateKey(system, applyRelabelling(state, createPermutationRelabelling(to))),
   );
   return keys.sort()[0] ?? "";
 }
 
 /** Of each orbit that a search finds, the least depth. */
-async function orbits(system: SymmetricSystem): Promise<ReadonlyMap<string, number>> {
-  const explored = await exploring(system, { keepsGraph: true });
+async function orbits(system: SymmetricTransitionSystem): Promise<ReadonlyMap<string, number>> {
+  const explored = await exploreWithTestDefaults(system, { keepsGraph: true });
   const found = new Map<string, number>();
   for (let number = 0; number < explored.states; number += 1) {
     const orbit = orbitOf(system, explored.stateAt(number));
@@ -59,12 +63,12 @@ async function orbits(system: SymmetricSystem): Promise<ReadonlyMap<string, numb
 
 test("the fast and the plain search exchange slots alike", async (context) => {
   await forTables(context, runs, async (given) => {
-    const system = symmetricSystem(given, true);
-    const [explored, plain] = [await exploring(system), plainSearch(system)];
-    assert.deepEqual(countsOf(explored), countsOf(plain));
+    const system = createSymmetricSystem(given, true);
+    const [explored, plain] = [await exploreWithTestDefaults(system), runNaiveSearch(system)];
+    assert.deepEqual(pickSearchCounts(explored), pickSearchCounts(plain));
     assert.equal(explored.boundHits["purse"], plain.refused["purse"] ?? 0);
     const keys = Array.from({ length: explored.states }, (_, at) =>
-      stateKey(system, explored.stateAt(at)),
+      globalStateKey(system, explored.stateAt(at)),
     );
     assert.deepEqual(new Set(keys), new Set(plain.depths.keys()));
   });
@@ -73,19 +77,22 @@ test("the fast and the plain search exchange slots alike", async (context) => {
 test("a search with exchanged slots finds each orbit, at its least depth, and no other", async (context) => {
   let [states, reducedStates] = [0, 0];
   await forTables(context, runs, async (given) => {
-    const [full, reduced] = [symmetricSystem(given, false), symmetricSystem(given, true)];
+    const [full, reduced] = [
+      createSymmetricSystem(given, false),
+      createSymmetricSystem(given, true),
+    ];
     assert.deepEqual(
       new Map([...(await orbits(reduced))].sort()),
       new Map([...(await orbits(full))].sort()),
     );
-    states += (await exploring(full)).states;
-    reducedStates += (await exploring(reduced)).states;
+    states += (await exploreWithTestDefaults(full)).states;
+    reducedStates += (await exploreWithTestDefaults(reduced)).states;
   });
   context.diagnostic(`${states} states, ${reducedStates} with exchanged slots`);
   assert.ok(reducedStates < states, "nothing was reduced");
 });
 
-type ToyProperty = Property<string, number>;
+type ToyProperty = InvariantProperty<string, number>;
 
 const property = (name: string, checkState: ToyProperty["checkState"]): ToyProperty => ({
   name,
@@ -108,13 +115,18 @@ const naming = [0, 1, 2].map((place) =>
   ),
 );
 
-const depthsOf = async (system: SymmetricSystem, properties: readonly ToyProperty[]) =>
-  (await exploring(system, { properties })).violations.map((violation) => violation?.depth ?? null);
+const depthsOf = async (system: SymmetricTransitionSystem, properties: readonly ToyProperty[]) =>
+  (await exploreWithTestDefaults(system, { properties })).violations.map(
+    (violation) => violation?.depth ?? null,
+  );
 
 test("a property that names nobody is violated at the same depth; one that names a slot is caught", async (context) => {
   let caught = 0;
   await forTables(context, plantedRuns, async (given) => {
-    const [full, reduced] = [symmetricSystem(given, false), symmetricSystem(given, true)];
+    const [full, reduced] = [
+      createSymmetricSystem(given, false),
+      createSymmetricSystem(given, true),
+    ];
     assert.deepEqual(await depthsOf(reduced, symmetric), await depthsOf(full, symmetric));
     const [by, without] = [await depthsOf(reduced, naming), await depthsOf(full, naming)];
     if (JSON.stringify(by) !== JSON.stringify(without)) caught += 1;
@@ -124,7 +136,7 @@ test("a property that names nobody is violated at the same depth; one that names
 });
 
 /** Forgets who the peer is, which a step may ask: states of different futures become one. */
-const forgetful = (system: SymmetricSystem): SymmetricSystem => ({
+const forgetful = (system: SymmetricTransitionSystem): SymmetricTransitionSystem => ({
   ...system,
   canonical: {
     signature: () => "",
@@ -140,13 +152,13 @@ test("a canonical form that drops what a step may ask is caught", async (context
   let caught = 0;
   await forTables(context, plantedRuns, async (given) => {
     const [full, reduced] = [
-      symmetricSystem(given, false),
-      forgetful(symmetricSystem(given, false)),
+      createSymmetricSystem(given, false),
+      forgetful(createSymmetricSystem(given, false)),
     ];
-    const places = async (system: SymmetricSystem): Promise<string> => {
-      const explored = await exploring(system, { keepsGraph: true });
+    const places = async (system: SymmetricTransitionSystem): Promise<string> => {
+      const explored = await exploreWithTestDefaults(system, { keepsGraph: true });
       const seen = Array.from({ length: explored.states }, (_, at) => {
-        const { localStates, shared } = canonicalize(reduced, explored.stateAt(at));
+        const { localStates, shared } = canonicalizeState(reduced, explored.stateAt(at));
         return JSON.stringify([localStates.map(({ place }) => place), shared]);
       });
       return JSON.stringify([...new Set(seen)].sort());

@@ -6,15 +6,15 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { createStateMachine, concretizePath } from "../../../checker/check/concretize.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { adaptUserProperty } from "../../../checker/properties/user-property.ts";
 import {
-  canonicalize,
+  canonicalizeState,
   computeSuccessors,
   applyRelabelling,
-  stateKey,
+  globalStateKey,
 } from "../../../checker/explore/successors.ts";
 import {
   findProgressProperty,
@@ -39,7 +39,7 @@ import {
 import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { replaySteps } from "../../../traces/trace/replay.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
-import { exploring } from "./exploring.ts";
+import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
@@ -58,7 +58,7 @@ function offered(
   const { steps, refused } = computeSuccessors(cluster, state);
   const led = steps.map(({ transition, edgeLabels, after }) => {
     const flags = edgeLabels - (decodeStepDownSender(edgeLabels) << 5);
-    return `${transition.kind} ${flags} ${stateKey(cluster, renamed(after))}`;
+    return `${transition.kind} ${flags} ${globalStateKey(cluster, renamed(after))}`;
   });
   // Which of several bounds refuses a step first is a matter of order.
   return [...led.sort(), `refused ${refused.length}`];
@@ -124,8 +124,8 @@ const sizeMax = isSlowSuite ? 2000 : 250;
 
 /** Of each orbit found at the depths that a search has seen whole, the least depth. */
 async function orbitsOf(cluster: ClusterTransitionSystem, orbitOf: OrbitOf) {
-  const limits = { ...noLimits, maxStates: sizeMax };
-  const explored = await exploring(cluster, { limits, keepsGraph: true });
+  const limits = { ...noSearchLimits, maxStates: sizeMax };
+  const explored = await exploreWithTestDefaults(cluster, { limits, keepsGraph: true });
   const depths = new Map<string, number>();
   for (let number = 0; number < explored.states; number += 1) {
     const orbit = orbitOf(explored.stateAt(number));
@@ -159,7 +159,7 @@ test("with symmetry a search finds each class of states, at its least depth, and
     assert.deepEqual(upTo(reduced), upTo(full));
     const last = reduced.explored.states - 1;
     for (const state of [last, Math.floor(last / 2)]) {
-      const real = canonicalize(named, walked(symmetric, reduced.explored, state));
+      const real = canonicalizeState(named, walked(symmetric, reduced.explored, state));
       assert.equal(orbitOf(real), orbitOf(reduced.explored.stateAt(state)));
     }
     classes += upTo(full).length;
@@ -299,7 +299,9 @@ test("symmetry would hide what a property that names a member asks, so it is ref
     symmetricOf(bootstrap("etcd-3.4")),
   ];
   const broken = async (cluster: ClusterTransitionSystem): Promise<readonly boolean[]> =>
-    (await exploring(cluster, { properties })).violations.map((violation) => violation !== null);
+    (await exploreWithTestDefaults(cluster, { properties })).violations.map(
+      (violation) => violation !== null,
+    );
   assert.deepEqual(await broken(named), [true, true, true]);
   assert.ok(
     (await broken(symmetric)).includes(false),
@@ -333,7 +335,7 @@ test("symmetry would hide what a property that names a member asks, so it is ref
   );
 });
 
-const run = createSilentContext(noLimits);
+const run = createSilentContext(noSearchLimits);
 
 for (const { name, caughtBy } of mutantVariants.filter(
   ({ scenario }) => scenario === "bootstrap",

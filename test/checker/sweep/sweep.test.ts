@@ -9,7 +9,7 @@ import type { TestContext } from "node:test";
 
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { buildSweepTable } from "../../../checker/commands/sweep.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { runJob, expandSweepPlan, readSweepPlan } from "../../../checker/sweep/jobs.ts";
 import { validateJobOutcome } from "../../../checker/sweep/queue.ts";
 import { openResultCache } from "../../../checker/sweep/store.ts";
@@ -74,7 +74,7 @@ test("does not reuse a corrupt or timed-out result", async (context) => {
   const store = openResultCache(folder, "rules");
   const [cell, other] = plan.cells;
   assert.ok(cell !== undefined && other !== undefined);
-  const answer = await runJob({ ...cell, ask: "odds" }, createSilentContext(noLimits));
+  const answer = await runJob({ ...cell, ask: "odds" }, createSilentContext(noSearchLimits));
   store.put(cell.id, answer);
   assert.deepEqual(store.get(cell.id), JSON.parse(JSON.stringify(answer)));
   assert.equal(openResultCache(folder, "others").get(cell.id), null, "other rules, other answers");
@@ -103,7 +103,7 @@ test("does not reuse a corrupt or timed-out result", async (context) => {
 test("rejects an invalid or foreign result from Redis", async () => {
   const [cell] = plan.cells;
   assert.ok(cell !== undefined);
-  const answer = await runJob({ ...cell, ask: "odds" }, createSilentContext(noLimits));
+  const answer = await runJob({ ...cell, ask: "odds" }, createSilentContext(noSearchLimits));
   assert.deepEqual(validateJobOutcome(cell, { answer }).answer, JSON.parse(JSON.stringify(answer)));
   const foreign = { ...answer, variant: "raft-basic" };
   for (const returned of [
@@ -144,7 +144,7 @@ test("recomputes two cells of the stored sweep", async () => {
   assert.equal(quick.length, 2);
   for (const cell of quick) {
     const { id, fields, command } = cell;
-    const answer = await runJob(cell, createSilentContext(noLimits));
+    const answer = await runJob(cell, createSilentContext(noSearchLimits));
     const cells = [{ id, fields, command, answer }];
     const found = { format: "quorate-sweep", version: 2, name: "", rules: "", cells } as const;
     const {

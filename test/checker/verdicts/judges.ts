@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { analyzeProgress } from "../../../checker/analysis/progress.ts";
+import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { evaluateProperties } from "../../../checker/check/evaluate.ts";
 import { areOddsExact, computeOdds, listUnscheduledFaults } from "../../../checker/check/odds.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
@@ -13,7 +13,7 @@ import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { withProgressReductions } from "../../../checker/check/plan.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import {
@@ -26,7 +26,7 @@ import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { LinksTable, VariantFile } from "../../../traces/schema/documents.ts";
 import type { RandomModelConfig } from "../../support/random-config.ts";
 import { tryResolveModel, withSearchOverrides } from "../../support/random-config.ts";
-import { exploring } from "../searches/exploring.ts";
+import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 import { quorate } from "../commands/in-process.ts";
 import { chanceError, differenceOf, simulated } from "./simulation.ts";
 
@@ -91,7 +91,7 @@ async function answersTo(
       ...reductions,
     },
   );
-  const run = createSilentContext({ ...noLimits, maxStates });
+  const run = createSilentContext({ ...noSearchLimits, maxStates });
   const { results } = await evaluateProperties(
     setup,
     resolveProperties(properties),
@@ -187,13 +187,16 @@ export async function linksJudge({
   } as const;
   const setup = { ...resolveSetup(variant, start), searchConfig };
   const cluster = createCluster(setup);
-  const limits = { ...noLimits, maxStates: 5000 };
+  const limits = { ...noSearchLimits, maxStates: 5000 };
   const found = [];
   for (const localStates of endsOfRounds(cluster.initial[0].localStates, electionTick)) {
     const initial: ClusterTransitionSystem["initial"] = [{ ...cluster.initial[0], localStates }];
-    const explored = await exploring({ ...cluster, initial }, { keepsGraph: true, limits });
+    const explored = await exploreWithTestDefaults(
+      { ...cluster, initial },
+      { keepsGraph: true, limits },
+    );
     if (explored.stopReason !== null) return 0;
-    found.push(analyzeProgress(explored));
+    found.push(analyzeProgressProperties(explored));
   }
   const verdicts = found.map(
     ({ liveness }) => liveness.find(({ name }) => name === "StableLeaderReachable")?.verdict,

@@ -7,9 +7,9 @@
 import fc from "fast-check";
 
 import type {
-  Transition,
+  ProcessTransition,
   EnabledTransitions,
-  ReceiveResult,
+  MessageReceiveResult,
   TransitionSystem,
 } from "../../../../checker/explore/system.ts";
 
@@ -45,7 +45,7 @@ interface OutcomeRow {
   readonly sharedEffect: number | null;
 }
 
-export interface Tables {
+export interface RandomSystemTables {
   readonly processCount: number;
   readonly places: number;
   readonly turns: number;
@@ -59,7 +59,7 @@ export interface Tables {
   readonly anchor: number;
 }
 
-export type RandomSystem = TransitionSystem<
+export type RandomTransitionSystem = TransitionSystem<
   LocalState,
   number,
   string,
@@ -104,7 +104,7 @@ const outcomes: fc.Arbitrary<readonly OutcomeRow[]> = fc.oneof(
   { arbitrary: fc.constant([]), weight: 1 },
 );
 
-export const tables: fc.Arbitrary<Tables> = fc.record({
+export const arbitrarySystemTables: fc.Arbitrary<RandomSystemTables> = fc.record({
   processCount: fc.integer({ min: 1, max: 3 }),
   places: fc.integer({ min: 1, max: 4 }),
   turns: fc.integer({ min: 1, max: 3 }),
@@ -130,7 +130,10 @@ function cyclic<Row>(rows: readonly Row[], at: number): Row {
 }
 
 /** `isReduced`: with the canonical form. */
-export function systemOf(given: Tables, isReduced: boolean): RandomSystem {
+export function createSystemFromTables(
+  given: RandomSystemTables,
+  isReduced: boolean,
+): RandomTransitionSystem {
   const { processCount, places, shareds } = given;
   return {
     name: "random",
@@ -165,12 +168,12 @@ export function systemOf(given: Tables, isReduced: boolean): RandomSystem {
 function listTransitions(
   processIndex: number,
   localState: LocalState,
-  given: Tables,
+  given: RandomSystemTables,
 ): EnabledTransitions<LocalState, string, Message, number> {
   const { processCount, places, turns } = given;
   const offered = cyclic(given.offers, processIndex * places + localState.place);
   const transitions = offered.transitions.map(
-    (row, at): Transition<LocalState, string, Message, number> => ({
+    (row, at): ProcessTransition<LocalState, string, Message, number> => ({
       action: `move ${at}`,
       kind: cyclic(["a", "b", "c"], row.kind),
       localState: { place: row.place % places, turn: (localState.turn + row.turns) % turns },
@@ -195,8 +198,8 @@ function received(
   localState: LocalState,
   { text, turn }: Message,
   view: number,
-  { places, turns, receives }: Tables,
-): ReceiveResult<LocalState, number> {
+  { places, turns, receives }: RandomSystemTables,
+): MessageReceiveResult<LocalState, number> {
   const ahead = (turn - localState.turn + turns) % turns;
   const at = (((processIndex * places + localState.place) * 2 + text) * turns + ahead) * 3 + view;
   const outcomes = cyclic(receives, at).map((row) => ({
@@ -206,7 +209,11 @@ function received(
   return { outcomes, refusedBy: outcomes.length === 0 ? "message" : null };
 }
 
-function canonicalOf({ processCount, turns, anchor }: Tables): RandomSystem["canonical"] {
+function canonicalOf({
+  processCount,
+  turns,
+  anchor,
+}: RandomSystemTables): RandomTransitionSystem["canonical"] {
   const anchored = anchor % processCount;
   return {
     signature: (processIndex, { turn }) => (processIndex === anchored ? String(turn) : ""),
@@ -226,7 +233,9 @@ function canonicalOf({ processCount, turns, anchor }: Tables): RandomSystem["can
 }
 
 /** The same system, but of some states it is not known whether their first slot's place is 0 instead. */
-export const withDoubt = (system: RandomSystem): RandomSystem => {
+export const withAmbiguousCanonicalForm = (
+  system: RandomTransitionSystem,
+): RandomTransitionSystem => {
   const { canonical } = system;
   if (canonical === null) return system;
   const relabelling: typeof canonical.relabelling = (profiles) => {
@@ -242,7 +251,9 @@ export const withDoubt = (system: RandomSystem): RandomSystem => {
 };
 
 /** The same system, but a step changes each slot at most once, and so shows all its changes. */
-export const withSinglePosts = (system: RandomSystem): RandomSystem => ({
+export const withOneMessagePerReceiver = (
+  system: RandomTransitionSystem,
+): RandomTransitionSystem => ({
   ...system,
   transitions: (processIndex, localState) => {
     const offered = system.transitions(processIndex, localState);

@@ -6,7 +6,7 @@
 
 import type {
   AddressedMessage,
-  Transition,
+  ProcessTransition,
   TransitionSystem,
 } from "../../../../checker/explore/system.ts";
 
@@ -72,7 +72,7 @@ interface Observation {
   readonly term: number;
 }
 
-export type RejoinT = TransitionSystem<
+export type RejoinTSystem = TransitionSystem<
   LocalState,
   Shared,
   Action,
@@ -91,7 +91,7 @@ const nodes = [0, 1, 2];
 const bit = (node: number): number => 1 << node;
 const sizeOf = (set: number): number => nodes.filter((node) => (set & bit(node)) !== 0).length;
 
-export function rejoinT(bounds: RejoinTBounds): RejoinT {
+export function createRejoinTSystem(bounds: RejoinTBounds): RejoinTSystem {
   return {
     name: "rejoin-t",
     processCount: 3,
@@ -175,7 +175,7 @@ function initialParts({ electionTick }: RejoinTBounds): readonly LocalState[] {
 function guard(
   { ticked, inFlight }: Shared,
   sharedEffect: SharedEffect,
-): ReturnType<RejoinT["guard"]> {
+): ReturnType<RejoinTSystem["guard"]> {
   switch (sharedEffect.kind) {
     case "tick": {
       if ((ticked & bit(sharedEffect.node)) !== 0) return { shared: null, refusedBy: "clocks" };
@@ -193,7 +193,7 @@ function listTransitions(
   self: number,
   localState: LocalState,
   bounds: RejoinTBounds,
-): Transition<LocalState, Action, Message, SharedEffect>[] {
+): ProcessTransition<LocalState, Action, Message, SharedEffect>[] {
   const transition =
     (kind: Action["kind"], sharedEffect: SharedEffect, inbox: LocalState["inbox"]) =>
     (outcome: Outcome) => ({

@@ -7,10 +7,10 @@
 import fc from "fast-check";
 
 import type {
-  Canonicalizer,
+  StateCanonicalizer,
   EnabledTransitions,
-  ReceiveResult,
-  Relabelling,
+  MessageReceiveResult,
+  StateRelabelling,
   TransitionSystem,
 } from "../../../../checker/explore/system.ts";
 
@@ -43,7 +43,7 @@ interface OutcomeRow {
   readonly spends: boolean;
 }
 
-export interface SymmetricTables {
+export interface SymmetricSystemTables {
   readonly processCount: number;
   readonly places: number;
   readonly starts: readonly number[];
@@ -51,7 +51,7 @@ export interface SymmetricTables {
   readonly receives: readonly (readonly OutcomeRow[])[];
 }
 
-export type SymmetricSystem = TransitionSystem<
+export type SymmetricTransitionSystem = TransitionSystem<
   LocalState,
   Purses,
   string,
@@ -61,7 +61,7 @@ export type SymmetricSystem = TransitionSystem<
   number
 >;
 
-export const symmetricTables: fc.Arbitrary<SymmetricTables> = fc.record({
+export const arbitrarySymmetricSystemTables: fc.Arbitrary<SymmetricSystemTables> = fc.record({
   processCount: fc.integer({ min: 2, max: 3 }),
   places: fc.integer({ min: 2, max: 3 }),
   starts: fc.array(fc.nat(1), { minLength: 3, maxLength: 3 }),
@@ -97,7 +97,10 @@ function cyclic<Value>(rows: readonly Value[], at: number): Value {
   return row;
 }
 
-export function symmetricSystem(given: SymmetricTables, isReduced: boolean): SymmetricSystem {
+export function createSymmetricSystem(
+  given: SymmetricSystemTables,
+  isReduced: boolean,
+): SymmetricTransitionSystem {
   const { processCount, places } = given;
   const all = Array.from({ length: processCount }, (_, processIndex) => processIndex);
   return {
@@ -136,7 +139,7 @@ export function symmetricSystem(given: SymmetricTables, isReduced: boolean): Sym
 
 function listTransitions(
   localState: LocalState,
-  { processCount, places, offers }: SymmetricTables,
+  { processCount, places, offers }: SymmetricSystemTables,
 ) {
   const { self, peer } = localState;
   const others = Array.from({ length: processCount }, (_, processIndex) => processIndex).filter(
@@ -168,8 +171,8 @@ function listTransitions(
 function received(
   { self, place, peer }: LocalState,
   { from, text }: Message,
-  { places, receives }: SymmetricTables,
-): ReceiveResult<LocalState, number> {
+  { places, receives }: SymmetricSystemTables,
+): MessageReceiveResult<LocalState, number> {
   const isPeer = peer === from ? 1 : 0;
   const outcomes = cyclic(receives, 4 * place + 2 * text + isPeer).map((row) => ({
     localState: {
@@ -183,20 +186,24 @@ function received(
 }
 
 /** By place alone, so that slots of one place stay as they are: not always the same representative. */
-function sorted(processCount: number): Canonicalizer<LocalState, Purses> {
+function sorted(processCount: number): StateCanonicalizer<LocalState, Purses> {
   return {
     signature: (_processIndex, { place }) => String(place),
     relabelling: (signatures) => {
       const order = signatures.map((_, processIndex) => processIndex);
       order.sort((a, b) => Number(signatures[a]) - Number(signatures[b]) || a - b);
       const to = order.map((_, processIndex) => order.indexOf(processIndex));
-      return to.every((target, processIndex) => target === processIndex) ? null : renaming(to);
+      return to.every((target, processIndex) => target === processIndex)
+        ? null
+        : createPermutationRelabelling(to);
     },
-    symmetries: permutations(processCount).map(renaming),
+    symmetries: listProcessPermutations(processCount).map(createPermutationRelabelling),
   };
 }
 
-export const renaming = (to: readonly number[]): Relabelling<LocalState, Purses> => ({
+export const createPermutationRelabelling = (
+  to: readonly number[],
+): StateRelabelling<LocalState, Purses> => ({
   key: to.join(),
   apply: (_processIndex, { self, place, peer }) => ({
     self: to[self] ?? self,
@@ -209,9 +216,9 @@ export const renaming = (to: readonly number[]): Relabelling<LocalState, Purses>
 });
 
 /** Every order of so many slots, the unchanged one too. */
-export const permutations = (count: number): readonly (readonly number[])[] =>
+export const listProcessPermutations = (count: number): readonly (readonly number[])[] =>
   count === 0
     ? [[]]
-    : permutations(count - 1).flatMap((rest) =>
+    : listProcessPermutations(count - 1).flatMap((rest) =>
         Array.from({ length: count }, (_, at) => rest.toSpliced(at, 0, count - 1)),
       );

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { computeSuccessors, stateKey } from "../../../checker/explore/successors.ts";
+import { computeSuccessors, globalStateKey } from "../../../checker/explore/successors.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -74,7 +74,7 @@ function disagreement(
 ): string | null {
   const text = JSON.stringify(ample.action);
   const afterFirst = new Set(
-    stepsFrom(cluster, ample.after).map(({ after }) => stateKey(cluster, after)),
+    stepsFrom(cluster, ample.after).map(({ after }) => globalStateKey(cluster, after)),
   );
   for (const other of steps) {
     if (other === ample || (other.processIndex === ample.processIndex && takesAway(other.action)))
@@ -84,7 +84,7 @@ function disagreement(
         processIndex === ample.processIndex && JSON.stringify(action) === text,
     );
     if (later.length === 0) return `${text} cannot be taken after ${JSON.stringify(other.action)}`;
-    if (!later.some(({ after }) => afterFirst.has(stateKey(cluster, after)))) {
+    if (!later.some(({ after }) => afterFirst.has(globalStateKey(cluster, after)))) {
       return `${text} and ${JSON.stringify(other.action)} lead elsewhere in the other order`;
     }
   }

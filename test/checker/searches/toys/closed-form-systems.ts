@@ -1,6 +1,6 @@
 /** Toys whose graphs are known by formula. */
 
-import type { Transition, TransitionSystem } from "../../../../checker/explore/system.ts";
+import type { ProcessTransition, TransitionSystem } from "../../../../checker/explore/system.ts";
 
 type Toy<LocalState> = TransitionSystem<
   LocalState,
@@ -11,7 +11,7 @@ type Toy<LocalState> = TransitionSystem<
   LocalState,
   number
 >;
-type ToyMove<LocalState> = Transition<LocalState, string, null, number>;
+type ToyMove<LocalState> = ProcessTransition<LocalState, string, null, number>;
 
 const transition = <LocalState>(
   kind: string,
@@ -65,19 +65,19 @@ const repeat = <LocalState>(count: number, localState: LocalState): readonly Loc
   Array.from({ length: count }, () => localState);
 
 /** Counters from 0 to `most`, each on its own. */
-export const counters = (processCount: number, most: number): Toy<number> =>
+export const createCountersSystem = (processCount: number, most: number): Toy<number> =>
   toy("counters", repeat(processCount, 0), (_processIndex, at) =>
     at < most ? [transition("count", at + 1)] : [],
   );
 
 /** Each slot goes from any number to any other: every state is found again from those found long after it. */
-export const dials = (processCount: number, most: number): Toy<number> =>
+export const createFullyConnectedSystem = (processCount: number, most: number): Toy<number> =>
   toy("dials", repeat(processCount, 0), (_processIndex, at) =>
     Array.from({ length: most }, (_, step) => transition("count", (at + step + 1) % (most + 1))),
   );
 
 /** What the one holder of a token has worked, up to `most`; null: it is not the holder. */
-export const tokenRing = (processCount: number, most: number): Toy<number | null> =>
+export const createTokenRingSystem = (processCount: number, most: number): Toy<number | null> =>
   toy<number | null>(
     "token ring",
     repeat<number | null>(processCount, null).with(0, 0),
@@ -94,7 +94,7 @@ export const tokenRing = (processCount: number, most: number): Toy<number | null
  * `runners` count to `most` one after the other, the last of them starts two more at once. So states
  * differ in their last two parts alone, and share the words that hold the others.
  */
-export const relay = (runners: number, most: number): Toy<number | null> =>
+export const createSequentialCountersSystem = (runners: number, most: number): Toy<number | null> =>
   toy<number | null>(
     "relay",
     repeat<number | null>(runners + 2, null).with(0, 0),
@@ -114,7 +114,7 @@ export const relay = (runners: number, most: number): Toy<number | null> =>
   );
 
 /** Each slot adds 1 to the shared part, up to `most`; else nothing changes. */
-export const ledger = (processCount: number, most: number): Toy<number> =>
+export const createSharedCounterSystem = (processCount: number, most: number): Toy<number> =>
   toy("ledger", repeat(processCount, 0), () => [transition("count", 0, { sharedEffect: 1 })], {
     guard: (sum, more) =>
       sum < most
@@ -123,7 +123,7 @@ export const ledger = (processCount: number, most: number): Toy<number> =>
   });
 
 /** A philosopher takes both forks at once, or is refused; the shared part is the forks taken. */
-export function philosophers(processCount: number): Toy<"thinks" | "eats"> {
+export function createDiningPhilosophersSystem(processCount: number): Toy<"thinks" | "eats"> {
   const forksOf = (processIndex: number): number =>
     (1 << processIndex) | (1 << ((processIndex + 1) % processCount));
   return toy<"thinks" | "eats">(
@@ -149,7 +149,7 @@ export function philosophers(processCount: number): Toy<"thinks" | "eats"> {
  * Clocks that tick once per round each, without end. Only how far each is ahead of the slowest
  * matters, so with the canonical form the graph is finite.
  */
-export const rounds = (processCount: number): Toy<number> =>
+export const createLockstepClocksSystem = (processCount: number): Toy<number> =>
   toy(
     "rounds",
     repeat(processCount, 0),

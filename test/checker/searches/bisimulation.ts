@@ -39,7 +39,7 @@ function edgesOf({ graph, stateAt }: Found): readonly (readonly Edge[])[] {
  * alike if what they can come to show is, after steps that show nothing and stay in their class. The
  * graph must be whole, and have no cycle of steps that show nothing.
  */
-export function classesOf(found: Found): number {
+export function countBisimulationClasses(found: Found): number {
   const edges = edgesOf(found);
   let classes: readonly number[] = Array.from(
     found.flagStates((_processIndex, { up, node }) => up && node.role === "leader"),

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { noLimits } from "../../../checker/explore/explore.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
-import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
-import { plainSearch, reducedSuccessors } from "./plain-search.ts";
-import { analyzeProgress } from "../../../checker/analysis/progress.ts";
+import { canonicalizeState, globalStateKey } from "../../../checker/explore/successors.ts";
+import { runNaiveSearch, computeReducedSuccessors } from "./naive-search.ts";
+import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { createCluster } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
@@ -15,14 +15,14 @@ import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { countsOf, edgesFrom, exploring } from "./exploring.ts";
+import { pickSearchCounts, listOutgoingEdges, exploreWithTestDefaults } from "./search-helpers.ts";
 
 type Found = SearchResult<Member, ClusterEnvironment>;
 
-const upTo = (maxStates: number) => ({ limits: { ...noLimits, maxStates } });
+const upTo = (maxStates: number) => ({ limits: { ...noSearchLimits, maxStates } });
 
 const withGraph = (question: ModelSetup, maxStates: number): Promise<Found> =>
-  exploring(createCluster(question), {
+  exploreWithTestDefaults(createCluster(question), {
     properties: safetyProperties,
     keepsGraph: true,
     ...upTo(maxStates),
@@ -32,7 +32,7 @@ const nonZero = (counts: Readonly<Record<string, number>>) =>
   Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
 
 /** "whole": compared to the end; "beginning": the graph is larger, and its beginning was compared. */
-export async function assertPlain(
+export async function assertExplorerMatchesNaiveSearch(
   question: ModelSetup,
   maxStates: number,
 ): Promise<"whole" | "beginning"> {
@@ -40,13 +40,13 @@ export async function assertPlain(
   const first = await withGraph(question, maxStates);
   const isWhole = first.stopReason === null;
   if (isWhole) {
-    const plain = plainSearch(system);
-    assert.deepEqual(countsOf(first), countsOf(plain));
+    const plain = runNaiveSearch(system);
+    assert.deepEqual(pickSearchCounts(first), pickSearchCounts(plain));
     // The plain search knows no numbers, so it cannot tell that a gap's length was forgotten.
     assert.deepEqual(nonZero({ ...first.boundHits, farGap: 0 }), plain.refused);
   }
   assertEdges(system, first, isWhole ? first.states : maxStates / 4);
-  const found = await exploring(createCluster(question), {
+  const found = await exploreWithTestDefaults(createCluster(question), {
     properties: safetyProperties,
     ...upTo(maxStates),
   });
@@ -60,9 +60,17 @@ function toldOf(system: ClusterTransitionSystem, found: Found): unknown {
   const violations = found.violations.map((violation) =>
     violation === null
       ? null
-      : [violation.depth, violation.path().map((state) => stateKey(system, state))],
+      : [violation.depth, violation.path().map((state) => globalStateKey(system, state))],
   );
-  return { ...countsOf(found), stopReason, frontier, boundHits, actions, relevant, violations };
+  return {
+    ...pickSearchCounts(found),
+    stopReason,
+    frontier,
+    boundHits,
+    actions,
+    relevant,
+    violations,
+  };
 }
 
 /** What leaves each of the first states, by the plain rules. */
@@ -72,16 +80,20 @@ function assertEdges(
   maxStates: number,
 ): void {
   assert.ok(graph !== null);
-  const keys = Array.from({ length: states }, (_, number) => stateKey(system, stateAt(number)));
+  const keys = Array.from({ length: states }, (_, number) =>
+    globalStateKey(system, stateAt(number)),
+  );
   for (let number = 0; number < Math.min(graph.states, maxStates); number += 1) {
-    const found: readonly unknown[] = edgesFrom(graph, number).map(([to, edgeLabels]) => [
+    const found: readonly unknown[] = listOutgoingEdges(graph, number).map(([to, edgeLabels]) => [
       keys[to],
       edgeLabels,
     ]);
-    const plain = reducedSuccessors(system, stateAt(number)).steps.map(({ after, edgeLabels }) => [
-      stateKey(system, canonicalize(system, after)),
-      edgeLabels,
-    ]);
+    const plain = computeReducedSuccessors(system, stateAt(number)).steps.map(
+      ({ after, edgeLabels }) => [
+        globalStateKey(system, canonicalizeState(system, after)),
+        edgeLabels,
+      ],
+    );
     assert.deepEqual(found, plain, `state ${number}`);
   }
 }
@@ -97,7 +109,10 @@ const off: readonly SearchConfigOverrides[] = [
 ];
 
 /** How many reductions were compared: a graph that is too large without one is left out. */
-export async function assertReductions(question: ModelSetup, maxStates: number): Promise<number> {
+export async function assertReductionsPreserveResults(
+  question: ModelSetup,
+  maxStates: number,
+): Promise<number> {
   const reduced = await wholeSearch(question, maxStates);
   if (reduced === null) return 0;
   let compared = 0;
@@ -127,7 +142,7 @@ async function wholeSearch(question: ModelSetup, maxStates: number): Promise<Fou
 }
 
 function answersOf(found: Found): unknown {
-  const { worst, liveness } = analyzeProgress(found);
+  const { worst, liveness } = analyzeProgressProperties(found);
   return [
     worst.map(({ name, worst: most, atLeast }) => [name, most ?? atLeast]),
     liveness.map(({ name, verdict }) => [name, verdict]),
@@ -148,7 +163,7 @@ function assertMerged(question: ModelSetup, full: Found, reduced: Found): void {
   const keysOf = ({ states, stateAt }: Found): ReadonlySet<string> =>
     new Set(
       Array.from({ length: states }, (_, at) =>
-        stateKey(system, canonicalize(system, stateAt(at))),
+        globalStateKey(system, canonicalizeState(system, stateAt(at))),
       ),
     );
   assert.deepEqual(keysOf(full), keysOf(reduced));

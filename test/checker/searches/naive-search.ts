@@ -3,14 +3,14 @@
 import {
   listCanonicalForms,
   computeSuccessors,
-  stateKey,
+  globalStateKey,
   applyTransition,
 } from "../../../checker/explore/successors.ts";
-import type { Successors } from "../../../checker/explore/successors.ts";
+import type { StateSuccessors } from "../../../checker/explore/successors.ts";
 import type { GlobalState, TransitionSystem } from "../../../checker/explore/system.ts";
 
 /** The steps that a search takes from a state: all, or only the ample one of the lowest slot. */
-export function reducedSuccessors<
+export function computeReducedSuccessors<
   LocalState,
   Shared,
   Action,
@@ -29,7 +29,7 @@ export function reducedSuccessors<
     SharedObservation
   >,
   state: GlobalState<LocalState, Shared>,
-): Successors<LocalState, Shared, Action, Message, SharedEffect> {
+): StateSuccessors<LocalState, Shared, Action, Message, SharedEffect> {
   for (const [processIndex, localState] of state.localStates.entries()) {
     const { transitions, ample } = system.transitions(processIndex, localState);
     const transition = ample === null ? undefined : transitions[ample];
@@ -44,7 +44,7 @@ export function reducedSuccessors<
   return computeSuccessors(system, state);
 }
 
-export interface PlainCounts {
+export interface NaiveSearchResult {
   readonly states: number;
   readonly transitions: number;
   readonly depth: number;
@@ -54,7 +54,7 @@ export interface PlainCounts {
 }
 
 /** Explores level by level; for small systems only. */
-export function plainSearch<
+export function runNaiveSearch<
   LocalState,
   Shared,
   Action,
@@ -72,7 +72,7 @@ export function plainSearch<
     Observation,
     SharedObservation
   >,
-): PlainCounts {
+): NaiveSearchResult {
   const depths = new Map<string, number>();
   const refused: Record<string, number> = {};
   type States = GlobalState<LocalState, Shared>[];
@@ -81,7 +81,7 @@ export function plainSearch<
   const arrive = (state: GlobalState<LocalState, Shared>, depth: number, into: States): void => {
     for (const form of listCanonicalForms(system, state)) {
       transitions += 1;
-      const key = stateKey(system, form);
+      const key = globalStateKey(system, form);
       if (depths.has(key)) continue;
       depths.set(key, depth);
       into.push(form);
@@ -93,7 +93,7 @@ export function plainSearch<
   while (level.length > 0) {
     const next: GlobalState<LocalState, Shared>[] = [];
     for (const state of level) {
-      const successors = reducedSuccessors(system, state);
+      const successors = computeReducedSuccessors(system, state);
       for (const name of successors.refused) refused[name] = (refused[name] ?? 0) + 1;
       for (const { after } of successors.steps) arrive(after, depth + 1, next);
     }

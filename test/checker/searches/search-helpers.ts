@@ -1,14 +1,14 @@
 /** Runs the explorer with test defaults: no clock, limits or progress output. */
 
-import type { ExploreOptions, SearchResult } from "../../../checker/explore/explore.ts";
+import type { StateSpaceSearchOptions, SearchResult } from "../../../checker/explore/explore.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
-import { explore, noLimits } from "../../../checker/explore/explore.ts";
+import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { TransitionSystem } from "../../../checker/explore/system.ts";
 import { randomWalk } from "../../../checker/check/simulate.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { StateMachine } from "../../../traces/trace/record.ts";
 
-export const exploring = <
+export const exploreWithTestDefaults = <
   LocalState,
   Shared,
   Action,
@@ -26,11 +26,11 @@ export const exploring = <
     Observation,
     SharedObservation
   >,
-  options: Partial<ExploreOptions<Observation, SharedObservation>> = {},
+  options: Partial<StateSpaceSearchOptions<Observation, SharedObservation>> = {},
 ): Promise<SearchResult<LocalState, Shared>> =>
-  explore(system, {
+  exploreStateSpace(system, {
     properties: [],
-    limits: noLimits,
+    limits: noSearchLimits,
     keepsGraph: false,
     exploresAll: true,
     nowMs: () => 0,
@@ -40,7 +40,7 @@ export const exploring = <
   });
 
 /** What must agree between searches. */
-export const countsOf = ({
+export const pickSearchCounts = ({
   states,
   transitions,
   depth,
@@ -55,7 +55,7 @@ export const countsOf = ({
 });
 
 /** What leaves a state in the explored graph: each successor's number, and the edge's marks. */
-export function edgesFrom(
+export function listOutgoingEdges(
   { starts, targets, edgeLabels }: StateGraph,
   state: number,
 ): readonly (readonly [number, number])[] {
@@ -65,7 +65,7 @@ export function edgesFrom(
 }
 
 /** Of the first steps of a random walk; fewer where nothing more can happen. */
-export function actionsOf(
+export function listRandomWalkActions(
   machine: StateMachine,
   seed: number,
   steps: number,

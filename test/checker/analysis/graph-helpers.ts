@@ -8,15 +8,15 @@ import type { Lasso, GraphPath } from "../../../checker/analysis/paths.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 
 /** Source, target, marks. */
-export type Edge = readonly [number, number, number];
+export type LabelledEdge = readonly [number, number, number];
 
 export const campaign = 1;
 export const election = 2;
-export const deposition = 4;
+export const stepDown = 4;
 export const time = 8;
 export const fault = 16;
 
-export function graphOf(states: number, edges: readonly Edge[]): StateGraph {
+export function buildStateGraph(states: number, edges: readonly LabelledEdge[]): StateGraph {
   const sorted = edges.toSorted(([one], [other]) => one - other);
   const starts = new Int32Array(states + 1);
   for (let state = 1; state <= states; state += 1) {
@@ -31,8 +31,13 @@ export function graphOf(states: number, edges: readonly Edge[]): StateGraph {
   };
 }
 
-export function edgesOf({ states, starts, targets, edgeLabels }: StateGraph): readonly Edge[] {
-  const edges: Edge[] = [];
+export function listGraphEdges({
+  states,
+  starts,
+  targets,
+  edgeLabels,
+}: StateGraph): readonly LabelledEdge[] {
+  const edges: LabelledEdge[] = [];
   for (let source = 0; source < states; source += 1) {
     for (let at = starts[source] ?? 0; at < (starts[source + 1] ?? 0); at += 1) {
       edges.push([source, targets[at] ?? 0, edgeLabels[at] ?? 0]);
@@ -42,7 +47,7 @@ export function edgesOf({ states, starts, targets, edgeLabels }: StateGraph): re
 }
 
 /** Graphs as an exploration makes them: all reachable from 0, numbered breadth first. */
-export function exploredGraphs(
+export function arbitraryStateGraph(
   maxStates: number,
   bits: readonly number[],
 ): fc.Arbitrary<StateGraph> {
@@ -51,7 +56,7 @@ export function exploredGraphs(
     .tuple(...bits.map(oneInThree))
     .map((some) => some.reduce((sum, bit) => sum + bit, 0));
   // A state after the first is led to by one before it.
-  const tree = (states: number): fc.Arbitrary<readonly Edge[]> =>
+  const tree = (states: number): fc.Arbitrary<readonly LabelledEdge[]> =>
     fc.tuple(
       ...Array.from({ length: states - 1 }, (_none, at) =>
         fc.tuple(fc.nat(at), fc.constant(at + 1), edgeLabels),
@@ -69,7 +74,7 @@ export function exploredGraphs(
     .map(([some, more]) => breadthFirst([...some, ...more]));
 }
 
-function breadthFirst(edges: readonly Edge[]): StateGraph {
+function breadthFirst(edges: readonly LabelledEdge[]): StateGraph {
   const order = [0];
   for (const from of order) {
     for (const [source, target] of edges) {
@@ -77,7 +82,7 @@ function breadthFirst(edges: readonly Edge[]): StateGraph {
     }
   }
   const kept = edges.filter(([source]) => order.includes(source));
-  return graphOf(
+  return buildStateGraph(
     order.length,
     kept.map(([source, target, edgeLabels]) => [
       order.indexOf(source),
@@ -88,20 +93,20 @@ function breadthFirst(edges: readonly Edge[]): StateGraph {
 }
 
 /** What an exploration cut after it had expanded some states would have found. */
-export const cutTo = (graph: StateGraph, states: number): StateGraph =>
-  graphOf(
+export const truncateGraph = (graph: StateGraph, states: number): StateGraph =>
+  buildStateGraph(
     states,
-    edgesOf(graph).filter(([source]) => source < states),
+    listGraphEdges(graph).filter(([source]) => source < states),
   );
 
-export const flags = (states: number): fc.Arbitrary<Uint8Array> =>
+export const arbitraryStateFlags = (states: number): fc.Arbitrary<Uint8Array> =>
   fc.uint8Array({ min: 0, max: 1, minLength: states, maxLength: states });
 
 /** Can a state be reached from another (always from itself), along the edges that are kept? */
-export function reachability(
+export function computeTransitiveClosure(
   states: number,
-  edges: readonly Edge[],
-  keeps: (edge: Edge) => boolean = () => true,
+  edges: readonly LabelledEdge[],
+  keeps: (edge: LabelledEdge) => boolean = () => true,
 ): (from: number, to: number) => boolean {
   const reaches = Array.from({ length: states }, (_none, from) =>
     Array.from({ length: states }, (_other, to) => from === to),
@@ -124,29 +129,32 @@ function set(reaches: readonly boolean[][], from: number, to: number): void {
 }
 
 /** Edges to the nearest state that is wanted; Infinity: none can be reached. */
-export function distance(graph: StateGraph, isWanted: (state: number) => boolean): number {
+export function computeShortestDistance(
+  graph: StateGraph,
+  isWanted: (state: number) => boolean,
+): number {
   let level = new Set([0]);
   for (let length = 0; length <= graph.states; length += 1) {
     if ([...level].some(isWanted)) return length;
     const sources = level;
-    const next = edgesOf(graph).filter(([source]) => sources.has(source));
+    const next = listGraphEdges(graph).filter(([source]) => sources.has(source));
     level = new Set(next.map(([, target]) => target));
   }
   return Infinity;
 }
 
 /** Is every edge of the path one of the graph, between the states that the path says? */
-export function assertWalk(graph: StateGraph, { states, edges }: GraphPath): void {
+export function assertValidPath(graph: StateGraph, { states, edges }: GraphPath): void {
   assert.equal(states.length, edges.length + 1);
-  const all = edgesOf(graph);
+  const all = listGraphEdges(graph);
   edges.forEach((edge, at) => {
     assert.deepEqual(all[edge]?.slice(0, 2), [states[at], states[at + 1]]);
   });
 }
 
-export function assertLasso(graph: StateGraph, { stem, cycle }: Lasso): void {
-  assertWalk(graph, stem);
-  assertWalk(graph, cycle);
+export function assertValidLasso(graph: StateGraph, { stem, cycle }: Lasso): void {
+  assertValidPath(graph, stem);
+  assertValidPath(graph, cycle);
   assert.equal(stem.states[0], 0);
   assert.equal(stem.states.at(-1), cycle.states[0]);
   assert.equal(cycle.states.at(-1), cycle.states[0]);
@@ -154,7 +162,7 @@ export function assertLasso(graph: StateGraph, { stem, cycle }: Lasso): void {
 }
 
 /** A chain of so many states, with marks by position, and a last edge back if asked. */
-export function chain(
+export function buildChainGraph(
   states: number,
   marksAt: (at: number) => number,
   backTo: number | null = null,
@@ -168,7 +176,7 @@ export function chain(
 }
 
 /** A grid, `width` by `width`, with edges right and down; those down have these marks. */
-export function grid(width: number, down: number): StateGraph {
+export function buildGridGraph(width: number, down: number): StateGraph {
   const states = width * width;
   const starts = new Int32Array(states + 1);
   const targets = new Int32Array(2 * width * (width - 1));

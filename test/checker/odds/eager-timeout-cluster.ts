@@ -12,31 +12,31 @@ import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 
 /** Gives the next timeout, from electionTick … 2·electionTick − 1. */
-export type Draw = () => number;
+export type DrawTimeout = () => number;
 
-export interface Happened {
+export interface EventCounts {
   readonly campaigns: number;
   readonly stepDowns: number;
   readonly elections: number;
 }
 
-export interface EagerCluster {
+export interface EagerTimeoutCluster {
   readonly nodes: readonly NodeState[];
-  readonly happened: Happened;
+  readonly happened: EventCounts;
 }
 
-const nothing: Happened = { campaigns: 0, stepDowns: 0, elections: 0 };
+const nothing: EventCounts = { campaigns: 0, stepDowns: 0, elections: 0 };
 
 /** The start of a cluster with timeouts drawn, and the ticks that a restarted member is owed. */
-export function eagerStart(
+export function startEagerTimeoutCluster(
   { initial: [{ localStates }], rules }: ClusterTransitionSystem,
-  draw: Draw,
-): EagerCluster {
+  draw: DrawTimeout,
+): EagerTimeoutCluster {
   const drawn = localStates.map(({ node }) => ({ ...node, timeout: draw(), timeoutOpen: false }));
   const owing = localStates.flatMap(({ owedTicks }, processIndex) =>
     Array.from({ length: owedTicks }, () => processIndex),
   );
-  return owing.reduce<EagerCluster>(
+  return owing.reduce<EagerTimeoutCluster>(
     (cluster, processIndex) => eagerTurn(cluster, processIndex, rules, draw),
     {
       nodes: drawn,
@@ -46,13 +46,13 @@ export function eagerStart(
 }
 
 /** Every member ticks, in this order, and everything is delivered after each. */
-export const eagerRound = (
+export const runEagerTimeoutRound = (
   nodes: readonly NodeState[],
   order: readonly number[],
   rules: RaftRules,
-  draw: Draw,
-): EagerCluster =>
-  order.reduce<EagerCluster>(
+  draw: DrawTimeout,
+): EagerTimeoutCluster =>
+  order.reduce<EagerTimeoutCluster>(
     (cluster, processIndex) => eagerTurn(cluster, processIndex, rules, draw),
     {
       nodes,
@@ -61,11 +61,11 @@ export const eagerRound = (
   );
 
 function eagerTurn(
-  start: EagerCluster,
+  start: EagerTimeoutCluster,
   processIndex: number,
   rules: RaftRules,
-  draw: Draw,
-): EagerCluster {
+  draw: DrawTimeout,
+): EagerTimeoutCluster {
   const nodes = [...start.nodes];
   let happened = start.happened;
   const queue: Message[] = [];
@@ -89,14 +89,18 @@ function drawnStep(
   node: NodeState,
   input: InputWithoutTimeoutDraws,
   rules: RaftRules,
-  draw: Draw,
+  draw: DrawTimeout,
 ): RaftStepResult {
   const { drawn } = stepNode(node, { ...input, draws: [] }, rules);
   const draws = Array.from({ length: drawn }, draw);
   return stepNode(node, { ...input, draws }, rules);
 }
 
-function after(happened: Happened, before: NodeState, { node, events }: RaftStepResult): Happened {
+function after(
+  happened: EventCounts,
+  before: NodeState,
+  { node, events }: RaftStepResult,
+): EventCounts {
   const count = (kind: string): number => events.filter((event) => event.kind === kind).length;
   const steppedDown = before.role === "leader" && node.role !== "leader";
   const isDeposed = steppedDown && count("quorumNotActive") === 0;
@@ -108,9 +112,9 @@ function after(happened: Happened, before: NodeState, { node, events }: RaftStep
 }
 
 /** Every way in which `run` can draw, each with its probability; all draws are independent. */
-export function everyDraw<Result>(
+export function enumerateTimeoutDraws<Result>(
   electionTick: number,
-  run: (draw: Draw) => Result,
+  run: (draw: DrawTimeout) => Result,
 ): readonly { readonly result: Result; readonly probability: number }[] {
   const found: { result: Result; probability: number }[] = [];
   let chosen: number[] | null = [];

@@ -4,7 +4,7 @@ import test from "node:test";
 import { computeLastElectionDistribution } from "../../../checker/analysis/markov/distribution.ts";
 import { createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
 import {
-  timeoutExpiryProbability,
+  computeTimeoutExpiryProbability,
   connectRestartedMembers,
   tickAndDeliverAll,
 } from "../../../checker/analysis/markov/schedule.ts";
@@ -17,8 +17,13 @@ import { nodeStateKey } from "../../../model/cluster/member.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
-import { eagerRound, eagerStart, everyDraw, seeded } from "./eager.ts";
-import type { Draw, EagerCluster } from "./eager.ts";
+import {
+  runEagerTimeoutRound,
+  startEagerTimeoutCluster,
+  enumerateTimeoutDraws,
+  seeded,
+} from "./eager-timeout-cluster.ts";
+import type { DrawTimeout, EagerTimeoutCluster } from "./eager-timeout-cluster.ts";
 import type { Odds } from "../../../traces/schema/documents.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
@@ -61,16 +66,16 @@ function eagerly(
   const { rules } = cluster;
   const everyWay = (
     before: number,
-    run: (draw: Draw) => EagerCluster,
+    run: (draw: DrawTimeout) => EagerTimeoutCluster,
   ): Weighted<readonly NodeState[]> =>
-    everyDraw(rules.electionTick, run).map(({ result, probability }) => [
+    enumerateTimeoutDraws(rules.electionTick, run).map(({ result, probability }) => [
       result.nodes,
       before * probability,
     ]);
-  let now = everyWay(1, (draw) => eagerStart(cluster, draw));
+  let now = everyWay(1, (draw) => startEagerTimeoutCluster(cluster, draw));
   return Array.from({ length: rounds }, () => {
     const all = now.flatMap(([nodes, before]) =>
-      everyWay(before, (draw) => eagerRound(nodes, order, rules, draw)),
+      everyWay(before, (draw) => runEagerTimeoutRound(nodes, order, rules, draw)),
     );
     now = sameAsOne(all, (nodes) => nodes.map(nodeStateKey).join("|"));
     return seen(now);
@@ -149,7 +154,7 @@ for (const [variant, electionTick, rounds, orders] of [
 test("the chain is the same whether timeouts are drawn at the reset or left open", () => {
   const [eager, lazy] = (["eager", "lazy"] as const).map((timeouts) => {
     const rounds = createMarkovChainBuilder(clusterAt("etcd-3.4", 3, { timeouts }), 50_000);
-    return computeLastElectionDistribution(rounds.chain([2, 0, 1]));
+    return computeLastElectionDistribution(rounds.build([2, 0, 1]));
   });
   assert.ok(eager !== undefined && lazy !== undefined);
   for (const [ticks, probability] of lazy.distribution.entries()) {
@@ -164,7 +169,7 @@ test("the hazards of one draw make every timeout equally likely", () => {
   const electionTick = 7;
   let left = 1;
   for (let timeout = electionTick; timeout < 2 * electionTick; timeout += 1) {
-    const runsOut = left * timeoutExpiryProbability(timeout, electionTick);
+    const runsOut = left * computeTimeoutExpiryProbability(timeout, electionTick);
     assert.ok(Math.abs(runsOut - 1 / electionTick) < 1e-12);
     left -= runsOut;
   }
@@ -186,10 +191,10 @@ function simulated(cluster: ReturnType<typeof createCluster>, random: () => numb
   const orders = permutations([0, 1, 2]);
   const order = orders[Math.floor(random() * orders.length)] ?? [];
   const draw = (): number => electionTick + Math.floor(random() * electionTick);
-  let { nodes } = eagerStart(cluster, draw);
+  let { nodes } = startEagerTimeoutCluster(cluster, draw);
   let [ticks, campaigns, stepDowns] = [0, 0, 0];
   for (let round = 1, last = 0; round - last <= quietRounds; round += 1) {
-    const after = eagerRound(nodes, order, cluster.rules, draw);
+    const after = runEagerTimeoutRound(nodes, order, cluster.rules, draw);
     nodes = after.nodes;
     if (after.happened.elections > 0) ticks = round;
     campaigns += after.happened.campaigns;

@@ -10,7 +10,7 @@ import { createCluster, resolveSetup, summarizeNetwork } from "../../../checker/
 import type { SetupOptions } from "../../../checker/check/setup.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
-import { exploring } from "./exploring.ts";
+import { exploreWithTestDefaults } from "./search-helpers.ts";
 
 type Reductions = Required<Omit<SearchConfig["reductions"], "abstraction">>;
 
@@ -37,7 +37,7 @@ const settings: Readonly<Record<string, Reductions>> = {
   none,
 };
 
-export interface ReductionsQuestion {
+export interface ReductionBenchmark {
   readonly variant: string;
   readonly options: SetupOptions;
 }
@@ -48,14 +48,14 @@ const asked = (
   scenario: string,
   searchConfig: SearchConfigOverrides,
   more: Partial<SetupOptions> = {},
-): ReductionsQuestion => ({
+): ReductionBenchmark => ({
   variant,
   options: { scenario, electionTick: 2, budgets: {}, searchConfig, ...more },
 });
 
 const withoutCrashes = { crashes: 0, restarts: 0 };
 
-export const reductionsQuestions: readonly ReductionsQuestion[] = [
+export const reductionBenchmarks: readonly ReductionBenchmark[] = [
   asked("etcd-3.1.4", "rejoin", { maxCampaigns: 2 }),
   asked("etcd-3.4", "partition", { maxCampaigns: 2, delay: "sync" }),
   asked("etcd-3.4", "leader-crash", { maxCampaigns: 2, delay: "sync" }),
@@ -75,7 +75,7 @@ interface Counted {
   readonly verdict: "holds" | "violated";
 }
 
-export interface ReductionsRow {
+export interface ReductionSavings {
   readonly variant: string;
   readonly scenario: string;
   readonly members: number;
@@ -83,7 +83,10 @@ export interface ReductionsRow {
   readonly counted: Readonly<Record<string, Counted>>;
 }
 
-export async function countedRow({ variant, options }: ReductionsQuestion): Promise<ReductionsRow> {
+export async function measureReductionSavings({
+  variant,
+  options,
+}: ReductionBenchmark): Promise<ReductionSavings> {
   const { scenario, searchConfig } = resolveSetup(variant, options);
   const counted: Record<string, Counted> = {};
   for (const [name, reductions] of Object.entries(settings)) {
@@ -91,7 +94,9 @@ export async function countedRow({ variant, options }: ReductionsQuestion): Prom
       ...options,
       searchConfig: { ...options.searchConfig, ...reductions },
     });
-    const found = await exploring(createCluster(question), { properties: safetyProperties });
+    const found = await exploreWithTestDefaults(createCluster(question), {
+      properties: safetyProperties,
+    });
     const isBroken = found.violations.some((violation) => violation !== null);
     const { states, transitions } = found;
     counted[name] = { states, transitions, verdict: isBroken ? "violated" : "holds" };
@@ -108,12 +113,12 @@ export async function countedRow({ variant, options }: ReductionsQuestion): Prom
 
 const golden = fileURLToPath(new URL("../../golden/reductions.json", import.meta.url));
 
-export const storedRows = (): readonly ReductionsRow[] =>
-  JSON.parse(readFileSync(golden, "utf8")) as readonly ReductionsRow[];
+export const readGoldenReductionSavings = (): readonly ReductionSavings[] =>
+  JSON.parse(readFileSync(golden, "utf8")) as readonly ReductionSavings[];
 
 /** The largest takes a minute or two. */
-export async function writeReductions(): Promise<void> {
-  const rows: ReductionsRow[] = [];
-  for (const question of reductionsQuestions) rows.push(await countedRow(question));
+export async function writeGoldenReductionSavings(): Promise<void> {
+  const rows: ReductionSavings[] = [];
+  for (const question of reductionBenchmarks) rows.push(await measureReductionSavings(question));
   writeFileSync(golden, `${JSON.stringify(rows, null, 1)}\n`);
 }

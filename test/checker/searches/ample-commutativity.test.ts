@@ -9,7 +9,7 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { computeSuccessors, stateKey } from "../../../checker/explore/successors.ts";
+import { computeSuccessors, globalStateKey } from "../../../checker/explore/successors.ts";
 import { createCluster } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
@@ -53,7 +53,7 @@ const withoutBudgets = ({ localStates, shared }: State): State => {
  * Equal messages of different age are one action: one of them has to fit.
  */
 function assertCommute(system: ClusterTransitionSystem, ample: Step, other: Step): void {
-  const key = (state: State): string => stateKey(system, state);
+  const key = (state: State): string => globalStateKey(system, state);
   const again = (state: State, action: string): readonly Step[] =>
     stepsFrom(system, state).filter((step) => step.action === action);
   const [otherFirst, urgentFirst] = [
@@ -102,8 +102,8 @@ function assertAdvance(
       assertAdvance(system, delivery, same.after, advances);
       continue;
     }
-    const ends = late.map((step) => stateKey(system, step.after));
-    assert.ok(ends.includes(stateKey(system, same.after)), `${delivery} and ${action}`);
+    const ends = late.map((step) => globalStateKey(system, step.after));
+    assert.ok(ends.includes(globalStateKey(system, same.after)), `${delivery} and ${action}`);
   }
 }
 
