@@ -27,7 +27,7 @@ import {
 } from "../traces/schema/options.ts";
 import { parseDocument } from "../traces/schema/read.ts";
 import type { History, MemberAlias } from "../traces/logs/history/history.ts";
-import { readHistory } from "../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../traces/logs/ingest/read-files.ts";
 import type { LogSource } from "../traces/logs/ingest/read-files.ts";
 import type { MachineState } from "../traces/trace/record.ts";
 import { planCheck, runCheck } from "./check/run-check.ts";
@@ -321,7 +321,7 @@ export async function parseLogs(
   validateLogSources({ sources });
   const { members = [], etcdVersion } = validateLogOptions(options);
   const version = etcdVersion === undefined ? {} : { version: etcdVersion };
-  return unwrap(await readHistory(sources, { members, ...version }));
+  return unwrap(await readHistoryFromFiles(sources, { members, ...version }));
 }
 
 function requireHistory(history: Partial<History> | undefined): void {

@@ -10,7 +10,7 @@ import {
   describeSystemError,
   writeFileAtomic,
 } from "../../traces/schema/write.ts";
-import { variantNameForVersion } from "../../traces/logs/ingest/versions.ts";
+import { selectVariantForEtcdVersion } from "../../traces/logs/ingest/versions.ts";
 import { createProgressReporter, createSilentContext } from "../check/search-context.ts";
 import type { ProgressReporter } from "../check/search-context.ts";
 import {
@@ -188,7 +188,7 @@ export function resolveServerSettings(
       .toReversed()
       .map((tickAdvance) => {
         const variant =
-          variantNameForVersion(program.version, { preVote, tickAdvance }) ?? "etcd-3.1.4";
+          selectVariantForEtcdVersion(program.version, { preVote, tickAdvance }) ?? "etcd-3.1.4";
         return { variant, heartbeatMs, electionMs, logger, preVote, tickAdvance };
       }),
   );

@@ -13,8 +13,8 @@ import {
 import type { History } from "../../traces/logs/history/history.ts";
 import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
 import { discoverLocalLogs } from "../../traces/logs/ingest/discover.ts";
-import { readHistory } from "../../traces/logs/ingest/read-files.ts";
-import type { ReadFilesOptions } from "../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
+import type { LogFileReadOptions } from "../../traces/logs/ingest/read-files.ts";
 import { computeOdds } from "../check/odds.ts";
 import { createProgressReporter, runWithProgress } from "../check/search-context.ts";
 import type { ProgressReporter } from "../check/search-context.ts";
@@ -105,11 +105,11 @@ async function historyFrom(
     onRead: createReadProgress(progress),
   };
   if (paths.length === 0) return await ownHistory(reading, progress);
-  if (!paths.includes("-")) return unwrap(await readHistory(paths, reading));
+  if (!paths.includes("-")) return unwrap(await readHistoryFromFiles(paths, reading));
   return await runWithProgress(options, async (run, signal) => {
     const { source, onStart } = followStdin(run.progress.say, signal);
     const sources = paths.map((path) => (path === "-" ? source : path));
-    return unwrap(await readHistory(sources, { ...reading, onStart }));
+    return unwrap(await readHistoryFromFiles(sources, { ...reading, onStart }));
   });
 }
 
@@ -128,10 +128,13 @@ function createReadProgress(progress: ProgressReporter): (bytes: number, all: nu
   };
 }
 
-async function ownHistory(reading: ReadFilesOptions, progress: ProgressReporter): Promise<History> {
+async function ownHistory(
+  reading: LogFileReadOptions,
+  progress: ProgressReporter,
+): Promise<History> {
   const refusals: string[] = [];
   for (const { place, sources } of discoverLocalLogs()) {
-    const read = await readHistory(sources, reading);
+    const read = await readHistoryFromFiles(sources, reading);
     if (read.ok) {
       progress.say(`Read ${place}.`);
       return read.value;

@@ -4,11 +4,11 @@ import { addAbortSignal } from "node:stream";
 
 import { createStatusTracker } from "../../traces/logs/diagnosis/follow.ts";
 import type { History } from "../../traces/logs/history/history.ts";
-import type { ReadOptions, SourceFile } from "../../traces/logs/ingest/read-logs.ts";
+import type { LogReadOptions, StreamedLogFile } from "../../traces/logs/ingest/read-logs.ts";
 
 export interface LiveLogSource {
-  readonly source: SourceFile;
-  readonly onStart: NonNullable<ReadOptions["onStart"]>;
+  readonly source: StreamedLogFile;
+  readonly onStart: NonNullable<LogReadOptions["onStart"]>;
 }
 
 /** Input that ends within this time is a finished log, and gets only the final answer. */
@@ -59,7 +59,7 @@ export function followStdin(print: (line: string) => void, signal: AbortSignal):
   }
 
   return {
-    source: { name: "-", pieces: readPieces() },
+    source: { name: "-", chunks: readPieces() },
     onStart: (snapshot) => (getHistory = snapshot),
   };
 }

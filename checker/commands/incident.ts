@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import { wrapText } from "../../traces/util/format.ts";
-import { readHistory } from "../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import type { VerdictCell } from "../../traces/viewer/incident-report.tsx";
 import { runWithProgress } from "../check/search-context.ts";
 import { isRunningFromSource } from "../sweep/worker-entry.ts";
@@ -40,7 +40,7 @@ export async function runIncidentCommand(
   options: IncidentOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const history = unwrap(await readHistory([incidentLogPath]));
+  const history = unwrap(await readHistoryFromFiles([incidentLogPath]));
   const analysis = await runWithProgress(options, (run, signal) =>
     analyzeIncident(history, run, signal),
   );

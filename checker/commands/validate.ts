@@ -9,7 +9,7 @@ import type { EpisodeMatch, Validation } from "../../traces/schema/documents.ts"
 import { serializeDocument, writeDocument, writeFileAtomic } from "../../traces/schema/write.ts";
 import type { History } from "../../traces/logs/history/history.ts";
 import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
-import { readHistory } from "../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import { inferElectionTick, validateHistory, rankLikelyVariants } from "../validate/validate.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
@@ -53,7 +53,7 @@ export async function runValidateCommand(
     );
   }
   const members = options.member.map((text) => unwrap(parseMemberAlias(text)));
-  const history = unwrap(await readHistory(paths, { members }));
+  const history = unwrap(await readHistoryFromFiles(paths, { members }));
   const beganMs = Date.now();
   const isTimeUp = (): boolean => Date.now() - beganMs > options.maxSeconds * 1000;
   if (history.product !== "etcd")

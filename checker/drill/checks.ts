@@ -9,7 +9,7 @@ import type {
   DrillRun,
   DrillLogAnalysis,
 } from "../../traces/schema/drill.ts";
-import { readHistory } from "../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import { validateHistory, rankLikelyVariants } from "../validate/validate.ts";
 import { canKeepInitialLeader, analyzeProgressProperties } from "../analysis/progress.ts";
 import type { ClusterSearchResult } from "../analysis/progress.ts";
@@ -199,7 +199,7 @@ export async function analyzeDrillLogs(
   logFiles: readonly string[],
   setting: ServerSettings,
 ): Promise<DrillLogAnalysis> {
-  const history = unwrap(await readHistory(logFiles, { members: [] }), "drill");
+  const history = unwrap(await readHistoryFromFiles(logFiles, { members: [] }), "drill");
   const { variant } = setting;
   const asked = { variant: resolveVariant(variant), electionTick: electionTickOf(setting) };
   const endMs = performance.now() + maxValidationMs;

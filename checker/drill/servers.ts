@@ -14,11 +14,11 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Writable } from "node:stream";
 
-import { authorIdOf } from "../../traces/logs/etcd/raft-lines.ts";
+import { loggingMemberIdOf } from "../../traces/logs/etcd/raft-lines.ts";
 import type { ParsedRaftLine } from "../../traces/logs/etcd/raft-lines.ts";
 import type { ServerEvent } from "../../traces/logs/history/history.ts";
-import { extractMessages } from "../../traces/logs/ingest/extract-message.ts";
-import { parseLineOrigin } from "../../traces/logs/ingest/origin.ts";
+import { extractLogMessages } from "../../traces/logs/ingest/extract-message.ts";
+import { parseLogLineOrigin } from "../../traces/logs/ingest/origin.ts";
 import { createNamespaceNetwork } from "./netns.ts";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName, DrillNetwork } from "./network.ts";
@@ -193,13 +193,13 @@ function createLogCollector(logFile: (name: DrillMemberName) => string): Pick<
   const serverEvents: ObservedServerEvent[] = [];
   const onLine = (member: DrillMemberName, text: string): void => {
     appendFileSync(logFile(member), `${text}\n`);
-    for (const { parsed, events, around } of extractMessages(text)) {
-      const atMs = parseLineOrigin(around).timestamp?.ms ?? Date.now();
+    for (const { parsed, events, wrappers: around } of extractLogMessages(text)) {
+      const atMs = parseLogLineOrigin(around).timestamp?.ms ?? Date.now();
       if (parsed !== null) raftLines.push({ atMs, member, line: parsed });
       for (const { kind } of events) serverEvents.push({ atMs, member, kind });
     }
   };
-  return { raftLines: raftLines, serverEvents: serverEvents, onLine };
+  return { raftLines, serverEvents, onLine };
 }
 
 function findMemberId(
@@ -209,7 +209,7 @@ function findMemberId(
   const found = raftLines.find(
     (observed) => observed.member === member && observed.line.kind === "newRaft",
   );
-  return found === undefined ? null : authorIdOf(found.line);
+  return found === undefined ? null : loggingMemberIdOf(found.line);
 }
 
 const peerSocket = (name: DrillMemberName): string => `${name}:1`;

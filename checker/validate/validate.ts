@@ -18,7 +18,7 @@ import type { MemberMatchResult, MatchContext } from "./match-member.ts";
 import type { NearMiss } from "./near-misses.ts";
 import {
   listRemainingLeaseTicks,
-  variantNameForVersion,
+  selectVariantForEtcdVersion,
 } from "../../traces/logs/ingest/versions.ts";
 
 export interface CandidateRules {
@@ -205,7 +205,7 @@ export function rankLikelyVariants({ members }: Pick<History, "members">): reado
   const loggedVersion = members.find(hasExplicitVersion)?.version ?? null;
   const inferredVersion = members.find(({ version }) => version !== null)?.version ?? null;
   const namesOf = (versions: readonly (string | null)[]): readonly string[] =>
-    versions.flatMap((version) => variantNameForVersion(version, settings) ?? []);
+    versions.flatMap((version) => selectVariantForEtcdVersion(version, settings) ?? []);
   const names = loggedVersion === null ? [] : namesOf([loggedVersion]);
   // Other programs use the Raft library without CheckQuorum.
   const all =

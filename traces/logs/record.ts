@@ -33,9 +33,15 @@ export interface ParsedLogFile {
   readonly records: readonly LogRecord[];
   readonly report: FileParseReport;
   /** The number of lines in etcd's own format. */
-  readonly etcds: number;
+  readonly etcdLineCount: number;
   /** Other programs that may have written these lines, with how many lines there are. */
-  readonly foreign: ReadonlyMap<string, number>;
+  readonly foreignLineCounts: ReadonlyMap<string, number>;
 }
 
 export type StructuredLogFields = Readonly<Record<string, unknown>>;
+
+/** Returns a string or number field as text, and "" for any other value. */
+export function logFieldAsText(fields: StructuredLogFields, name: string): string {
+  const value = fields[name];
+  return typeof value === "string" || typeof value === "number" ? String(value) : "";
+}

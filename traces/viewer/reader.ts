@@ -4,7 +4,7 @@ import { explain } from "../logs/diagnosis/explain.ts";
 import type { Trace } from "../schema/documents.ts";
 import { err } from "../util/result.ts";
 import type { Result } from "../util/result.ts";
-import { readLogs } from "../logs/ingest/read-logs.ts";
+import { readHistoryFromStreams } from "../logs/ingest/read-logs.ts";
 import { buildTraceTimeline } from "../timeline/build.ts";
 import type { NamedFile, ReaderWorkerMessage } from "./open-view.tsx";
 import { buildLogPageData } from "./page-data.ts";
@@ -22,8 +22,8 @@ async function read(files: readonly NamedFile[]): Promise<Result<RunPageData>> {
     bytesRead += count;
     send({ kind: "progress", fraction: bytesRead / totalBytes });
   };
-  const sources = files.map(({ name, file }) => ({ name, pieces: streamChunks(file, onBytes) }));
-  const history = await readLogs(sources);
+  const sources = files.map(({ name, file }) => ({ name, chunks: streamChunks(file, onBytes) }));
+  const history = await readHistoryFromStreams(sources);
   if (!history.ok) return history;
   return {
     ok: true,

@@ -65,7 +65,7 @@ test("throws UsageError for unreadable logs and invalid options", async (context
       [["nowhere.log"], {}, /nowhere\.log/],
       [[empty], {}, /empty\.log/],
       [[incident], { variant: "etcd-9" }, /unknown variant "etcd-9"/],
-      [[incident], { member: ["mn-0"] }, /--member mn-0: give a name, "=" and the id/],
+      [[incident], { member: ["mn-0"] }, /--member mn-0: expected NAME=ID with a hexadecimal id/],
     ];
   for (const [paths, given, expected] of cases) {
     await assert.rejects(run(paths, given), (error) => {

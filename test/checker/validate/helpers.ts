@@ -4,7 +4,7 @@ import { variantsAndMutants } from "../../../checker/check/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import type { Validation } from "../../../traces/schema/documents.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
-import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { validateHistory } from "../../../checker/validate/validate.ts";
 import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
 
@@ -15,7 +15,7 @@ export function getVariant(name: string): RaftVariant {
 }
 
 export async function loadHistory(...paths: readonly LogSource[]): Promise<History> {
-  const read = await readHistory(paths);
+  const read = await readHistoryFromFiles(paths);
   if (!read.ok) throw new Error(read.error);
   return read.value;
 }

@@ -76,7 +76,7 @@ describe("file drop page", () => {
     assert.equal(await page.locator("[role=alert]").count(), 1);
     assert.match(
       (await page.textContent("[role=alert]")) ?? "",
-      /notes\.txt: .*Give a log of etcd/,
+      /notes\.txt: .*Expected a log of etcd/,
     );
     await page.click("text=Show an example");
     await page.waitForSelector(".chart");

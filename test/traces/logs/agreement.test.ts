@@ -3,7 +3,7 @@ import test from "node:test";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import type { ExplainedEpisode } from "../../../traces/schema/explanation.ts";
-import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { readRecordedClusters } from "../../support/recorded-clusters.ts";
 import type { RecordedCluster } from "../../support/recorded-clusters.ts";
 
@@ -24,7 +24,7 @@ async function compare(
   files: RecordedCluster["logs"],
   outcome: RecordedCluster["outcome"],
 ): Promise<void> {
-  const read = await readHistory(files);
+  const read = await readHistoryFromFiles(files);
   assert.ok(read.ok, name);
   const explanation = explain(read.value, { ask: null });
   const last = explanation.episodes.filter(({ kind }) => kind === "disturbance").at(-1);

@@ -5,7 +5,7 @@ import test from "node:test";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import type { Diagnosis } from "../../../traces/schema/explanation.ts";
-import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 
 const [a, b, c, d] = [
   "a71f09d3c5b7e246",
@@ -498,7 +498,9 @@ const cases: readonly Case[] = [
 
 for (const { title, logs, leader, cause, advises } of cases) {
   test(title, async () => {
-    const read = await readHistory(Object.entries(logs).map(([name, text]) => ({ name, text })));
+    const read = await readHistoryFromFiles(
+      Object.entries(logs).map(([name, text]) => ({ name, text })),
+    );
     assert.ok(read.ok, read.ok ? "" : read.error);
     const answer = explain(read.value, { ask: null }).answer;
     const { state, member, term } = answer.leader;
@@ -536,7 +538,9 @@ test("a single server that adds a member which never comes up has no quorum", as
 });
 
 const answered = async (logs: Readonly<Record<string, string>>): Promise<Diagnosis> => {
-  const read = await readHistory(Object.entries(logs).map(([name, text]) => ({ name, text })));
+  const read = await readHistoryFromFiles(
+    Object.entries(logs).map(([name, text]) => ({ name, text })),
+  );
   assert.ok(read.ok, read.ok ? "" : read.error);
   return explain(read.value, { ask: null }).answer;
 };

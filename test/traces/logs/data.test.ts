@@ -7,7 +7,7 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
-import { readLogs } from "../../../traces/logs/ingest/read-logs.ts";
+import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 import { seededFastCheckOptions } from "../../support/seeded.ts";
 
 /** What stands above each answer: files with their lines. */
@@ -57,8 +57,8 @@ const shownEntry = /(?:\b[0-9a-f]{16} \[logterm: |\[peers: )/;
 test("advice that empties a data directory begins with a copy and asks who has the data, whatever the logs lack", async (context) => {
   await fc.assert(
     fc.asyncProperty(logs, async (chosen) => {
-      const files = chosen.map(({ name, text }, at) => ({ name: `${at}-${name}`, pieces: [text] }));
-      const read = await readLogs(files);
+      const files = chosen.map(({ name, text }, at) => ({ name: `${at}-${name}`, chunks: [text] }));
+      const read = await readHistoryFromStreams(files);
       if (!read.ok) return;
       const { answer, episodes } = explain(read.value, { ask: null });
       const advised = [...answer.actions, ...episodes.flatMap(({ remedies }) => remedies)];

@@ -240,7 +240,7 @@ test("look-alikes are a wrong usage, told with a reason", async () => {
     explanationOf({ "x.log": '[INFO] [raft.rs:894] ["became follower at term 12"]\n' }),
     /TiKV/,
   );
-  await assert.rejects(asked([incident], { member: ["mn-0"] }), /--member mn-0: give a name/);
+  await assert.rejects(asked([incident], { member: ["mn-0"] }), /--member mn-0: expected NAME=ID/);
 });
 
 test("what PreVote gains is computed for the cluster's own timing, and can be left out", async () => {

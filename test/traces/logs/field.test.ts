@@ -9,7 +9,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import test from "node:test";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
-import { readLogs } from "../../../traces/logs/ingest/read-logs.ts";
+import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 
 const files = ["field.txt", "forum.txt", "hashicorp.txt"].map(
   (name) => new URL(name, import.meta.url),
@@ -27,9 +27,9 @@ const casesIn = (file: URL) =>
 
 async function answerTo(logs: readonly string[]): Promise<string> {
   const given = logs.flatMap((name, at) =>
-    at % 2 === 0 ? [{ name, pieces: [logs[at + 1] ?? ""] }] : [],
+    at % 2 === 0 ? [{ name, chunks: [logs[at + 1] ?? ""] }] : [],
   );
-  const read = await readLogs(given);
+  const read = await readHistoryFromStreams(given);
   if (!read.ok) return read.error;
   const { leader, cause, actions, summary } = explain(read.value, { ask: null }).answer;
   return [

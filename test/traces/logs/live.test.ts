@@ -18,7 +18,7 @@ import type { TestContext } from "node:test";
 
 import { createStatusTracker } from "../../../traces/logs/diagnosis/follow.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
-import { readLogs } from "../../../traces/logs/ingest/read-logs.ts";
+import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 import { discoverLocalLogs } from "../../../traces/logs/ingest/discover.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 import { bundledCliCommand, pollUntil } from "../../checker/sweep/processes.ts";
@@ -84,7 +84,7 @@ async function assertLiveStatuses(
       statuses.push(trackStatus(getHistory()) ?? "unchanged");
     }
   }
-  await readLogs([{ name: "-", pieces: feed() }], {
+  await readHistoryFromStreams([{ name: "-", chunks: feed() }], {
     onStart: (snapshot) => (getHistory = snapshot),
   });
   for (const [i, [, status]] of steps.entries()) assert.match(statuses[i]!, status);
@@ -124,7 +124,7 @@ test("of a log without end the latest lines are kept, and what a member said onc
     terms,
     Array.from({ length: terms.length }, (_, at) => 501 - terms.length + at),
   );
-  assert.match(sources[0]?.warnings.join() ?? "", /older lines are beyond the most/);
+  assert.match(sources[0]?.warnings.join() ?? "", /dropped \d+ older lines/);
 });
 
 /** A machine's root folder with these files; its journal has one unit of each name. */
@@ -179,9 +179,9 @@ test("the logs of this machine are found: pods first, then Docker, then the jour
     ],
   );
   const [journal] = found.at(-1)?.sources ?? [];
-  assert.ok(typeof journal === "object" && "pieces" in journal);
+  assert.ok(typeof journal === "object" && "chunks" in journal);
   const text = [];
-  for await (const piece of journal.pieces) text.push(piece);
+  for await (const piece of journal.chunks) text.push(piece);
   const asked = Buffer.concat(text as Uint8Array[]).toString();
   assert.match(asked, /^of --since=-24h .* _SYSTEMD_UNIT=k3s\.service\n$/);
   assert.deepEqual([...discoverLocalLogs(join(top, "bin"))].length, 2);

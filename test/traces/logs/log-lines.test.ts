@@ -8,7 +8,7 @@ import type { RaftEvent } from "../../../model/raft/events.ts";
 import { asIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import {
-  matchLineTemplates,
+  matchRaftLineTemplates,
   formatRaftEvent,
   parseRaftLine,
   raftLineTemplates,
@@ -100,7 +100,7 @@ test("every line that is printed reads back, and is claimed by one template alon
       return;
     }
     printed.add(`${event.kind} ${wording}`);
-    const claims = matchLineTemplates(line.text);
+    const claims = matchRaftLineTemplates(line.text);
     assert.equal(claims.length, 1, line.text);
     const [claim] = claims;
     assert.equal(claim?.kind, event.kind);

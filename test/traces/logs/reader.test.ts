@@ -5,7 +5,7 @@ import { join } from "node:path";
 import test from "node:test";
 import { gzipSync } from "node:zlib";
 
-import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { elected, follower, historyOf, id, json, readFiles } from "./reading.ts";
 
 test("votes in the words of 3.0 are those of the one table", async () => {
@@ -94,7 +94,7 @@ test("what is not about raft is noise, and counted; what is of raft and not know
 test("look-alikes and files without a line of raft are refused by name", async () => {
   const refusals: readonly (readonly [string | Buffer, RegExp])[] = [
     ["", /is empty/],
-    ["hello\nworld\n", /no line of raft in it/],
+    ["hello\nworld\n", /found no Raft log lines/],
     [
       '[2020/08/16 13:24:55.275 +00:00] [INFO] [raft.rs:894] ["became follower at term 12"] [raft_id=49]',
       /TiKV/,
@@ -106,7 +106,7 @@ test("look-alikes and files without a line of raft are refused by name", async (
     assert.equal(read.ok, false);
     assert.match(read.ok ? "" : read.error, reason);
   }
-  const missing = await readHistory(["no/such/file.log"]);
+  const missing = await readHistoryFromFiles(["no/such/file.log"]);
   assert.match(missing.ok ? "" : missing.error, /cannot be read/);
 });
 
@@ -123,7 +123,7 @@ test("a folder is read at any depth, links to logs too, and each log once", asyn
     );
     symlinkSync(join(deep, "0.log"), join(folder, "containers/etcd.log"));
     symlinkSync(folder, join(folder, "containers/circle"));
-    const read = await readHistory([folder]);
+    const read = await readHistoryFromFiles([folder]);
     assert.ok(read.ok);
     assert.deepEqual(
       read.value.members.map(({ id: own, raft }) => [own, raft.length]),
@@ -149,6 +149,27 @@ test("in a host's journal only etcd's own failures are etcd's", async () => {
     members[0]?.server.map(({ place }) => place.line),
     [4],
   );
+});
+
+test("reads on after a line whose fields are objects with a toString key", async () => {
+  const keys = ["caller", "_PID", "SYSLOG_IDENTIFIER", "level", "@module", "@level"];
+  const fields = Object.fromEntries(keys.map((key) => [key, { toString: 1 }]));
+  const lines = [
+    JSON.stringify({ ...fields, msg: "an unknown message" }),
+    JSON.stringify({ ...fields, "@message": "an unknown message" }),
+    JSON.stringify({ ...fields, msg: follower }),
+    elected,
+  ];
+  const { members, sources } = await historyOf({ "a.log": lines.join("\n") });
+  assert.equal(members[0]?.raft.length, 2);
+  assert.deepEqual(sources[0]?.warnings, []);
+});
+
+test("attaches the warning about a duplicate log to the ignored file", async () => {
+  const log = [follower, elected, follower, elected].join("\n");
+  const { sources } = await historyOf({ "a.log": log, "b.log": log });
+  assert.deepEqual(sources[0]?.warnings, []);
+  assert.deepEqual(sources[1]?.warnings, [`ignored lines that duplicate ${sources[0]?.file}`]);
 });
 
 test("a log that names thousands of members is told by those with the most lines", async () => {

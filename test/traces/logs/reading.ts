@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import type { History } from "../../../traces/logs/history/history.ts";
-import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
-import type { ReadOptions } from "../../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
+import type { LogReadOptions } from "../../../traces/logs/ingest/read-files.ts";
 
 export const id = "a1b2c3d4e5f60718";
 export const follower = `${id} became follower at term 7`;
@@ -20,7 +20,7 @@ export const json = (ts: string, extra: string, msg: string): string =>
 /** One history from texts, each a file. */
 export async function historyOf(
   files: Readonly<Record<string, string | Buffer>>,
-  options: ReadOptions = {},
+  options: LogReadOptions = {},
 ): Promise<History> {
   const read = await readFiles(files, options);
   assert.ok(read.ok, read.ok ? "" : read.error);
@@ -29,7 +29,7 @@ export async function historyOf(
 
 export async function readFiles(
   files: Readonly<Record<string, string | Buffer>>,
-  options: ReadOptions = {},
+  options: LogReadOptions = {},
 ) {
   const folder = mkdtempSync(join(tmpdir(), "quorate-logs-"));
   try {
@@ -37,7 +37,7 @@ export async function readFiles(
       writeFileSync(join(folder, name), text);
       return join(folder, name);
     });
-    return await readHistory(paths, options);
+    return await readHistoryFromFiles(paths, options);
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -5,11 +5,11 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
-import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 
 /** Explains a sample archive, optionally from the logs of some members only. */
 async function explainSample(name: string, only?: readonly string[]) {
-  const read = await readHistory([
+  const read = await readHistoryFromFiles([
     fileURLToPath(new URL(`samples/${name}.tar.gz`, import.meta.url)),
   ]);
   assert.ok(read.ok);

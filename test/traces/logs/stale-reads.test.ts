@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { findStaleReadRisk } from "../../../traces/logs/diagnosis/stale-reads.ts";
-import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 
 const [own, old, next] = ["a71f09d3c5b7e246", "b87c41e8d05f9a13", "c9945be17a6d08f2"];
 
@@ -41,7 +41,7 @@ async function saidOf({
     const ts = new Date(Date.UTC(2025, 5, 3, 4, 0, second)).toISOString();
     return JSON.stringify({ level: "info", ts, caller: "raft/raft.go:706", msg, ...fields });
   });
-  const read = await readHistory([{ name: "mn-0.log", text: text.join("\n") }]);
+  const read = await readHistoryFromFiles([{ name: "mn-0.log", text: text.join("\n") }]);
   assert.ok(read.ok);
   return findStaleReadRisk(read.value);
 }

@@ -5,7 +5,7 @@ import test from "node:test";
 
 import { zipSync, gzipSync, strToU8 } from "fflate";
 
-import { readLogs } from "../../../traces/logs/ingest/read-logs.ts";
+import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 import { slowTest } from "../../support/suite.ts";
 
@@ -46,7 +46,7 @@ async function historyOf(
   pieces: readonly (string | Uint8Array)[],
   name = "x.txt",
 ): Promise<History> {
-  const read = await readLogs([{ name, pieces }]);
+  const read = await readHistoryFromStreams([{ name, chunks: pieces }]);
   assert.ok(read.ok, read.ok ? "" : read.error);
   return read.value;
 }
@@ -148,7 +148,10 @@ test("of many raft groups in one file one is told, and the others are named", as
     members[0]?.raft.map(({ parsed: { kind } }) => kind),
     ["becameFollower", "electedLeader"],
   );
-  assert.match(sources[0]?.warnings.join() ?? "", /group system; for another \(sales\)/);
+  assert.match(
+    sources[0]?.warnings.join() ?? "",
+    /group system was analyzed; to analyze another \(sales\)/,
+  );
 });
 
 test("voters are read in decimal, and in hexadecimal as 3.7 writes them", async () => {
@@ -202,6 +205,6 @@ test("a log is found in an archive in an archive, and its pod gives it a name", 
 slowTest("an archive that unpacks beyond all measure is left, and said to be", async () => {
   const piece = gzipSync(strToU8(`${"x".repeat(1 << 20)}\n`));
   const pieces = Array.from({ length: 70 }, () => piece);
-  const read = await readLogs([{ name: "bomb.gz", pieces }]);
-  assert.match(read.ok ? "" : read.error, /unpacks to over/);
+  const read = await readHistoryFromStreams([{ name: "bomb.gz", chunks: pieces }]);
+  assert.match(read.ok ? "" : read.error, /compression ratio exceeds/);
 });

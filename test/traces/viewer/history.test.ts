@@ -6,7 +6,7 @@ import test from "node:test";
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import { analyzeHistory } from "../../../traces/logs/history/analysis.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
-import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { buildLoggedRun } from "../../../traces/timeline/from-logs.ts";
 import type { TimelineEventKind, Timeline } from "../../../traces/timeline/timeline.ts";
 import { buildLogTimeline } from "../../../traces/timeline/build.ts";
@@ -97,7 +97,7 @@ test("infers a leader without a log from the lines of its followers", async () =
     "2024-05-01 10:00:00.2 I | raft: 1a2b3c4d5e6f7081 became follower at term 6",
     "2024-05-01 10:00:00.3 I | raft: raft.node: 1a2b3c4d5e6f7081 elected leader 2a2b3c4d5e6f7081 at term 6",
   ].join("\n");
-  const read = await readHistory([{ name: "one.log", text }]);
+  const read = await readHistoryFromFiles([{ name: "one.log", text }]);
   assert.ok(read.ok);
   const leader = toTimeline(read.value).steps.at(-1)?.after.get("2a2b3c4d5e6f7081");
   assert.deepEqual([leader?.role, leader?.term], ["leader", 6]);
@@ -139,7 +139,9 @@ test("a pre-vote response follows its request when all timestamps are equal", as
     [candidate, voter],
     [voter, candidate],
   ]) {
-    const history = await readHistory(texts.map((text, i) => ({ name: `m${i}.log`, text })));
+    const history = await readHistoryFromFiles(
+      texts.map((text, i) => ({ name: `m${i}.log`, text })),
+    );
     assert.ok(history.ok);
     const timeline = toTimeline(history.value);
     const arrows = timeline.arrows.map(({ type, sentAt, endsAt }) => [type, sentAt, endsAt]);

@@ -1,7 +1,7 @@
 /** States what the logs show about lost or conflicting entries. */
 
 import type { CauseKind } from "../../schema/explanation.ts";
-import { isMemberId } from "../etcd/server-lines.ts";
+import { isHexMemberId } from "../etcd/server-lines.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import { isRaftEvent } from "../history/causal-order.ts";
 import type { HistoryEvent } from "../history/causal-order.ts";
@@ -75,7 +75,7 @@ export function findClusterIds({ members }: History): ReadonlyMap<string, string
     }
   }
   // A member whose log lacks its own ID may be the one that a peer names. It must not count twice.
-  for (const { id } of members.filter((member) => !isMemberId(member.id))) {
+  for (const { id } of members.filter((member) => !isHexMemberId(member.id))) {
     const alias = [...clusterIds.keys()].find(
       (other) =>
         clusterIds.get(other) === clusterIds.get(id) &&

@@ -44,7 +44,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
     }),
   ],
   [
-    /^the container ends/,
+    /^the container is in a crash loop$/,
     (who) => ({
       message: `etcd's container on ${who} keeps exiting, and kubelet does not know why.`,
       advice: [

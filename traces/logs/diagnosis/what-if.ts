@@ -16,7 +16,7 @@ import { filterByKind } from "../history/observations.ts";
 import {
   listRemainingLeaseTicks,
   toComparableVersion,
-  variantNameForVersion,
+  selectVariantForEtcdVersion,
 } from "../ingest/versions.ts";
 import type { CauseFinding } from "./cause.ts";
 
@@ -50,7 +50,7 @@ function buildQueries(
   const { estimated, electionTick, heartbeatMs, tickAdvance } = settings;
   const version = history.members.find((member) => member.version !== null)?.version ?? null;
   const hasPreVoteOption = (toComparableVersion(version) ?? 0) >= 304;
-  const variant = variantNameForVersion(hasPreVoteOption ? version : "3.4", {
+  const variant = selectVariantForEtcdVersion(hasPreVoteOption ? version : "3.4", {
     preVote: action === "enablePreVote",
     tickAdvance,
   });
@@ -69,7 +69,7 @@ function buildQueries(
     tickMs: heartbeatMs ?? estimated?.heartbeatMs ?? etcdDefaults.heartbeatMs,
   };
   return {
-    now: { ...then, variant: variantNameForVersion(version, settings) ?? "etcd-3.1.4" },
+    now: { ...then, variant: selectVariantForEtcdVersion(version, settings) ?? "etcd-3.1.4" },
     then,
   };
 }

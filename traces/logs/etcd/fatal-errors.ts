@@ -3,16 +3,16 @@
 import type { FatalErrorKind } from "../history/history.ts";
 
 /**
- * Failures in etcd's own words, in any line. Sources: server.go, corrupt.go, cluster.go, config.go, wal.go,
- * snapshotter.go; bbolt's db.go.
+ * The patterns that identify each kind of error, in order of precedence. They come from etcd's
+ * server.go, corrupt.go, cluster.go, config.go, wal.go and snapshotter.go, and from bbolt's db.go.
  */
-const failures: readonly (readonly [FatalErrorKind, readonly string[]])[] = [
+const phrasesByKind: readonly (readonly [FatalErrorKind, readonly string[]])[] = [
   [
     "logLost",
     [
       String.raw`(?:tocommit\(\d+\)|state\.commit \d+) is out`,
       "has already been bootstrapped",
-      // Somebody deleted or unmounted the directory of a running member.
+      // The data directory was deleted or unmounted while the member was running.
       "failed to purge .*no such file or directory",
       "wal: file not found",
     ],
@@ -140,13 +140,13 @@ const failures: readonly (readonly [FatalErrorKind, readonly string[]])[] = [
   ],
 ];
 
-const failurePatterns = failures.map(
-  ([failure, phrases]) => [failure, new RegExp(phrases.join("|"))] as const,
+const patternsByKind = phrasesByKind.map(
+  ([kind, phrases]) => [kind, new RegExp(phrases.join("|"))] as const,
 );
-const anyFailure = new RegExp(failures.flatMap(([, phrases]) => phrases).join("|"));
+const anyErrorPattern = new RegExp(phrasesByKind.flatMap(([, phrases]) => phrases).join("|"));
 
 /** Returns the kind of error in the text, or null if there is none. */
 export const classifyFatalError = (text: string): FatalErrorKind | null =>
-  anyFailure.test(text)
-    ? (failurePatterns.find(([, pattern]) => pattern.test(text))?.[0] ?? null)
+  anyErrorPattern.test(text)
+    ? (patternsByKind.find(([, pattern]) => pattern.test(text))?.[0] ?? null)
     : null;

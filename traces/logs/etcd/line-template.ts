@@ -1,4 +1,6 @@
-/** Templates of log lines: text with typed fields, which print a line and parse it. */
+/** Compiles templates with typed fields into functions that format and parse a log line. */
+
+import { escapeRegExp, sumBy } from "es-toolkit";
 
 import type { ConfChange, PeerProgress, Role } from "../../../model/raft/node.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
@@ -7,46 +9,53 @@ import type { MessageType } from "../../../model/raft/message.ts";
 export type LogLevel = "D" | "I" | "W";
 export type NodeIdFormatter = (node: NodeId) => string;
 
-/** How the values of a field are written: their pattern, how to print them, and how to parse them. */
-interface FieldKind<Printed, Read> {
+/** Defines how one kind of field is matched, formatted and parsed. */
+interface FieldKind<Printed, Parsed> {
   readonly pattern: string;
-  readonly print: (value: Printed, idOf: NodeIdFormatter) => string;
-  readonly read: (text: string) => Read;
+  readonly print: (value: Printed, formatId: NodeIdFormatter) => string;
+  readonly parse: (text: string) => Parsed;
 }
 
-const kind = <Printed, Read>(
+const defineField = <Printed, Parsed>(
   pattern: string,
-  print: (value: Printed, idOf: NodeIdFormatter) => string,
-  read: (text: string) => Read,
-): FieldKind<Printed, Read> => ({ pattern, print, read });
+  print: (value: Printed, formatId: NodeIdFormatter) => string,
+  parse: (text: string) => Parsed,
+): FieldKind<Printed, Parsed> => ({ pattern, print, parse });
 
 /** Creates a field kind that maps a fixed set of words to values. */
-function oneOf<Value extends string | boolean>(
+function defineEnumField<Value extends string | boolean>(
   words: readonly (readonly [Value, string])[],
 ): FieldKind<Value, Value> {
   const escaped = words
     .map(([, word]) => escapeRegExp(word))
     .toSorted((a, b) => b.length - a.length);
-  return kind(
+  return defineField(
     escaped.join("|"),
     (value) => words.find(([known]) => known === value)?.[1] ?? "",
-    (text) => found(words.find(([, word]) => word === text))[0],
+    (text) => requireDefined(words.find(([, word]) => word === text))[0],
   );
 }
 
-const named = <Name extends MessageType>(...names: readonly Name[]): FieldKind<Name, Name> =>
-  oneOf(names.map((name) => [name, name] as const));
+const defineMessageTypeField = <Name extends MessageType>(
+  ...names: readonly Name[]
+): FieldKind<Name, Name> => defineEnumField(names.map((name) => [name, name] as const));
 
-/** "No member" is printed as 0; ids are not padded. */
-const hexOf = (node: NodeId, idOf: NodeIdFormatter): string => (node === 0 ? "0" : idOf(node));
+/** Formats a member id as unpadded hexadecimal. The absence of a member is printed as 0. */
+const formatHexId = (node: NodeId, formatId: NodeIdFormatter): string =>
+  node === 0 ? "0" : formatId(node);
 
-const value = (hex: string): bigint => BigInt(`0x${hex}`);
+const hexToBigInt = (hex: string): bigint => BigInt(`0x${hex}`);
 
-/** etcd sorts ids by their value. */
-const sortedIds = (nodes: readonly NodeId[], idOf: NodeIdFormatter): readonly string[] =>
-  nodes.map((node) => hexOf(node, idOf)).toSorted((a, b) => (value(a) < value(b) ? -1 : 1));
+/** Formats ids in numeric order, as etcd does. */
+const formatSortedIds = (nodes: readonly NodeId[], formatId: NodeIdFormatter): readonly string[] =>
+  nodes
+    .map((node) => formatHexId(node, formatId))
+    .toSorted((a, b) => (hexToBigInt(a) < hexToBigInt(b) ? -1 : 1));
 
-/** Parses a list of ids. From 3.7 on they are hexadecimal, which a letter reveals. */
+/**
+ * Converts a list of ids to hexadecimal. They are logged in decimal before etcd 3.7, so the list is
+ * assumed to be decimal unless it contains a letter.
+ */
 const parseIds = (text: string): readonly string[] =>
   text === ""
     ? []
@@ -58,178 +67,183 @@ const changeNames: { readonly [Kind in ConfChange["kind"]]: string } = {
   remove: "ConfChangeRemoveNode",
 };
 
-const kinds = {
-  hex: kind("[0-9a-f]{1,16}", hexOf, (text) => text),
-  /** Fifteen digits always fit a safe integer, and exceed any real counter. */
-  dec: kind("\\d{1,15}", (count: number) => String(count), Number),
-  hexList: kind(
+const fieldKinds = {
+  hex: defineField("[0-9a-f]{1,16}", formatHexId, (text) => text),
+  /** Any 15-digit number is a safe integer, and real counters are shorter. */
+  dec: defineField("\\d{1,15}", (count: number) => String(count), Number),
+  hexList: defineField(
     "[0-9a-f,]*",
-    (nodes: readonly NodeId[], idOf) => sortedIds(nodes, idOf).join(","),
+    (nodes: readonly NodeId[], formatId) => formatSortedIds(nodes, formatId).join(","),
     (text): readonly string[] => text.split(","),
   ),
-  decIds: kind(
+  decIds: defineField(
     "[\\da-f ]*",
-    (nodes: readonly NodeId[], idOf) => sortedIds(nodes, idOf).map(value).join(" "),
+    (nodes: readonly NodeId[], formatId) =>
+      formatSortedIds(nodes, formatId).map(hexToBigInt).join(" "),
     (text): readonly string[] => parseIds(text),
   ),
   /** The learners follow the voters, and are omitted if there are none. */
-  orLearners: kind(
+  orLearners: defineField(
     "(?: learners=\\([\\da-f ]*\\))?",
-    (nodes: readonly NodeId[], idOf) =>
-      nodes.length === 0 ? "" : ` learners=(${sortedIds(nodes, idOf).map(value).join(" ")})`,
+    (nodes: readonly NodeId[], formatId) =>
+      nodes.length === 0
+        ? ""
+        : ` learners=(${formatSortedIds(nodes, formatId).map(hexToBigInt).join(" ")})`,
     (text): readonly string[] => parseIds(text.slice(" learners=(".length, -1)),
   ),
   /** A ConfChange in Go's default formatting. */
-  change: kind(
+  change: defineField(
     "\\{ConfChange[^}]*\\}",
-    ({ kind: name, member }: ConfChange, idOf) =>
-      `{${changeNames[name]} ${value(idOf(member))} [] 0 []}`,
+    ({ kind: name, member }: ConfChange, formatId) =>
+      `{${changeNames[name]} ${hexToBigInt(formatId(member))} [] 0 []}`,
     (text) => text,
   ),
-  /** 3.5: " 2"; left out from 3.6 on. */
-  orCount: kind("(?: \\d+)?", (count: number) => ` ${count}`, Number),
+  /** A count with a leading space, which etcd omits from 3.6 on. */
+  orCount: defineField("(?: \\d+)?", (count: number) => ` ${count}`, Number),
   /** The first index that is not persisted. Later versions print further fields. */
-  offset: kind(
+  offset: defineField(
     "[^\\]]*",
-    (at: number) => `unstable.offset=${at}, len(unstable.Entries)=0`,
+    (index: number) => `unstable.offset=${index}, len(unstable.Entries)=0`,
     (text) => Number(/unstable\.offset=(\d+)/.exec(text)?.[1]),
   ),
-  /** Any rest of a line, for lines that are only parsed. */
-  rest: kind(
+  /** The remainder of a line. It is used only in lines that the model never prints. */
+  rest: defineField(
     ".*",
     (text: string) => text,
     (text) => text,
   ),
   /** Real logs also name types that the model lacks, such as MsgSnap. */
-  message: kind(
+  message: defineField(
     "Msg[A-Za-z]+",
     (type: MessageType) => type,
     (text) => text,
   ),
-  voteAsked: named("MsgVote", "MsgPreVote"),
-  voteAnswer: named("MsgVoteResp", "MsgPreVoteResp"),
-  role: oneOf<Role>([
+  voteRequest: defineMessageTypeField("MsgVote", "MsgPreVote"),
+  voteResponse: defineMessageTypeField("MsgVoteResp", "MsgPreVoteResp"),
+  role: defineEnumField<Role>([
     ["follower", "StateFollower"],
     ["candidate", "StateCandidate"],
     ["preCandidate", "StatePreCandidate"],
     ["leader", "StateLeader"],
   ]),
-  progress31: oneOf<PeerProgress["state"]>([
+  progress31: defineEnumField<PeerProgress["state"]>([
     ["probe", "ProgressStateProbe"],
     ["replicate", "ProgressStateReplicate"],
     ["snapshot", "ProgressStateSnapshot"],
   ]),
-  progress34: oneOf<PeerProgress["state"]>([
+  progress34: defineEnumField<PeerProgress["state"]>([
     ["probe", "StateProbe"],
     ["replicate", "StateReplicate"],
     ["snapshot", "StateSnapshot"],
   ]),
-  bool: oneOf<boolean>([
+  bool: defineEnumField<boolean>([
     [true, "true"],
     [false, "false"],
   ]),
-  orLearner: oneOf<boolean>([
+  orLearner: defineEnumField<boolean>([
     [true, " learner"],
     [false, ""],
   ]),
-  orPending: kind(
+  orPending: defineField(
     "(?: pendingSnap=\\d+)?",
-    (at: number) => (at === 0 ? "" : ` pendingSnap=${at}`),
+    (index: number) => (index === 0 ? "" : ` pendingSnap=${index}`),
     (text) => Number(/\d+/.exec(text)?.[0] ?? "0"),
   ),
-  orPaused: oneOf<boolean>([
+  orPaused: defineEnumField<boolean>([
     [true, " paused"],
     [false, ""],
   ]),
-  orInactive: oneOf<boolean>([
+  orInactive: defineEnumField<boolean>([
     [true, ""],
     [false, " inactive"],
   ]),
-  orInflight: kind(
+  orInflight: defineField(
     "(?: inflight=\\d+)?",
     (count: number) => (count === 0 ? "" : ` inflight=${count}`),
     (text) => Number(/\d+/.exec(text)?.[0] ?? "0"),
   ),
-  orFull: oneOf<boolean>([
+  orFull: defineEnumField<boolean>([
     [true, "[full]"],
     [false, ""],
   ]),
 } as const;
 
-type Kinds = typeof kinds;
-type PrintedAs<Kind> = Kind extends keyof Kinds ? Parameters<Kinds[Kind]["print"]>[0] : never;
-type ReadAs<Kind> = Kind extends keyof Kinds ? ReturnType<Kinds[Kind]["read"]> : never;
+type FieldKinds = typeof fieldKinds;
+type PrintedAs<Kind> = Kind extends keyof FieldKinds
+  ? Parameters<FieldKinds[Kind]["print"]>[0]
+  : never;
+type ParsedAs<Kind> = Kind extends keyof FieldKinds ? ReturnType<FieldKinds[Kind]["parse"]> : never;
 
-/** The values that print a line of this template. */
-export type TemplateArguments<Text extends string> =
+/** The field values needed to format a line from a template. */
+type TemplateArguments<Text extends string> =
   Text extends `${string}{${infer Name}:${infer Kind}}${infer Rest}`
     ? { readonly [Field in Name]: PrintedAs<Kind> } & TemplateArguments<Rest>
     : unknown;
 
-/** The values parsed from a line of this template; ids are hex. */
+/** The field values parsed from a line that matches a template. Ids are hexadecimal strings. */
 export type ParsedTemplateFields<Text extends string> =
   Text extends `${string}{${infer Name}:${infer Kind}}${infer Rest}`
-    ? { readonly [Field in Name]: ReadAs<Kind> } & ParsedTemplateFields<Rest>
+    ? { readonly [Field in Name]: ParsedAs<Kind> } & ParsedTemplateFields<Rest>
     : unknown;
 
-export interface LineTemplate<Text extends string> {
+export interface LogLineTemplate<Text extends string> {
   readonly level: LogLevel;
   readonly text: Text;
-  readonly print: (fields: TemplateArguments<Text>, idOf: NodeIdFormatter) => string;
+  readonly print: (fields: TemplateArguments<Text>, formatId: NodeIdFormatter) => string;
   /** Parses a line, or returns null if it does not match. */
-  readonly read: (line: string) => ParsedTemplateFields<Text> | null;
+  readonly parse: (line: string) => ParsedTemplateFields<Text> | null;
 }
 
-interface Part {
+interface TemplatePart {
   readonly literal: string;
   readonly field: { readonly name: string; readonly kind: FieldKind<unknown, unknown> } | null;
 }
 
-/** Makes a template from its text: `{name:kind}` is a field; the same name twice is one field. */
-export function compileLineTemplate<Text extends string>(
+/** Compiles a template in which `{name:kind}` denotes a field. A field may occur more than once. */
+export function compileLogLineTemplate<Text extends string>(
   level: LogLevel,
   text: Text,
-): LineTemplate<Text> {
-  const parts = partsOf(text);
-  const pattern = patternOf(parts);
+): LogLineTemplate<Text> {
+  const parts = splitTemplate(text);
+  const pattern = buildPattern(parts);
   const longestLiteral = parts
     .map(({ literal }) => literal)
     .reduce((a, b) => (b.length > a.length ? b : a));
   return {
     level,
     text,
-    print: (fields, idOf) => {
+    print: (fields, formatId) => {
       const values = fields as Readonly<Record<string, unknown>>;
       return parts
         .map(({ literal, field }) =>
-          field === null ? literal : literal + field.kind.print(values[field.name], idOf),
+          field === null ? literal : literal + field.kind.print(values[field.name], formatId),
         )
         .join("");
     },
-    read: (line) => {
+    parse: (line) => {
       if (!line.includes(longestLiteral)) return null;
       const groups = pattern.exec(line)?.groups;
       if (groups === undefined) return null;
       const values = parts.flatMap(({ field }) =>
-        field === null ? [] : [[field.name, field.kind.read(groups[field.name] ?? "")] as const],
+        field === null ? [] : [[field.name, field.kind.parse(groups[field.name] ?? "")] as const],
       );
       return Object.fromEntries(values) as ParsedTemplateFields<Text>;
     },
   };
 }
 
-function partsOf(text: string): readonly Part[] {
+function splitTemplate(text: string): readonly TemplatePart[] {
   const fields = [...text.matchAll(/(.*?)\{(\w+):(\w+)\}/gs)];
-  const parts = fields.map(([, literal = "", name = "", kindName = ""]): Part => {
-    const known = (kinds as Readonly<Record<string, FieldKind<never, unknown>>>)[kindName];
-    return { literal, field: { name, kind: found(known) as FieldKind<unknown, unknown> } };
+  const parts = fields.map(([, literal = "", name = "", kindName = ""]): TemplatePart => {
+    const known = (fieldKinds as Readonly<Record<string, FieldKind<never, unknown>>>)[kindName];
+    return { literal, field: { name, kind: requireDefined(known) as FieldKind<unknown, unknown> } };
   });
-  const end = fields.map(([whole]) => whole.length).reduce((sum, length) => sum + length, 0);
+  const end = sumBy(fields, ([match]) => match.length);
   return [...parts, { literal: text.slice(end), field: null }];
 }
 
-/** A repeated field must have the same value. */
-function patternOf(parts: readonly Part[]): RegExp {
+/** Builds the regular expression for a template. A repeated field must have the same value. */
+function buildPattern(parts: readonly TemplatePart[]): RegExp {
   const seen = new Set<string>();
   const sources = parts.map(({ literal, field }) => {
     if (field === null) return escapeRegExp(literal);
@@ -241,12 +255,7 @@ function patternOf(parts: readonly Part[]): RegExp {
   return new RegExp(`^${sources.join("")}$`);
 }
 
-/** Escapes text for use in a regular expression. */
-function escapeRegExp(text: string): string {
-  return text.replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&");
-}
-
-function found<Value>(value: Value | undefined): Value {
-  if (value === undefined) throw new Error("a template names what is not known");
+function requireDefined<Value>(value: Value | undefined): Value {
+  if (value === undefined) throw new Error("unknown field kind or value in a log line template");
   return value;
 }

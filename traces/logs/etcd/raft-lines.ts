@@ -1,52 +1,58 @@
 /** Templates that both print and parse the log lines of etcd's Raft library. */
 
 import type { RaftEvent, RaftEventKind } from "../../../model/raft/events.ts";
-import { compileLineTemplate } from "./line-template.ts";
+import { compileLogLineTemplate } from "./line-template.ts";
 import type {
   NodeIdFormatter,
   LogLevel,
   ParsedTemplateFields,
-  LineTemplate,
+  LogLineTemplate,
 } from "./line-template.ts";
 
-/** The versions that changed some wording. A line inherits the wording of the previous version. */
+/**
+ * The etcd versions that changed a line's wording. Later versions keep it until the next change.
+ */
 export type LogWordingVersion = "3.1" | "3.4" | "3.5";
 
-export interface LogLine {
+interface FormattedRaftLine {
   readonly level: LogLevel;
   readonly text: string;
   /** "node" lines come from node.go. */
   readonly source: "raft" | "node";
 }
 
-/** Templates by level, from parts of their text. */
-const line = <const Parts extends Texts>(...parts: Parts) =>
-  compileLineTemplate("I", joined(parts));
+/**
+ * These functions compile a template of each log level from the concatenation of their arguments.
+ */
+const info = <const Parts extends Texts>(...parts: Parts) =>
+  compileLogLineTemplate("I", concatenate(parts));
 const debug = <const Parts extends Texts>(...parts: Parts) =>
-  compileLineTemplate("D", joined(parts));
+  compileLogLineTemplate("D", concatenate(parts));
 const warning = <const Parts extends Texts>(...parts: Parts) =>
-  compileLineTemplate("W", joined(parts));
+  compileLogLineTemplate("W", concatenate(parts));
 
 type Texts = readonly string[];
-type Joined<Parts extends Texts> = Parts extends readonly [
+type Concatenated<Parts extends Texts> = Parts extends readonly [
   infer First extends string,
   ...infer Rest extends Texts,
 ]
-  ? `${First}${Joined<Rest>}`
+  ? `${First}${Concatenated<Rest>}`
   : "";
-const joined = <Parts extends Texts>(parts: Parts) => parts.join("") as Joined<Parts>;
+const concatenate = <Parts extends Texts>(parts: Parts) => parts.join("") as Concatenated<Parts>;
 
 interface Printable<Fields> {
   readonly level: LogLevel;
-  readonly print: (fields: Fields, idOf: NodeIdFormatter) => string;
+  readonly print: (fields: Fields, formatId: NodeIdFormatter) => string;
 }
 
-/** The wording of both versions, or of each version that has the line. */
-type Worded<Line> = Line | { readonly [Version in LogWordingVersion]?: Line };
+/** One template for all versions, or one for each version that changed the wording. */
+type Versioned<Line> = Line | { readonly [Version in LogWordingVersion]?: Line };
 
-/** Every kind must have its line, and every field of a line must be a field of its event. */
-type Lines = {
-  readonly [Kind in RaftEventKind]: Worded<Printable<Extract<RaftEvent, { readonly kind: Kind }>>>;
+/** Requires a template for every kind of event, whose fields are all fields of that event. */
+type TemplatesByEventKind = {
+  readonly [Kind in RaftEventKind]: Versioned<
+    Printable<Extract<RaftEvent, { readonly kind: Kind }>>
+  >;
 };
 
 const position = "{node:hex} [logterm: {logTerm:dec}, index: {index:dec}]";
@@ -54,12 +60,12 @@ const voter = "{node:hex} [logterm: {logTerm:dec}, index: {index:dec}, vote: {vo
 const request = "{from:hex} [logterm: {messageLogTerm:dec}, index: {messageIndex:dec}]";
 
 const snapshot = "[index: {index:dec}, term: {term:dec}]";
-const longLog =
+const followerLog =
   "{node:hex} [commit: {commit:dec}, lastindex: {lastIndex:dec}, lastterm: {lastTerm:dec}]";
-const leadersLog = "{node:hex} [firstindex: {firstIndex:dec}, commit: {commit:dec}]";
-const sendsSnapshot = `${leadersLog} sent snapshot${snapshot} to {peer:hex}` as const;
+const leaderLog = "{node:hex} [firstindex: {firstIndex:dec}, commit: {commit:dec}]";
+const sendsSnapshot = `${leaderLog} sent snapshot${snapshot} to {peer:hex}` as const;
 const resumes = "resumed sending replication messages to {peer:hex}";
-/** What a leader knows of a peer. */
+/** The following fragments format a peer's `Progress`, in the wording of 3.1 and of 3.4. */
 const flags31 = "waiting = {waiting:bool}, pendingSnapshot = {pendingSnapshot:dec}";
 const progress31 =
   `next = {next:dec}, match = {match:dec}, state = {state:progress31}, ${flags31}` as const;
@@ -69,67 +75,72 @@ const window34 = "{inflights:orInflight}{windowFull:orFull}";
 const progress34 =
   `{state:progress34} match={match:dec} next={next:dec}${flags34}${window34}` as const;
 
-/** raft.go, log.go, log_unstable.go; node.go where they begin with raft.node. */
+/**
+ * The template of the log line for each Raft event. Lines that begin with "raft.node" come from
+ * node.go, and the others from raft.go, log.go and log_unstable.go.
+ */
 export const raftLineTemplates = {
-  becameFollower: line("{node:hex} became follower at term {term:dec}"),
-  becameCandidate: line("{node:hex} became candidate at term {term:dec}"),
-  becamePreCandidate: line("{node:hex} became pre-candidate at term {term:dec}"),
-  becameLeader: line("{node:hex} became leader at term {term:dec}"),
-  newRaft: line(
+  becameFollower: info("{node:hex} became follower at term {term:dec}"),
+  becameCandidate: info("{node:hex} became candidate at term {term:dec}"),
+  becamePreCandidate: info("{node:hex} became pre-candidate at term {term:dec}"),
+  becameLeader: info("{node:hex} became leader at term {term:dec}"),
+  newRaft: info(
     "newRaft {node:hex} [peers: [{peers:hexList}], term: {term:dec}, commit: {commit:dec}, ",
     "applied: {applied:dec}, lastindex: {lastIndex:dec}, lastterm: {lastTerm:dec}]",
   ),
   switchedConfiguration: {
-    "3.4": line(
+    "3.4": info(
       "{node:hex} switched to configuration voters=({voters:decIds}){learners:orLearners}",
     ),
   },
-  startingElection: line("{node:hex} is starting a new election at term {term:dec}"),
-  sentVoteRequest: line(`${position} sent {type:voteAsked} request to {to:hex} at term {term:dec}`),
-  receivedVote: line("{node:hex} received {type:voteAnswer} from {from:hex} at term {term:dec}"),
-  receivedVoteRejection: line(
-    "{node:hex} received {type:voteAnswer} rejection from {from:hex} at term {term:dec}",
+  startingElection: info("{node:hex} is starting a new election at term {term:dec}"),
+  sentVoteRequest: info(
+    `${position} sent {type:voteRequest} request to {to:hex} at term {term:dec}`,
+  ),
+  receivedVote: info("{node:hex} received {type:voteResponse} from {from:hex} at term {term:dec}"),
+  receivedVoteRejection: info(
+    "{node:hex} received {type:voteResponse} rejection from {from:hex} at term {term:dec}",
   ),
   tally: {
-    "3.1": line(
-      "{node:hex} [quorum:{quorum:dec}] has received {granted:dec} {type:voteAnswer} votes ",
+    "3.1": info(
+      "{node:hex} [quorum:{quorum:dec}] has received {granted:dec} {type:voteResponse} votes ",
       "and {rejected:dec} vote rejections",
     ),
-    "3.4": line(
-      "{node:hex} has received {granted:dec} {type:voteAnswer} votes ",
+    "3.4": info(
+      "{node:hex} has received {granted:dec} {type:voteResponse} votes ",
       "and {rejected:dec} vote rejections",
     ),
   },
-  higherTerm: line(
+  higherTerm: info(
     "{node:hex} [term: {term:dec}] received a {type:message} message with higher term ",
     "from {from:hex} [term: {messageTerm:dec}]",
   ),
-  lowerTerm: line(
+  lowerTerm: info(
     "{node:hex} [term: {term:dec}] ignored a {type:message} message with lower term ",
     "from {from:hex} [term: {messageTerm:dec}]",
   ),
-  leaseNotExpired: line(
-    `${voter} ignored {type:voteAsked} from ${request} at term {term:dec}: `,
+  leaseNotExpired: info(
+    `${voter} ignored {type:voteRequest} from ${request} at term {term:dec}: `,
     "lease is not expired (remaining ticks: {remaining:dec})",
   ),
-  castVote: line(`${voter} cast {type:voteAsked} for ${request} at term {term:dec}`),
-  rejectedVote: line(`${voter} rejected {type:voteAsked} from ${request} at term {term:dec}`),
+  castVote: info(`${voter} cast {type:voteRequest} for ${request} at term {term:dec}`),
+  rejectedVote: info(`${voter} rejected {type:voteRequest} from ${request} at term {term:dec}`),
   quorumNotActive: warning("{node:hex} stepped down to follower since quorum is not active"),
-  droppedProposal: line("{node:hex} no leader at term {term:dec}; dropping proposal"),
-  droppedTransfer: line("{node:hex} no leader at term {term:dec}; dropping leader transfer msg"),
-  droppedReadIndex: line("{node:hex} no leader at term {term:dec}; dropping index reading msg"),
-  startedElectionForTransfer: line(
+  droppedProposal: info("{node:hex} no leader at term {term:dec}; dropping proposal"),
+  droppedTransfer: info("{node:hex} no leader at term {term:dec}; dropping leader transfer msg"),
+  droppedReadIndex: info("{node:hex} no leader at term {term:dec}; dropping index reading msg"),
+  startedElectionForTransfer: info(
     "{node:hex} [term {term:dec}] received MsgTimeoutNow from {from:hex} ",
     "and starts an election to get leadership.",
   ),
   ignoredTimeoutNow: debug(
     "{node:hex} [term {term:dec} state {role:role}] ignored MsgTimeoutNow from {from:hex}",
   ),
-  foundConflict: line(
+  foundConflict: info(
     "found conflict at index {index:dec} ",
     "[existing term: {existingTerm:dec}, conflicting term: {conflictingTerm:dec}]",
   ),
-  replacedUnstable: line("replace the unstable entries from index {index:dec}"),
+  replacedUnstable: info("replace the unstable entries from index {index:dec}"),
   rejectedAppend: {
     "3.1": debug(
       `${position} rejected msgApp [logterm: {messageLogTerm:dec}, index: {index:dec}] `,
@@ -180,17 +191,17 @@ export const raftLineTemplates = {
     "3.4": debug(`{node:hex} snapshot failed, ${resumes} [${progress34}]`),
   },
   restoringSnapshot: {
-    "3.1": line(`${longLog} starts to restore snapshot ${snapshot}`),
-    "3.4": line(
+    "3.1": info(`${followerLog} starts to restore snapshot ${snapshot}`),
+    "3.4": info(
       "log [committed={commit:dec}, applied={applied:dec}, {offset:offset}] ",
       `starts to restore snapshot ${snapshot}`,
     ),
   },
-  restoredSnapshot: line(`${longLog} restored snapshot ${snapshot}`),
-  fastForwarded: line(`${longLog} fast-forwarded commit to snapshot ${snapshot}`),
-  tookSnapshot: line(`{node:hex} [commit: {commit:dec}] restored snapshot ${snapshot}`),
-  ignoredSnapshot: line(`{node:hex} [commit: {commit:dec}] ignored snapshot ${snapshot}`),
-  refusedChange: line(
+  restoredSnapshot: info(`${followerLog} restored snapshot ${snapshot}`),
+  fastForwarded: info(`${followerLog} fast-forwarded commit to snapshot ${snapshot}`),
+  tookSnapshot: info(`{node:hex} [commit: {commit:dec}] restored snapshot ${snapshot}`),
+  ignoredSnapshot: info(`{node:hex} [commit: {commit:dec}] ignored snapshot ${snapshot}`),
+  refusedChange: info(
     "{node:hex} ignoring conf change {change:change} at config voters=({voters:decIds}){learners:orLearners}: ",
     "possible unapplied conf change at index {index:dec} (applied to {applied:dec})",
   ),
@@ -203,7 +214,7 @@ export const raftLineTemplates = {
     "3.5": warning("{node:hex} is unpromotable and can not campaign"),
   },
   transferToLearner: debug("{node:hex} is learner. Ignored transferring leadership"),
-  timeoutNowToLearner: line(
+  timeoutNowToLearner: info(
     "{node:hex} received MsgTimeoutNow from {from:hex} but is not promotable",
   ),
   noProgress: debug("{node:hex} no progress available for {peer:hex}"),
@@ -211,78 +222,78 @@ export const raftLineTemplates = {
     "{node:hex} [term {term:dec}] transfer leadership to {to:hex} is in progress; ",
     "dropping proposal",
   ),
-  transferAlreadyPending: line(
+  transferAlreadyPending: info(
     "{node:hex} [term {term:dec}] transfer leadership to {to:hex} is in progress, ",
     "ignores request to same node {to:hex}",
   ),
-  transferAborted: line(
+  transferAborted: info(
     "{node:hex} [term {term:dec}] abort previous transferring leadership to {to:hex}",
   ),
   transferToSelf: debug("{node:hex} is already leader. Ignored transferring leadership to self"),
-  transferStarted: line("{node:hex} [term {term:dec}] starts to transfer leadership to {to:hex}"),
-  sentTimeoutNowAtOnce: line(
+  transferStarted: info("{node:hex} [term {term:dec}] starts to transfer leadership to {to:hex}"),
+  sentTimeoutNowAtOnce: info(
     "{node:hex} sends MsgTimeoutNow to {to:hex} immediately as {to:hex} already has up-to-date log",
   ),
-  sentTimeoutNow: line("{node:hex} sent MsgTimeoutNow to {to:hex} after received MsgAppResp"),
-  electedLeader: line("raft.node: {node:hex} elected leader {lead:hex} at term {term:dec}"),
-  changedLeader: line(
+  sentTimeoutNow: info("{node:hex} sent MsgTimeoutNow to {to:hex} after received MsgAppResp"),
+  electedLeader: info("raft.node: {node:hex} elected leader {lead:hex} at term {term:dec}"),
+  changedLeader: info(
     "raft.node: {node:hex} changed leader from {from:hex} to {lead:hex} at term {term:dec}",
   ),
-  lostLeader: line("raft.node: {node:hex} lost leader {lead:hex} at term {term:dec}"),
-} as const satisfies Lines;
+  lostLeader: info("raft.node: {node:hex} lost leader {lead:hex} at term {term:dec}"),
+} as const satisfies TemplatesByEventKind;
 
-/** Lines about things that the model lacks, or in a wording that it never prints: they are only parsed. */
-const onlyRead = {
-  notForwarding: line(
+/** Templates that are only parsed, because the model lacks the feature or uses another wording. */
+const parseOnlyTemplates = {
+  notForwarding: info(
     "{node:hex} not forwarding to leader {lead:hex} at term {term:dec}; dropping proposal",
   ),
-  alreadyLeader: line("{node:hex} ignoring MsgHup because already leader"),
-  learnerCannotVote: line(
-    `${voter} ignored {type:voteAsked} from ${request} at term {term:dec}: learner can not vote`,
+  alreadyLeader: info("{node:hex} ignoring MsgHup because already leader"),
+  learnerCannotVote: info(
+    `${voter} ignored {type:voteRequest} from ${request} at term {term:dec}: learner can not vote`,
   ),
-  ignoredAppends: line(
+  ignoredAppends: info(
     "{node:hex} [term: {term:dec}] ignored entry appends from a {type:message} message with lower term ",
     "[term: {messageTerm:dec}]",
   ),
-  otherConfiguration: line(
+  otherConfiguration: info(
     "{node:hex} switched to configuration voters=({voters:decIds}){more:rest}",
   ),
-  ignoredConfiguration: line("{node:hex} ignoring conf change {more:rest}"),
-  leavingJoint: line("initiating automatic transition out of joint configuration {more:rest}"),
-  configurationPending: line(
+  ignoredConfiguration: info("{node:hex} ignoring conf change {more:rest}"),
+  leavingJoint: info("initiating automatic transition out of joint configuration {more:rest}"),
+  configurationPending: info(
     "propose conf {more:rest} ignored since pending unapplied configuration",
   ),
-  forgotLeader: line("{node:hex} forgetting leader {lead:hex} at term {term:dec}"),
+  forgotLeader: info("{node:hex} forgetting leader {lead:hex} at term {term:dec}"),
   olderSnapshot: {
-    "3.1": line(`${longLog} ignored snapshot ${snapshot}`),
-    "3.4": line(`{node:hex} [commit: {commit:dec}] starts to restore snapshot ${snapshot}`),
-    "3.5": line(`{node:hex} [commit: {commit:dec}] fast-forwarded commit to snapshot ${snapshot}`),
+    "3.1": info(`${followerLog} ignored snapshot ${snapshot}`),
+    "3.4": info(`{node:hex} [commit: {commit:dec}] starts to restore snapshot ${snapshot}`),
+    "3.5": info(`{node:hex} [commit: {commit:dec}] fast-forwarded commit to snapshot ${snapshot}`),
   },
   truncatedUnstable: {
-    "3.1": line("truncate the unstable entries to index {index:dec}"),
-    "3.4": line("truncate the unstable entries before index {index:dec}"),
+    "3.1": info("truncate the unstable entries to index {index:dec}"),
+    "3.4": info("truncate the unstable entries before index {index:dec}"),
   },
-  commitOutOfRange: line(
+  commitOutOfRange: info(
     "tocommit({commit:dec}) is out of range [lastIndex({lastIndex:dec})]. ",
     "Was the raft log corrupted, truncated, or lost?",
   ),
   tickMissed: {
-    "3.1": line("A tick missed to fire. Node blocks too long!"),
-    "3.4": line("{node:hex} (leader {leads:rest}) A tick missed to fire. Node blocks too long!"),
-    "3.5": line("{node:hex} A tick missed to fire. Node blocks too long!"),
+    "3.1": info("A tick missed to fire. Node blocks too long!"),
+    "3.4": info("{node:hex} (leader {leads:rest}) A tick missed to fire. Node blocks too long!"),
+    "3.5": info("{node:hex} A tick missed to fire. Node blocks too long!"),
   },
 } as const;
 
-type Templates = typeof raftLineTemplates & typeof onlyRead;
+type Templates = typeof raftLineTemplates & typeof parseOnlyTemplates;
 type TemplateOf<Kind extends keyof Templates> =
-  Templates[Kind] extends LineTemplate<infer Text>
-    ? LineTemplate<Text>
-    : Templates[Kind] extends { readonly [Version in LogWordingVersion]?: infer Each }
-      ? Each
+  Templates[Kind] extends LogLineTemplate<infer Text>
+    ? LogLineTemplate<Text>
+    : Templates[Kind] extends { readonly [Version in LogWordingVersion]?: infer Template }
+      ? Template
       : never;
 type NoFields = Readonly<Record<never, never>>;
-type ReadOf<One> =
-  One extends LineTemplate<infer Text>
+type ParsedFieldsOf<Template> =
+  Template extends LogLineTemplate<infer Text>
     ? unknown extends ParsedTemplateFields<Text>
       ? NoFields
       : ParsedTemplateFields<Text>
@@ -295,68 +306,75 @@ export type ParsedRaftLine = {
     /** The versions that print this line. The list is empty for versions before 3.1. */
     readonly wordings: readonly LogWordingVersion[];
     readonly level: LogLevel;
-    readonly source: LogLine["source"];
-    readonly fields: ReadOf<TemplateOf<Kind>>;
+    readonly source: FormattedRaftLine["source"];
+    readonly fields: ParsedFieldsOf<TemplateOf<Kind>>;
   };
 }[keyof Templates];
 
 /** A template, the kind of line that it prints, and the versions that have it. */
-interface Known {
+interface TemplateEntry {
   readonly kind: keyof Templates;
   readonly wordings: readonly LogWordingVersion[];
-  readonly source: LogLine["source"];
-  readonly template: LineTemplate<string>;
+  readonly source: FormattedRaftLine["source"];
+  readonly template: LogLineTemplate<string>;
 }
 
-const wordings: readonly LogWordingVersion[] = ["3.1", "3.4", "3.5"];
+const wordingVersions: readonly LogWordingVersion[] = ["3.1", "3.4", "3.5"];
 
-const knownIn = (table: object): readonly Known[] =>
-  Object.entries(table).flatMap(([name, worded]) => {
+const listTemplateEntries = (table: object): readonly TemplateEntry[] =>
+  Object.entries(table).flatMap(([name, versioned]) => {
     const kind = name as keyof Templates;
-    const one = (of: LineTemplate<string>, by: readonly LogWordingVersion[]): Known => ({
+    const toEntry = (
+      template: LogLineTemplate<string>,
+      wordings: readonly LogWordingVersion[],
+    ): TemplateEntry => ({
       kind,
-      wordings: by,
-      source: of.text.startsWith("raft.node: ") ? "node" : "raft",
-      template: of,
+      wordings,
+      source: template.text.startsWith("raft.node: ") ? "node" : "raft",
+      template,
     });
-    if ("text" in worded) return [one(worded as LineTemplate<string>, wordings)];
-    const versions = worded as { readonly [Version in LogWordingVersion]?: LineTemplate<string> };
-    return wordings.flatMap((version, at) => {
-      const of = versions[version];
-      if (of === undefined) return [];
-      const next = wordings.findIndex(
-        (later, place) => place > at && versions[later] !== undefined,
-      );
-      return [one(of, wordings.slice(at, next < 0 ? undefined : next))];
+    if ("text" in versioned)
+      return [toEntry(versioned as LogLineTemplate<string>, wordingVersions)];
+    const versions = versioned as {
+      readonly [Version in LogWordingVersion]?: LogLineTemplate<string>;
+    };
+    return wordingVersions.flatMap((version, i) => {
+      const template = versions[version];
+      if (template === undefined) return [];
+      const next = wordingVersions.findIndex((later, j) => j > i && versions[later] !== undefined);
+      return [toEntry(template, wordingVersions.slice(i, next < 0 ? undefined : next))];
     });
   });
 
-const printed = knownIn(raftLineTemplates);
-const parsedOnly = knownIn(onlyRead);
+const printedEntries = listTemplateEntries(raftLineTemplates);
+const parseOnlyEntries = listTemplateEntries(parseOnlyTemplates);
 
 /** Formats an event as a version would log it. Returns null if that version logs nothing. */
 export function formatRaftEvent(
   event: RaftEvent,
   wording: LogWordingVersion,
-  idOf: NodeIdFormatter,
-): LogLine | null {
-  const found = printed.find(
-    ({ kind, wordings: by }) => kind === event.kind && by.includes(wording),
+  formatId: NodeIdFormatter,
+): FormattedRaftLine | null {
+  const entry = printedEntries.find(
+    ({ kind, wordings }) => kind === event.kind && wordings.includes(wording),
   );
-  if (found === undefined) return null;
-  const { template: words, source } = found;
-  return { level: words.level, text: words.print(event, idOf), source };
+  if (entry === undefined) return null;
+  const { template, source } = entry;
+  return { level: template.level, text: template.print(event, formatId), source };
 }
 
-/** Returns every template that matches a line; at most one of them is also printed. */
-export function matchLineTemplates(
+/**
+ * Parses a line with each candidate template, and returns all matches. By default the candidates
+ * are the templates that the model prints, of which at most one matches.
+ */
+export function matchRaftLineTemplates(
   text: string,
-  among: readonly Known[] = printed,
+  candidates: readonly TemplateEntry[] = printedEntries,
 ): readonly ParsedRaftLine[] {
-  return among.flatMap(({ kind, wordings: by, source, template: words }) => {
-    const fields = words.read(text);
+  return candidates.flatMap(({ kind, wordings, source, template }) => {
+    const fields = template.parse(text);
     if (fields === null) return [];
-    return [{ kind, wordings: by, level: words.level, source, fields } as ParsedRaftLine];
+    return [{ kind, wordings, level: template.level, source, fields } as ParsedRaftLine];
   });
 }
 
@@ -365,25 +383,26 @@ export function matchLineTemplates(
  * text.
  */
 export function parseRaftLine(text: string): ParsedRaftLine | null {
-  if (!mayBeRaft.test(text)) return null;
-  const found = matchLineTemplates(text)[0] ?? matchLineTemplates(text, parsedOnly)[0];
-  if (found !== undefined) return found;
-  const older = olderWords.find(([words]) => words.test(text));
-  const [parsed] = older === undefined ? [] : matchLineTemplates(text.replace(...older));
+  if (!raftLinePrefilter.test(text)) return null;
+  const match =
+    matchRaftLineTemplates(text)[0] ?? matchRaftLineTemplates(text, parseOnlyEntries)[0];
+  if (match !== undefined) return match;
+  const rewrite = legacyRewrites.find(([pattern]) => pattern.test(text));
+  const [parsed] = rewrite === undefined ? [] : matchRaftLineTemplates(text.replace(...rewrite));
   return parsed === undefined ? null : { ...parsed, wordings: [] };
 }
 
-/** A fast prefilter without false negatives. */
-const mayBeRaft = new RegExp(
+/** This prefilter rejects most other text quickly, and accepts every Raft line. */
+const raftLinePrefilter = new RegExp(
   String.raw`^(?:[0-9a-f]{1,16} |raft\.node: |newRaft |found c|replace t|truncate t|tocommit|` +
     "initiating a|propose c|A tick |log \\[c)",
 );
 
 /**
- * Before 3.1 there was one kind of vote, so lines did not name it. Translated into the wording of 3.1, each
- * one is in the table. An early 2.x has "q:" for "quorum:".
+ * Rewrite rules from the wording before etcd 3.1 to that of 3.1. Older lines do not name the
+ * message type, because PreVote did not exist. Early 2.x releases also print "q:" for "quorum:".
  */
-const olderWords: readonly (readonly [RegExp, string])[] = [
+const legacyRewrites: readonly (readonly [RegExp, string])[] = [
   [/^([0-9a-f]+ \[[^\]]*\]) sent vote request to /, "$1 sent MsgVote request to "],
   [/^([0-9a-f]+) received vote from /, "$1 received MsgVoteResp from "],
   [/^([0-9a-f]+) received vote rejection from /, "$1 received MsgVoteResp rejection from "],
@@ -397,11 +416,11 @@ const olderWords: readonly (readonly [RegExp, string])[] = [
 
 /** Tests whether a candidate's log is less up to date than the voter's (Raft §5.4.1). */
 export const isCandidateLogStale = (
-  line: Readonly<Record<"logTerm" | "index" | "messageLogTerm" | "messageIndex", number>>,
+  vote: Readonly<Record<"logTerm" | "index" | "messageLogTerm" | "messageIndex", number>>,
 ): boolean =>
-  line.messageLogTerm < line.logTerm ||
-  (line.messageLogTerm === line.logTerm && line.messageIndex < line.index);
+  vote.messageLogTerm < vote.logTerm ||
+  (vote.messageLogTerm === vote.logTerm && vote.messageIndex < vote.index);
 
 /** Returns the id of the member that logged a line, or null if the line omits it. */
-export const authorIdOf = ({ fields }: ParsedRaftLine): string | null =>
+export const loggingMemberIdOf = ({ fields }: ParsedRaftLine): string | null =>
   "node" in fields ? fields.node : null;

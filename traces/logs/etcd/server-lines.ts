@@ -7,25 +7,27 @@ import type {
   ServerEvent,
   LoggedSettings,
 } from "../history/history.ts";
+import type { StructuredLogFields } from "../record.ts";
 import { parseGoDurationMs } from "../../util/duration.ts";
 
 /** Errors that clients receive while there is no responsive leader. */
-const requestFailures = new RegExp(
+const requestFailurePattern = new RegExp(
   "etcdserver: (?:request timed out|leader changed|no leader)|RAFT NO LEADER|" +
     "read index response|ReadIndex response took too long",
 );
 
-/** Only the second process exits with this error. The one that holds the port keeps running. */
+/**
+ * Tests for a port conflict. It does not show that the member is down, because the process that
+ * holds the port keeps running.
+ */
 const isPortTaken = (text: string): boolean => text.includes("bind: address already in use");
 
-type Fields = Readonly<Record<string, unknown>>;
-
-/** The values in a line: part of the text with capnslog, fields with zap. */
-type Value = keyof typeof fieldsOf;
-type Values = Readonly<Partial<Record<Value, string>>>;
+/** A value in a line. capnslog embeds values in the text, and zap logs them as fields. */
+type ValueName = keyof typeof zapFieldsByValue;
+type LineValues = Readonly<Partial<Record<ValueName, string>>>;
 
 /** The field names that zap's lines use for each value. */
-const fieldsOf = {
+const zapFieldsByValue = {
   peer: [
     "remote-peer-id",
     "peer-id",
@@ -56,55 +58,61 @@ const fieldsOf = {
 } as const satisfies Readonly<Record<string, readonly string[]>>;
 
 /** Placeholder reasons for exits that systemd reports without details. */
-export const unitFailedMessage = "the unit failed";
-export const execFailedMessage = "systemd cannot run the program";
+export const systemdUnitFailedReason = "the unit failed";
+export const systemdExecFailedReason = "systemd cannot run the program";
 
 /** The placeholder reason for a crash loop that kubelet reports. */
-export const crashLoopMessage = "the container ends again and again";
+export const kubeletCrashLoopReason = "the container is in a crash loop";
 
-/** etcd tells systemd that it is ready once there is a leader. */
-export const startTimeoutMessage = "not ready in time";
+/** The placeholder reason for a start timeout. etcd signals readiness only once it has a leader. */
+export const systemdStartTimeoutReason = "not ready in time";
 
-type EventOf = (values: Values) => ServerEvent;
+type EventFactory = (values: LineValues) => ServerEvent;
 
-const tookMs = ({ took = "" }: Values): number | null => parseGoDurationMs(took);
-const ofPeer =
-  (kind: "peerActive" | "streamUp" | "clockDrift" | "messageDropped" | "peerRemoved"): EventOf =>
-  ({ peer = unnamed }) => ({ kind, peer });
-const lostPeer =
-  (kind: "peerInactive" | "streamLost" | "peerUnhealthy"): EventOf =>
+const parseTookMs = ({ took = "" }: LineValues): number | null => parseGoDurationMs(took);
+const peerEvent =
+  (
+    kind: "peerActive" | "streamUp" | "clockDrift" | "messageDropped" | "peerRemoved",
+  ): EventFactory =>
+  ({ peer = unknownPeer }) => ({ kind, peer });
+const peerFailureEvent =
+  (kind: "peerInactive" | "streamLost" | "peerUnhealthy"): EventFactory =>
   ({ peer, error = null }) => {
     // These errors are responses, so the peer is reachable.
-    if (error?.includes("permanently removed")) return failure("removed")({ why: error });
+    if (error?.includes("permanently removed")) return failureEvent("removed")({ why: error });
     if (error?.includes("cluster ID mismatch"))
-      return otherCluster(peer === undefined ? {} : { peer });
-    return { kind, peer: peer ?? dialled(error ?? ""), error: error === "<nil>" ? null : error };
+      return clusterIdMismatchEvent(peer === undefined ? {} : { peer });
+    return {
+      kind,
+      peer: peer ?? parseDialledHost(error ?? ""),
+      error: error === "<nil>" ? null : error,
+    };
   };
 
-/** The placeholder for a peer whose id is cut off. */
-const unnamed = "a peer";
-const dialled = (error: string): string =>
-  (/ lookup (\S+) on /.exec(error) ?? /dial tcp (\d[\d.]+):\d+: /.exec(error))?.[1] ?? unnamed;
-const otherCluster: EventOf = ({ peer = null, theirs = null, ours = null }) => ({
+/** The placeholder for a peer whose id is missing from the line. */
+const unknownPeer = "a peer";
+const parseDialledHost = (error: string): string =>
+  (/ lookup (\S+) on /.exec(error) ?? /dial tcp (\d[\d.]+):\d+: /.exec(error))?.[1] ?? unknownPeer;
+const clusterIdMismatchEvent: EventFactory = ({ peer = null, theirs = null, ours = null }) => ({
   kind: "clusterIdMismatch",
   peer,
   theirs,
   ours,
 });
-const transfer =
-  (kind: "transferStarted" | "transferFinished"): EventOf =>
+const transferEvent =
+  (kind: "transferStarted" | "transferFinished"): EventFactory =>
   ({ from = "", to = null }) => ({ kind, from, to });
-const started =
-  (how: "new" | "restart" | "forced" | "began"): EventOf =>
+const startEvent =
+  (how: "new" | "restart" | "forced" | "began"): EventFactory =>
   () => ({ kind: "started", how });
-const advance =
-  (skipped: boolean): EventOf =>
+const tickAdvanceEvent =
+  (skipped: boolean): EventFactory =>
   ({ ticks }) => ({
     kind: "tickAdvance",
     ticks: ticks === undefined ? null : Number(ticks),
     skipped,
   });
-const memberUrls: EventOf = ({ peer, urls = "" }) => ({
+const memberUrlsEvent: EventFactory = ({ peer, urls = "" }) => ({
   kind: "memberMap",
   names:
     peer === undefined
@@ -114,72 +122,74 @@ const memberUrls: EventOf = ({ peer, urls = "" }) => ({
           .split(" ")
           .map((name) => ({ id: peer, name })),
 });
-const failure =
-  (of: FatalErrorKind): EventOf =>
+const failureEvent =
+  (of: FatalErrorKind): EventFactory =>
   ({ why = "", peer: member = null }) => ({ kind: "failure", of, why, member });
-const alarm: EventOf = (values) =>
-  failure(values.alarm === "CORRUPT" ? "corrupt" : "noSpace")(values);
-const applied: EventOf = (values) => {
+const alarmEvent: EventFactory = (values) =>
+  failureEvent(values.alarm === "CORRUPT" ? "corrupt" : "noSpace")(values);
+const slowApplyEvent: EventFactory = (values) => {
   const { error = "" } = values;
-  const ms = tookMs(values);
-  if (classifyFatalError(error) === "noSpace") return failure("noSpace")({ why: values.why ?? "" });
-  // Only a cancellation after a long wait indicates a timeout.
-  const isGivenUp =
-    /^context (?:canceled|deadline exceeded)/.test(error) && (ms ?? 0) >= patienceMs;
-  if (isGivenUp || requestFailures.test(error)) return { kind: "requestFailed" };
+  const ms = parseTookMs(values);
+  if (classifyFatalError(error) === "noSpace")
+    return failureEvent("noSpace")({ why: values.why ?? "" });
+  const isTimedOut =
+    /^context (?:canceled|deadline exceeded)/.test(error) && (ms ?? 0) >= minClientTimeoutMs;
+  if (isTimedOut || requestFailurePattern.test(error)) return { kind: "requestFailed" };
   return { kind: "applySlow", tookMs: ms, isOwn: !(values.prefix ?? "").startsWith("read-only") };
 };
 
-const patienceMs = 2000;
+/** A request that is cancelled after at least this long is assumed to have timed out. */
+const minClientTimeoutMs = 2000;
 
 /** Returns a URL without its scheme, port and path. */
 const hostOf = (url = ""): string => url.replace(/^https?:\/\/|(?::\d+)?(?:\/.*)?$/g, "");
 
-const id = "(?<peer>[0-9a-f]{1,16})";
+const peerIdGroup = "(?<peer>[0-9a-f]{1,16})";
 
 /**
- * The events of each line, tried in this order. A text is zap's whole message (3.4 with --logger=zap, 3.5,
- * 3.6); a pattern is for capnslog's (3.0 to 3.4).
+ * Each row has an event factory and the lines that it applies to. A string is the exact message of
+ * a zap line (3.4 with --logger=zap, 3.5 and 3.6). A regular expression matches a text line (3.0 to
+ * 3.4). Regular expressions are tried in table order.
  */
-const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] = [
+const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegExp)[])])[] = [
   [
-    ofPeer("peerActive"),
+    peerEvent("peerActive"),
     "peer became active",
-    pattern`^(?:peer|the connection with) ${id} became active`,
+    pattern`^(?:peer|the connection with) ${peerIdGroup} became active`,
   ],
   [
-    lostPeer("peerInactive"),
+    peerFailureEvent("peerInactive"),
     "peer became inactive (message send to peer failed)",
     "peer became inactive",
     "failed to send database snapshot",
-    pattern`^(?:peer|the connection with) ${id} became inactive`,
-    pattern`^failed to (?:dial|read|write|send|find) ${id} on .*? \((?<error>.*)\)$`,
-    pattern`^database snapshot \[index: \d+, to: ${id}\] failed to be sent out \((?<error>.*)\)`,
-    pattern`^error posting to ${id}: (?<error>.*)`,
+    pattern`^(?:peer|the connection with) ${peerIdGroup} became inactive`,
+    pattern`^failed to (?:dial|read|write|send|find) ${peerIdGroup} on .*? \((?<error>.*)\)$`,
+    pattern`^database snapshot \[index: \d+, to: ${peerIdGroup}\] failed to be sent out \((?<error>.*)\)`,
+    pattern`^error posting to ${peerIdGroup}: (?<error>.*)`,
   ],
   [
-    lostPeer("streamLost"),
+    peerFailureEvent("streamLost"),
     "lost TCP streaming connection with remote peer",
-    pattern`^lost the TCP streaming connection with peer ${id} `,
+    pattern`^lost the TCP streaming connection with peer ${peerIdGroup} `,
   ],
   [
-    ofPeer("streamUp"),
+    peerEvent("streamUp"),
     "established TCP streaming connection with remote peer",
-    pattern`^established a TCP streaming connection with peer ${id} `,
+    pattern`^established a TCP streaming connection with peer ${peerIdGroup} `,
   ],
   [
-    lostPeer("peerUnhealthy"),
+    peerFailureEvent("peerUnhealthy"),
     "prober detected unhealthy status",
     "failed to reach the peer URL",
     "failed to get version",
-    pattern`^the connection to peer ${id} is unhealthy`,
-    pattern`^health check for peer ${id} (?:could not connect|failed)(?:: (?<error>.*?)(?: \(prober .*)?$)?`,
-    pattern`^failed to reach the peerURL\(.*?\) of member ${id} \((?<error>.*)\)$`,
-    pattern`^cannot get the version of member ${id} \((?<error>.*)\)$`,
+    pattern`^the connection to peer ${peerIdGroup} is unhealthy`,
+    pattern`^health check for peer ${peerIdGroup} (?:could not connect|failed)(?:: (?<error>.*?)(?: \(prober .*)?$)?`,
+    pattern`^failed to reach the peerURL\(.*?\) of member ${peerIdGroup} \((?<error>.*)\)$`,
+    pattern`^cannot get the version of member ${peerIdGroup} \((?<error>.*)\)$`,
     // Logged by etcdctl.
     /^client: etcd cluster is unavailable or misconfigured; error #0: (?<error>.*)/,
-    pattern`^failed to check the health of member ${id} on \S+: (?<error>.*)`,
-    pattern`^member ${id} is un(?:healthy|reachable)\b`,
+    pattern`^failed to check the health of member ${peerIdGroup} on \S+: (?<error>.*)`,
+    pattern`^member ${peerIdGroup} is un(?:healthy|reachable)\b`,
   ],
   [
     ({ host, error = null }) => ({ kind: "peerUnhealthy", peer: hostOf(host), error }),
@@ -207,23 +217,23 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /^resolving (?<host>\S+) to /,
   ],
   [
-    ofPeer("peerRemoved"),
+    peerEvent("peerRemoved"),
     "removed remote peer",
     "stopped remote peer",
-    pattern`^(?:removed|stopped) peer ${id}`,
+    pattern`^(?:removed|stopped) peer ${peerIdGroup}`,
   ],
-  [failure("removed"), "removed member", pattern`^removed member ${id} from cluster`],
+  [failureEvent("removed"), "removed member", pattern`^removed member ${peerIdGroup} from cluster`],
   [
-    ofPeer("messageDropped"),
+    peerEvent("messageDropped"),
     "dropped internal Raft message since sending buffer is full (overloaded network)",
     "dropped Raft message since sending buffer is full (overloaded network)",
     "dropped internal Raft message since sending buffer is full",
-    pattern`^dropped (?:Msg\w+|internal raft message) to ${id} since`,
+    pattern`^dropped (?:Msg\w+|internal raft message) to ${peerIdGroup} since`,
   ],
   [
-    ofPeer("clockDrift"),
+    peerEvent("clockDrift"),
     "prober found high clock drift",
-    pattern`^the clock difference against peer ${id} is too high`,
+    pattern`^the clock difference against peer ${peerIdGroup} is too high`,
   ],
   [
     ({ host, error = "" }) => ({
@@ -236,54 +246,58 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /^rejected connection from "(?<host>[^"]*)" \((?:error ")?(?<error>.*?)(?:", ServerName .*|\))?$/,
   ],
   [
-    otherCluster,
+    clusterIdMismatchEvent,
     "request sent was ignored by remote peer due to cluster ID mismatch",
     "request sent was ignored due to cluster ID mismatch",
     "cluster ID mismatch",
     "request cluster ID mismatch",
     "ignored streaming request due to cluster ID mismatch",
-    pattern`^request (?:sent )?was ignored \(cluster ID mismatch(?:: (?:peer|remote)\[${id}\]=(?<theirs>\w+), local=(?<ours>\w+))?`,
+    pattern`^request (?:sent )?was ignored \(cluster ID mismatch(?:: (?:peer|remote)\[${peerIdGroup}\]=(?<theirs>\w+), local=(?<ours>\w+))?`,
     /cluster ID mismatch \(?got (?<theirs>\w+),? want (?<ours>\w+)/,
   ],
   [
-    (values) => ({ kind: "heartbeatLate", byMs: tookMs(values), to: values.to ?? null }),
+    (values) => ({ kind: "heartbeatLate", byMs: parseTookMs(values), to: values.to ?? null }),
     "leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk",
     /^failed to send out heartbeat on time .*for (?<took>[\d.a-zµμ]+?)(?:, to (?<to>[0-9a-f]+))?\)/,
   ],
   [() => ({ kind: "overloaded" }), /^server is likely overloaded/],
   [
-    (values) => ({ kind: "diskSlow", tookMs: tookMs(values) }),
+    (values) => ({ kind: "diskSlow", tookMs: parseTookMs(values) }),
     "slow fdatasync",
     /^sync duration of (?<took>\S+), expected less than/,
   ],
-  [alarm, "alarm raised", pattern`^(?<why>alarm (?<alarm>NOSPACE|CORRUPT) raised by peer ${id})`],
   [
-    (values) => failure("removed")({ peer: unnamed, ...values }),
+    alarmEvent,
+    "alarm raised",
+    pattern`^(?<why>alarm (?<alarm>NOSPACE|CORRUPT) raised by peer ${peerIdGroup})`,
+  ],
+  [
+    (values) => failureEvent("removed")({ peer: unknownPeer, ...values }),
     "rejected stream from remote peer because it was removed",
     "rejected Raft message from removed member",
-    pattern`^(?<why>rejected the stream from peer ${id} since it was removed)`,
-    pattern`^(?<why>reject message from removed member ${id})`,
+    pattern`^(?<why>rejected the stream from peer ${peerIdGroup} since it was removed)`,
+    pattern`^(?<why>reject message from removed member ${peerIdGroup})`,
   ],
   [
-    ({ peer, why = "" }) => failure("unknownPeer")({ peer: peer ?? "", why }),
+    ({ peer, why = "" }) => failureEvent("unknownPeer")({ peer: peer ?? "", why }),
     "failed to find remote peer in cluster",
-    pattern`^(?<why>failed to find member ${id} in cluster)`,
+    pattern`^(?<why>failed to find member ${peerIdGroup} in cluster)`,
   ],
   [
-    ({ why = "" }) => failure("replaced")({ why }),
+    ({ why = "" }) => failureEvent("replaced")({ why }),
     "ignored streaming request; ID mismatch",
     "rejected Raft message to mismatch member",
     /^(?<why>(?:streaming request ignored \(ID mismatch |rejected message to mismatch member ).*)/,
   ],
   // The line does not show which of the two hashes is correct.
   [
-    ({ why = "" }) => failure("hashMismatch")({ why }),
+    ({ why = "" }) => failureEvent("hashMismatch")({ why }),
     "found different hash values from remote peer",
   ],
-  [failure("noSpace"), /result "error:(?<why>[^"]*database space exceeded)/],
+  [failureEvent("noSpace"), /result "error:(?<why>[^"]*database space exceeded)/],
   [
     () => ({ kind: "requestFailed" }),
-    requestFailures,
+    requestFailurePattern,
     "serving /health false; no leader",
     "serving /health false; QGET fails",
     "serving /health false; Range fails",
@@ -291,9 +305,9 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     "failed to get read index from Raft",
     /^\/health error; (?:no leader|QGET)|^serving \/health false; Range|^timed out sending read state/,
   ],
-  [(values) => ({ kind: "applySlow", tookMs: tookMs(values), isOwn: false }), "request stats"],
+  [(values) => ({ kind: "applySlow", tookMs: parseTookMs(values), isOwn: false }), "request stats"],
   [
-    applied,
+    slowApplyEvent,
     "apply request took too long",
     /^(?:etcdserver: )?(?<prefix>read-only )?.*"error:(?<error>[^"]*)" took too long \((?<took>[^()]+)\)/,
     /^(?:etcdserver: )?(?<prefix>read-only )?.*took too long \((?<took>[^()]{1,40})\) to execute/,
@@ -306,41 +320,41 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
   ],
   [({ name = "" }) => ({ kind: "name", name }), /^(?:name = |published \{Name:)(?<name>\S+)/],
   [
-    memberUrls,
+    memberUrlsEvent,
     "added member",
     "added remote peer",
     "recovered/added member from store",
-    pattern`^added member ${id} \[(?<urls>[^\]]*)\] to cluster`,
+    pattern`^added member ${peerIdGroup} \[(?<urls>[^\]]*)\] to cluster`,
   ],
   [
-    ({ list = "" }) => ({ kind: "memberMap", names: listedMembers(list) }),
+    ({ list = "" }) => ({ kind: "memberMap", names: parseInitialCluster(list) }),
     /^initial cluster = (?<list>.*)/,
   ],
   [
-    (values) => ({ kind: "setting", settings: { heartbeatMs: tookMs(values) } }),
+    (values) => ({ kind: "setting", settings: { heartbeatMs: parseTookMs(values) } }),
     /^heartbeat = (?<took>\S+)/,
   ],
   [
-    (values) => ({ kind: "setting", settings: { electionMs: tookMs(values) } }),
+    (values) => ({ kind: "setting", settings: { electionMs: parseTookMs(values) } }),
     /^election = (?<took>\S+)/,
   ],
-  [started("new"), "starting local member", /^starting member /],
-  [started("restart"), "restarting local member", /^restarting member /],
-  [started("forced"), "forcing restart member"],
+  [startEvent("new"), "starting local member", /^starting member /],
+  [startEvent("restart"), "restarting local member", /^restarting member /],
+  [startEvent("forced"), "forcing restart member"],
   [
-    advance(false),
+    tickAdvanceEvent(false),
     "initialized peer connections; fast-forwarding election ticks",
     "started as single-node; fast-forwarding election ticks",
     /(?:as single-node|initiali?z?ed peer connection); fast-forwarding (?<ticks>\d+) ticks/,
   ],
-  [advance(true), "skipping initial election tick advance"],
+  [tickAdvanceEvent(true), "skipping initial election tick advance"],
   [
-    transfer("transferStarted"),
+    transferEvent("transferStarted"),
     "leadership transfer starting",
     /^(?<from>\w+) starts leadership transfer from \w+ to (?<to>\w+)/,
   ],
   [
-    transfer("transferFinished"),
+    transferEvent("transferFinished"),
     "leadership transfer finished",
     /^(?<from>\w+) finished leadership transfer from \w+ to (?<to>\w+)/,
   ],
@@ -352,7 +366,7 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /^\/health OK|^serving (?:insecure )?client requests on |^serving client traffic /,
   ],
   [
-    started("began"),
+    startEvent("began"),
     "configuring peer listeners",
     /^recognized (?:and used )?environment variable ETCD_NAME|^Starting (?:k3s|rke2) v\d/,
   ],
@@ -372,21 +386,21 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /^Process: \d+ ExecStart=\S*(?:etcd|k3s|rke2).* \((?<why>code=\w+, status=(?!0|15\b)[^\s)]+)/,
   ],
   [
-    () => ({ kind: "panic", of: "stopped", why: execFailedMessage }),
+    () => ({ kind: "panic", of: "stopped", why: systemdExecFailedReason }),
     /^\S*(?:etcd|k3s|rke2)\S*\.service: Failed at step EXEC/,
   ],
   [
-    () => ({ kind: "panic", of: "exited", why: unitFailedMessage }),
+    () => ({ kind: "panic", of: "exited", why: systemdUnitFailedReason }),
     /^Unit \S*(?:etcd|k3s|rke2)\S*\.service entered failed state|^\S*(?:etcd|k3s|rke2)\S*\.service failed\.$/,
     /^\S*(?:etcd|k3s|rke2)\S*\.service: Failed with result/,
     /^Job for \S*etcd\S*\.service failed because the control/,
   ],
   [
-    () => ({ kind: "panic", of: "stopped", why: crashLoopMessage }),
+    () => ({ kind: "panic", of: "stopped", why: kubeletCrashLoopReason }),
     /"StartContainer\\*" for \\*"etcd\\*" with CrashLoopBackOff/,
   ],
   [
-    () => ({ kind: "panic", of: "stopped", why: startTimeoutMessage }),
+    () => ({ kind: "panic", of: "stopped", why: systemdStartTimeoutReason }),
     /^\S*(?:etcd|k3s|rke2)\S*\.service:? [Ss]tart operation timed out/,
     /^Job for \S*(?:etcd|k3s|rke2)\S*\.service failed because a timeout/,
   ],
@@ -406,26 +420,30 @@ function pattern(parts: TemplateStringsArray, ...values: readonly string[]): Reg
   return new RegExp(String.raw(parts, ...values));
 }
 
-const messages = new Map<string, EventOf>();
-const patterns: (readonly [RegExp, EventOf])[] = [];
-for (const [event, ...all] of table) {
-  for (const words of all) {
-    if (typeof words === "string") messages.set(words, event);
-    else patterns.push([words, event]);
+const factoriesByMessage = new Map<string, EventFactory>();
+const factoriesByPattern: (readonly [RegExp, EventFactory])[] = [];
+for (const [event, ...matchers] of eventTable) {
+  for (const matcher of matchers) {
+    if (typeof matcher === "string") factoriesByMessage.set(matcher, event);
+    else factoriesByPattern.push([matcher, event]);
   }
 }
 
-/** Every line that a pattern matches has one of these words; most lines have none. */
-const mayMatter = new RegExp(
+/**
+ * This prefilter rejects most lines quickly. It must accept the lines that `eventTable` matches.
+ */
+const serverLinePrefilter = new RegExp(
   "became|is unavailable|addrConn|CrashLoop|read index|removed member|^Starting |added member|initial cluster|TCP streaming|health check|clock difference|ignored|heartbeat|overloaded|sync duration|is unhealthy|Killed process|process exited|ExecStart=|roundtripping|operation timed out|failed because|\\.service (?:entered )?failed|\\.service: Failed|is un(?:healthy|reachable)|cluster is |database snapshot|^-- (?:Re)?[Bb]oot|error posting|could not (?:get|resolve) |removed peer|stopped peer|is stopped|" +
     "took too long|etcdserver: |RAFT NO|[vV]ersion|starting |name = |published|election|fast-forwarding|" +
     "leadership|/health OK|client (?:requests|traffic)|environment variable ETCD_NAME|signal|panic|fatal|^alarm |^failed to |resolving |dropped|rejected (?:connection|the stream)|mismatch|" +
     String.raw`^[A-Za-z][\w.-]*: [0-9a-f]{12,16}$`,
 );
 
-/** A cheap test whether any part of a line may be an event. */
-export const mayContainServerEvent = (line: string): boolean =>
-  mayMatter.test(line) || line.includes("failed to ") || classifyFatalError(line) !== null;
+/** Tests cheaply whether a line may contain a server event. False positives are possible. */
+export const mayContainEtcdServerEvent = (line: string): boolean =>
+  serverLinePrefilter.test(line) ||
+  line.includes("failed to ") ||
+  classifyFatalError(line) !== null;
 
 /**
  * Parses the events in a message. A start-up message can have several.
@@ -433,35 +451,37 @@ export const mayContainServerEvent = (line: string): boolean =>
  * @param fields - The structured fields of a zap line, or null.
  * @param isFatal - Whether the line's level makes the process exit.
  */
-export function parseServerEvents(
+export function parseEtcdServerEvents(
   text: string,
-  fields: Fields | null,
+  fields: StructuredLogFields | null,
   isFatal = false,
 ): readonly ServerEvent[] {
   if (isFatal && !isPortTaken(text))
     return [{ kind: "panic", of: classifyFatalError(text) ?? "stopped", why: text }];
-  const own = fields === null ? null : eventOfFields(text, fields);
-  const event = own ?? (mayContainServerEvent(text) ? eventOfText(text) : null);
+  const structuredEvent = fields === null ? null : parseStructuredEvent(text, fields);
+  const event = structuredEvent ?? (mayContainEtcdServerEvent(text) ? parseTextEvent(text) : null);
   const isLeading =
-    ofLeaders.test(text) || /^Msg(?:App|Heartbeat)$/.test(textOf(fields?.["message-type"]) ?? "");
+    leaderOnlyPattern.test(text) ||
+    /^Msg(?:App|Heartbeat)$/.test(stringOrNull(fields?.["message-type"]) ?? "");
   return [
     ...(event === null ? [] : [event]),
     ...(isLeading ? [{ kind: "leading" } as const] : []),
-    ...(fields === null ? [] : startEvents(text, fields)),
+    ...(fields === null ? [] : parseStartupEvents(text, fields)),
   ];
 }
 
-const ofLeaders =
+/** Matches lines that only a leader logs. */
+const leaderOnlyPattern =
   /^(?:dropped Msg(?:App|Heartbeat) to |(?:start to send|sending|sent) (?:database|merged) snapshot)/;
 
-function eventOfText(text: string): ServerEvent | null {
-  if (mayMatter.test(text)) {
+function parseTextEvent(text: string): ServerEvent | null {
+  if (serverLinePrefilter.test(text)) {
     // Some logs keep zap's messages without their fields.
-    const whole = messages.get(text);
-    if (whole !== undefined && whole !== alarm) return whole({});
-    for (const [words, event] of patterns) {
-      const found = words.exec(text);
-      if (found !== null) return event(found.groups ?? {});
+    const factory = factoriesByMessage.get(text);
+    if (factory !== undefined && factory !== alarmEvent) return factory({});
+    for (const [matcher, event] of factoriesByPattern) {
+      const match = matcher.exec(text);
+      if (match !== null) return event(match.groups ?? {});
     }
     // Users often put a legend above pasted logs, such as `mn-0: 4bc7141c11bf71da`.
     const [, name, hex] = /^([A-Za-z][\w.-]*): ([0-9a-f]{12,16})$/.exec(text.trim()) ?? [];
@@ -472,10 +492,10 @@ function eventOfText(text: string): ServerEvent | null {
   return of === null ? null : { kind: "failure", of, why: text, member: null };
 }
 
-function eventOfFields(message: string, fields: Fields): ServerEvent | null {
-  const error = textOf(fields["error"]);
+function parseStructuredEvent(message: string, fields: StructuredLogFields): ServerEvent | null {
+  const error = stringOrNull(fields["error"]);
   const why = error === null || message.includes(error) ? message : `${message}: ${error}`;
-  const event = messages.get(message);
+  const event = factoriesByMessage.get(message);
   if (event !== undefined) return event(extractValues(fields, why));
   const { level } = fields;
   if (isPortTaken(why)) return { kind: "failure", of: "stopped", why, member: null };
@@ -485,35 +505,35 @@ function eventOfFields(message: string, fields: Fields): ServerEvent | null {
   }
   const of = level === "warn" || level === "error" ? classifyFatalError(why) : null;
   if (of !== null) return { kind: "failure", of, why, member: null };
-  // A client inside k3s, or etcdctl.
+  // Logged by the etcd client in k3s or etcdctl.
   if (message === "retrying of unary invoker failed" && /dial tcp \d/.test(why))
-    return { kind: "peerUnhealthy", peer: dialled(why), error };
-  const hasFailed = requestFailures.test(`${why} ${textOf(fields["output"]) ?? ""}`);
+    return { kind: "peerUnhealthy", peer: parseDialledHost(why), error };
+  const hasFailed = requestFailurePattern.test(`${why} ${stringOrNull(fields["output"]) ?? ""}`);
   return hasFailed ? { kind: "requestFailed" } : null;
 }
 
-const textOf = (value: unknown): string | null => (typeof value === "string" ? value : null);
+const stringOrNull = (value: unknown): string | null => (typeof value === "string" ? value : null);
 
 /** Tests whether text is a member id in Raft's hexadecimal format. */
-export const isMemberId = (text: string): boolean => /^[0-9a-f]{1,16}$/.test(text);
+export const isHexMemberId = (text: string): boolean => /^[0-9a-f]{1,16}$/.test(text);
 
-/** For each zap field, the value that it provides. Of several fields, the one with the lowest rank wins. */
-const valueByField = new Map<string, { value: Value; rank: number }>(
-  Object.entries(fieldsOf).flatMap(([value, names]) =>
-    names.map((name, rank) => [name, { value: value as Value, rank }] as const),
+/** Maps each zap field to the value that it provides. If several do, the lowest rank wins. */
+const valueByField = new Map<string, { value: ValueName; rank: number }>(
+  Object.entries(zapFieldsByValue).flatMap(([value, names]) =>
+    names.map((name, rank) => [name, { value: value as ValueName, rank }] as const),
   ),
 );
 
-function extractValues(fields: Fields, why: string): Values {
-  const values: Partial<Record<Value, string>> = { why };
-  const ranks: Partial<Record<Value, number>> = {};
+function extractValues(fields: StructuredLogFields, why: string): LineValues {
+  const values: Partial<Record<ValueName, string>> = { why };
+  const ranks: Partial<Record<ValueName, number>> = {};
   for (const name in fields) {
     const target = valueByField.get(name);
     if (target === undefined || target.rank > (ranks[target.value] ?? Infinity)) continue;
     const field = fields[name];
     const content = Array.isArray(field) ? field.join(" ") : field;
     if (typeof content !== "string" && typeof content !== "number") continue;
-    if (target.value === "peer" && !isMemberId(String(content))) continue;
+    if (target.value === "peer" && !isHexMemberId(String(content))) continue;
     values[target.value] = String(content);
     ranks[target.value] = target.rank;
   }
@@ -521,42 +541,44 @@ function extractValues(fields: Fields, why: string): Values {
 }
 
 /** Parses the names and peer URLs of `--initial-cluster`. */
-const listedMembers = (list: string): readonly MemberAlias[] =>
-  list.split(",").flatMap((one) => {
-    const [, name, url] = /^([^=\s]+)=(https?:.+)$/.exec(one.trim()) ?? [];
+const parseInitialCluster = (list: string): readonly MemberAlias[] =>
+  list.split(",").flatMap((entry) => {
+    const [, name, url] = /^([^=\s]+)=(https?:.+)$/.exec(entry.trim()) ?? [];
     return name === undefined || url === undefined ? [] : [{ id: url, name }];
   });
 
 /** Parses the events of a start-up line. */
-function startEvents(message: string, fields: Fields): readonly ServerEvent[] {
-  const own = /\{Name:([^\s{]+) /.exec(textOf(fields["local-member-attributes"]) ?? "")?.[1];
-  if (own !== undefined) return [{ kind: "name", name: own }];
+function parseStartupEvents(message: string, fields: StructuredLogFields): readonly ServerEvent[] {
+  const publishedName = /\{Name:([^\s{]+) /.exec(
+    stringOrNull(fields["local-member-attributes"]) ?? "",
+  )?.[1];
+  if (publishedName !== undefined) return [{ kind: "name", name: publishedName }];
   const isRunning = message === "Running:" && Array.isArray(fields["args"]);
   if (!isRunning && message !== "starting an etcd server") return [];
-  const get = isRunning
+  const getOption = isRunning
     ? createArgumentLookup((fields["args"] as readonly unknown[]).map(formatField))
     : (option: string): string | null =>
         fields[option] === undefined ? null : formatField(fields[option]);
-  const version = get("etcd-version");
-  const name = get("name");
-  const names = listedMembers(get("initial-cluster") ?? "");
+  const version = getOption("etcd-version");
+  const name = getOption("name");
+  const names = parseInitialCluster(getOption("initial-cluster") ?? "");
   return [
     ...(version === null ? [] : [{ kind: "version", version } as const]),
     ...(name === null ? [] : [{ kind: "name", name } as const]),
     ...(names.length === 0 ? [] : [{ kind: "memberMap", names } as const]),
-    { kind: "setting", settings: parseSettings(get) },
+    { kind: "setting", settings: parseSettings(getOption) },
   ];
 }
 
-function parseSettings(get: (option: string) => string | null): LoggedSettings {
+function parseSettings(getOption: (option: string) => string | null): LoggedSettings {
   const flag = (option: string): boolean | null => {
-    const given = get(option);
-    return given === null ? null : given !== "false";
+    const value = getOption(option);
+    return value === null ? null : value !== "false";
   };
-  // Arguments are a number of milliseconds, fields a duration.
+  // A command-line argument is a number of milliseconds, and a zap field is a Go duration.
   const ms = (option: string): number | null => {
-    const given = get(option) ?? "";
-    return /^\d{1,15}$/.test(given) ? Number(given) : parseGoDurationMs(given);
+    const value = getOption(option) ?? "";
+    return /^\d{1,15}$/.test(value) ? Number(value) : parseGoDurationMs(value);
   };
   return {
     heartbeatMs: ms("heartbeat-interval"),
@@ -568,28 +590,31 @@ function parseSettings(get: (option: string) => string | null): LoggedSettings {
 
 /** Creates a lookup for `--name=value` and `--name value`. A bare flag has the value "". */
 const createArgumentLookup =
-  (words: readonly string[]) =>
+  (args: readonly string[]) =>
   (option: string): string | null => {
-    const at = words.findIndex((word) => word.replace(/^--?/, "").split("=")[0] === option);
-    const [, given] = /=(.*)$/s.exec(words[at] ?? "") ?? [];
-    const next = words[at + 1] ?? "-";
-    return at === -1 ? null : (given ?? (next.startsWith("-") ? "" : next));
+    const index = args.findIndex((arg) => arg.replace(/^--?/, "").split("=")[0] === option);
+    const [, value] = /=(.*)$/s.exec(args[index] ?? "") ?? [];
+    const next = args[index + 1] ?? "-";
+    return index === -1 ? null : (value ?? (next.startsWith("-") ? "" : next));
   };
 
-/** Returns the member that the line names as its writer, if any. */
-export function parseLocalMemberId(text: string, fields: Fields | null): string | null {
+/** Returns the id of the member that logged a server line, or null if the line omits it. */
+export function parseLocalMemberId(
+  text: string,
+  fields: StructuredLogFields | null,
+): string | null {
   const local = fields?.["local-member-id"];
-  if (typeof local === "string" && isMemberId(local)) return local;
-  const found = owners.map((words) => words.exec(text)).find((one) => one !== null);
-  return found?.groups?.["own"] ?? null;
+  if (typeof local === "string" && isHexMemberId(local)) return local;
+  const matches = localMemberIdPatterns.map((regex) => regex.exec(text));
+  return matches.find((match) => match !== null)?.groups?.["local"] ?? null;
 }
 
-const owners: readonly RegExp[] = [
-  /^streaming request ignored \(ID mismatch got [0-9a-f]+ want (?<own>[0-9a-f]{1,16})\)/,
-  /^(?:re)?starting member (?<own>[0-9a-f]{1,16}) in cluster/,
-  /^(?<own>[0-9a-f]{1,16}) (?:as single-node|initial\w+ peer connection)/,
-  /^(?<own>[0-9a-f]{1,16}) starts leadership transfer/,
-  /failed to find local node (?<own>[0-9a-f]{1,16})/,
+const localMemberIdPatterns: readonly RegExp[] = [
+  /^streaming request ignored \(ID mismatch got [0-9a-f]+ want (?<local>[0-9a-f]{1,16})\)/,
+  /^(?:re)?starting member (?<local>[0-9a-f]{1,16}) in cluster/,
+  /^(?<local>[0-9a-f]{1,16}) (?:as single-node|initial\w+ peer connection)/,
+  /^(?<local>[0-9a-f]{1,16}) starts leadership transfer/,
+  /failed to find local node (?<local>[0-9a-f]{1,16})/,
 ];
 
 /** Converts a JSON field to text. `String` would throw on an object with a "toString" key. */

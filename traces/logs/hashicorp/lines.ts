@@ -1,5 +1,6 @@
 /** Every line of hashicorp/raft and of Consul, Nomad and Vault that matters to elections, in all wordings. */
 
+import { logFieldAsText } from "../record.ts";
 import type { Product } from "../products.ts";
 
 export interface HashicorpLine {
@@ -269,7 +270,7 @@ export function parseHashicorpLine(text: string, fields: Fields | null): Hashico
   const whole = text.slice(at + (begin?.[0].length ?? 0)).trimEnd();
   const [, named = "", words = ""] = modules.exec(whole) ?? [];
   const [from, rank] = isObject
-    ? [`${String(fields["@module"])}: `, String(fields["@level"])]
+    ? [`${logFieldAsText(fields, "@module")}: `, logFieldAsText(fields, "@level")]
     : [named, begin?.[0] ?? ""];
   const config = fields?.["config"];
   const found =

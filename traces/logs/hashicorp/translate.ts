@@ -5,8 +5,8 @@
 
 import type { MemberAlias } from "../history/history.ts";
 import { groupToMap } from "../../util/group.ts";
-import { inferNameFromPath } from "../ingest/origin.ts";
-import { isNewestFirst } from "../ingest/processes.ts";
+import { inferMemberNameFromPath } from "../ingest/origin.ts";
+import { isLogNewestFirst } from "../ingest/processes.ts";
 import type { Product } from "../products.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import { findContactFailures, findWonElections, inferTerms } from "./elections.ts";
@@ -50,7 +50,7 @@ export function normalizeHashicorpLogs(logs: readonly ParsedLogFile[]): readonly
 }
 
 const oldestFirst = ({ records }: ParsedLogFile): readonly LogRecord[] =>
-  isNewestFirst(records) ? records.toReversed() : records;
+  isLogNewestFirst(records) ? records.toReversed() : records;
 
 /** Gives start-up lines without a timestamp that of the next line that has one. */
 function withStamps(records: readonly HashicorpRecord[]): readonly HashicorpRecord[] {
@@ -85,7 +85,7 @@ function groupByMember(records: readonly HashicorpRecord[]): {
     runs,
     ({ own: [first], stream }) =>
       servers.writerOf(stream) ??
-      servers.findByName(first?.origin ?? inferNameFromPath(first?.place.file ?? "")) ??
+      servers.findByName(first?.origin ?? inferMemberNameFromPath(first?.place.file ?? "")) ??
       first?.origin ??
       first?.place.file ??
       "",
@@ -141,7 +141,7 @@ function withDrafts(
     stage: null,
   };
   const inOrder = [...own, ...others.map((record) => ({ ...record, owner: first.owner })), known];
-  const way = isNewestFirst(log.records) ? -1 : 1;
+  const way = isLogNewestFirst(log.records) ? -1 : 1;
   return {
     ...log,
     records: inOrder.toSorted((one, other) => way * (one.place.line - other.place.line)),

@@ -1,4 +1,4 @@
-/** Finds etcd's logs on this machine: those of pods, of containers, and in the journal. */
+/** Finds etcd's logs on the local machine: in pod and container log folders, and in the journal. */
 
 import { spawn, spawnSync } from "node:child_process";
 import { readFileSync, readdirSync } from "node:fs";
@@ -6,56 +6,56 @@ import { join } from "node:path";
 
 import type { LogSource } from "./read-files.ts";
 
-export interface LocalLogs {
-  /** A description of the location. */
+interface LogLocation {
+  /** A description of the location, for display. */
   readonly place: string;
   readonly sources: readonly LogSource[];
 }
 
-/** For an older incident, the user must export the journal. */
+/** Only this much of the journal is read. The user must export older entries. */
 const journalHours = 24;
 
 /**
  * Yields log locations under `root`, most likely first. Later ones may hold duplicates or client
  * logs, so read them only if the earlier ones have no etcd lines.
  */
-export function* discoverLocalLogs(root = "/"): Generator<LocalLogs> {
+export function* discoverLocalLogs(root = "/"): Generator<LogLocation> {
   for (const folder of ["var/log/pods", "var/log/containers"].map((path) => join(root, path)))
-    yield* together(
+    yield* toLocations(
       listFolder(folder)
-        .filter(runsEtcd)
+        .filter(mentionsEtcd)
         .map((name) => join(folder, name)),
     );
-  yield* together(dockersFiles(join(root, "var/lib/docker/containers")));
-  const units = valuesOf("_SYSTEMD_UNIT");
-  const ofEtcd = [
-    ...units.filter(runsEtcd).map((unit) => `_SYSTEMD_UNIT=${unit}`),
-    ...valuesOf("CONTAINER_NAME")
-      .filter(runsEtcd)
+  yield* toLocations(listDockerLogs(join(root, "var/lib/docker/containers")));
+  const units = listJournalValues("_SYSTEMD_UNIT");
+  const etcdMatches = [
+    ...units.filter(mentionsEtcd).map((unit) => `_SYSTEMD_UNIT=${unit}`),
+    ...listJournalValues("CONTAINER_NAME")
+      .filter(mentionsEtcd)
       .map((name) => `CONTAINER_NAME=${name}`),
   ];
-  yield* journalOf(ofEtcd);
-  yield* journalOf(units.filter(hasEtcdInside).map((unit) => `_SYSTEMD_UNIT=${unit}`));
+  yield* toJournalLocations(etcdMatches);
+  yield* toJournalLocations(units.filter(embedsEtcd).map((unit) => `_SYSTEMD_UNIT=${unit}`));
 }
 
-const runsEtcd = (name: string): boolean => name.includes("etcd");
-const hasEtcdInside = (unit: string): boolean =>
+const mentionsEtcd = (name: string): boolean => name.includes("etcd");
+const embedsEtcd = (unit: string): boolean =>
   /^(?:k3s(?!-agent)|rke2-server|k0scontroller)/.test(unit);
 
-const together = (paths: readonly string[]): readonly LocalLogs[] =>
+const toLocations = (paths: readonly string[]): readonly LogLocation[] =>
   paths.length === 0 ? [] : [{ place: paths.join(", "), sources: paths }];
 
-/** The file beside a container's log has its name and image. */
-const dockersFiles = (folder: string): readonly string[] =>
+/** Lists the logs of Docker containers whose name or image in config.v2.json contains "etcd". */
+const listDockerLogs = (folder: string): readonly string[] =>
   listFolder(folder).flatMap((id) => {
     const names =
-      textOf(join(folder, id, "config.v2.json")).match(/"(?:Name|Image)":"[^"]*"/g) ?? [];
+      readTextOrEmpty(join(folder, id, "config.v2.json")).match(/"(?:Name|Image)":"[^"]*"/g) ?? [];
     const files = listFolder(join(folder, id)).filter((name) => name.includes("-json.log"));
-    return names.some(runsEtcd) ? files.map((name) => join(folder, id, name)) : [];
+    return names.some(mentionsEtcd) ? files.map((name) => join(folder, id, name)) : [];
   });
 
-/** Returns all values of a field in the journal; none if there is no journal. */
-function valuesOf(field: string): readonly string[] {
+/** Returns the distinct values of a journal field. The list is empty if there is no journal. */
+function listJournalValues(field: string): readonly string[] {
   const { stdout } = spawnSync("journalctl", ["--field", field], {
     encoding: "utf8",
     timeout: 20_000,
@@ -63,7 +63,7 @@ function valuesOf(field: string): readonly string[] {
   return (stdout ?? "").split("\n").filter((value) => value !== "");
 }
 
-function journalOf(matches: readonly string[]): readonly LocalLogs[] {
+function toJournalLocations(matches: readonly string[]): readonly LogLocation[] {
   const sources = matches.map((match) => {
     const name = match.replace(/^.*=|\.service$/g, "");
     const args = [
@@ -73,7 +73,7 @@ function journalOf(matches: readonly string[]): readonly LocalLogs[] {
       "--output=short-iso-precise",
       match,
     ];
-    return { name: `${name}.journal`, pieces: outputOf("journalctl", args) };
+    return { name: `${name}.journal`, chunks: streamOutput("journalctl", args) };
   });
   const names = sources.map(({ name }) => name.replace(/\.journal$/, "")).join(", ");
   return sources.length === 0
@@ -81,8 +81,8 @@ function journalOf(matches: readonly string[]): readonly LocalLogs[] {
     : [{ place: `the journal of ${names} (last ${journalHours} hours)`, sources }];
 }
 
-/** Runs a program lazily and streams its output. */
-async function* outputOf(program: string, args: readonly string[]): AsyncGenerator<Uint8Array> {
+/** Streams a program's output. The program starts when the first chunk is requested. */
+async function* streamOutput(program: string, args: readonly string[]): AsyncGenerator<Uint8Array> {
   yield* spawn(program, args, { stdio: ["ignore", "pipe", "ignore"] })
     .stdout as AsyncIterable<Uint8Array>;
 }
@@ -96,7 +96,7 @@ function listFolder(folder: string): readonly string[] {
   }
 }
 
-function textOf(path: string): string {
+function readTextOrEmpty(path: string): string {
   try {
     return readFileSync(path, "utf8");
   } catch {

@@ -1,209 +1,230 @@
 /**
- * Finds etcd's message in a line, wherever it begins: in an object, in a string of an object, or after the
- * prefix of a logger, a shipper, a terminal or a mail program.
+ * Extracts the server's message from a log line. The message may be inside nested JSON objects, or
+ * follow a prefix added by a logger, a log shipper, a terminal or an email client.
  */
 
 import { parseRaftLine } from "../etcd/raft-lines.ts";
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import { parseHashicorpLine } from "../hashicorp/lines.ts";
 import type { HashicorpLine } from "../hashicorp/lines.ts";
-import { parseUnclassifiedError } from "../etcd/unclassified-errors.ts";
+import { parseUnclassifiedEtcdError } from "../etcd/unclassified-errors.ts";
 import type { ServerEvent } from "../history/history.ts";
-import { mayContainServerEvent, parseServerEvents } from "../etcd/server-lines.ts";
+import { mayContainEtcdServerEvent, parseEtcdServerEvents } from "../etcd/server-lines.ts";
 import type { StructuredLogFields } from "../record.ts";
 
-/** The surroundings of a message, from outside in: objects, and text before it. */
-export type MessageWrappers = readonly (string | StructuredLogFields)[];
+/** The text prefixes and structured objects that enclose a log message, outermost first. */
+export type LogMessageWrappers = readonly (string | StructuredLogFields)[];
 
-/** A message of etcd or of a product that uses hashicorp/raft. */
-export interface ExtractedMessage {
+/** A log message from etcd, or from a product that uses hashicorp/raft. */
+export interface ExtractedLogMessage {
   /** The wrappers, which supply names and timestamps. */
-  readonly around: MessageWrappers;
-  /** The message alone. */
+  readonly wrappers: LogMessageWrappers;
+  /** The message without its wrappers. */
   readonly text: string;
-  /** Null unless the message is a recognized Raft line. */
+  /** The parsed Raft line, or null if the message is not a recognized etcd Raft line. */
   readonly parsed: ParsedRaftLine | null;
-  /** The server's events. Without these and `parsed`, it is a line of raft in an unknown form. */
+  /** The etcd server events that the message reports. */
   readonly events: readonly ServerEvent[];
-  /** Fields that some databases add after it: `channel=system node=1`. */
-  readonly after: string;
-  /** Null for a line of etcd. */
+  /** Any fields that follow the message, such as `channel=system node=1`. */
+  readonly suffix: string;
+  /** The parsed hashicorp/raft line, or null for an etcd message. */
   readonly hashicorp: HashicorpLine | null;
 }
 
 /** Tests whether a message was parsed. If not, it is a Raft line in an unknown format. */
-export const isRecognizedMessage = ({ parsed, events, hashicorp }: ExtractedMessage): boolean =>
-  parsed !== null || events.length > 0 || hashicorp !== null;
-/** Excludes unclassified errors, which may be the first half of a wrapped line. */
-export const isClassifiedMessage = (message: ExtractedMessage): boolean =>
-  isRecognizedMessage(message) && message.events[0]?.kind !== "unclassifiedError";
+export const isRecognizedLogMessage = ({
+  parsed,
+  events,
+  hashicorp,
+}: ExtractedLogMessage): boolean => parsed !== null || events.length > 0 || hashicorp !== null;
+/**
+ * Tests whether a message was parsed as something other than an unclassified error, which may be
+ * the first part of a wrapped line.
+ */
+export const isClassifiedLogMessage = (message: ExtractedLogMessage): boolean =>
+  isRecognizedLogMessage(message) && message.events[0]?.kind !== "unclassifiedError";
 
 /** The maximum nesting of objects within strings. */
-const depthMax = 12;
+const maxDepth = 12;
 
-/** Returns the messages of a line, in order: several if objects stand side by side. */
-export function extractMessages(line: string): readonly ExtractedMessage[] {
-  const found: ExtractedMessage[] = [];
-  searchText(line, [], found, 0);
-  return found;
+/** Returns the messages in a line, in order. A line with several JSON objects can have several. */
+export function extractLogMessages(line: string): readonly ExtractedLogMessage[] {
+  const results: ExtractedLogMessage[] = [];
+  searchText(line, [], results, 0);
+  return results;
 }
 
-/** Like the other searches, returns whether it found anything. */
+/**
+ * Appends the messages in `text` to `results`, and returns true if there were any. The other search
+ * functions follow the same convention.
+ */
 function searchText(
   text: string,
-  around: MessageWrappers,
-  found: ExtractedMessage[],
+  wrappers: LogMessageWrappers,
+  results: ExtractedLogMessage[],
   depth: number,
 ): boolean {
-  const count = found.length;
+  const count = results.length;
   let from = 0;
-  let at = depth > depthMax ? -1 : findJsonObjectStart(text, 0);
+  let offset = depth > maxDepth ? -1 : findJsonObjectStart(text, 0);
   for (
-    let failed = 0;
-    at !== -1 && failed < failedMax;
-    at = findJsonObjectStart(text, Math.max(from, at + 1))
+    let failures = 0;
+    offset !== -1 && failures < maxJsonFailures;
+    offset = findJsonObjectStart(text, Math.max(from, offset + 1))
   ) {
-    const object = parseJsonObjectAt(text, at);
+    const object = parseJsonObjectAt(text, offset);
     if (object === null) {
-      // Objects of Ruby and Python are not JSON, but may contain some.
-      failed += 1;
+      // A Ruby or Python literal is not valid JSON, but may contain a JSON object.
+      failures += 1;
       continue;
     }
-    const words = text.slice(from, at);
+    const prefix = text.slice(from, offset);
     from = object.end;
-    if (searchValue(object.value, [...around, words], found, depth + 1)) continue;
-    // An object without a message: zap's console format puts the message before it.
-    if (words !== "") searchWords(words, [...around, object.value], found);
+    if (searchValue(object.value, [...wrappers, prefix], results, depth + 1)) continue;
+    // In zap's console format, the message precedes an object that holds only its fields.
+    if (prefix !== "") searchPlainText(prefix, [...wrappers, object.value], results);
   }
-  if (found.length > count) return true;
+  if (results.length > count) return true;
   // The entire line was an unrelated object.
   if (from === text.length && findJsonObjectStart(text, 0) === 0) return false;
   const pairs = parseKeyValueLine(text);
   if (pairs !== null) {
-    const within = [...around, text.slice(0, pairs.at), pairs.fields];
-    if (searchWords(pairs.message, within, found)) return true;
+    const innerWrappers = [...wrappers, text.slice(0, pairs.offset), pairs.fields];
+    if (searchPlainText(pairs.message, innerWrappers, results)) return true;
   }
-  return searchWords(withoutBrackets(text), around, found);
+  return searchPlainText(stripBrackets(text), wrappers, results);
 }
 
-/** Some loggers put the message in brackets, after its level and package. */
-const withoutBrackets = (text: string): string =>
+/** Removes the brackets that some loggers put around the message, after the level and package. */
+const stripBrackets = (text: string): string =>
   text.endsWith("]") ? text.replace(/^(.{0,200}?\[[a-z]+\] [\w/]+: )\[(.*)\]$/, "$1$2") : text;
 
-/** How many incomplete objects are tried. */
-const failedMax = 4;
+/** The search for JSON in a line stops after this many parse failures. */
+const maxJsonFailures = 4;
 
-/** The keys under which objects have a message; elsewhere it is found by its words. */
+/** The keys that usually hold the message. If an object has none, all its values are searched. */
 const messageKeys = ["msg", "message", "MESSAGE", "log", "@message", "textPayload"];
 
 function searchValue(
   value: unknown,
-  around: MessageWrappers,
-  found: ExtractedMessage[],
+  wrappers: LogMessageWrappers,
+  results: ExtractedLogMessage[],
   depth: number,
 ): boolean {
   if (typeof value === "string") {
-    if (!value.includes("\n")) return searchText(value.trimEnd(), around, found, depth + 1);
+    if (!value.includes("\n")) return searchText(value.trimEnd(), wrappers, results, depth + 1);
     const lines = value.trimEnd().split("\n");
-    return lines.map((line) => searchText(line, around, found, depth + 1)).includes(true);
+    return lines.map((line) => searchText(line, wrappers, results, depth + 1)).includes(true);
   }
-  if (typeof value !== "object" || value === null || depth > depthMax) return false;
-  const search = (each: unknown, within: MessageWrappers): boolean =>
-    searchValue(each, within, found, depth + 1);
-  if (Array.isArray(value)) return value.map((each) => search(each, around)).includes(true);
+  if (typeof value !== "object" || value === null || depth > maxDepth) return false;
+  const searchChild = (child: unknown, innerWrappers: LogMessageWrappers): boolean =>
+    searchValue(child, innerWrappers, results, depth + 1);
+  if (Array.isArray(value))
+    return value.map((child) => searchChild(child, wrappers)).includes(true);
   const fields = value as StructuredLogFields;
-  const within = [...around, fields];
+  const innerWrappers = [...wrappers, fields];
   const key = messageKeys.find((name) => typeof fields[name] === "string");
-  if (key !== undefined) return search(fields[key], within);
+  if (key !== undefined) return searchChild(fields[key], innerWrappers);
   return Object.values(fields)
-    .map((each) => search(each, within))
+    .map((child) => searchChild(child, innerWrappers))
     .includes(true);
 }
 
-function searchWords(text: string, around: MessageWrappers, found: ExtractedMessage[]): boolean {
+function searchPlainText(
+  text: string,
+  wrappers: LogMessageWrappers,
+  results: ExtractedLogMessage[],
+): boolean {
   const fields =
-    around.findLast((one): one is StructuredLogFields => typeof one !== "string") ?? null;
-  const own = parseHashicorpLine(text, fields);
+    wrappers.findLast((wrapper): wrapper is StructuredLogFields => typeof wrapper !== "string") ??
+    null;
+  const hashicorpMatch = parseHashicorpLine(text, fields);
   const raft = findRaftMessage(text);
-  if (own !== null && raft === null) {
-    const words = { text: own.text, parsed: null, events: [], after: "", hashicorp: own.line };
-    found.push({ ...words, around: [...around, text.slice(0, own.at)] });
+  if (hashicorpMatch !== null && raft === null) {
+    const content = {
+      text: hashicorpMatch.text,
+      parsed: null,
+      events: [],
+      suffix: "",
+      hashicorp: hashicorpMatch.line,
+    };
+    results.push({ ...content, wrappers: [...wrappers, text.slice(0, hashicorpMatch.at)] });
     return true;
   }
-  const raftMessage = (): boolean => {
+  const addRaftMessage = (): boolean => {
     if (raft === null) return false;
-    const { prefix, ...words } = raft;
-    found.push({ ...words, around: [...around, prefix], events: [], hashicorp: null });
+    const { prefix, ...content } = raft;
+    results.push({ ...content, wrappers: [...wrappers, prefix], events: [], hashicorp: null });
     return true;
   };
-  if (raft?.parsed != null) return raftMessage();
+  if (raft?.parsed != null) return addRaftMessage();
   return (
-    extractServerEvents(text, around, fields, found) ||
-    raftMessage() ||
-    complaining(text, around, fields, found)
+    searchServerEvents(text, wrappers, fields, results) ||
+    addRaftMessage() ||
+    searchUnclassifiedError(text, wrappers, fields, results)
   );
 }
 
-/** Extracts the server events of a message. */
-function extractServerEvents(
+/** Searches the text for a message that reports etcd server events. */
+function searchServerEvents(
   text: string,
-  around: MessageWrappers,
+  wrappers: LogMessageWrappers,
   fields: StructuredLogFields | null,
-  found: ExtractedMessage[],
+  results: ExtractedLogMessage[],
 ): boolean {
-  const isFatal = fields === null && text.includes("C |") && fatal.test(text);
-  if (fields === null && !isFatal && !mayContainServerEvent(text)) return false;
-  // An object's message begins with its first word; in zap's console format there is more before it.
-  const isWhole = fields !== null && !text.includes("\t");
-  let vague: ExtractedMessage | null = null;
-  for (const at of isWhole ? [findCapnslogPrefixEnd(text) ?? 0] : beginnings(text)) {
-    const words = text.slice(at, at + wordsMax).trimEnd();
-    const events = parseServerEvents(words, fields, isFatal);
-    if (events.length === 0 || (fields === null && isForeign(text, events))) continue;
-    const before = [...around, text.slice(0, at)];
+  const isFatal = fields === null && text.includes("C |") && criticalLevel.test(text);
+  if (fields === null && !isFatal && !mayContainEtcdServerEvent(text)) return false;
+  // A structured message has no prefix, except in zap's tab-separated console format.
+  const hasNoPrefix = fields !== null && !text.includes("\t");
+  let fallback: ExtractedLogMessage | null = null;
+  for (const offset of hasNoPrefix ? [findCapnslogPrefixEnd(text) ?? 0] : listStartOffsets(text)) {
+    const body = text.slice(offset, offset + maxMessageLength).trimEnd();
+    const events = parseEtcdServerEvents(body, fields, isFatal);
+    if (events.length === 0 || (fields === null && isFromOtherProgram(text, events))) continue;
+    const before = [...wrappers, text.slice(0, offset)];
     const message = {
-      around: before,
-      text: words,
+      wrappers: before,
+      text: body,
       parsed: null,
       events,
-      after: "",
+      suffix: "",
       hashicorp: null,
     };
-    if (isVague(message)) vague ??= message;
+    if (isKeywordMatch(message)) fallback ??= message;
     else {
-      found.push(message);
+      results.push(message);
       return true;
     }
   }
-  if (vague === null) return false;
-  found.push(vague);
+  if (fallback === null) return false;
+  results.push(fallback);
   return true;
 }
 
-function complaining(
+function searchUnclassifiedError(
   text: string,
-  around: MessageWrappers,
+  wrappers: LogMessageWrappers,
   fields: StructuredLogFields | null,
-  found: ExtractedMessage[],
+  results: ExtractedLogMessage[],
 ): boolean {
-  const unclassifiedError = parseUnclassifiedError(text, fields);
+  const unclassifiedError = parseUnclassifiedEtcdError(text, fields);
   if (unclassifiedError === null) return false;
-  const { at, message } = unclassifiedError;
+  const { offset, message } = unclassifiedError;
   const events = [{ kind: "unclassifiedError", message }] as const;
-  const words = { text: text.slice(at), parsed: null, events, after: "", hashicorp: null };
-  found.push({ ...words, around: [...around, text.slice(0, at)] });
+  const content = { text: text.slice(offset), parsed: null, events, suffix: "", hashicorp: null };
+  results.push({ ...content, wrappers: [...wrappers, text.slice(0, offset)] });
   return true;
 }
 
 /** Tests for an error matched only by keywords. Another start position may match more precisely. */
-const isVague = ({ text, events: [event] }: ExtractedMessage): boolean =>
+const isKeywordMatch = ({ text, events: [event] }: ExtractedLogMessage): boolean =>
   event?.kind === "failure" && event.member === null && event.why === text;
 
-/** Server messages are shorter than this. Longer lines are skipped for speed. */
-const wordsMax = 4000;
+/** Only this many characters of a server message are parsed, to bound the cost of long lines. */
+const maxMessageLength = 4000;
 
-/** How raft's lines begin, in any version; an id is hexadecimal and not padded. */
-const raftWords = new RegExp(
+/** Matches the start of a Raft log message of any version. Ids are hexadecimal and not padded. */
+const raftMessageStart = new RegExp(
   String.raw`(?<![\w.\-])(?:raft\.node: [0-9a-f]{1,16} |newRaft [0-9a-f]{1,16} \[|` +
     String.raw`found conflict at index |replace the unstable |truncate the unstable |tocommit\(\d|` +
     String.raw`initiating automatic transition |propose conf |A tick missed to fire|log \[committed=|` +
@@ -213,97 +234,102 @@ const raftWords = new RegExp(
     String.raw`cannot campaign |ignoring |forgetting |decreased progress|\(leader|A tick missed))`,
 );
 
-type RaftFound = Pick<ExtractedMessage, "text" | "parsed" | "after"> & { readonly prefix: string };
+type RaftMessageMatch = Pick<ExtractedLogMessage, "text" | "parsed" | "suffix"> & {
+  readonly prefix: string;
+};
 
 /** Finds a Raft message in text, or returns null. */
-function findRaftMessage(text: string): RaftFound | null {
-  const at = text.search(raftWords);
-  if (at === -1) return null;
-  const prefix = text.slice(0, at);
-  const whole = text.slice(at).trimEnd();
-  const parsed = parseRaftLine(whole);
-  if (parsed !== null) return { prefix, text: whole, parsed, after: "" };
-  const end = whole.search(trailer);
-  const words = end === -1 ? whole : whole.slice(0, end);
-  return { prefix, text: words, parsed: parseRaftLine(words), after: whole.slice(words.length) };
+function findRaftMessage(text: string): RaftMessageMatch | null {
+  const offset = text.search(raftMessageStart);
+  if (offset === -1) return null;
+  const prefix = text.slice(0, offset);
+  const remainder = text.slice(offset).trimEnd();
+  const parsed = parseRaftLine(remainder);
+  if (parsed !== null) return { prefix, text: remainder, parsed, suffix: "" };
+  const end = remainder.search(suffixStart);
+  const body = end === -1 ? remainder : remainder.slice(0, end);
+  return { prefix, text: body, parsed: parseRaftLine(body), suffix: remainder.slice(body.length) };
 }
 
-/** What tables, quotes and some databases add after a message; raft's messages contain none of it. */
-const trailer = /\s+[\w.-]+=\S|\s*\\?\||\s*["'`<>;]|\\[nrt]/;
+/** Matches text that follows a Raft message, such as a table border, a quote or extra fields. */
+const suffixStart = /\s+[\w.-]+=\S|\s*\\?\||\s*["'`<>;]|\\[nrt]/;
 
-/** Other programs on the same host also run out of space, panic and stop, in the same words. */
-const isForeign = (text: string, [event]: readonly ServerEvent[]): boolean =>
+/** Tests whether a generic event, such as a full disk or a panic, was logged by another program. */
+const isFromOtherProgram = (text: string, [event]: readonly ServerEvent[]): boolean =>
   event !== undefined &&
   ["failure", "panic", "stopping"].includes(event.kind) &&
-  foreignProgram.test(text) &&
-  !ownWords.test(text);
+  otherProgramPattern.test(text) &&
+  !etcdSourcePattern.test(text);
 
 /** Matches etcd's systemd unit, container or old logger. */
-const ownWords = /(?:etcd|k3s|rke2)\S*\.service\b|"etcd\\*" with CrashLoop|\d [\d:]{8} etcd\w*: /;
+const etcdSourcePattern =
+  /(?:etcd|k3s|rke2)\S*\.service\b|"etcd\\*" with CrashLoop|\d [\d:]{8} etcd\w*: /;
 
-/** A process with another name in the journal, or Kubernetes' own logger. */
-const foreignProgram = new RegExp(
+/** Matches the journal prefix of a process other than etcd, or the klog prefix of Kubernetes. */
+const otherProgramPattern = new RegExp(
   String.raw`^.{0,200}?(?:\s(?!\S*(?:etcd|k3s|rke2|podman|docker|conmon))[\w.@-]+\[\d+\]: |` +
     String.raw`\b[IWEF]\d{4} \d\d:\d\d:\d\d\.)`,
 );
 
-/** capnslog's level and package: the message begins right after them. */
+/** Returns the offset after capnslog's level and package prefix, or null if there is none. */
 export function findCapnslogPrefixEnd(text: string): number | null {
-  const found = text.includes("|") ? /(?:^|\s)[CEWNIDT] \\?\| (?:[\w./-]+: )?/.exec(text) : null;
-  return found === null ? null : found.index + found[0].length;
+  const match = text.includes("|") ? /(?:^|\s)[CEWNIDT] \\?\| (?:[\w./-]+: )?/.exec(text) : null;
+  return match === null ? null : match.index + match[0].length;
 }
 
-/** capnslog's level of `Fatal` and `Panic`. */
-const fatal = /(?:^|[\d.] )C \| /;
+/** Matches capnslog's critical level, which `Fatal` and `Panic` use. */
+const criticalLevel = /(?:^|[\d.] )C \| /;
 
-/** What the journal puts before a message. */
-const journal = /^.{0,200}?[\w)]\[\d+\]: /;
-const gap = /^\s*|[:|\])>"}Z\d]\s+|\t/g;
-const gapsMax = 12;
+/** Matches a journal prefix, which ends with `program[pid]: `. */
+const journalPrefix = /^.{0,200}?[\w)]\[\d+\]: /;
+const delimiter = /^\s*|[:|\])>"}Z\d]\s+|\t/g;
+const maxStartOffsets = 12;
 
-/** The server's message may begin after a mark and a space. */
-function beginnings(text: string): readonly number[] {
-  const head = text.slice(0, wordsMax);
+/** Returns the offsets at which a server message may start, such as after a delimiter. */
+function listStartOffsets(text: string): readonly number[] {
+  const head = text.slice(0, maxMessageLength);
   const end = findCapnslogPrefixEnd(head);
   if (end !== null) return [end];
-  const from = journal.exec(head)?.[0].length ?? 0;
-  const gaps = head.slice(from).matchAll(gap);
-  return [...gaps].slice(0, gapsMax).map(({ index, 0: mark }) => from + index + mark.length);
+  const from = journalPrefix.exec(head)?.[0].length ?? 0;
+  const delimiters = head.slice(from).matchAll(delimiter);
+  return [...delimiters]
+    .slice(0, maxStartOffsets)
+    .map(({ index, 0: marker }) => from + index + marker.length);
 }
 
 /** Matches a brace and a quote in any supported escaping. */
-const opening = /\{\s*(?:\\*"|&quot;|&#34;|“)/g;
+const jsonObjectStart = /\{\s*(?:\\*"|&quot;|&#34;|“)/g;
 
 /** Returns the position of the next JSON object, or -1. */
 function findJsonObjectStart(text: string, from: number): number {
   if (!text.includes("{", from)) return -1;
-  opening.lastIndex = from;
-  return opening.exec(text)?.index ?? -1;
+  jsonObjectStart.lastIndex = from;
+  return jsonObjectStart.exec(text)?.index ?? -1;
 }
 
-interface Found {
+interface ParsedJsonObject {
   readonly value: StructuredLogFields;
-  /** The position after the object. */
+  /** The offset after the closing brace. */
   readonly end: number;
 }
 
 /** Parses the object at a position. Returns null if it is incomplete. */
-function parseJsonObjectAt(text: string, at: number): Found | null {
-  const spelled = /^\{\s*(\\+"|""|&quot;|&#34;|“)/.exec(text.slice(at, at + 40))?.[1];
-  if (spelled !== undefined) {
-    const value = parseJsonObjectAt(unescapeQuotes(text.slice(at), spelled), 0)?.value;
+function parseJsonObjectAt(text: string, offset: number): ParsedJsonObject | null {
+  const escapedQuote = /^\{\s*(\\+"|""|&quot;|&#34;|“)/.exec(text.slice(offset, offset + 40))?.[1];
+  if (escapedQuote !== undefined) {
+    const value = parseJsonObjectAt(unescapeQuotes(text.slice(offset), escapedQuote), 0)?.value;
     return value === undefined ? null : { value, end: text.length };
   }
-  const whole = text.endsWith("}") ? parseJsonObject(text.slice(at)) : null;
-  if (whole !== null) return { value: whole, end: text.length };
-  const end = scanToClosingBrace({ depth: 0, isQuoted: false, isEscaped: false }, text, at);
-  const value = end === -1 ? null : parseJsonObject(text.slice(at, end));
+  const trailingObject = text.endsWith("}") ? parseJsonObject(text.slice(offset)) : null;
+  if (trailingObject !== null) return { value: trailingObject, end: text.length };
+  const end = scanToClosingBrace({ depth: 0, isQuoted: false, isEscaped: false }, text, offset);
+  const value = end === -1 ? null : parseJsonObject(text.slice(offset, end));
   return value === null ? null : { value, end };
 }
 
 /** Removes one level of quote escaping. */
-function unescapeQuotes(text: string, spelled: string): string {
-  switch (spelled) {
+function unescapeQuotes(text: string, escapedQuote: string): string {
+  switch (escapedQuote) {
     case '""':
       return text.replaceAll('""', '"');
     case "“":
@@ -324,62 +350,68 @@ function parseJsonObject(text: string): StructuredLogFields | null {
   }
 }
 
-/** How far the braces of an object have been read; it may continue in the next line. */
-export interface BraceScanState {
+/** The state of a scan for the end of a JSON object, which may span several lines. */
+export interface JsonBraceScanState {
   depth: number;
   isQuoted: boolean;
   isEscaped: boolean;
 }
 
 /** Returns the position after the closing brace, or -1 if the object continues. */
-export function scanToClosingBrace(state: BraceScanState, text: string, from: number): number {
-  for (let at = from; at < text.length; at += 1) {
-    const letter = text.charCodeAt(at);
+export function scanToClosingBrace(state: JsonBraceScanState, text: string, from: number): number {
+  for (let offset = from; offset < text.length; offset += 1) {
+    const code = text.charCodeAt(offset);
     if (state.isEscaped) state.isEscaped = false;
-    else if (letter === 0x5c) state.isEscaped = state.isQuoted;
-    else if (letter === 0x22) state.isQuoted = !state.isQuoted;
+    else if (code === 0x5c) state.isEscaped = state.isQuoted;
+    else if (code === 0x22) state.isQuoted = !state.isQuoted;
     else if (state.isQuoted) continue;
-    else if (letter === 0x7b) state.depth += 1;
-    else if (letter === 0x7d) {
+    else if (code === 0x7b) state.depth += 1;
+    else if (code === 0x7d) {
       state.depth -= 1;
-      if (state.depth === 0) return at + 1;
+      if (state.depth === 0) return offset + 1;
     }
   }
   return -1;
 }
 
-const pairs =
+const keyValuePattern =
   /(?<!\w)([A-Za-z@_][\w.@-]{0,60})"?[=:] ?(?:"((?:[^"\\]|\\.)*)"?|([^\s,\]}"{[][^\s,\]}"]*))/g;
-const bracketed = /(?<=\] )\["((?:[^"\\]|\\.)*)"\]/;
+const tidbMessagePattern = /(?<=\] )\["((?:[^"\\]|\\.)*)"\]/;
 
-export interface KeyValueLine {
+interface KeyValueLine {
   /** The position of the first pair. */
-  readonly at: number;
+  readonly offset: number;
   readonly message: string;
   readonly fields: StructuredLogFields;
 }
 
 /**
- * Parses key-value pairs of logrus, logfmt, TiDB or truncated JSON. Returns null without a message.
+ * Parses the key-value pairs of a logrus, logfmt or TiDB line, or of truncated JSON. Returns null
+ * if the line has no message.
  */
 function parseKeyValueLine(text: string): KeyValueLine | null {
-  if (!["msg", "message", '] ["'].some((mark) => text.includes(mark))) return null;
-  const short = text.slice(0, pairsTextMax);
+  if (!["msg", "message", '] ["'].some((marker) => text.includes(marker))) return null;
+  const head = text.slice(0, maxKeyValueLength);
   const fields = Object.create(null) as Record<string, unknown>;
-  const own = bracketed.exec(short);
-  let at = own?.index ?? short.length;
-  for (const { index, 1: name = "", 2: quoted, 3: bare = "" } of short.matchAll(pairs)) {
-    fields[name] = quoted === undefined ? valueOf(bare) : plain(quoted);
-    at = Math.min(at, index);
+  const tidbMessage = tidbMessagePattern.exec(head);
+  let offset = tidbMessage?.index ?? head.length;
+  for (const { index, 1: name = "", 2: quoted, 3: bare = "" } of head.matchAll(keyValuePattern)) {
+    fields[name] = quoted === undefined ? parseBareValue(bare) : unescapeValue(quoted);
+    offset = Math.min(offset, index);
   }
-  const message = own?.[1] === undefined ? (fields["msg"] ?? fields["message"]) : plain(own[1]);
-  return typeof message === "string" ? { at, message, fields } : null;
+  const message =
+    tidbMessage?.[1] === undefined
+      ? (fields["msg"] ?? fields["message"])
+      : unescapeValue(tidbMessage[1]);
+  return typeof message === "string" ? { offset, message, fields } : null;
 }
 
-const pairsTextMax = 10_000;
+const maxKeyValueLength = 10_000;
 
-const plain = (quoted: string): string => quoted.replaceAll(/\\(["\\])/g, "$1");
+const unescapeValue = (quoted: string): string => quoted.replaceAll(/\\(["\\])/g, "$1");
 
-/** Ids may consist of digits only, and stay text. */
-const valueOf = (bare: string): unknown =>
-  /^\d{1,9}$/.test(bare) ? Number(bare) : bare === "true" ? true : bare === "false" ? false : bare;
+/** Parses an unquoted value. Long runs of digits remain strings, because they may be member ids. */
+function parseBareValue(bare: string): unknown {
+  if (/^\d{1,9}$/.test(bare)) return Number(bare);
+  return bare === "true" || bare === "false" ? bare === "true" : bare;
+}

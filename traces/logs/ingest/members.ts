@@ -4,98 +4,113 @@ import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
 import type { MemberAlias } from "../history/history.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
-import { inferNameFromPath } from "./origin.ts";
+import { inferMemberNameFromPath } from "./origin.ts";
 import { groupToMap } from "../../util/group.ts";
 
-/** All lines of one member in one file, in the file's order. */
-export interface MemberLog {
+/** The records of one member from one log file, in file order. */
+export interface MemberLogRecords {
   readonly file: string;
   readonly id: string;
   readonly records: LogRecord[];
 }
 
-export interface MemberLogs {
-  readonly shares: readonly MemberLog[];
-  /** Lines without a member, about the whole file. */
-  readonly orphans: readonly LogRecord[];
+interface AttributedRecords {
+  readonly memberLogs: readonly MemberLogRecords[];
+  /** The records that could not be attributed to a member. */
+  readonly unattributed: readonly LogRecord[];
 }
 
 /**
- * Lines of one origin (a process, a container, otherwise the whole file) belong to one member until a line
- * names another. A member without an id in its lines has its name as id.
+ * Groups log records by member and file. Records with the same origin (a process, a container or
+ * else the file) belong to one member until a line names another. If no line contains a member's
+ * id, its name is used as the id.
  */
-export function splitByMember(
-  logs: readonly Pick<ParsedLogFile, "records" | "etcds">[],
-): MemberLogs {
-  const memberLogs = new Map<string, MemberLog>();
-  const orphans: LogRecord[] = [];
-  const membersAt = new Map<string, Set<string>>();
-  const give = (id: string, record: LogRecord): void => {
+export function groupLogRecordsByMember(
+  logs: readonly Pick<ParsedLogFile, "records" | "etcdLineCount">[],
+): AttributedRecords {
+  const memberLogs = new Map<string, MemberLogRecords>();
+  const unattributed: LogRecord[] = [];
+  const membersByLocation = new Map<string, Set<string>>();
+  const attribute = (id: string, record: LogRecord): void => {
     const { file } = record.place;
-    const share = memberLogs.get(`${id} ${file}`) ?? { file, id, records: [] };
-    share.records.push(record);
-    if (share.records.length > 1) return;
-    memberLogs.set(`${id} ${file}`, share);
-    for (const place of [file, ...placesOf(record)])
-      membersAt.set(place, (membersAt.get(place) ?? new Set()).add(id));
+    const log = memberLogs.get(`${id} ${file}`) ?? { file, id, records: [] };
+    log.records.push(record);
+    if (log.records.length > 1) return;
+    memberLogs.set(`${id} ${file}`, log);
+    for (const location of [file, ...listLocationKeys(record)])
+      membersByLocation.set(location, (membersByLocation.get(location) ?? new Set()).add(id));
   };
-  const streams = logs.flatMap(({ records, etcds }) => {
-    const byOrigin = groupToMap(withoutTornId(records), ({ origin, pid }) => `${origin} ${pid}`);
-    return [...byOrigin.values()].map((own) => ({ own, isEtcds: etcds > 0 }));
+  const streams = logs.flatMap(({ records, etcdLineCount }) => {
+    const byOrigin = groupToMap(
+      dropTruncatedFirstRecord(records),
+      ({ origin, pid }) => `${origin} ${pid}`,
+    );
+    return [...byOrigin.values()].map((stream) => ({ stream, isEtcdLog: etcdLineCount > 0 }));
   });
-  for (const { own } of streams) {
-    const owners = inferWriters(own);
-    for (const [at, record] of own.entries()) {
-      const owner = owners[at];
-      if (owner != null) give(owner, record);
-      else if (owners.length > 0) orphans.push(record);
+  for (const { stream } of streams) {
+    const owners = inferWriters(stream);
+    for (const [i, record] of stream.entries()) {
+      const owner = owners[i];
+      if (owner != null) attribute(owner, record);
+      else if (owners.length > 0) unattributed.push(record);
     }
   }
-  // Lines that name no host come last: they belong to the file's only member.
-  const unowned = streams.filter(({ own }) => inferWriters(own).length === 0);
-  for (const { own, isEtcds } of unowned.toSorted(
-    (one, other) => rankOf(one.own) - rankOf(other.own),
+  // Streams without an origin are handled last, and go to the file's member if there is only one.
+  const unowned = streams.filter(({ stream }) => inferWriters(stream).length === 0);
+  for (const { stream, isEtcdLog } of unowned.toSorted(
+    (a, b) => originRankOf(a.stream) - originRankOf(b.stream),
   )) {
-    const [first] = own;
+    const [first] = stream;
     if (first === undefined) continue;
-    const places = first.origin === null ? [first.place.file, ...placesOf(first)] : placesOf(first);
-    const known = places.map((place) => membersAt.get(place)).find((ids) => ids !== undefined);
-    const isOfServer = isEtcds && own.some(({ event }) => event?.kind !== "memberMap");
-    const [id = null] = known ?? (isOfServer ? [nameIn(own)] : []);
-    if (id === null || (known?.size ?? 1) > 1) orphans.push(...own);
-    else for (const record of own) give(id, record);
+    const locations =
+      first.origin === null
+        ? [first.place.file, ...listLocationKeys(first)]
+        : listLocationKeys(first);
+    const known = locations
+      .map((location) => membersByLocation.get(location))
+      .find((ids) => ids !== undefined);
+    const isServerLog = isEtcdLog && stream.some(({ event }) => event?.kind !== "memberMap");
+    const [id = null] = known ?? (isServerLog ? [inferFallbackId(stream)] : []);
+    if (id === null || (known?.size ?? 1) > 1) unattributed.push(...stream);
+    else for (const record of stream) attribute(id, record);
   }
   for (const { records } of memberLogs.values())
-    records.sort((one, other) => one.place.line - other.place.line);
-  return { shares: [...memberLogs.values()], orphans };
+    records.sort((a, b) => a.place.line - b.place.line);
+  return { memberLogs: [...memberLogs.values()], unattributed };
 }
 
-/** A truncated log may begin in the middle of an id; that is not another member. */
-function withoutTornId(records: readonly LogRecord[]): readonly LogRecord[] {
+/**
+ * Drops the first record if the log starts in the middle of a member id, which would otherwise
+ * appear to be an additional member.
+ */
+function dropTruncatedFirstRecord(records: readonly LogRecord[]): readonly LogRecord[] {
   const [first, ...others] = records;
-  const torn = first?.place.line === 1 ? first.owner : null;
-  const isTorn =
-    torn !== null && others.some(({ owner }) => owner !== torn && owner?.endsWith(torn));
-  return isTorn ? others : records;
+  const firstId = first?.place.line === 1 ? first.owner : null;
+  const isTruncated =
+    firstId !== null && others.some(({ owner }) => owner !== firstId && owner?.endsWith(firstId));
+  return isTruncated ? others : records;
 }
 
 /** Returns keys that link a log to its rotated files and to other logs of the same pod. */
-function placesOf({ origin, place }: LogRecord): readonly string[] {
-  const name = origin ?? inferNameFromPath(place.file);
+function listLocationKeys({ origin, place }: LogRecord): readonly string[] {
+  const name = origin ?? inferMemberNameFromPath(place.file);
   return name === null ? [] : [`at ${name}`];
 }
 
-/** More changes of writer than this indicate interleaved rather than concatenated logs. */
-const changesMax = 3;
+/** Logs are treated as interleaved, not concatenated, above this many writer changes per member. */
+const maxWriterChanges = 3;
 
-/** Returns the writer of each line, if known; none at all if no line names its writer. */
+/**
+ * Returns the id of each record's writer, or null where it is unknown. The list is empty if no
+ * record identifies its writer.
+ */
 function inferWriters(records: readonly LogRecord[]): readonly (string | null)[] {
   const named = records.flatMap(({ owner }) => owner ?? []);
   const ids = new Set(named);
   if (ids.size === 0) return [];
   if (ids.size === 1) return records.map(() => named[0] ?? null);
-  const changes = named.filter((owner, at) => at > 0 && owner !== named[at - 1]).length;
-  if (changes > changesMax * ids.size) return records.map(({ owner }) => owner);
+  const changes = named.filter((owner, i) => i > 0 && owner !== named[i - 1]).length;
+  if (changes > maxWriterChanges * ids.size) return records.map(({ owner }) => owner);
   const owners: (string | null)[] = [];
   let current: string | null = null;
   for (const { owner, stage } of records) {
@@ -104,86 +119,93 @@ function inferWriters(records: readonly LogRecord[]): readonly (string | null)[]
     owners.push(current);
   }
   let next = named.at(-1) ?? null;
-  for (let at = owners.length - 1; at >= 0; at -= 1) next = owners[at] ??= next;
+  for (let i = owners.length - 1; i >= 0; i -= 1) next = owners[i] ??= next;
   return owners;
 }
 
-const rankOf = ([first]: readonly LogRecord[]): number => (first?.origin == null ? 1 : 0);
+const originRankOf = ([first]: readonly LogRecord[]): number => (first?.origin == null ? 1 : 0);
 
-const nameIn = (records: readonly LogRecord[]): string | null => {
+const inferFallbackId = (records: readonly LogRecord[]): string | null => {
   const [first] = records;
   const file = first?.place.file ?? "";
-  return ownName(records) ?? first?.origin ?? inferNameFromPath(file) ?? file;
+  return findLoggedName(records) ?? first?.origin ?? inferMemberNameFromPath(file) ?? file;
 };
 
 /** Finds the member's name in lines such as `name = mn-0` or `published {Name:mn-0 …`. */
-function ownName(records: readonly LogRecord[]): string | null {
+function findLoggedName(records: readonly LogRecord[]): string | null {
   for (const { event } of records) if (event?.kind === "name") return event.name;
   return null;
 }
 
 /** Assigns each id a unique name. On a conflict, each member gets its next best candidate. */
 export function assignMemberNames(
-  memberLogs: readonly MemberLog[],
-  given: readonly MemberAlias[],
+  memberLogs: readonly MemberLogRecords[],
+  userAliases: readonly MemberAlias[],
 ): ReadonlyMap<string, string> {
   const ids = [...new Set(memberLogs.map(({ id }) => id))];
-  const listed = memberLogs.flatMap(({ records }) =>
+  const loggedAliases = memberLogs.flatMap(({ records }) =>
     records.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : [])),
   );
-  const names = withoutUrls([...listed, ...given]);
-  const draftsOf = (id: string): readonly LogRecord[] =>
-    memberLogs.flatMap((share) => (share.id === id ? share.records : []));
-  const othersThan = (id: string): readonly MemberLog[] =>
-    memberLogs.filter((share) => share.id !== id);
-  for (const guess of [ownName, originName, fileName]) {
+  const names = resolveAliases([...loggedAliases, ...userAliases]);
+  const recordsOf = (id: string): readonly LogRecord[] =>
+    memberLogs.flatMap((log) => (log.id === id ? log.records : []));
+  const logsOfOthers = (id: string): readonly MemberLogRecords[] =>
+    memberLogs.filter((log) => log.id !== id);
+  for (const guess of [findLoggedName, inferNameFromOrigin, inferNameFromFile]) {
     const guessed = ids
       .filter((id) => !names.has(id))
-      .map((id) => ({ id, name: guess(draftsOf(id), othersThan(id)) }));
+      .map((id) => ({ id, name: guess(recordsOf(id), logsOfOthers(id)) }));
     const taken = [...names.values(), ...guessed.map(({ name }) => name)];
     for (const { id, name } of guessed)
-      if (name !== null && taken.filter((one) => one === name).length === 1) names.set(id, name);
+      if (name !== null && taken.filter((candidate) => candidate === name).length === 1)
+        names.set(id, name);
   }
-  // Its id is the file's name, as nothing in the log names it.
+  // A member that no line identifies has its file name as its id, which makes a poor display name.
   const [unnamed, ...more] = memberLogs.filter(({ id, file }) => id === file && !names.has(id));
   if (unnamed !== undefined && more.length === 0) names.set(unnamed.id, "this member");
   return names;
 }
 
-/** An id whose peer URL is on the cluster's list has the name on that list. */
-function withoutUrls(all: readonly MemberAlias[]): Map<string, string> {
+/** Maps ids to names, by joining id-to-URL aliases with the URL-to-name aliases of the cluster. */
+function resolveAliases(aliases: readonly MemberAlias[]): Map<string, string> {
   const isUrl = (text: string): boolean => /^https?:/.test(text);
-  const byUrl = new Map(all.filter(({ id }) => isUrl(id)).map(({ id, name }) => [id, name]));
-  const known = all.filter(({ id }) => !isUrl(id));
+  const byUrl = new Map(aliases.filter(({ id }) => isUrl(id)).map(({ id, name }) => [id, name]));
+  const known = aliases.filter(({ id }) => !isUrl(id));
   const named = known.map(({ id, name }) => [id, isUrl(name) ? byUrl.get(name) : name] as const);
   return new Map(named.flatMap(([id, name]) => (name === undefined ? [] : [[id, name] as const])));
 }
 
-/** Returns the host or container that most lines of the member name, if no line names another. */
-function originName(records: readonly LogRecord[]): string | null {
+/** Returns the host or container if most records name it and none names another, or else null. */
+function inferNameFromOrigin(records: readonly LogRecord[]): string | null {
   const named = records.flatMap(({ origin }) => origin ?? []);
   const [first = null] = named;
-  const isOnly = named.every((name) => name === first);
-  return isOnly && 2 * named.length > records.length ? first : null;
+  const isUnique = named.every((name) => name === first);
+  return isUnique && 2 * named.length > records.length ? first : null;
 }
 
-/** `mn-0.log` and `mn-0/etcd.log` belong to mn-0, if the file and folder have no other member's lines. */
-function fileName(records: readonly LogRecord[], others: readonly MemberLog[]): string | null {
+/**
+ * Infers a name such as mn-0 from the path `mn-0.log` or `mn-0/etcd.log`. Returns null if the path
+ * of another member's log yields the same name.
+ */
+function inferNameFromFile(
+  records: readonly LogRecord[],
+  others: readonly MemberLogRecords[],
+): string | null {
   const file = records[0]?.place.file;
   if (file === undefined) return null;
-  // The folder of a single log may have any name; those of several logs differ by member.
-  const isOfMember = others.length > 0 || /\/(?:pods|containers)\//.test(file);
-  const name = inferNameFromPath(isOfMember ? file : (file.split("/").at(-1) ?? ""));
-  return others.some((other) => inferNameFromPath(other.file) === name) ? null : name;
+  // Folder names are meaningful only if there are several members, or in Kubernetes log paths.
+  const usesFolder = others.length > 0 || /\/(?:pods|containers)\//.test(file);
+  const name = inferMemberNameFromPath(usesFolder ? file : (file.split("/").at(-1) ?? ""));
+  return others.some((other) => inferMemberNameFromPath(other.file) === name) ? null : name;
 }
 
 /** Parses a `--member` value such as `mn-0=4bc7141c11bf71da`. */
 export function parseMemberAlias(text: string): Result<MemberAlias> {
-  const found = /^([^=\s]+)=(?:0x)?0*([0-9a-fA-F]{1,16})$/.exec(text);
-  const [, name, id] = found ?? [];
+  const match = /^([^=\s]+)=(?:0x)?0*([0-9a-fA-F]{1,16})$/.exec(text);
+  const [, name, id] = match ?? [];
   if (name === undefined || id === undefined) {
     return err(
-      `--member ${text}: give a name, "=" and the id in hex, as in mn-0=4bc7141c11bf71da.`,
+      `--member ${text}: expected NAME=ID with a hexadecimal id, such as mn-0=4bc7141c11bf71da.`,
     );
   }
   return { ok: true, value: { name, id: id.toLowerCase() } };

@@ -1,128 +1,140 @@
-/** Rejoins lines that a terminal, a mail program or a JSON formatter has wrapped. */
+/** Rejoins lines that a terminal, an email client or a JSON formatter has wrapped. */
 
 import {
   findCapnslogPrefixEnd,
-  isClassifiedMessage,
-  extractMessages,
+  isClassifiedLogMessage,
+  extractLogMessages,
   scanToClosingBrace,
 } from "./extract-message.ts";
-import type { ExtractedMessage, BraceScanState } from "./extract-message.ts";
+import type { ExtractedLogMessage, JsonBraceScanState } from "./extract-message.ts";
 
-type Give = (text: string, number: number, messages: readonly ExtractedMessage[]) => void;
+type LineHandler = (text: string, number: number, messages: readonly ExtractedLogMessage[]) => void;
 
-interface Piece {
+interface PhysicalLine {
   readonly text: string;
   readonly number: number;
-  /** The cached result of parsing this piece. */
-  readonly messages?: readonly ExtractedMessage[];
+  /** The messages in this line, if it has already been parsed. */
+  readonly messages?: readonly ExtractedLogMessage[];
 }
 
 /** The maximum number of physical lines to join. */
-const piecesMax = 64;
-const lengthMax = 1 << 16;
+const maxFragments = 64;
+const maxJoinedLength = 1 << 16;
 
-export interface MultilineJoiner {
-  readonly take: (line: string, number: number) => void;
+interface MultilineJoiner {
+  readonly writeLine: (line: string, number: number) => void;
   readonly end: () => void;
   /** Returns the number of joined lines. */
-  readonly joined: () => number;
+  readonly joinedCount: () => number;
 }
 
-export function createMultilineJoiner(give: Give): MultilineJoiner {
-  let pieces: Piece[] = [];
+/** Creates a joiner that calls `emit` for each logical line, with the number of its first line. */
+export function createMultilineJoiner(emit: LineHandler): MultilineJoiner {
+  let fragments: PhysicalLine[] = [];
   let length = 0;
-  /** Null if the pieces are plain text rather than JSON. */
-  let braces: BraceScanState | null = null;
-  let joined = 0;
-  const hold = (piece: Piece): void => {
-    pieces.push(piece);
-    length += piece.text.length;
+  /** The scan state of the open JSON object, or null if the buffered lines are plain text. */
+  let braces: JsonBraceScanState | null = null;
+  let joinedCount = 0;
+  const buffer = (fragment: PhysicalLine): void => {
+    fragments.push(fragment);
+    length += fragment.text.length;
   };
-  const settle = (isWhole: boolean): void => {
-    const [first] = pieces;
-    const whole = isWhole && first !== undefined ? joinPieces(pieces) : null;
-    const held = pieces;
-    pieces = [];
+  const flush = (shouldJoin: boolean): void => {
+    const [first] = fragments;
+    const logicalLine = shouldJoin && first !== undefined ? joinFragments(fragments) : null;
+    const buffered = fragments;
+    fragments = [];
     length = 0;
-    if (whole === null || first === undefined) {
-      for (const { text, number, messages } of held)
-        give(text, number, messages ?? extractMessages(text));
+    if (logicalLine === null || first === undefined) {
+      for (const { text, number, messages } of buffered)
+        emit(text, number, messages ?? extractLogMessages(text));
     } else {
-      joined += 1;
-      give(whole.text, first.number, whole.messages);
+      joinedCount += 1;
+      emit(logicalLine.text, first.number, logicalLine.messages);
     }
   };
-  const begin = (line: string, number: number): void => {
-    braces = openObject(line);
-    if (braces !== null) return hold({ text: line, number });
-    const messages = extractMessages(line);
-    if (isHalf(line, messages) || endsInValue(line)) hold({ text: line, number, messages });
-    else give(line, number, messages);
+  const startLogicalLine = (line: string, number: number): void => {
+    braces = scanUnclosedObject(line);
+    if (braces !== null) return buffer({ text: line, number });
+    const messages = extractLogMessages(line);
+    if (mayBeWrapped(line, messages) || endsInQuotedValue(line))
+      buffer({ text: line, number, messages });
+    else emit(line, number, messages);
   };
-  const take = (line: string, number: number): void => {
-    if (pieces.length === 0) return begin(line, number);
-    if (beginsAnew.test(line)) {
-      settle(false);
-      return begin(line, number);
+  const writeLine = (line: string, number: number): void => {
+    if (fragments.length === 0) return startLogicalLine(line, number);
+    if (newObjectPattern.test(line)) {
+      flush(false);
+      return startLogicalLine(line, number);
     }
     if (braces === null) {
-      const isOwn =
-        findCapnslogPrefixEnd(line) !== null || extractMessages(line).some(isClassifiedMessage);
-      const isClosed = !endsInValue(pieces.map(({ text }) => text).join("") + line, 2 * halfMax);
-      const isMore = !isOwn && isClosed && joinPieces([...pieces, { text: line, number }]) !== null;
-      if (isMore) hold({ text: line, number });
-      settle(isMore);
-      return isMore ? undefined : begin(line, number);
+      const isStandalone =
+        findCapnslogPrefixEnd(line) !== null ||
+        extractLogMessages(line).some(isClassifiedLogMessage);
+      const isClosed = !endsInQuotedValue(
+        fragments.map(({ text }) => text).join("") + line,
+        2 * maxWrapWidth,
+      );
+      const isContinuation =
+        !isStandalone && isClosed && joinFragments([...fragments, { text: line, number }]) !== null;
+      if (isContinuation) buffer({ text: line, number });
+      flush(isContinuation);
+      return isContinuation ? undefined : startLogicalLine(line, number);
     }
-    hold({ text: line, number });
-    if (scanToClosingBrace(braces, unquoted(line), 0) !== -1) settle(true);
-    else if (pieces.length === piecesMax || length > lengthMax) settle(false);
+    buffer({ text: line, number });
+    if (scanToClosingBrace(braces, stripEmailQuote(line), 0) !== -1) flush(true);
+    else if (fragments.length === maxFragments || length > maxJoinedLength) flush(false);
   };
-  return { take, end: () => settle(false), joined: () => joined };
+  return { writeLine, end: () => flush(false), joinedCount: () => joinedCount };
 }
 
-/** A mail program breaks lines at a space and drops it; a terminal breaks them anywhere. */
-function joinPieces(pieces: readonly Piece[]): {
+/**
+ * Joins lines and parses the result. Returns null if it contains no known message. Both separators
+ * are tried, because an email client drops the space at which it wraps and a terminal does not.
+ */
+function joinFragments(fragments: readonly PhysicalLine[]): {
   readonly text: string;
-  readonly messages: readonly ExtractedMessage[];
+  readonly messages: readonly ExtractedLogMessage[];
 } | null {
-  const [first, ...more] = pieces.map(({ text }) => text);
-  for (const between of ["", " "]) {
-    const text = [first, ...more.map(unquoted)].join(between);
-    const messages = extractMessages(text);
-    if (messages.some(isClassifiedMessage)) return { text, messages };
+  const [first, ...more] = fragments.map(({ text }) => text);
+  for (const separator of ["", " "]) {
+    const text = [first, ...more.map(stripEmailQuote)].join(separator);
+    const messages = extractLogMessages(text);
+    if (messages.some(isClassifiedLogMessage)) return { text, messages };
   }
   return null;
 }
 
-const unquoted = (line: string): string => line.replace(/^(?:[>|] ?)+/, "");
+const stripEmailQuote = (line: string): string => line.replace(/^(?:[>|] ?)+/, "");
 
-/** An object with only a time and names before it. */
-const beginsAnew = /^[^"{}]{0,300}\{\s*"/;
+/** Matches a line that starts a new JSON object, after at most a plain prefix. */
+const newObjectPattern = /^[^"{}]{0,300}\{\s*"/;
 
 /** Returns the brace state at the end of a line, or null if no object is open. */
-function openObject(line: string): BraceScanState | null {
+function scanUnclosedObject(line: string): JsonBraceScanState | null {
   if (line.endsWith("}") || !line.includes("{")) return null;
   const opening = /\{\s*(?:"(?!")|$)/g;
-  for (let found = opening.exec(line); found !== null; found = opening.exec(line)) {
-    const state: BraceScanState = { depth: 0, isQuoted: false, isEscaped: false };
-    const end = scanToClosingBrace(state, line, found.index);
-    if (end === -1) return line.length < lengthMax ? state : null;
+  for (let match = opening.exec(line); match !== null; match = opening.exec(line)) {
+    const state: JsonBraceScanState = { depth: 0, isQuoted: false, isEscaped: false };
+    const end = scanToClosingBrace(state, line, match.index);
+    if (end === -1) return line.length < maxJoinedLength ? state : null;
     opening.lastIndex = end;
   }
   return null;
 }
 
-/** A line in etcd's own format, but without a known message: the next line may have the rest. */
-const isHalf = (line: string, messages: readonly ExtractedMessage[]): boolean =>
-  line.length < halfMax &&
-  !messages.some(isClassifiedMessage) &&
+/**
+ * Tests whether a line has etcd's format but no known message, so that it may have been wrapped.
+ */
+const mayBeWrapped = (line: string, messages: readonly ExtractedLogMessage[]): boolean =>
+  line.length < maxWrapWidth &&
+  !messages.some(isClassifiedLogMessage) &&
   (messages.length > 0 ||
     /(?:\braft(?:\.node)?:|\b[0-9a-f]{12,16})$/.test(line) ||
     findCapnslogPrefixEnd(line) !== null);
 
 /** Tests whether a line ends inside the quotes of `key="value"`. */
-const endsInValue = (line: string, most = halfMax): boolean =>
-  line.length < most && line.includes('="') && line.split(/(?<!\\)"/).length % 2 === 0;
+const endsInQuotedValue = (line: string, maxLength = maxWrapWidth): boolean =>
+  line.length < maxLength && line.includes('="') && line.split(/(?<!\\)"/).length % 2 === 0;
 
-const halfMax = 300;
+const maxWrapWidth = 300;

@@ -1,11 +1,12 @@
 /** Extracts a line's writer and timestamp from its prefix, its wrappers and its file path. */
 
+import { logFieldAsText } from "../record.ts";
 import type { Timestamp } from "../history/history.ts";
-import type { MessageWrappers } from "./extract-message.ts";
+import type { LogMessageWrappers } from "./extract-message.ts";
 import type { StructuredLogFields } from "../record.ts";
 import { parseTimestampField, extractTimestamps } from "../history/timestamps.ts";
 
-export interface LineOrigin {
+interface LogLineOrigin {
   /** The innermost timestamp. Outer ones record when a shipper received the line. */
   readonly timestamp: Timestamp | null;
   /** The outer timestamp, if there are two. */
@@ -14,57 +15,58 @@ export interface LineOrigin {
   readonly pid: number | null;
   /** The pod, container or host, if one is named. */
   readonly name: string | null;
-  /** The versions that log in this format, if it shows that. */
+  /** The etcd release that the caller field implies, such as "3.5", or null. */
   readonly family: string | null;
 }
 
-const stampKey = /^@?(?:ts|time|timestamp|date|datetime|__REALTIME_TIMESTAMP)$/i;
+const timestampKeyPattern = /^@?(?:ts|time|timestamp|date|datetime|__REALTIME_TIMESTAMP)$/i;
 
-export function parseLineOrigin(around: MessageWrappers): LineOrigin {
-  const stamps: Timestamp[] = [];
+/** Extracts the timestamps, process id and writer of a log line from its message's wrappers. */
+export function parseLogLineOrigin(wrappers: LogMessageWrappers): LogLineOrigin {
+  const timestamps: Timestamp[] = [];
   const names: (string | null)[] = [];
   let pid: number | null = null;
   let family: string | null = null;
-  for (const part of around) {
-    if (part === "") continue;
-    if (typeof part === "string") {
-      const before = extractTimestamps(part);
-      stamps.push(...before.stamps);
-      names.push(nameBefore(before.rest));
-      pid = pidBefore(part) ?? pid;
-      family = familyOf(part) ?? family;
+  for (const wrapper of wrappers) {
+    if (wrapper === "") continue;
+    if (typeof wrapper === "string") {
+      const prefix = extractTimestamps(wrapper);
+      timestamps.push(...prefix.stamps);
+      names.push(inferNameFromPrefix(prefix.rest));
+      pid = parsePidFromPrefix(wrapper) ?? pid;
+      family = inferReleaseFromCaller(wrapper) ?? family;
     } else {
-      const key = Object.keys(part).find((name) => stampKey.test(name));
-      const timestamp = key === undefined ? null : parseTimestampField(part[key]);
-      if (timestamp !== null) stamps.push(timestamp);
-      names.push(nameAmong(part));
-      pid = pidAmong(part) ?? pid;
-      family = familyOf(String(part["caller"])) ?? family;
+      const key = Object.keys(wrapper).find((name) => timestampKeyPattern.test(name));
+      const timestamp = key === undefined ? null : parseTimestampField(wrapper[key]);
+      if (timestamp !== null) timestamps.push(timestamp);
+      names.push(inferNameFromFields(wrapper));
+      pid = parsePidFromFields(wrapper) ?? pid;
+      family = inferReleaseFromCaller(logFieldAsText(wrapper, "caller")) ?? family;
     }
   }
-  const [timestamp = null, outer = null] = stamps.toReversed();
+  const [timestamp = null, outer = null] = timestamps.toReversed();
   return { timestamp, outer, pid, name: names.find((name) => name !== null) ?? null, family };
 }
 
-/** For a container, journald names the program that runs it, not etcd. */
-const runners =
+/** Matches container runtimes and shells. journald reports their pid instead of etcd's. */
+const launcherPattern =
   /^(?:podman|docker|dockerd|conmon|containerd|crio|cri-o|kubelet|systemd|rkt|sh|bash)$/;
 
-function pidBefore(text: string): number | null {
+function parsePidFromPrefix(text: string): number | null {
   // Use the match nearest to the message, because pasted lines are sometimes joined.
-  const found = [...text.matchAll(/(?:^|\s)([\w.@/-]+)\[(\d{1,9})\]: |\((\d{1,9})\): /g)].at(-1);
-  const digits = found?.[2] ?? found?.[3];
-  return digits === undefined || runners.test(found?.[1] ?? "") ? null : Number(digits);
+  const match = [...text.matchAll(/(?:^|\s)([\w.@/-]+)\[(\d{1,9})\]: |\((\d{1,9})\): /g)].at(-1);
+  const digits = match?.[2] ?? match?.[3];
+  return digits === undefined || launcherPattern.test(match?.[1] ?? "") ? null : Number(digits);
 }
 
-function pidAmong(fields: StructuredLogFields): number | null {
-  const pid = String(fields["_PID"]);
-  const runner = String(fields["SYSLOG_IDENTIFIER"]);
-  return /^\d{1,9}$/.test(pid) && !runners.test(runner) ? Number(pid) : null;
+function parsePidFromFields(fields: StructuredLogFields): number | null {
+  const pid = logFieldAsText(fields, "_PID");
+  const program = logFieldAsText(fields, "SYSLOG_IDENTIFIER");
+  return /^\d{1,9}$/.test(pid) && !launcherPattern.test(program) ? Number(pid) : null;
 }
 
 /** Infers the version range from a line's caller field. */
-function familyOf(text: string): string | null {
+function inferReleaseFromCaller(text: string): string | null {
   const caller = /(?:^|")(raft|etcdserver|v3@v3\.6[.\d]*)\/([a-z_]+)\.go:/.exec(text);
   if (caller === null) return null;
   if (caller[1] === "raft") return "3.4";
@@ -79,17 +81,17 @@ const nameKeys: readonly RegExp[] = [
   /(?:\b|_)(?:host|node)(?:[._-]?name)?$/i,
 ];
 
-function nameAmong(fields: StructuredLogFields): string | null {
+function inferNameFromFields(fields: StructuredLogFields): string | null {
   const names = new Map<number, string>();
   const search = (value: StructuredLogFields, path: string, depth: number): void => {
-    for (const [key, each] of Object.entries(value)) {
-      const whole = `${path}.${key}`;
-      if (typeof each === "object" && each !== null && depth < 3) {
-        search(each as StructuredLogFields, whole, depth + 1);
-      } else if (typeof each === "string") {
-        const rank = nameKeys.findIndex((pattern) => pattern.test(whole));
+    for (const [key, child] of Object.entries(value)) {
+      const childPath = `${path}.${key}`;
+      if (typeof child === "object" && child !== null && depth < 3) {
+        search(child as StructuredLogFields, childPath, depth + 1);
+      } else if (typeof child === "string") {
+        const rank = nameKeys.findIndex((pattern) => pattern.test(childPath));
         // An address identifies a peer, not the writer.
-        const name = rank === -1 || /:\d+$/.test(each) ? null : inferNameFromPath(each);
+        const name = rank === -1 || /:\d+$/.test(child) ? null : inferMemberNameFromPath(child);
         if (name !== null && !names.has(rank)) names.set(rank, name);
       }
     }
@@ -98,29 +100,29 @@ function nameAmong(fields: StructuredLogFields): string | null {
   return names.get(0) ?? names.get(1) ?? names.get(2) ?? null;
 }
 
-/** What loggers put right before a message; it does not say who wrote it. */
-const logger = /[CEWNIDT] \\?\| (?:[\w./-]+: )?$|\[\S+\] \w+ -> \w+ \w+ $/;
+/** Matches a logger's level and package prefix, which does not identify the writer. */
+const loggerPrefix = /[CEWNIDT] \\?\| (?:[\w./-]+: )?$|\[\S+\] \w+ -> \w+ \w+ $/;
 
-function nameBefore(text: string): string | null {
-  if (!/[a-z\d]/i.test(text) || text.length > textMax || isSentence(text)) return null;
+function inferNameFromPrefix(text: string): string | null {
+  if (!/[a-z\d]/i.test(text) || text.length > maxPrefixLength || isSentence(text)) return null;
   const words = text
-    .replace(logger, "")
+    .replace(loggerPrefix, "")
     .replace(/\b[AP]M(?=\w)/g, " ")
     .split(/[\s|<>"'`()[\]{},;=\\]+|:(?=\D|$|\d+:)/);
-  const names = words.map(inferNameFromPath).filter((name) => name !== null);
-  const ofEtcd = names.filter((name) => name.includes("etcd"));
-  // A service has one name on all hosts; the names of members and hosts have numbers.
-  const numbered = [...ofEtcd, ...names].find((name) => /\d/.test(name));
-  return numbered ?? ofEtcd[0] ?? names[0] ?? null;
+  const names = words.map(inferMemberNameFromPath).filter((name) => name !== null);
+  const etcdNames = names.filter((name) => name.includes("etcd"));
+  // Prefer a name with a digit. Members and hosts are usually numbered, and services are not.
+  const numbered = [...etcdNames, ...names].find((name) => /\d/.test(name));
+  return numbered ?? etcdNames[0] ?? names[0] ?? null;
 }
 
 /** Distinguishes a user's prose from a log prefix by four consecutive plain words. */
 const isSentence = (text: string): boolean => /(?:(?<![\w.:/-])[a-z]+ ){4}/.test(text);
 
-const textMax = 1000;
+const maxPrefixLength = 1000;
 
-/** Words that name no member: levels, streams, packages, programs and common file names. */
-const common = new RegExp(
+/** Matches words that are not member names, such as levels, packages and common file names. */
+const genericWordPattern = new RegExp(
   "^(?:\\^c|\\d+(?:st|nd|rd|th)|january|february|march|april|june|july|august|september|october|november|december|\\d+:\\d+|[\\d:.+-]*[:+-]|\\d*z?|[a-z]|\\W+|info|warn(?:ing)?|error|err|debug|debu|notice|fatal|panic|" +
     "stdout|stderr|std|raft(?:\\d*|log)|sender|etcd(?:2|server|main)?|server|rafthttp|wal|embed|line|am|pm|utc|mon|tue|wed|" +
     "thu|fri|sat|sun|localhost|k3s|rke2|k8s|pods?|containers?|namespace|kube-system|var|data|tmp|" +
@@ -131,24 +133,25 @@ const common = new RegExp(
 );
 
 /** Returns the last distinctive component of a pod name, host or path, or null. */
-export function inferNameFromPath(place: string): string | null {
-  const [file = "", ...folders] = place.split("/").toReversed();
+export function inferMemberNameFromPath(path: string): string | null {
+  const [file = "", ...folders] = path.split("/").toReversed();
   const parts = [
-    file.replace(endings, ""),
-    ...folders.map((folder) => folder.replace(archives, "")),
+    file.replace(fileSuffixes, ""),
+    ...folders.map((folder) => folder.replace(archiveSuffixes, "")),
   ];
-  return parts.map(podIn).find((part) => !common.test(part)) ?? null;
+  return parts.map(extractPodName).find((part) => !genericWordPattern.test(part)) ?? null;
 }
 
-const endings =
+const fileSuffixes =
   /(?:\.(?:log|txt|text|journal|ndjson|jsonl?|gz|tgz|tar|zip|\d+|\d{8}-\d{6})|-\d{8})+$/;
-const archives = /(?:\.(?:gz|tgz|tar|zip))+$/;
+const archiveSuffixes = /(?:\.(?:gz|tgz|tar|zip))+$/;
 
 /**
- * Kubernetes: NAMESPACE_POD_UID for folders, POD_NAMESPACE_CONTAINER-ID for files. Docker's services:
- * SERVICE.NUMBER.TASK-ID@HOST.
+ * Extracts the pod or service name from a path component, or returns the component unchanged.
+ * Kubernetes names folders NAMESPACE_POD_UID and files POD_NAMESPACE_CONTAINER-ID. Docker Swarm
+ * uses SERVICE.NUMBER.TASK-ID@HOST.
  */
-const podIn = (part: string): string =>
+const extractPodName = (part: string): string =>
   /^[^_]+_([^_]+)_[0-9a-f-]{32,36}$/.exec(part)?.[1] ??
   /^([^_]+)_[^_]+_.*-[0-9a-f]{64}$/.exec(part)?.[1] ??
   /^(.+\.\d+)\.[a-z0-9]{25}(?:@.*)?$/.exec(part)?.[1] ??

@@ -1,4 +1,6 @@
-/** Puts a member's lines from all files into one order, and numbers its processes. */
+/**
+ * Merges a member's log files into one sequence of lines, and divides it into process lifetimes.
+ */
 
 import type {
   ProcessLifetime,
@@ -9,76 +11,95 @@ import type {
   TimestampBasis,
 } from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
-import type { MemberLog } from "./members.ts";
+import type { MemberLogRecords } from "./members.ts";
 
-export interface MergedMemberLog {
+interface MergedMemberLog {
   readonly raft: readonly RaftLine[];
   readonly server: readonly ServerLine[];
   readonly processes: readonly ProcessLifetime[];
   /** Warnings about dropped duplicates and reordered lines. */
-  readonly warnings: readonly string[];
+  readonly warnings: readonly FileWarning[];
 }
 
-export function mergeMemberLogs(memberLogs: readonly MemberLog[]): MergedMemberLog {
-  const warnings: string[] = [];
-  const kept = withoutCopies(memberLogs, warnings);
-  const ofOneClock = kept.map((memberLog) => ({
+interface FileWarning {
+  readonly file: string;
+  readonly message: string;
+}
+
+/** Merges the files of one member in chronological order, and drops duplicate files. */
+export function mergeMemberLogFiles(memberLogs: readonly MemberLogRecords[]): MergedMemberLog {
+  const warnings: FileWarning[] = [];
+  const kept = dropDuplicateLogs(memberLogs, warnings);
+  const aligned = kept.map((memberLog) => ({
     ...memberLog,
-    records: [...onOneClock(memberLog.records)],
+    records: [...alignTimestamps(memberLog.records)],
   }));
-  const sorted = ofOneClock.map((memberLog) => inOrder(memberLog, warnings)).toSorted(byStart);
+  const sorted = aligned
+    .map((memberLog) => restoreOrder(memberLog, warnings))
+    .toSorted(compareStartTimes);
   return { ...numberProcesses(sorted.flatMap((memberLog) => memberLog.records)), warnings };
 }
 
-/** `mn-0.log` and `mn-0.journal` may be the same log twice; the one with finer timestamps is kept. */
-function withoutCopies(memberLogs: readonly MemberLog[], warnings: string[]): readonly MemberLog[] {
+/**
+ * Drops logs that duplicate another, as `mn-0.log` and `mn-0.journal` may. The copy with the finer
+ * timestamps is kept.
+ */
+function dropDuplicateLogs(
+  memberLogs: readonly MemberLogRecords[],
+  warnings: FileWarning[],
+): readonly MemberLogRecords[] {
   const finestFirst = memberLogs.toSorted(
-    (one, other) =>
-      resolutionOf(one) - resolutionOf(other) || other.records.length - one.records.length,
+    (a, b) => resolutionOf(a) - resolutionOf(b) || b.records.length - a.records.length,
   );
-  const kept: MemberLog[] = [];
+  const kept: MemberLogRecords[] = [];
   for (const memberLog of finestFirst) {
-    const original = kept.find((one) => containsAllLines(one, memberLog));
+    const original = kept.find((log) => containsAllLines(log, memberLog));
     if (original === undefined) kept.push(memberLog);
-    else warnings.push(`${memberLog.file}: repeats the lines of ${original.file}; left out`);
+    else
+      warnings.push({
+        file: memberLog.file,
+        message: `ignored lines that duplicate ${original.file}`,
+      });
   }
   return memberLogs.filter((memberLog) => kept.includes(memberLog));
 }
 
-const resolutionOf = ({ records }: MemberLog): number =>
+const resolutionOf = ({ records }: MemberLogRecords): number =>
   records.find(({ parsed, timestamp }) => parsed !== null && timestamp !== null)?.timestamp
     ?.resolutionMs ?? Infinity;
 
 /** Tests whether the first log contains every Raft line of the second, in order. */
-function containsAllLines(first: MemberLog, second: MemberLog): boolean {
-  const wanted = second.records.filter(({ parsed }) => parsed !== null);
-  // A few lines may really occur twice, but not with the same timestamps.
-  const needsSameTime = wanted.length < copyMin;
-  if (wanted.length === 0 || (needsSameTime && wanted.length < second.records.length)) return false;
-  let at = 0;
+function containsAllLines(first: MemberLogRecords, second: MemberLogRecords): boolean {
+  const raftRecords = second.records.filter(({ parsed }) => parsed !== null);
+  // A short sequence can legitimately recur, so it is a duplicate only if the timestamps match.
+  const needsSameTime = raftRecords.length < minLinesWithoutTimeCheck;
+  if (raftRecords.length === 0 || (needsSameTime && raftRecords.length < second.records.length))
+    return false;
+  let i = 0;
   for (const { text, parsed, timestamp } of first.records) {
-    if (needsSameTime && (timestamp === null || timestamp.ms !== wanted[at]?.timestamp?.ms))
+    if (needsSameTime && (timestamp === null || timestamp.ms !== raftRecords[i]?.timestamp?.ms))
       continue;
-    if (parsed !== null && text === wanted[at]?.text) at += 1;
+    if (parsed !== null && text === raftRecords[i]?.text) i += 1;
   }
-  return at === wanted.length;
+  return i === raftRecords.length;
 }
 
-const copyMin = 4;
+const minLinesWithoutTimeCheck = 4;
 
 /**
- * The file's order is the member's, unless terms decrease in it and never do once its lines are sorted by
- * fine timestamps: then the lines were pasted in another order.
+ * Restores chronological order. A newest-first log is reversed. Any other log is sorted only if it
+ * has sub-second timestamps and sorting reduces the number of times that the term decreases.
  */
-function inOrder(memberLog: MemberLog, warnings: string[]): MemberLog {
+function restoreOrder(memberLog: MemberLogRecords, warnings: FileWarning[]): MemberLogRecords {
   const { file, records } = memberLog;
-  const isReverse = isNewestFirst(records);
-  if (!isReverse && (termsGoBack(records) === 0 || !hasFineStamps(records))) return memberLog;
+  const isReverse = isLogNewestFirst(records);
+  if (!isReverse && (countTermDecreases(records) === 0 || !hasSubsecondTimestamps(records)))
+    return memberLog;
   const sorted = isReverse
     ? records.toReversed()
-    : records.toSorted((one, other) => (one.timestamp?.ms ?? 0) - (other.timestamp?.ms ?? 0));
-  if (!isReverse && termsGoBack(sorted) >= termsGoBack(records)) return memberLog;
-  warnings.push(`${file}: its lines are not in the order of their stamps; they were put in order`);
+    : records.toSorted((a, b) => (a.timestamp?.ms ?? 0) - (b.timestamp?.ms ?? 0));
+  if (!isReverse && countTermDecreases(sorted) >= countTermDecreases(records)) return memberLog;
+  warnings.push({ file, message: "lines were out of order and have been sorted by timestamp" });
   return { ...memberLog, records: sorted };
 }
 
@@ -88,24 +109,24 @@ const termOf = ({ parsed }: LogRecord): number | null =>
     : null;
 
 /** Counts how often the term decreases, which it never does in a correctly ordered log. */
-function termsGoBack(records: readonly LogRecord[]): number {
+function countTermDecreases(records: readonly LogRecord[]): number {
   let last = 0;
-  let times = 0;
+  let count = 0;
   for (const record of records) {
     const term = termOf(record);
     if (term === null) continue;
-    if (term < last) times += 1;
+    if (term < last) count += 1;
     last = term;
   }
-  return times;
+  return count;
 }
 
 /** Tests for reverse chronological order, which log stores often use. */
-export function isNewestFirst(records: readonly LogRecord[]): boolean {
+export function isLogNewestFirst(records: readonly LogRecord[]): boolean {
   const [first, last] = [records[0]?.timestamp, records.at(-1)?.timestamp];
   if (first == null || last == null || last.ms + last.resolutionMs >= first.ms) return false;
-  return records.every(({ timestamp }, at) => {
-    const before = records[at - 1]?.timestamp ?? timestamp;
+  return records.every(({ timestamp }, i) => {
+    const before = records[i - 1]?.timestamp ?? timestamp;
     return (
       timestamp !== null &&
       before !== null &&
@@ -114,7 +135,7 @@ export function isNewestFirst(records: readonly LogRecord[]): boolean {
   });
 }
 
-const hasFineStamps = (records: readonly LogRecord[]): boolean =>
+const hasSubsecondTimestamps = (records: readonly LogRecord[]): boolean =>
   records.every(
     ({ timestamp }) =>
       timestamp !== null &&
@@ -122,15 +143,15 @@ const hasFineStamps = (records: readonly LogRecord[]): boolean =>
       timestamp.basis === records[0]?.timestamp?.basis,
   );
 
-/** Files of one member are ordered by their first timestamps, if those can be compared. */
-function byStart(...memberLogs: readonly [MemberLog, MemberLog]): number {
+/** Compares logs by their first timestamps. Logs with incomparable timestamps keep their order. */
+function compareStartTimes(...memberLogs: readonly [MemberLogRecords, MemberLogRecords]): number {
   const [first, second] = memberLogs.map(
     ({ records }) => records.find(({ timestamp }) => timestamp !== null)?.timestamp ?? null,
   );
   return first == null || second == null || first.basis !== second.basis ? 0 : first.ms - second.ms;
 }
 
-interface Building {
+interface OpenProcess {
   readonly number: number;
   readonly pid: number | null;
   readonly first: SourceLocation;
@@ -139,16 +160,14 @@ interface Building {
 }
 
 function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "warnings"> {
-  const processes: Building[] = [];
+  const processes: OpenProcess[] = [];
   const raft: RaftLine[] = [];
   const server: ServerLine[] = [];
-  const beginnings = findProcessStarts(records);
-  for (const [
-    order,
-    { place, timestamp, text, parsed, event, pid, inferred = false },
-  ] of records.entries()) {
+  const starts = findProcessStarts(records);
+  for (const [order, record] of records.entries()) {
+    const { place, timestamp, text, parsed, event, pid, inferred = false } = record;
     const current = processes.at(-1);
-    const begins = beginnings.has(order);
+    const begins = starts.has(order);
     const hasOtherPid = pid !== null && current?.pid != null && pid !== current.pid;
     const isNew =
       current === undefined ||
@@ -190,26 +209,32 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
 }
 
 /**
- * Returns the first line of each start. A start has stages; if one comes again, or an earlier one,
- * the next process has begun.
+ * Returns the index of the first record of each process start. Start-up stages occur in order, so a
+ * repeated or earlier stage indicates a new process.
  */
 function findProcessStarts(records: readonly LogRecord[]): ReadonlySet<number> {
-  const found = new Set<number>();
+  const starts = new Set<number>();
   const first = records.findIndex((record) => !isBeforeStages(record));
-  let reached = Infinity;
-  for (const [at, { stage, parsed, event }] of records.entries()) {
+  let lastStage = Infinity;
+  for (const [i, { stage, parsed, event }] of records.entries()) {
     if (stage !== null) {
-      if (at === first) found.add(0);
-      else if (stage <= reached)
-        found.add(
-          includePreamble(records, parsed?.kind === "newRaft" ? firstOfStart(records, at) : at),
+      if (i === first) starts.add(0);
+      else if (stage <= lastStage)
+        starts.add(
+          includePreamble(
+            records,
+            parsed?.kind === "newRaft" ? findFirstStartupRaftLine(records, i) : i,
+          ),
         );
-      reached = stage;
-    } else if ((parsed !== null && !startKinds.has(parsed.kind)) || event?.kind === "peerActive") {
-      reached = Infinity;
+      lastStage = stage;
+    } else if (
+      (parsed !== null && !startupLineKinds.has(parsed.kind)) ||
+      event?.kind === "peerActive"
+    ) {
+      lastStage = Infinity;
     }
   }
-  return found;
+  return starts;
 }
 
 /** Tests for a line that can precede the first recognized start-up stage. */
@@ -222,7 +247,7 @@ const isBeforeStages = ({ event, stage }: LogRecord): boolean =>
 
 const preambleMs = 300;
 
-/** Moves a start back over the lines that the new process logs before its first stage. */
+/** Returns the index at which a start begins, including the lines logged before its first stage. */
 function includePreamble(records: readonly LogRecord[], start: number): number {
   const startMs = records[start]?.timestamp?.ms ?? Infinity;
   const isPreamble = ({ event, timestamp, stage }: LogRecord): boolean => {
@@ -238,25 +263,27 @@ function includePreamble(records: readonly LogRecord[], start: number): number {
   return first;
 }
 
-const startKinds = new Set(["becameFollower", "switchedConfiguration", "otherConfiguration"]);
+const startupLineKinds = new Set(["becameFollower", "switchedConfiguration", "otherConfiguration"]);
 
 /**
- * Before newRaft, raft logs its term and one configuration; further ones are changes in the process before.
+ * Returns the index of the first Raft line of a start. The library logs one configuration and its
+ * term before `newRaft`. Any earlier configuration lines belong to the previous process.
  */
-function firstOfStart(records: readonly LogRecord[], newRaft: number): number {
-  const kindAt = (at: number): string | undefined => records[at]?.parsed?.kind;
-  let at = newRaft;
-  if (kindAt(at - 1) === "becameFollower") at -= 1;
-  if (kindAt(at - 1) === "switchedConfiguration") at -= 1;
-  return at;
+function findFirstStartupRaftLine(records: readonly LogRecord[], newRaft: number): number {
+  const kindAt = (i: number): string | undefined => records[i]?.parsed?.kind;
+  let i = newRaft;
+  if (kindAt(i - 1) === "becameFollower") i -= 1;
+  if (kindAt(i - 1) === "switchedConfiguration") i -= 1;
+  return i;
 }
 
 /**
- * With 3.4 and capnslog under systemd, raft's lines have a timestamp inside the journal's, and the server's
- * have only the journal's. Lines with both show the difference: whole minutes, from the zone and year that
- * the journal leaves out.
+ * Converts journal timestamps to the basis of etcd's own. With etcd 3.4 and capnslog under systemd,
+ * Raft lines have both timestamps, and server lines have only the journal's. The offset between
+ * them is a whole number of minutes, because it comes from the time zone and year that the journal
+ * omits.
  */
-function onOneClock(records: readonly LogRecord[]): readonly LogRecord[] {
+function alignTimestamps(records: readonly LogRecord[]): readonly LogRecord[] {
   const shifts = new Map<TimestampBasis, { readonly basis: TimestampBasis; readonly ms: number }>();
   for (const { timestamp, outer } of records) {
     if (timestamp === null || outer === null || timestamp.basis === outer.basis) continue;
@@ -264,14 +291,14 @@ function onOneClock(records: readonly LogRecord[]): readonly LogRecord[] {
     if (!shifts.has(outer.basis)) shifts.set(outer.basis, { basis: timestamp.basis, ms });
   }
   if (shifts.size === 0) return records;
-  const shifted = (timestamp: Timestamp): Timestamp => {
+  const applyShift = (timestamp: Timestamp): Timestamp => {
     const shift = shifts.get(timestamp.basis);
     return shift === undefined
       ? timestamp
       : { ...timestamp, ms: timestamp.ms + shift.ms, basis: shift.basis };
   };
   return records.map((record) =>
-    record.timestamp === null ? record : { ...record, timestamp: shifted(record.timestamp) },
+    record.timestamp === null ? record : { ...record, timestamp: applyShift(record.timestamp) },
   );
 }
 

@@ -1,4 +1,4 @@
-/** Logs on this machine: files, whole folders at any depth, archives, and standard input. */
+/** Reads logs from local files, directory trees, archives and standard input. */
 
 import { createReadStream, readdirSync, realpathSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -7,51 +7,49 @@ import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
 import { describeSystemError } from "../../schema/write.ts";
 import type { History } from "../history/history.ts";
-import { readLogs } from "./read-logs.ts";
-import type { ReadOptions, SourceFile } from "./read-logs.ts";
+import { readHistoryFromStreams } from "./read-logs.ts";
+import type { LogReadOptions, StreamedLogFile } from "./read-logs.ts";
 
-export type { ReadOptions };
+export type { LogReadOptions };
 
-/** A path, or a text or stream with the name under which its lines are cited. */
-export type LogSource = string | { readonly name: string; readonly text: string } | SourceFile;
+/** A file or directory path, or named log content given as a string or a stream. */
+export type LogSource = string | { readonly name: string; readonly text: string } | StreamedLogFile;
 
-export interface ReadFilesOptions extends ReadOptions {
+export interface LogFileReadOptions extends LogReadOptions {
   /** Called after each chunk with the bytes read so far and the total size. */
-  readonly onRead?: (bytes: number, all: number) => void;
+  readonly onRead?: (bytes: number, totalBytes: number) => void;
 }
 
 /** Reads a history from files, folders, named texts or streams. The path "-" is standard input. */
-export async function readHistory(
+export async function readHistoryFromFiles(
   sources: readonly LogSource[],
-  options: ReadFilesOptions = {},
+  options: LogFileReadOptions = {},
 ): Promise<Result<History>> {
-  const files: SourceFile[] = [];
-  const size = { read: 0, all: 0 };
-  const onPiece = (bytes: number): void => {
+  const files: StreamedLogFile[] = [];
+  const size = { read: 0, total: 0 };
+  const onChunk = (bytes: number): void => {
     size.read += bytes;
-    options.onRead?.(size.read, size.all);
+    options.onRead?.(size.read, size.total);
   };
   for (const source of sources) {
     if (typeof source !== "string") {
-      files.push("text" in source ? { name: source.name, pieces: [source.text] } : source);
+      files.push("text" in source ? { name: source.name, chunks: [source.text] } : source);
       continue;
     }
     if (source === "-") {
-      files.push({ name: source, pieces: process.stdin });
+      files.push({ name: source, chunks: process.stdin });
       continue;
     }
     try {
       for (const path of listFilesRecursively(source)) {
-        size.all += statSync(path).size;
-        files.push({ name: path, pieces: piecesOf(path, onPiece) });
+        size.total += statSync(path).size;
+        files.push({ name: path, chunks: streamFile(path, onChunk) });
       }
     } catch (error) {
-      return err(
-        `${source}: cannot be read (${describeSystemError(error)}). Give the path of a log that you may read.`,
-      );
+      return err(`${source}: cannot be read (${describeSystemError(error)}).`);
     }
   }
-  return readLogs(files, options);
+  return readHistoryFromStreams(files, options);
 }
 
 /**
@@ -60,19 +58,19 @@ export async function readHistory(
  */
 export function listFilesRecursively(path: string): readonly string[] {
   if (!statSync(path).isDirectory()) return [path];
-  const found = new Map<string, string>();
+  const filesByRealPath = new Map<string, string>();
   for (const entry of readdirSync(path, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile() && !entry.isSymbolicLink()) continue;
     // `parentPath` was added in Node 20.12.
     const file = join(entry.parentPath ?? entry.path, entry.name);
-    const real = entry.isFile() ? resolve(file) : linkedFile(file);
-    if (real !== null && !found.has(real)) found.set(real, file);
+    const real = entry.isFile() ? resolve(file) : resolveFileLink(file);
+    if (real !== null && !filesByRealPath.has(real)) filesByRealPath.set(real, file);
   }
-  return [...found.values()].toSorted();
+  return [...filesByRealPath.values()].toSorted();
 }
 
-/** Resolves a symlink, or returns null unless it points to a file. */
-function linkedFile(link: string): string | null {
+/** Resolves a symlink. Returns null if it does not point to a file. */
+function resolveFileLink(link: string): string | null {
   try {
     return statSync(link).isFile() ? realpathSync(link) : null;
   } catch {
@@ -80,15 +78,15 @@ function linkedFile(link: string): string | null {
   }
 }
 
-/** Files are opened one after another, as a bundle has thousands. */
-async function* piecesOf(
+/** Streams a file. It is opened lazily, because a support bundle can contain thousands of files. */
+async function* streamFile(
   path: string,
-  onPiece: (bytes: number) => void,
+  onChunk: (bytes: number) => void,
 ): AsyncGenerator<Uint8Array> {
-  for await (const piece of createReadStream(path, {
+  for await (const chunk of createReadStream(path, {
     highWaterMark: 1 << 16,
   }) as AsyncIterable<Uint8Array>) {
-    onPiece(piece.length);
-    yield piece;
+    onChunk(chunk.length);
+    yield chunk;
   }
 }

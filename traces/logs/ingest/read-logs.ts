@@ -1,9 +1,14 @@
-/** Makes a history from logs. It takes bytes from any source, so it also runs in a browser. */
+/**
+ * Builds a history from streams of log data. It uses no Node.js API, so it also runs in a browser.
+ */
 
+import { sumBy } from "es-toolkit";
+
+import { pluralize } from "../../util/format.ts";
 import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
 import { formatValueForError } from "../../schema/read.ts";
-import { isMemberId } from "../etcd/server-lines.ts";
+import { isHexMemberId } from "../etcd/server-lines.ts";
 import { detectProduct, normalizeHashicorpLogs } from "../hashicorp/translate.ts";
 import type {
   FileParseReport,
@@ -16,28 +21,30 @@ import type { Product } from "../products.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import { createArchiveExtractor, createLineSplitter } from "./archives.ts";
 import { createLogFileParser } from "./log-file.ts";
-import type { LogFileParser, RecordBudget } from "./log-file.ts";
-import { assignMemberNames, splitByMember } from "./members.ts";
-import type { MemberLog } from "./members.ts";
-import { mergeMemberLogs } from "./processes.ts";
-import { detectSettings, detectVersion } from "./versions.ts";
+import type { LogFileParser, LogRecordBudget } from "./log-file.ts";
+import { assignMemberNames, groupLogRecordsByMember } from "./members.ts";
+import type { MemberLogRecords } from "./members.ts";
+import { mergeMemberLogFiles } from "./processes.ts";
+import { detectEtcdSettings, detectEtcdVersion } from "./versions.ts";
 
-/** A log, a compressed log, or an archive, even a nested one. */
-export interface SourceFile {
+/** A named stream that contains a log, a compressed log or an archive of logs. */
+export interface StreamedLogFile {
   /** The name under which its lines are cited. */
   readonly name: string;
-  /** Its content in pieces of any size: a stream of a file or of `fetch`, or an array. */
-  readonly pieces: Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>;
+  /** The content, in chunks of any size. */
+  readonly chunks: Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>;
 }
 
-export interface ReadOptions {
-  /** Names that the user gives; they win over those in the logs. */
+export interface LogReadOptions {
+  /** Member names given by the user. They take precedence over names in the logs. */
   readonly members?: readonly MemberAlias[];
-  /** The version of all members, if no line has it. */
+  /** The etcd version to assume for members that do not log their version. */
   readonly version?: string;
-  /** How many lines are kept in all; the oldest ones beyond are only counted. */
+  /**
+   * The maximum number of records to keep from all files. Older records are counted and dropped.
+   */
   readonly maxRecords?: number;
-  /** For live mode: receives a function that returns the history of the lines read so far. */
+  /** Called before reading starts, with a function that returns the history read so far. */
   readonly onStart?: (snapshot: () => History) => void;
 }
 
@@ -45,93 +52,98 @@ export interface ReadOptions {
 const defaultMaxRecords = 200_000;
 
 /**
- * Files without a line of etcd are skipped. If no file has one, the error says why, and names the program
- * whose logs they are.
+ * Parses log streams into a history. Files without a supported log line are skipped. If all files
+ * are skipped, the result is an error that gives the reason.
  */
-export async function readLogs(
-  files: Iterable<SourceFile> | AsyncIterable<SourceFile>,
-  options: ReadOptions = {},
+export async function readHistoryFromStreams(
+  files: Iterable<StreamedLogFile> | AsyncIterable<StreamedLogFile>,
+  options: LogReadOptions = {},
 ): Promise<Result<History>> {
   const parsers: LogFileParser[] = [];
   const listLogs = (): ParsedLogFile[] => parsers.map((parser) => parser.snapshot());
-  const odd = new Map<string, string>();
-  const room: RecordBudget = { left: options.maxRecords ?? defaultMaxRecords };
-  options.onStart?.(() => assembleHistory(listLogs(), odd, options));
-  const found = {
+  const readErrors = new Map<string, string>();
+  const budget: LogRecordBudget = { remaining: options.maxRecords ?? defaultMaxRecords };
+  options.onStart?.(() => assembleHistory(listLogs(), readErrors, options));
+  const visitor = {
     open: (name: string) => {
-      const parser = createLogFileParser(name, room);
+      const parser = createLogFileParser(name, budget);
       parsers.push(parser);
       return createLineSplitter(parser);
     },
-    broken: (name: string, why: string) => void odd.set(name, why),
+    onError: (name: string, reason: string) => void readErrors.set(name, reason),
   };
-  for await (const { name, pieces } of files) {
-    const bytes = createArchiveExtractor(name, found);
+  for await (const { name, chunks } of files) {
+    const extractor = createArchiveExtractor(name, visitor);
     try {
-      for await (const piece of pieces) {
-        if (!bytes.write(typeof piece === "string" ? new TextEncoder().encode(piece) : piece))
+      for await (const chunk of chunks) {
+        if (!extractor.write(typeof chunk === "string" ? new TextEncoder().encode(chunk) : chunk))
           break;
       }
     } catch (error) {
-      found.broken(name, error instanceof Error ? error.message : String(error));
+      visitor.onError(name, error instanceof Error ? error.message : String(error));
     }
-    bytes.end();
+    extractor.end();
   }
   const logs = listLogs();
-  const history = assembleHistory(logs, odd, options);
-  if (history.members.length > 0 || logs.some(({ etcds }) => etcds > 0))
+  const history = assembleHistory(logs, readErrors, options);
+  if (history.members.length > 0 || logs.some(({ etcdLineCount }) => etcdLineCount > 0))
     return { ok: true, value: history };
-  return err(refusalOf(logs, odd));
+  return err(describeUnsupportedInput(logs, readErrors));
 }
 
 function assembleHistory(
   logs: readonly ParsedLogFile[],
-  odd: ReadonlyMap<string, string>,
-  options: ReadOptions,
+  readErrors: ReadonlyMap<string, string>,
+  options: LogReadOptions,
 ): History {
-  const { own, leftOut } = selectLibrary(
-    logs.filter(({ report, etcds }) => report.raft + report.server > 0 || etcds > 0),
+  const { selected, ignoredProduct } = selectLibrary(
+    logs.filter(
+      ({ report, etcdLineCount }) => report.raft + report.server > 0 || etcdLineCount > 0,
+    ),
   );
-  const product = detectProduct(own);
-  const read = historyOf(selectRaftGroup(normalizeHashicorpLogs(own)), product, odd, options);
-  return leftOut === null
-    ? read
-    : { ...read, ofOtherClusters: [...(read.ofOtherClusters ?? []), leftOut] };
+  const product = detectProduct(selected);
+  const history = buildHistory(
+    selectRaftGroup(normalizeHashicorpLogs(selected)),
+    product,
+    readErrors,
+    options,
+  );
+  return ignoredProduct === null
+    ? history
+    : { ...history, ofOtherClusters: [...(history.ofOtherClusters ?? []), ignoredProduct] };
 }
 
 /** If etcd and hashicorp/raft logs are mixed, keeps the kind with more Raft lines. */
 function selectLibrary(logs: readonly ParsedLogFile[]): {
-  own: readonly ParsedLogFile[];
-  leftOut: string | null;
+  selected: readonly ParsedLogFile[];
+  ignoredProduct: string | null;
 } {
-  const all = logs.flatMap(({ records }) => records);
-  const ofEtcd = all.filter(
+  const allRecords = logs.flatMap(({ records }) => records);
+  const etcdRecordCount = allRecords.filter(
     ({ parsed, event }) => parsed !== null || (event !== null && "peer" in event),
   ).length;
-  if (ofEtcd === 0 || all.every(({ hashicorp }) => hashicorp === null))
-    return { own: logs, leftOut: null };
-  const isEtcd = ofEtcd > all.filter(({ hashicorp }) => hashicorp?.isOfRaft).length;
-  const own = logs.map((log) => ({
+  if (etcdRecordCount === 0 || allRecords.every(({ hashicorp }) => hashicorp === null))
+    return { selected: logs, ignoredProduct: null };
+  const isEtcd = etcdRecordCount > allRecords.filter(({ hashicorp }) => hashicorp?.isOfRaft).length;
+  const selected = logs.map((log) => ({
     ...log,
     records: log.records.filter(({ hashicorp }) => (hashicorp === null) === isEtcd),
   }));
-  return { own, leftOut: isEtcd ? (detectProduct(logs) ?? "hashicorp/raft") : "etcd" };
+  return { selected, ignoredProduct: isEtcd ? (detectProduct(logs) ?? "hashicorp/raft") : "etcd" };
 }
 
 /**
- * Some databases run many raft groups in one process, with the same member ids. A history is about one
- * group: the one with the most lines.
+ * Keeps only the Raft group with the most lines. Some databases run many groups in one process,
+ * with the same member ids, but a history describes a single group.
  */
 function selectRaftGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
   const counts = new Map<string, number>();
   for (const { group } of logs.flatMap(({ records }) => records))
     if (group !== null) counts.set(group, (counts.get(group) ?? 0) + 1);
   if (counts.size < 2) return logs;
-  const [largest = "", ...others] = [...counts]
-    .toSorted(([, one], [, other]) => other - one)
-    .map(([name]) => name);
+  const [largest, ...others] = sortByCount(counts).map(([name]) => name);
   const names = others.slice(0, 5).join(", ") + (others.length > 5 ? ", …" : "");
-  const message = `told is the raft group ${largest}; for another (${names}) give its lines alone`;
+  const message = `only Raft group ${largest} was analyzed; to analyze another (${names}), pass only its lines`;
   return logs.map((log) => ({
     ...log,
     records: log.records.filter(({ group }) => group === null || group === largest),
@@ -139,196 +151,225 @@ function selectRaftGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile
   }));
 }
 
-/** Builds the error message for input that has no supported logs. */
-function refusalOf(logs: readonly ParsedLogFile[], odd: ReadonlyMap<string, string>): string {
-  const [broken] = odd;
-  const [first] = logs;
-  const about = (message: string): string =>
-    `${logs.length === 1 ? (first?.report.file ?? "") : `${logs.length} files`}: ${message}`;
-  if (first === undefined && broken === undefined) return "no file is here. Give the logs of etcd.";
+/** Returns the entries of a map of counts, largest count first. */
+const sortByCount = (counts: ReadonlyMap<string, number>): readonly (readonly [string, number])[] =>
+  [...counts].toSorted(([, a], [, b]) => b - a);
+
+/** Builds the error message for input that contains no supported logs. */
+function describeUnsupportedInput(
+  logs: readonly ParsedLogFile[],
+  readErrors: ReadonlyMap<string, string>,
+): string {
+  const expected = "Expected a log of etcd, Consul, Nomad or Vault.";
+  const [readError] = readErrors;
+  if (logs.length === 0 && readError === undefined) return `no files found. ${expected}`;
+  const location = logs.length === 1 ? logs[0]!.report.file : `${logs.length} files`;
+
   const programs = new Map<string, number>();
-  for (const [name, times] of logs.flatMap(({ foreign }) => [...foreign]))
-    programs.set(name, (programs.get(name) ?? 0) + times);
-  const [program] = [...programs].toSorted(([, one], [, other]) => other - one);
-  const lines = logs.reduce((sum, { report }) => sum + report.lines, 0);
+  for (const [name, count] of logs.flatMap((log) => [...log.foreignLineCounts]))
+    programs.set(name, (programs.get(name) ?? 0) + count);
+  const [program] = sortByCount(programs);
   if (program !== undefined) {
-    const [name, times] = program;
-    return about(
-      `no line of etcd in it, but ${times} of ${name}, which has a Raft of its own. ` +
-        "Give a log of etcd.",
-    );
+    const [name, count] = program;
+    return `${location}: found ${pluralize(count, "line")} from ${name}, which is not supported. ${expected}`;
   }
-  if (broken !== undefined)
-    return `${broken[0]}: cannot be read (${broken[1]}). Give a whole file.`;
-  const noText = logs.find(({ report }) => report.warnings.length > 0)?.report.warnings[0];
-  if (noText !== undefined && lines === 0) return about(`${noText}. Give a log of etcd.`);
-  if (lines === 0) return about("is empty. Give a log of etcd.");
-  const near = logs.flatMap(({ report }) => report.unknown)[0];
-  return about(
-    `no line of raft in it, such as "… became follower at term 2". Give a log of etcd, Consul, Nomad or Vault.` +
-      (near === undefined
-        ? ""
-        : ` The nearest is line ${near.line}: ${formatValueForError(near.text)}`),
-  );
+  if (readError !== undefined) return `${readError[0]}: cannot be read (${readError[1]}).`;
+  if (logs.every(({ report }) => report.lines === 0)) {
+    const [problem = "the input is empty"] = logs.flatMap(({ report }) => report.warnings);
+    return `${location}: ${problem}. ${expected}`;
+  }
+  const message = `${location}: found no Raft log lines, such as "… became follower at term 2". ${expected}`;
+  const [closest] = logs.flatMap(({ report }) => report.unknown);
+  if (closest === undefined) return message;
+  return `${message} The closest match is line ${closest.line}: ${formatValueForError(closest.text)}`;
 }
 
-function historyOf(
+function buildHistory(
   logs: readonly ParsedLogFile[],
   product: Product | null,
-  odd: ReadonlyMap<string, string>,
-  options: ReadOptions,
+  readErrors: ReadonlyMap<string, string>,
+  options: LogReadOptions,
 ): History {
-  const { shares: all, orphans } = splitByMember(logs);
-  const ids = largestOf(all);
-  const memberLogs = all.filter(({ id }) => ids.has(id));
-  const names = assignMemberNames(memberLogs, [...listedIn(orphans), ...(options.members ?? [])]);
-  const warnings = new Map<string, string[]>();
-  const left = all.find(({ id }) => !ids.has(id));
-  if (left !== undefined)
-    warnings.set(left.file, [
-      `more than ${maxMembers} members; told are those with the most lines`,
-    ]);
+  const { memberLogs: allMemberLogs, unattributed } = groupLogRecordsByMember(logs);
+  const ids = selectLargestMembers(allMemberLogs);
+  const memberLogs = allMemberLogs.filter(({ id }) => ids.has(id));
+  const names = assignMemberNames(memberLogs, [
+    ...listLoggedAliases(unattributed),
+    ...(options.members ?? []),
+  ]);
+  const warnings: { file: string; message: string }[] = [];
+  const omitted = allMemberLogs.find(({ id }) => !ids.has(id));
+  if (omitted !== undefined)
+    warnings.push({
+      file: omitted.file,
+      message: `more than ${maxMembers} members; only those with the most lines were analyzed`,
+    });
   const members = [...ids].map((id) => {
-    const own = memberLogs.filter((share) => share.id === id);
-    const { raft, server, processes, warnings: about } = mergeMemberLogs(own);
-    for (const message of about) {
-      const file = own[0]?.file ?? "";
-      warnings.set(file, [...(warnings.get(file) ?? []), message]);
-    }
-    return { ...identityOf(id, own, names, options, orphans), processes, raft, server };
+    const ownLogs = memberLogs.filter((log) => log.id === id);
+    const { raft, server, processes, warnings: mergeWarnings } = mergeMemberLogFiles(ownLogs);
+    warnings.push(...mergeWarnings);
+    return {
+      ...identifyMember(id, ownLogs, names, options, unattributed),
+      processes,
+      raft,
+      server,
+    };
   });
   // Some etcd lines identify a peer only by its host.
-  const isMember = product === null ? isMemberId : () => true;
-  const [cluster = [], ...others] = clustersOf(
+  const isMember = product === null ? isHexMemberId : () => true;
+  const [cluster = [], ...others] = groupIntoClusters(
     members.filter(({ raft, server }) => raft.length + server.length > 0),
     isMember,
   );
-  const sorted = cluster.toSorted((one, other) => (one.name < other.name ? -1 : 1));
+  const sorted = cluster.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   return {
     members: sorted,
     ofOtherClusters: others
       .flat()
       .map(({ name, id }) => (sorted.some((member) => member.name === name) ? id : name)),
-    absent: absentOf(sorted, names, options.members ?? [], isMember),
-    clusterSize: product === null ? sizeOf(sorted) : largestSize(sorted),
+    absent: listMembersWithoutLog(sorted, names, options.members ?? [], isMember),
+    clusterSize:
+      product === null ? inferEtcdClusterSize(sorted) : inferHashicorpClusterSize(sorted),
     product: product ?? "etcd",
     sources: logs.map(({ report }): FileParseReport => {
-      const why = odd.get(report.file);
-      const broken = why === undefined ? [] : [`reading stopped before the end (${why})`];
-      const about = [...broken, ...report.warnings, ...(warnings.get(report.file) ?? [])];
-      return { ...report, warnings: about, isPartial: report.isPartial || why !== undefined };
+      const reason = readErrors.get(report.file);
+      const fileWarnings = [
+        ...(reason === undefined ? [] : [`reading stopped before the end (${reason})`]),
+        ...report.warnings,
+        ...warnings.filter(({ file }) => file === report.file).map(({ message }) => message),
+      ];
+      return {
+        ...report,
+        warnings: fileWarnings,
+        isPartial: report.isPartial || reason !== undefined,
+      };
     }),
   };
 }
 
-/** No cluster has nearly as many. Members are compared with each other, so more would take too long. */
+/** Bounds the cost of comparing members pairwise. Real clusters are far smaller. */
 const maxMembers = 200;
 
 /** Returns the ids of the members with the most lines, in the order of their first lines. */
-function largestOf(memberLogs: readonly MemberLog[]): ReadonlySet<string> {
+function selectLargestMembers(memberLogs: readonly MemberLogRecords[]): ReadonlySet<string> {
   const counts = new Map<string, number>();
   for (const { id, records } of memberLogs) counts.set(id, (counts.get(id) ?? 0) + records.length);
   const ids = [...counts.keys()];
   if (ids.length <= maxMembers) return new Set(ids);
   const largest = new Set(
-    ids
-      .toSorted((one, other) => (counts.get(other) ?? 0) - (counts.get(one) ?? 0))
-      .slice(0, maxMembers),
+    sortByCount(counts)
+      .slice(0, maxMembers)
+      .map(([id]) => id),
   );
   return new Set(ids.filter((id) => largest.has(id)));
 }
 
-const listedIn = (records: readonly LogRecord[]): readonly MemberAlias[] =>
+const listLoggedAliases = (records: readonly LogRecord[]): readonly MemberAlias[] =>
   records.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : []));
 
-type Identity = Pick<MemberHistory, "name" | "id" | "version" | "versionFrom" | "settings">;
+type MemberIdentity = Pick<MemberHistory, "name" | "id" | "version" | "versionFrom" | "settings">;
 
-function identityOf(
+function identifyMember(
   id: string,
-  memberLogs: readonly MemberLog[],
+  memberLogs: readonly MemberLogRecords[],
   names: ReadonlyMap<string, string>,
-  { version: given }: ReadOptions,
-  orphans: readonly LogRecord[],
-): Identity {
-  const records = memberLogs.flatMap((share) => share.records);
-  const own = detectVersion(records);
+  { version: assumedVersion }: LogReadOptions,
+  unattributed: readonly LogRecord[],
+): MemberIdentity {
+  const records = memberLogs.flatMap((log) => log.records);
+  const fromMember = detectEtcdVersion(records);
   const files = new Set(memberLogs.map(({ file }) => file));
-  const ofFile = orphans.filter(({ place }) => files.has(place.file));
-  const above = detectVersion(ofFile);
-  const { version, from } = own.from !== "line" && above.from === "line" ? above : own;
-  const isGiven = from !== "line" && given !== undefined;
+  const fileRecords = unattributed.filter(({ place }) => files.has(place.file));
+  const fromFile = detectEtcdVersion(fileRecords);
+  const { version, from } =
+    fromMember.from !== "line" && fromFile.from === "line" ? fromFile : fromMember;
+  const isAssumed = from !== "line" && assumedVersion !== undefined;
   return {
     name: names.get(id) ?? id,
     id,
-    version: isGiven ? given : version,
-    versionFrom: isGiven ? "option" : from,
-    settings: detectSettings([...ofFile, ...records]),
+    version: isAssumed ? assumedVersion : version,
+    versionFrom: isAssumed ? "option" : from,
+    settings: detectEtcdSettings([...fileRecords, ...records]),
   };
 }
 
 /**
- * Members that name each other, or the same peers, belong to one cluster; the cluster with the most lines
- * comes first. A member whose lines name no other belongs to any.
+ * Groups members into clusters, starting with the cluster that has the most Raft lines. Members
+ * belong together if they mention each other or a common peer. A member that mentions no peer joins
+ * the first cluster.
  */
-function clustersOf(
+function groupIntoClusters(
   members: readonly MemberHistory[],
-  isMember: IsMember,
+  isMember: MemberIdPredicate,
 ): readonly (readonly MemberHistory[])[] {
   const clusters: { ids: ReadonlySet<string>; members: readonly MemberHistory[] }[] = [];
-  const silent = members.filter((member) => namedBy(member, isMember).size < 2);
-  for (const member of members.filter((one) => !silent.includes(one))) {
-    let joined = { ids: namedBy(member, isMember), members: [member] as readonly MemberHistory[] };
-    for (const known of clusters.filter(({ ids }) => [...ids].some((id) => joined.ids.has(id)))) {
-      clusters.splice(clusters.indexOf(known), 1);
-      const ids = new Set([...known.ids, ...joined.ids]);
-      joined = { ids, members: [...known.members, ...joined.members] };
+  const withoutPeers = members.filter((member) => listMentionedIds(member, isMember).size < 2);
+  for (const member of members.filter((candidate) => !withoutPeers.includes(candidate))) {
+    let merged = {
+      ids: listMentionedIds(member, isMember),
+      members: [member] as readonly MemberHistory[],
+    };
+    for (const overlapping of clusters.filter(({ ids }) =>
+      [...ids].some((id) => merged.ids.has(id)),
+    )) {
+      clusters.splice(clusters.indexOf(overlapping), 1);
+      const ids = new Set([...overlapping.ids, ...merged.ids]);
+      merged = { ids, members: [...overlapping.members, ...merged.members] };
     }
-    clusters.push(joined);
+    clusters.push(merged);
   }
-  const linesOf = (all: readonly MemberHistory[]): number =>
-    all.reduce((sum, { raft }) => sum + raft.length, 0);
+  const countRaftLines = (group: readonly MemberHistory[]): number =>
+    sumBy(group, ({ raft }) => raft.length);
   // Two groups are separate clusters only if each has its own leader.
   const hasLeader = ({ raft }: MemberHistory): boolean =>
     raft.some(({ parsed }) => /^(?:elected|changed)Leader/.test(parsed.kind));
-  const parts = clusters.filter(
+  const fragments = clusters.filter(
     (cluster) =>
-      cluster.ids.size < 3 && sizeOf(cluster.members) === null && !cluster.members.some(hasLeader),
+      cluster.ids.size < 3 &&
+      inferEtcdClusterSize(cluster.members) === null &&
+      !cluster.members.some(hasLeader),
   );
   const [largest = [], ...others] = clusters
-    .filter((cluster) => !parts.includes(cluster))
+    .filter((cluster) => !fragments.includes(cluster))
     .map((cluster) => cluster.members)
-    .toSorted((one, other) => linesOf(other) - linesOf(one));
-  return [[...largest, ...parts.flatMap((part) => part.members), ...silent], ...others];
+    .toSorted((a, b) => countRaftLines(b) - countRaftLines(a));
+  return [
+    [...largest, ...fragments.flatMap((fragment) => fragment.members), ...withoutPeers],
+    ...others,
+  ];
 }
 
-type IsMember = (peer: string) => boolean;
+type MemberIdPredicate = (peer: string) => boolean;
 
-/** Returns the ids in a member's lines, its own included. */
-function namedBy({ id, raft, server }: MemberHistory, isMember: IsMember): ReadonlySet<string> {
-  const named = new Set([id]);
+/** Returns the member ids that a member's log mentions, including its own. */
+function listMentionedIds(
+  { id, raft, server }: MemberHistory,
+  isMember: MemberIdPredicate,
+): ReadonlySet<string> {
+  const mentioned = new Set([id]);
   for (const { parsed } of raft) {
     const fields = parsed.fields as Readonly<Record<string, unknown>>;
     for (const key of ["from", "to", "lead", "vote"]) {
-      const other = fields[key];
-      if (typeof other === "string" && other !== "0") named.add(other);
+      const peer = fields[key];
+      if (typeof peer === "string" && peer !== "0") mentioned.add(peer);
     }
   }
   for (const { event } of server)
-    if ("peer" in event && event.peer !== null && isMember(event.peer)) named.add(event.peer);
-  return named;
+    if ("peer" in event && event.peer !== null && isMember(event.peer)) mentioned.add(event.peer);
+  return mentioned;
 }
 
-/** Returns members that lines name but that have no lines. */
-function absentOf(
+/** Returns the members that the logs or the user mention, but whose own log is missing. */
+function listMembersWithoutLog(
   members: readonly MemberHistory[],
   names: ReadonlyMap<string, string>,
-  given: readonly MemberAlias[],
-  isMember: IsMember,
+  userAliases: readonly MemberAlias[],
+  isMember: MemberIdPredicate,
 ): readonly MemberWithoutLog[] {
   const present = new Set(members.map(({ id }) => id));
-  const told = members.flatMap((member) => [...namedBy(member, isMember)]);
-  const named = new Set([...given.map(({ id }) => id), ...told]);
-  return [...named]
+  const loggedIds = members.flatMap((member) => [...listMentionedIds(member, isMember)]);
+  const mentioned = new Set([...userAliases.map(({ id }) => id), ...loggedIds]);
+  return [...mentioned]
     .filter((id) => !present.has(id))
     .toSorted()
     .map((id) => ({ id, name: names.get(id) ?? null }));
@@ -338,17 +379,17 @@ function absentOf(
  * Infers the cluster size from the last configuration, the vote requests or the quorum, in that
  * order.
  */
-function sizeOf(members: readonly MemberHistory[]): number | null {
+function inferEtcdClusterSize(members: readonly MemberHistory[]): number | null {
   let configured = 0;
-  let growing = 0;
+  let pending = 0;
   let quorum = 0;
   for (const { parsed } of members.flatMap(({ raft }) => raft)) {
-    // At a start, members are added one after another, and the log may end before the last one.
+    // During start-up, members are added one at a time, and the log may end before the last one.
     if (parsed.kind === "switchedConfiguration" || parsed.kind === "otherConfiguration") {
-      growing = parsed.fields.voters.filter((id) => id !== "0").length;
-    } else if (growing > 0 && parsed.kind !== "becameFollower") {
-      configured = growing;
-      growing = 0;
+      pending = parsed.fields.voters.filter((id) => id !== "0").length;
+    } else if (pending > 0 && parsed.kind !== "becameFollower") {
+      configured = pending;
+      pending = 0;
     }
     if (parsed.kind === "newRaft") {
       const peers = parsed.fields.peers.filter((id) => id !== "");
@@ -358,17 +399,17 @@ function sizeOf(members: readonly MemberHistory[]): number | null {
       quorum = Math.max(quorum, parsed.fields.quorum);
   }
   // A restarted member replays its changes, so a later line may extend the last complete configuration.
-  if (configured > 0) return growing > 1 ? growing : configured;
-  const asked = Math.max(0, ...members.map(votersAsked));
-  if (asked > 0) return asked;
+  if (configured > 0) return pending > 1 ? pending : configured;
+  const campaignVoters = Math.max(0, ...members.map(countCampaignVoters));
+  if (campaignVoters > 0) return campaignVoters;
   return quorum > 0 ? quorum * 2 - 1 : null;
 }
 
 /**
- * With autopilot a member that is away is removed and added again, so a configuration may lack some. Only
- * leaders log it.
+ * Infers the size of a hashicorp/raft cluster as the largest size logged. A single configuration
+ * may be incomplete, because autopilot temporarily removes unreachable servers.
  */
-function largestSize(members: readonly MemberHistory[]): number | null {
+function inferHashicorpClusterSize(members: readonly MemberHistory[]): number | null {
   const sizes = members.flatMap(({ raft }) =>
     raft.map(({ parsed }) => {
       if (parsed.kind === "newRaft") return parsed.fields.peers.length;
@@ -378,26 +419,27 @@ function largestSize(members: readonly MemberHistory[]): number | null {
         : 0;
     }),
   );
-  return sizes.reduce((most, size) => Math.max(most, size), 0) || null;
+  return sizes.reduce((max, size) => Math.max(max, size), 0) || null;
 }
 
 /** Counts the voters in the last fully logged campaign, or returns 0 if there is none. */
-function votersAsked({ raft }: MemberHistory): number {
+function countCampaignVoters({ raft }: MemberHistory): number {
   let size = 0;
-  let asked = new Set<string>();
+  let voters = new Set<string>();
   let hasOwnVote = false;
   for (const { parsed } of raft) {
     if (parsed.kind === "sentVoteRequest") {
-      if (asked.size > 0) asked.add(parsed.fields.to);
+      if (voters.size > 0) voters.add(parsed.fields.to);
     } else if (parsed.kind === "receivedVote" && parsed.fields.from === parsed.fields.node) {
       hasOwnVote = true;
-      asked.add(parsed.fields.node);
+      voters.add(parsed.fields.node);
     } else {
-      // A candidate that wins by its own vote and asks nobody is alone.
-      const isAlone = hasOwnVote && asked.size === 1 && parsed.kind === "becameLeader";
-      if (asked.size > 1 || isAlone) size = asked.size;
-      const begins = parsed.kind === "becameCandidate" || parsed.kind === "becamePreCandidate";
-      asked = new Set(begins ? [parsed.fields.node] : []);
+      // A candidate that wins without requesting any votes is the only voter.
+      const isAlone = hasOwnVote && voters.size === 1 && parsed.kind === "becameLeader";
+      if (voters.size > 1 || isAlone) size = voters.size;
+      const startsCampaign =
+        parsed.kind === "becameCandidate" || parsed.kind === "becamePreCandidate";
+      voters = new Set(startsCampaign ? [parsed.fields.node] : []);
       hasOwnVote = false;
     }
   }

@@ -1,80 +1,87 @@
-/** etcd's version and settings, from a member's lines or from their wording. */
+/** Detects a member's etcd version and settings from its log, and maps them to a model variant. */
 
 import type { LoggedSettings, MemberHistory } from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
 
-export interface DetectedVersion {
+interface DetectedVersion {
   readonly version: string | null;
   readonly from: "line" | "wording" | null;
 }
 
 /** Detects the version. The last logged one wins, because the member may have been upgraded. */
-export function detectVersion(records: readonly LogRecord[]): DetectedVersion {
-  let parsed: string | null = null;
+export function detectEtcdVersion(records: readonly LogRecord[]): DetectedVersion {
+  let logged: string | null = null;
   for (const { event } of records) {
-    if (event?.kind === "version" && event.version !== "") parsed = event.version;
+    if (event?.kind === "version" && event.version !== "") logged = event.version;
   }
-  if (parsed !== null) return { version: parsed, from: "line" };
+  if (logged !== null) return { version: logged, from: "line" };
   if (records.some(({ hashicorp }) => hashicorp !== null)) return { version: null, from: null };
-  const family = familyOf(records);
+  const family = inferVersionRange(records);
   return { version: family, from: family === null ? null : "wording" };
 }
 
 /** Infers a version range from the wording of the lines. */
-function familyOf(records: readonly LogRecord[]): string | null {
+function inferVersionRange(records: readonly LogRecord[]): string | null {
   if (records.some(({ parsed }) => parsed?.wordings.length === 0)) return "2.x-3.0";
-  const form = records.find((record) => record.family !== null)?.family;
-  if (form != null) return form;
+  const fromCaller = records.find((record) => record.family !== null)?.family;
+  if (fromCaller != null) return fromCaller;
   const has = (test: (record: LogRecord) => boolean): boolean => records.some(test);
   if (has(({ parsed }) => parsed?.kind === "forgotLeader")) return "3.6";
-  const isNew = has(
+  const isAtLeast34 = has(
     ({ parsed }) =>
       parsed?.kind === "switchedConfiguration" ||
       (parsed?.kind === "tally" && !parsed.wordings.includes("3.1")),
   );
-  if (isNew) return "3.4-3.6";
-  if (has(namesFalseLead)) return "3.1-3.2";
+  if (isAtLeast34) return "3.4-3.6";
+  if (has(reportsFalseLeader)) return "3.1-3.2";
   if (has(({ parsed }) => parsed?.kind === "tally" && !parsed.wordings.includes("3.4")))
     return "3.1-3.3";
   return null;
 }
 
-/** Before 3.3 raft.node names the sender of any message except a vote request as the leader. */
-const namesFalseLead = ({ parsed }: LogRecord): boolean =>
+/**
+ * Tests for a direct change of leader from the member itself to another, which implies a version
+ * before 3.3. Those versions took the sender of any higher-term message except a vote request for
+ * the leader.
+ */
+const reportsFalseLeader = ({ parsed }: LogRecord): boolean =>
   parsed?.kind === "changedLeader" && parsed.fields.from === parsed.fields.node;
 
 /** Detects settings from logged options. A pre-vote request implies that PreVote is on. */
-export function detectSettings(records: readonly LogRecord[]): LoggedSettings {
-  let found: LoggedSettings = {
+export function detectEtcdSettings(records: readonly LogRecord[]): LoggedSettings {
+  let settings: LoggedSettings = {
     heartbeatMs: null,
     electionMs: null,
     preVote: null,
     tickAdvance: null,
   };
   for (const { event, parsed } of records) {
-    if (event?.kind === "setting") found = merged(found, event.settings);
-    if (event?.kind === "tickAdvance") found = { ...found, tickAdvance: !event.skipped };
-    if (parsed?.kind === "becamePreCandidate") found = { ...found, preVote: true };
+    if (event?.kind === "setting") settings = mergeSettings(settings, event.settings);
+    if (event?.kind === "tickAdvance") settings = { ...settings, tickAdvance: !event.skipped };
+    if (parsed?.kind === "becamePreCandidate") settings = { ...settings, preVote: true };
   }
-  return found;
+  return settings;
 }
 
-const merged = (before: LoggedSettings, given: Partial<LoggedSettings>): LoggedSettings => ({
-  heartbeatMs: allowed(given.heartbeatMs) ?? before.heartbeatMs,
-  electionMs: allowed(given.electionMs) ?? before.electionMs,
-  preVote: given.preVote ?? before.preVote,
-  tickAdvance: given.tickAdvance ?? before.tickAdvance,
+const mergeSettings = (
+  current: LoggedSettings,
+  update: Partial<LoggedSettings>,
+): LoggedSettings => ({
+  heartbeatMs: validDurationOrNull(update.heartbeatMs) ?? current.heartbeatMs,
+  electionMs: validDurationOrNull(update.electionMs) ?? current.electionMs,
+  preVote: update.preVote ?? current.preVote,
+  tickAdvance: update.tickAdvance ?? current.tickAdvance,
 });
 
-/** etcd refuses to start with a longer timeout (embed/config.go, `maxElectionMs`), or with none. */
-const electionMsMax = 50_000;
+/** The longest election timeout that etcd accepts (embed/config.go, `maxElectionMs`). */
+const maxElectionMs = 50_000;
 
-const allowed = (ms: number | null | undefined): number | null =>
-  ms != null && ms >= 1 && ms <= electionMsMax ? ms : null;
+const validDurationOrNull = (ms: number | null | undefined): number | null =>
+  ms != null && ms >= 1 && ms <= maxElectionMs ? ms : null;
 
 /**
- * Returns the ticks that leases had left, as voters log them; none has more than the election
- * timeout.
+ * Returns the remaining lease ticks that voters logged when they ignored a vote request. Each is a
+ * lower bound on the election timeout. Values that no valid configuration allows are dropped.
  */
 export const listRemainingLeaseTicks = (
   members: readonly Pick<MemberHistory, "raft">[],
@@ -85,19 +92,22 @@ export const listRemainingLeaseTicks = (
         parsed.kind === "leaseNotExpired" ? [parsed.fields.remaining] : [],
       ),
     )
-    .filter((ticks) => ticks <= electionMsMax);
+    .filter((ticks) => ticks <= maxElectionMs);
 
-/** Converts a version to a number, such as 310 for 3.10. Returns null if it is unknown. */
+/**
+ * Converts a version to major * 100 + minor, such as 310 for 3.10.2. Returns null if it is unknown.
+ */
 export function toComparableVersion(version: string | null): number | null {
-  const found = /^v?(\d+)\.(\d+)/.exec(version ?? "");
-  return found === null ? null : Number(found[1]) * 100 + Number(found[2]);
+  const match = /^v?(\d+)\.(\d+)/.exec(version ?? "");
+  return match === null ? null : Number(match[1]) * 100 + Number(match[2]);
 }
 
 /**
- * Returns the variant for a version and its settings, or null. Unknown settings take their
- * defaults, and a range such as "3.4-3.6" counts as its first version.
+ * Returns the name of the model variant for an etcd version and its settings, or null if the
+ * version is unknown. Unknown settings take their defaults, and a range such as "3.4-3.6" counts as
+ * its first version.
  */
-export function variantNameForVersion(
+export function selectVariantForEtcdVersion(
   version: string | null,
   { preVote, tickAdvance }: Pick<LoggedSettings, "preVote" | "tickAdvance">,
 ): string | null {
