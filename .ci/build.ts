@@ -21,7 +21,7 @@ import type { Metafile } from "esbuild";
 
 import { hashSourceFiles } from "../checker/sweep/store.ts";
 import { schemasByFormat } from "../traces/schema/read.ts";
-import { renderFileDropPage, writeBundles } from "../traces/viewer/page.tsx";
+import { renderFileDropPage, writeViewerBundles } from "../traces/viewer/page.tsx";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = join(root, "dist");
@@ -104,7 +104,7 @@ function writeLicences({ inputs }: Metafile): void {
 export async function buildPackage(): Promise<void> {
   if (existsSync(dist)) rmSync(dist, { recursive: true });
   writeLicences(await bundleEntryPoints(dist));
-  await writeBundles(dist);
+  await writeViewerBundles(dist);
   writeFileSync(join(dist, "quorate.html"), await renderFileDropPage(readSampleLog()));
   // `quorate incident` reads this log.
   writeFileSync(join(dist, readSampleLog().name), readSampleLog().text);

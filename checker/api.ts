@@ -11,17 +11,17 @@ import { builtInScenarios as namedScenarios } from "../model/cluster/scenarios.t
 import type { Explanation } from "../traces/schema/explanation.ts";
 import type {
   SearchStatistics,
-  Odds,
+  RecoveryTimeOdds,
   PropertyResult,
   Trace,
-  Validation,
+  LogValidationReport,
   VariantFile,
-  CheckSummary,
+  CheckConfigurationSummary,
 } from "../traces/schema/documents.ts";
 import type { InitialStateOptions, ModelOptions } from "../traces/schema/options.ts";
 import {
   oddsOptionSchemas,
-  limitOptionSchemas,
+  searchLimitOptionSchemas,
   modelOptionSchemas,
   nameOrDocumentSchema,
 } from "../traces/schema/options.ts";
@@ -58,16 +58,16 @@ import { unwrap, UsageError } from "./usage-error.ts";
 export type { FaultBudgets, SearchConfig } from "../model/cluster/config.ts";
 export type { Explanation } from "../traces/schema/explanation.ts";
 export type {
-  CheckSummary,
+  CheckConfigurationSummary,
   SearchStatistics,
-  Odds,
+  RecoveryTimeOdds,
   PropertyResult,
   ScenarioFile,
 } from "../traces/schema/documents.ts";
 export type {
   Trace,
   TraceStep,
-  Validation,
+  LogValidationReport,
   VariantFile,
   Verdict,
 } from "../traces/schema/documents.ts";
@@ -142,7 +142,7 @@ export interface CheckOptions extends SearchOptions {
 
 export interface CheckResult {
   /** The assumptions and bounds of each model that was checked. A verdict is valid only within them. */
-  readonly checks: readonly CheckSummary[];
+  readonly checks: readonly CheckConfigurationSummary[];
   /** The verdicts, in the order in which the searches ran. A safety property has one per check. */
   readonly results: readonly PropertyResult[];
   /** By property name: its counterexample, or an execution that attains its worst case. */
@@ -156,12 +156,12 @@ const validateModelConfig = createOptionsValidator(
   {
     variant: nameOrDocumentSchema,
     ...modelOptionSchemas,
-    maxEntries: limitOptionSchemas.maxStates,
+    maxEntries: searchLimitOptionSchemas.maxStates,
   },
   ["variant"],
 );
 const validateCheckOptions = createOptionsValidator("options", {
-  ...limitOptionSchemas,
+  ...searchLimitOptionSchemas,
   properties: { type: "array", minItems: 1, description: "an array of one or more properties" },
   signal: { type: "object", required: ["aborted"], description: "an AbortSignal" },
   onProgress: {},
@@ -189,7 +189,7 @@ export async function check(config: ModelConfig, options: CheckOptions = {}): Pr
   const { properties: selected = [], ...search } = validateCheckOptions(options);
   const requests = planCheck(toVariant(variant), model, await loadProperties(selected));
   const context = startSearchClock(createContext(search));
-  const checks: CheckSummary[] = [];
+  const checks: CheckConfigurationSummary[] = [];
   const results: PropertyResult[] = [];
   const explorations: SearchStatistics[] = [];
   const traces: Record<string, Trace> = {};
@@ -247,8 +247,8 @@ const validateOddsConfig = createOptionsValidator(
   {
     variant: nameOrDocumentSchema,
     ...oddsOptionSchemas,
-    atLeastSeconds: { type: "array", items: limitOptionSchemas.maxSeconds },
-    maxStates: limitOptionSchemas.maxStates,
+    atLeastSeconds: { type: "array", items: searchLimitOptionSchemas.maxSeconds },
+    maxStates: searchLimitOptionSchemas.maxStates,
   },
   ["variant"],
 );
@@ -264,7 +264,7 @@ const validateOddsConfig = createOptionsValidator(
  * const { meanTicks, p99Ticks, tickMs } = odds({ variant: "etcd-3.4+prevote" });
  * ```
  */
-export function odds(config: OddsConfig): Odds {
+export function odds(config: OddsConfig): RecoveryTimeOdds {
   const { variant, atLeastSeconds, maxStates, ...model } = validateOddsConfig(config);
   return computeOdds(resolveModel(toVariant(variant), model), {
     atLeast: atLeastSeconds,
@@ -372,7 +372,7 @@ export interface ValidateOptions {
 const validateValidationOptions = createOptionsValidator("options", {
   variant: stringSchema,
   electionTick: modelOptionSchemas.electionTick,
-  maxSeconds: limitOptionSchemas.maxSeconds,
+  maxSeconds: searchLimitOptionSchemas.maxSeconds,
 });
 
 /**
@@ -385,13 +385,13 @@ const validateValidationOptions = createOptionsValidator("options", {
  * @example
  * ```ts
  * const { validation } = validate(await parseLogs(["logs/"]), { variant: "etcd-3.4" });
- * console.log(validation.verdict, validation.firstUnexplained);
+ * console.log(validation.verdict, validation.firstImpossibleLine);
  * ```
  */
 export function validate(
   history: History,
   options: ValidateOptions = {},
-): { readonly validation: Validation } {
+): { readonly validation: LogValidationReport } {
   requireHistory(history);
   const { variant = "auto", maxSeconds = 10, ...settings } = validateValidationOptions(options);
   const endMs = Date.now() + maxSeconds * 1000;
@@ -445,7 +445,7 @@ export type ReplayResult =
   /** `states` holds the initial state and the state after each step. */
   | { readonly ok: true; readonly states: readonly StateView[] }
   /** `step` is the index of the first step that differs from the model, or -1 if no single step is at fault. */
-  | { readonly ok: false; readonly step: number; readonly why: string };
+  | { readonly ok: false; readonly step: number; readonly error: string };
 
 /**
  * Re-executes a trace in the model, like `quorate replay`. Every state, message and log line must

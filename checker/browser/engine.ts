@@ -1,7 +1,7 @@
 /** The entry point of the web worker that runs the model inside an HTML report. */
 
 import { listNextSteps } from "./live.ts";
-import type { NextStepsRequest } from "../../traces/viewer/live-panel.tsx";
+import type { NextStepsRequest } from "../../traces/viewer/exploration-panel.tsx";
 
 addEventListener("message", ({ data }: MessageEvent<NextStepsRequest>) =>
   postMessage(listNextSteps(data)),

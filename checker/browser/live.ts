@@ -3,9 +3,12 @@
 import { createUniformBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { Trace, TraceStep } from "../../traces/schema/documents.ts";
 import { recordStep } from "../../traces/trace/record.ts";
-import { replaySteps } from "../../traces/trace/replay.ts";
+import { replayTraceSteps } from "../../traces/trace/replay.ts";
 import type { MachineState, MachineStep } from "../../traces/trace/record.ts";
-import type { NextStepsRequest, NextStepsResponse } from "../../traces/viewer/live-panel.tsx";
+import type {
+  NextStepsRequest,
+  NextStepsResponse,
+} from "../../traces/viewer/exploration-panel.tsx";
 import { createClusterForTrace, createStateMachine } from "../check/concretize.ts";
 import type { TraceSetup } from "../check/concretize.ts";
 
@@ -45,8 +48,8 @@ function replayPrefix(
 ): MachineState {
   const prefix: Trace = { ...trace, kind: "walk", steps: trace.steps.slice(0, after) };
   const machine = createStateMachine(createClusterForTrace(trace));
-  const replayed = replaySteps(prefix, machine);
-  if (!replayed.ok) throw new Error(replayed.why);
+  const replayed = replayTraceSteps(prefix, machine);
+  if (!replayed.ok) throw new Error(replayed.error);
   return replayed.states.at(-1) ?? machine.initial;
 }
 

@@ -1,9 +1,9 @@
 /** A row of a comparison: safety, exact worst cases, liveness and odds of one setup. */
 
 import type {
-  ComparisonRow,
+  VariantComparisonRow,
   SearchStatistics,
-  Odds,
+  RecoveryTimeOdds,
   CheckReport,
   PropertyResult,
   Verdict,
@@ -36,7 +36,7 @@ export async function computeComparisonRow(
   setup: ModelSetup,
   run: SearchContext,
   write: TraceWriter | null = null,
-): Promise<ComparisonRow> {
+): Promise<VariantComparisonRow> {
   return await withModuleSafeguards(setup, startSearchClock(run), async (model, all) => {
     const row = await computeProgressRow(model, allocateTimeShare(2, all), write);
     return withSafetyVerdict(row, await evaluateProperties(model, safetyAsked, all, write));
@@ -50,7 +50,7 @@ export async function computeProgressRow(
   setup: ModelSetup,
   run: SearchContext,
   write: TraceWriter | null = null,
-): Promise<ComparisonRow> {
+): Promise<VariantComparisonRow> {
   const { scenario, variant, searchConfig } = setup;
   const note = (phase: string): void => run.progress.note(`${variant.name}: ${phase}`);
   const analyses = await runProgressAnalyses(
@@ -72,7 +72,7 @@ export async function computeProgressRow(
       ?.verdict ?? "unknown";
   const seconds = (ticks: number | null) =>
     ticks === null ? null : (ticks * scenario.tickMs) / 1000;
-  const row: ComparisonRow = {
+  const row: VariantComparisonRow = {
     variant: variant.name,
     safety: "unknown",
     rounds: worst("ElectionRounds"),
@@ -84,7 +84,7 @@ export async function computeProgressRow(
     stableLeaderReachable: liveness("StableLeaderReachable"),
     meanSeconds: seconds(odds.meanTicks),
     p99Seconds: seconds(odds.p99Ticks),
-    atLeast13s: odds.atLeast?.[0]?.probability ?? null,
+    probabilityAtLeast13s: odds.atLeast?.[0]?.probability ?? null,
     states: 0,
     transitions: 0,
     depth: 0,
@@ -114,9 +114,9 @@ export async function computeProgressRow(
 
 /** Adds the result of the safety search to a row. */
 export const withSafetyVerdict = (
-  row: ComparisonRow,
+  row: VariantComparisonRow,
   { results, explorations }: Findings,
-): ComparisonRow => ({
+): VariantComparisonRow => ({
   ...withSearches(row, explorations),
   safety: verdictOf(results),
   traces: { ...tracesOf(results), ...row.traces },
@@ -124,16 +124,16 @@ export const withSafetyVerdict = (
 
 type Findings = Pick<CheckReport, "results" | "explorations">;
 
-const tracesOf = (results: Findings["results"]): ComparisonRow["traces"] =>
+const tracesOf = (results: Findings["results"]): VariantComparisonRow["traces"] =>
   Object.fromEntries(
     results.flatMap(({ property, trace }) => (trace === undefined ? [] : [[property, trace]])),
   );
 
 /** Adds the state and transition counts of further searches to a row. */
 const withSearches = (
-  row: ComparisonRow,
+  row: VariantComparisonRow,
   searches: readonly Pick<SearchStatistics, "states" | "transitions" | "depth">[],
-): ComparisonRow => ({
+): VariantComparisonRow => ({
   ...row,
   states: searches.reduce((sum, { states }) => sum + states, row.states),
   transitions: searches.reduce((sum, { transitions }) => sum + transitions, row.transitions),
@@ -141,13 +141,13 @@ const withSearches = (
 });
 
 /** A table cannot qualify its figures, so it shows only exact odds. */
-function computeExactOdds(setup: ModelSetup): Odds | null {
+function computeExactOdds(setup: ModelSetup): RecoveryTimeOdds | null {
   if (listUnscheduledFaults(setup.scenario).length > 0) return null;
   const odds = computeOdds(setup);
   return areOddsExact(odds) ? odds : null;
 }
 
-const noOdds: Pick<Odds, "meanTicks" | "p99Ticks" | "atLeast"> = {
+const noOdds: Pick<RecoveryTimeOdds, "meanTicks" | "p99Ticks" | "atLeast"> = {
   meanTicks: null,
   p99Ticks: null,
 };

@@ -3,7 +3,7 @@
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { stepNodeUnfrozen } from "../../model/raft/step.ts";
 import type {
-  Assumptions,
+  CheckAssumptions,
   PropertyResult,
   SearchStatistics,
 } from "../../traces/schema/documents.ts";
@@ -143,7 +143,7 @@ function decide(
   };
 }
 
-function describeCoverage(setup: ModelSetup, maxEntries: number): Partial<Assumptions> {
+function describeCoverage(setup: ModelSetup, maxEntries: number): Partial<CheckAssumptions> {
   return {
     scenario: "bootstrap: empty logs, searched one term at a time",
     network: "asynchronous: any delay, loss, duplication and reordering",

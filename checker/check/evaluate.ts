@@ -288,7 +288,7 @@ function recordCounterexample(
   const machine = createStateMachine(cluster);
   const about = { property: property.name, reason: substituteMemberNames(reason, machine.members) };
   const trace = recordTrace({ ...setup, kind: "counterexample", ...about }, machine, path);
-  return isUserProperty(property) ? { ...trace, propertyFrom: basename(property.from) } : trace;
+  return isUserProperty(property) ? { ...trace, propertyFile: basename(property.from) } : trace;
 }
 
 function resultOf(

@@ -8,7 +8,7 @@ import {
 } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import { lastIndex } from "../../model/raft/log.ts";
-import type { Odds } from "../../traces/schema/documents.ts";
+import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import {
   computeTailProbability,
   probabilityTolerance,
@@ -41,7 +41,10 @@ export interface OddsOptions {
 export const incidentDurationSeconds = 13;
 
 /** Tests whether every figure is exact, up to rounding. */
-export const areOddsExact = ({ approximations = [], truncatedProbability }: Odds): boolean =>
+export const areOddsExact = ({
+  approximations = [],
+  truncatedProbability,
+}: RecoveryTimeOdds): boolean =>
   approximations.length === 0 && truncatedProbability <= probabilityTolerance;
 
 /** Names the faults and operator actions that a scenario allows at any time, without a probability. */
@@ -73,7 +76,7 @@ export function assertOddsApply({ scenario }: ModelSetup): void {
  * (analysis/progress.ts) counts how often the slowest clock advanced before the election. That is one less,
  * unless the last member to tick in its round is elected by that tick.
  */
-export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): Odds {
+export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): RecoveryTimeOdds {
   const { variant, scenario } = setup;
   const { electionTick, tickMs, members, term } = scenario;
   const { atLeast: seconds = [incidentDurationSeconds] } = options;

@@ -4,7 +4,7 @@ import { edgeLabelBits, decodeStepDownSender } from "../../model/cluster/edge-la
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
-import { replaySteps } from "../../traces/trace/replay.ts";
+import { replayTraceSteps } from "../../traces/trace/replay.ts";
 import type { MachineState } from "../../traces/trace/record.ts";
 import type { StepReplayResult } from "../../traces/trace/replay.ts";
 import {
@@ -51,28 +51,28 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): St
     !isJsonEqual(known.rules, trace.rules)
   ) {
     const why = `its rules are not those of ${trace.variant}; change its variant name, or its rules.`;
-    return { ok: false, step: -1, why };
+    return { ok: false, step: -1, error: why };
   }
   const made = createClusterForTrace(trace);
   const system =
     property !== null && isUserProperty(property)
       ? withFullStateObservation(made, trace.members)
       : made;
-  const found = replaySteps(trace, createStateMachine(system));
+  const found = replayTraceSteps(trace, createStateMachine(system));
   if (!found.ok) return found;
   // A walk claims only to be an execution.
   if (trace.kind === "walk") return found;
   const name = trace.property;
   if (trace.kind !== "counterexample") {
     const why = findUnsupportedClaim(trace, system, found.states);
-    return why === null ? found : { ok: false, step: -1, why: `every step replays, but ${why}.` };
+    return why === null ? found : { ok: false, step: -1, error: `every step replays, but ${why}.` };
   }
   if (property === null) {
-    if (trace.propertyFrom !== undefined && findProgressProperty(name) === null) return found;
+    if (trace.propertyFile !== undefined && findProgressProperty(name) === null) return found;
     return {
       ok: false,
       step: -1,
-      why: `it claims to violate "${name}", which is not a known property. List them: quorate list properties`,
+      error: `it claims to violate "${name}", which is not a known property. List them: quorate list properties`,
     };
   }
   const { states } = found;
@@ -83,7 +83,7 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): St
   const refused = (why: string): StepReplayResult => ({
     ok: false,
     step: Math.max(-1, first - 1),
-    why,
+    error: why,
   });
   if (first === -1) return refused(`every step replays, but none violates ${name}.`);
   const { violatedAt = trace.steps.length - 1 } = trace;

@@ -7,7 +7,7 @@ import { resourceLimits } from "node:worker_threads";
 import type { ResourceLimits } from "node:worker_threads";
 
 import type { Trace, Verdict } from "../../traces/schema/documents.ts";
-import { traceFileName, writeDocument } from "../../traces/schema/write.ts";
+import { formatTraceFileName, writeDocument } from "../../traces/schema/write.ts";
 import type { SearchLimits, SearchProgress } from "../explore/explore.ts";
 import { unwrap } from "../usage-error.ts";
 
@@ -228,6 +228,6 @@ export type TraceWriter = (trace: Trace, verdict?: Verdict) => string | null;
 export const createTraceWriter =
   (folder: string, below = ""): TraceWriter =>
   (trace) => {
-    unwrap(writeDocument(join(folder, below), traceFileName(trace), trace));
-    return join(below, traceFileName(trace));
+    unwrap(writeDocument(join(folder, below), formatTraceFileName(trace), trace));
+    return join(below, formatTraceFileName(trace));
   };

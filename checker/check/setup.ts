@@ -31,9 +31,9 @@ import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { ScenarioFile, VariantFile } from "../../traces/schema/documents.ts";
 import type { InitialStateOptions, ModelOptions } from "../../traces/schema/options.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
-import { formatUnknownName } from "../../traces/util/suggest.ts";
+import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { UsageError } from "../usage-error.ts";
-import { currentVariantName } from "../../traces/schema/upgrade.ts";
+import { upgradeVariantName } from "../../traces/schema/upgrade.ts";
 import {
   isJsonFile,
   parseLink,
@@ -173,13 +173,13 @@ export function resolveVariant(name: string): RaftVariant {
   if (found !== null) return found;
   if (isCodeVariantName(name)) return loadCodeVariant(name, (base) => resolveVariant(base).rules);
   if (isJsonFile(name)) return readVariantFile(name);
-  const current = currentVariantName(name);
+  const current = upgradeVariantName(name);
   if (current !== name) {
     throw new UsageError(
       `variant "${name}" was renamed: use "${current}" (the feature is switched off)`,
     );
   }
-  const unknown = formatUnknownName(
+  const unknown = formatUnknownNameError(
     "variant",
     name,
     variantsAndMutants.map((variant) => variant.name),
@@ -193,7 +193,7 @@ function findScenario(name: string): Scenario {
   const found = builtInScenarios.find((scenario) => scenario.name === name);
   if (found !== undefined) return found;
   if (isJsonFile(name)) return readScenarioFile(name);
-  const unknown = formatUnknownName("scenario", name, scenarioNames);
+  const unknown = formatUnknownNameError("scenario", name, scenarioNames);
   throw new UsageError(`${unknown} List them: quorate list scenarios. Your own is a .json file.`);
 }
 

@@ -32,7 +32,7 @@ import {
   parseDocument,
   formatValueForError,
 } from "../../traces/schema/read.ts";
-import { formatUnknownName } from "../../traces/util/suggest.ts";
+import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { describeSystemError } from "../../traces/schema/write.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
@@ -296,7 +296,7 @@ function named<Item extends { readonly name: string }>(
   const found = items.find((item) => item.name === name);
   if (found !== undefined) return found;
   throw new UsageError(
-    `${where}: extends: ${formatUnknownName(
+    `${where}: extends: ${formatUnknownNameError(
       noun,
       name,
       items.map((item) => item.name),
@@ -363,7 +363,7 @@ export function resolveProperties(
     const current = currentPropertyName(unknown);
     if (current !== unknown)
       throw new UsageError(`property "${unknown}" was renamed: use "${current}"`);
-    const text = formatUnknownName("property", unknown, [
+    const text = formatUnknownNameError("property", unknown, [
       "safety",
       "liveness",
       ...propertyCatalog.map((property) => property.name),

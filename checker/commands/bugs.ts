@@ -8,12 +8,12 @@ import type {
   CheckReport,
   PropertyResult,
   Trace,
-  CheckSummary,
+  CheckConfigurationSummary,
 } from "../../traces/schema/documents.ts";
-import { formatUnknownName } from "../../traces/util/suggest.ts";
-import { traceFileName, writeDocument, writeFileAtomic } from "../../traces/schema/write.ts";
+import { formatUnknownNameError } from "../../traces/util/suggest.ts";
+import { formatTraceFileName, writeDocument, writeFileAtomic } from "../../traces/schema/write.ts";
 import type { KnownBugEntry } from "../../traces/viewer/page.tsx";
-import type { PageFrame } from "../../traces/viewer/page-data.ts";
+import type { ReportPageOptions } from "../../traces/viewer/page-data.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { knownBugs } from "../known-bugs/catalog.ts";
 import type { KnownBug } from "../known-bugs/known-bug.ts";
@@ -40,7 +40,7 @@ export interface BugsOptions {
 export interface KnownBugResult {
   readonly knownBug: KnownBug;
   readonly result: PropertyResult;
-  readonly summary: CheckSummary;
+  readonly summary: CheckConfigurationSummary;
   /** The worst-case ticks to a stable leader, or null if unbounded or not computed. */
   readonly ticks: number | null;
   /** The most informative trace: a lasso if there is one, or the worst case under the fix. */
@@ -81,7 +81,7 @@ function findKnownBug(name: string): KnownBug {
   const found = knownBugs.find((exhibit) => exhibit.name === name);
   if (found !== undefined) return found;
   throw new UsageError(
-    formatUnknownName(
+    formatUnknownNameError(
       "known bug",
       name,
       knownBugs.map((exhibit) => exhibit.name),
@@ -184,7 +184,7 @@ async function writeAll(
     for (const one of [pair.bug, pair.fix]) {
       const page = one === null ? null : pageOf(one);
       if (one === null || one.trace === null || page === null) continue;
-      unwrap(writeDocument(folder, traceFileName(one.trace), one.trace));
+      unwrap(writeDocument(folder, formatTraceFileName(one.trace), one.trace));
       unwrap(writeFileAtomic(folder, page, await renderTracePage(one.trace, frameOf(one, pair))));
     }
   }
@@ -193,13 +193,13 @@ async function writeAll(
   unwrap(writeFileAtomic(folder, "index.html", await renderKnownBugsPage(museum)));
   return shown.map((result) =>
     result.trace !== null && result.result.verdict === "violated"
-      ? { ...result, result: { ...result.result, trace: traceFileName(result.trace) } }
+      ? { ...result, result: { ...result.result, trace: formatTraceFileName(result.trace) } }
       : result,
   );
 }
 
 /** Returns the heading and the navigation links of a trace's report. */
-function frameOf(result: KnownBugResult, { bug, fix }: Pair): PageFrame {
+function frameOf(result: KnownBugResult, { bug, fix }: Pair): ReportPageOptions {
   const { name, title, description, fixDescription } = result.knownBug;
   const back = { text: "← All known bugs", href: `index.html#${name}` };
   if (result === fix) {

@@ -6,7 +6,7 @@ import type {
   SearchStatistics,
   CheckReport,
   PropertyResult,
-  CheckSummary,
+  CheckConfigurationSummary,
 } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
@@ -58,7 +58,7 @@ export async function compareReads(
   const variants = (names.length === 0 ? ["etcd-3.6"] : names).map(resolveVariant).flatMap(waysOf);
   const write = options.out === undefined ? null : createTraceWriter(options.out);
   const asked = resolveProperties([options.property]);
-  const checks: CheckSummary[] = [];
+  const checks: CheckConfigurationSummary[] = [];
   const results: PropertyResult[] = [];
   const explorations: SearchStatistics[] = [];
   const rows: (readonly string[])[] = [];

@@ -2,9 +2,9 @@
 
 import { maxDelayTicks, overrideSearchConfig } from "../../model/cluster/config.ts";
 import { builtInScenarios } from "../../model/cluster/scenarios.ts";
-import type { Comparison, ComparisonRow } from "../../traces/schema/documents.ts";
+import type { VariantComparison, VariantComparisonRow } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
-import type { JobResult } from "../../traces/schema/sweep.ts";
+import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { withSafetyVerdict } from "../check/comparison.ts";
 import { runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions } from "../check/search-context.ts";
@@ -95,7 +95,7 @@ function createComparisonJobs(names: readonly string[], options: CompareOptions)
 
 interface FoundRow {
   readonly job: Job;
-  readonly row: ComparisonRow;
+  readonly row: VariantComparisonRow;
   readonly elapsedMs: number;
 }
 
@@ -106,7 +106,7 @@ async function runComparison(
   jobs: readonly Job[],
   options: CompareOptions,
   out: Out,
-): Promise<Comparison> {
+): Promise<VariantComparison> {
   const { out: folder, jobs: atOnce, format } = options;
   const startMs = performance.now();
   const found: (FoundRow | undefined)[] = [];
@@ -140,7 +140,7 @@ async function runComparison(
   const times = Object.fromEntries(all.map((row, i) => [`row${i}Ms`, row.elapsedMs]));
   const rows = all.map(({ row }) => row);
   const run = { elapsedMs, ...times };
-  const comparison: Comparison = { format: "quorate-comparison", version: 2, rows, run };
+  const comparison: VariantComparison = { format: "quorate-comparison", version: 2, rows, run };
   if (format === "json") out(JSON.stringify(comparison, null, 1));
   else if (format === "md") out(groupRowsByNetwork(rows).map(markdownOf).join("\n\n"));
   else {
@@ -158,11 +158,15 @@ async function runRowJobs(
   signal: AbortSignal,
 ): Promise<void> {
   const searches = new Map(
-    jobs.flatMap((job) => partsOf(job).map((part) => [{ ...job, ask: part }, job] as const)),
+    jobs.flatMap((job) => partsOf(job).map((part) => [{ ...job, analysis: part }, job] as const)),
   );
   const known = new Map<Job, readonly Answered[]>();
   const cut: IncompleteSearch[] = [];
-  const onOutcome: Parameters<JobExecutor>[1] = (search, { answer, failed }, elapsedMs) => {
+  const onOutcome: Parameters<JobExecutor>[1] = (
+    search,
+    { result: answer, error: failed },
+    elapsedMs,
+  ) => {
     const job = searches.get(search);
     if (job === undefined || answer === null)
       throw new UsageError(
@@ -176,10 +180,10 @@ async function runRowJobs(
   function* worthwhile(): Iterable<Job> {
     for (const search of searches.keys()) {
       const before = cut.find(
-        (one) => one.search.ask === search.ask && isStricter(one.search, search),
+        (one) => one.search.analysis === search.analysis && isStricter(one.search, search),
       );
       if (before === undefined) yield search;
-      else onOutcome(search, { answer: deriveUnknownResult(before.answer, search) }, 0);
+      else onOutcome(search, { result: deriveUnknownResult(before.answer, search) }, 0);
     }
   }
   await ask(worthwhile(), onOutcome, signal);
@@ -193,7 +197,7 @@ const partsOf = ({ setup }: Job): readonly string[] =>
   setup.variant.rules.module === undefined ? ["progress", "safety"] : ["compare"];
 
 interface Answered {
-  readonly answer: JobResult;
+  readonly answer: SweepJobResult;
   readonly elapsedMs: number;
 }
 
@@ -201,10 +205,10 @@ interface Answered {
 
 interface IncompleteSearch {
   readonly search: Job;
-  readonly answer: JobResult;
+  readonly answer: SweepJobResult;
 }
 
-const isIncomplete = (answer: JobResult): boolean =>
+const isIncomplete = (answer: SweepJobResult): boolean =>
   answer.format === "quorate-report"
     ? answer.explorations.some(({ stopReason }) => isLimit(stopReason))
     : answer.format === "quorate-comparison" &&
@@ -228,10 +232,10 @@ function isStricter({ setup: strict }: Job, { setup: loose }: Job): boolean {
 }
 
 /** Derives an unknown result from an incomplete search on a stricter network. */
-function deriveUnknownResult(answer: JobResult, { setup }: Job): JobResult {
+function deriveUnknownResult(answer: SweepJobResult, { setup }: Job): SweepJobResult {
   if (answer.format === "quorate-report") return { ...answer, explorations: [] };
   if (answer.format !== "quorate-comparison") return answer;
-  const rows = answer.rows.map((row): ComparisonRow => {
+  const rows = answer.rows.map((row): VariantComparisonRow => {
     return {
       ...row,
       ...setup.searchConfig,

@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { accessSync, constants, copyFileSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 
-import type { DrillReport, DrillRow } from "../../traces/schema/drill.ts";
+import type { DrillReport, DrillConfigurationResult } from "../../traces/schema/drill.ts";
 import {
   ensureDirectory,
   describeSystemError,
@@ -87,8 +87,8 @@ export async function runDrillCommand(
   );
   const progress = createProgressReporter(options.quiet);
   const [at, startMs] = [new Date().toISOString(), performance.now()];
-  const relaysBecause = await probeNamespaces();
-  const rows = await rowsFor(asked, program, relaysBecause === null, options, progress);
+  const relayReason = await probeNamespaces();
+  const rows = await rowsFor(asked, program, relayReason === null, options, progress);
   progress.done();
   const document: DrillReport = {
     format: "quorate-drill",
@@ -96,7 +96,7 @@ export async function runDrillCommand(
     etcd: program.version,
     heartbeatMs,
     electionMs,
-    relaysBecause,
+    relayReason,
     rows,
     assumptions: drillAssumptions,
     run: { at, seconds: (performance.now() - startMs) / 1000 },
@@ -203,8 +203,8 @@ async function rowsFor(
   usesNamespaces: boolean,
   { runs: count, out, clients: hasClients }: DrillOptions,
   progress: ProgressReporter,
-): Promise<readonly DrillRow[]> {
-  const rows: DrillRow[] = [];
+): Promise<readonly DrillConfigurationResult[]> {
+  const rows: DrillConfigurationResult[] = [];
   return withClusterCleanup(async (started) => {
     const all = await runDrillTasks(asked, {
       program,
@@ -271,7 +271,7 @@ async function withClusterCleanup<Found>(
   }
 }
 
-function clientsOf(own: readonly DrillTaskResult[]): Pick<DrillRow, "clients"> {
+function clientsOf(own: readonly DrillTaskResult[]): Pick<DrillConfigurationResult, "clients"> {
   const histories = own.map(({ history }) => history);
   return {
     clients: {

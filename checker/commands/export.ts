@@ -1,7 +1,7 @@
 /** `quorate export`: a trace in other formats; `quorate replay`: runs a trace again. */
 
 import type { Trace } from "../../traces/schema/documents.ts";
-import { formatUnknownName } from "../../traces/util/suggest.ts";
+import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { assertRecordedWith, verifyTrace } from "../check/replay.ts";
 import { importUserProperties, readTextFile } from "../check/user-files.ts";
@@ -25,14 +25,14 @@ export async function exportTrace(
   const exporter = traceExporters.find(({ name }) => name === format);
   if (exporter === undefined)
     throw new UsageError(
-      formatUnknownName(
+      formatUnknownNameError(
         "format",
         format,
         traceExporters.map(({ name }) => name),
       ),
     );
   const found = verifyTrace(trace, findInvariant(trace.property));
-  if (!found.ok) throw new UsageError(`${where}: ${found.why}`);
+  if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
   return await exporter.write(trace);
 }
 
@@ -54,10 +54,10 @@ export async function runReplayCommand(
     file === undefined ? findInvariant(trace.property) : await userProperty(trace, file);
   const found = verifyTrace(trace, property);
   if (!found.ok) {
-    out(`${path}: ${found.why}`);
+    out(`${path}: ${found.error}`);
     return 1;
   }
-  const { property: name, propertyFrom, reason, steps, loop, kind } = trace;
+  const { property: name, propertyFile, reason, steps, loop, kind } = trace;
   const lap = loop === undefined ? "" : `, the cycle from step ${loop + 1} twice`;
   out(`${path}: ${steps.length} steps replayed${lap}; every state, message and log line matches.`);
   if (trace.history !== undefined)
@@ -67,7 +67,7 @@ export async function runReplayCommand(
   if (kind === "walk") out("Not checked: any property, because the trace is a plain execution.");
   if (kind !== "counterexample") return 0;
   const violatingStep = (trace.violatedAt ?? steps.length - 1) + 1;
-  const unknown = `${name} is defined in ${propertyFrom} and was not checked: add --property ${propertyFrom}.`;
+  const unknown = `${name} is defined in ${propertyFile} and was not checked: add --property ${propertyFile}.`;
   out(property === null ? unknown : `${name} is violated at step ${violatingStep}: ${reason}`);
   return 0;
 }

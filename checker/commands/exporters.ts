@@ -16,12 +16,13 @@ export const traceExporters: readonly TraceExporter[] = [
     name: "md",
     description: "the trace, in Markdown",
     write: async (trace) =>
-      (await import("../../traces/timeline/markdown.ts")).exportMarkdown(trace),
+      (await import("../../traces/timeline/text-export.ts")).formatTraceAsMarkdown(trace),
   },
   {
     name: "log",
     description: "etcd's log lines",
-    write: async (trace) => (await import("../../traces/timeline/markdown.ts")).exportLog(trace),
+    write: async (trace) =>
+      (await import("../../traces/timeline/text-export.ts")).formatTraceAsLogLines(trace),
   },
   {
     name: "html",

@@ -10,7 +10,7 @@ import {
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { findUnsupportedRule } from "../../model/reductions/applicability.ts";
-import type { LinksRow, LinksTable } from "../../traces/schema/documents.ts";
+import type { BrokenLinksRow, BrokenLinksReport } from "../../traces/schema/documents.ts";
 import {
   findQuorumConnectedMembers,
   computeStabilizationTimes,
@@ -64,7 +64,7 @@ export async function runLinksCommand(
     links === undefined
       ? patternsOf(members, oneWay)
       : [links.map(({ from, to, oneWay: isOneWay }) => `${from}${isOneWay ? "->" : "--"}${to}`)];
-  const rows: LinksRow[] = [];
+  const rows: BrokenLinksRow[] = [];
   await runWithProgress(options, async ({ progress, isInterrupted }) => {
     for (const variant of variants) {
       for (const [i, broken] of patterns.entries()) {
@@ -77,7 +77,7 @@ export async function runLinksCommand(
     }
   });
   const skippedRows = variants.length * patterns.length - rows.length;
-  const table: LinksTable = {
+  const table: BrokenLinksReport = {
     format: "quorate-links",
     version: 2,
     members: members === 5 ? 5 : 3,
@@ -171,7 +171,7 @@ function rowOf(
   variant: RaftVariant,
   broken: Pattern,
   { members, electionTick, maxStates }: LinksOptions & { readonly electionTick: number },
-): LinksRow {
+): BrokenLinksRow {
   const sized = (ticks: number, symmetry: "none" | "members"): ModelSetup => ({
     ...resolveSetup(variant, { ...healthy, members, electionTick: ticks, broken }),
     searchConfig: overrideSearchConfig(defaultSearchConfig, {
@@ -203,16 +203,16 @@ function rowOf(
           maxStates,
         );
   const isLasting = found.neverStableProbability === 0;
-  const isArgued = isLasting && !found.isComplete;
-  const isOpen = isLasting && (found.worst === null || (!found.isComplete && !isArgued));
-  const outcome = !isLasting ? "never" : found.worst === 0 ? "undisturbed" : "settles";
+  const isAnalytic = isLasting && !found.isComplete;
+  const isOpen = isLasting && (found.worst === null || (!found.isComplete && !isAnalytic));
+  const outcome = !isLasting ? "neverStable" : found.worst === 0 ? "noDisruption" : "recovers";
   const numbersOf = broken.map((link) => link.split(/--|->/).map(Number));
   return {
     variant: variant.name,
     broken: broken.map((link) => link.replace(/\d/g, (number) => nameOf(Number(number) - 1))),
     outcome,
-    couldLead: able.map(nameOf),
-    lockedOut: [...new Set(numbersOf.filter((ends) => ends.includes(leader)).flat())]
+    possibleLeaders: able.map(nameOf),
+    cutOffFromLeader: [...new Set(numbersOf.filter((ends) => ends.includes(leader)).flat())]
       .filter((number) => number !== leader)
       .map((number) => nameOf(number - 1)),
     worst: found.worst,
@@ -220,7 +220,7 @@ function rowOf(
     p99Ticks: found.p99Ticks,
     states: found.states,
     stopReason: isOpen ? "states" : null,
-    ...(isArgued && !isOpen ? { isArgued } : {}),
+    ...(isAnalytic && !isOpen ? { isAnalytic } : {}),
   };
 }
 
@@ -229,7 +229,7 @@ function rowOf(
 /** etcd's own heartbeat interval. */
 const tickMs = 100;
 
-function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
+function linesOf(table: BrokenLinksReport, isMarkdown: boolean): readonly string[] {
   const { rows, members, electionTick, leader: leading, skippedRows } = table;
   const variants = [...new Set(rows.map(({ variant }) => variant))];
   const patterns = [...new Set(rows.map(({ broken }) => broken.join()))].map((pattern) =>
@@ -237,8 +237,8 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
       rows.find((row) => row.variant === variant && row.broken.join() === pattern),
     ),
   );
-  const isCalm = (cells: readonly (LinksRow | undefined)[]): boolean =>
-    cells.every((row) => row?.outcome === "undisturbed");
+  const isCalm = (cells: readonly (BrokenLinksRow | undefined)[]): boolean =>
+    cells.every((row) => row?.outcome === "noDisruption");
   const shown =
     patterns.length > patternsShown ? patterns.filter((cells) => !isCalm(cells)) : patterns;
   const cells = {
@@ -260,7 +260,7 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
       : []),
     `The links stay broken. Ticks of ${tickMs} ms until the last election, over all executions.`,
     "∞: elections can fail repeatedly, with decreasing probability; ?: --max-states ended the search.",
-    ...(rows.some(({ isArgued }) => isArgued === true)
+    ...(rows.some(({ isAnalytic }) => isAnalytic === true)
       ? [
           "In the end: elections may fail again and again too. That they succeed is argued, not searched: see Broken links",
           "in the checker's README.",
@@ -282,21 +282,21 @@ function describeLinks(broken: readonly string[], members: number): string {
   return whole.length === 0 ? "all" : `all but ${whole.join(", ")}`;
 }
 
-function cellOf(row: LinksRow | undefined): string {
+function cellOf(row: BrokenLinksRow | undefined): string {
   if (row === undefined) return "not searched";
-  const { outcome, worst, p99Ticks, meanTicks, lockedOut, stopReason, isArgued } = row;
+  const { outcome, worst, p99Ticks, meanTicks, cutOffFromLeader, stopReason, isAnalytic } = row;
   switch (outcome) {
-    case "undisturbed":
-      return `undisturbed${lockedOut.length === 0 ? "" : `, without ${lockedOut.join(" and ")}`}`;
-    case "settles": {
+    case "noDisruption":
+      return `undisturbed${cutOffFromLeader.length === 0 ? "" : `, without ${cutOffFromLeader.join(" and ")}`}`;
+    case "recovers": {
       const most = stopReason !== null ? "?" : worst === "unbounded" ? "∞" : `at most ${worst}`;
       const within = worst === "unbounded" && p99Ticks !== null ? [`99 % within ${p99Ticks}`] : [];
       const average = meanTicks === null ? [] : [`mean ${meanTicks.toFixed(1)}`];
       const numbers = [...within, ...average];
-      if (isArgued === true) return ["settles in the end", ...numbers].join(", ");
+      if (isAnalytic === true) return ["settles in the end", ...numbers].join(", ");
       return `settles: ${[most, ...numbers].join(", ")}`;
     }
-    case "never":
+    case "neverStable":
       return "never settles";
   }
 }

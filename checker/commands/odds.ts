@@ -1,7 +1,7 @@
 /** `quorate odds`: prints the distribution of the time to a stable leader. */
 
 import { defaultSearchConfig, overrideSearchConfig } from "../../model/cluster/config.ts";
-import type { Odds } from "../../traces/schema/documents.ts";
+import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { probabilityTolerance } from "../analysis/markov/distribution.ts";
 import { syncNetwork, describeNetwork, describeTiming } from "../check/network.ts";
@@ -29,7 +29,7 @@ export function runOddsCommand(
   return areOddsExact(odds) ? 0 : 3;
 }
 
-function oddsLines(odds: Odds): readonly string[] {
+function oddsLines(odds: RecoveryTimeOdds): readonly string[] {
   const {
     variant,
     scenario = "",
@@ -80,7 +80,7 @@ const leftOut = 0.004;
 
 /** Draws a histogram in which each row covers one tick or a range of ticks. */
 function histogram(
-  { distribution, neverStableProbability = 0, tickMs }: Odds,
+  { distribution, neverStableProbability = 0, tickMs }: RecoveryTimeOdds,
   about: string,
 ): readonly string[] {
   const first = distribution[0]?.[0];
@@ -127,7 +127,7 @@ function figures(
     tickMs,
     expectedCampaigns,
     expectedStepDowns,
-  }: Odds,
+  }: RecoveryTimeOdds,
   about: string,
 ): readonly string[] {
   const named = Object.entries({

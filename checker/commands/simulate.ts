@@ -1,7 +1,11 @@
 /** `quorate simulate`: random walks far beyond the bounds of any search, with every step evaluated. */
 
 import { createUniformBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
-import type { Simulation, SimulationResult, Trace } from "../../traces/schema/documents.ts";
+import type {
+  SimulationReport,
+  SimulatedPropertyResult,
+  Trace,
+} from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import {
@@ -65,7 +69,7 @@ export async function runSimulateCommand(
   );
   const isExpected = properties.map((property) => expectations.get(property.name) === "violated");
   const files = new TraceFiles(options.out);
-  const results: SimulationResult[] = [];
+  const results: SimulatedPropertyResult[] = [];
   const traces: Trace[] = [];
   const simulated = await runWithProgress(
     { quiet: options.quiet },
@@ -116,7 +120,7 @@ export async function runSimulateCommand(
       return outcome;
     },
   );
-  const simulation: Simulation = {
+  const simulation: SimulationReport = {
     format: "quorate-simulation",
     version: 2,
     variant: variant.name,
@@ -124,8 +128,8 @@ export async function runSimulateCommand(
     ...overrideSearchConfig(searchConfig),
     assumptions: describeAssumptions(setup, false),
     seed,
-    walksAsked: walks,
-    stepsOfWalk: steps,
+    requestedWalks: walks,
+    maxStepsPerWalk: steps,
     walks: simulated.walks,
     steps: simulated.steps,
     stopReason: simulated.stopReason,
@@ -140,7 +144,7 @@ export async function runSimulateCommand(
 }
 
 /** Tests whether a result is worth printing: it is a violation or has an expected verdict. */
-const isReported = ({ verdict, expected }: SimulationResult): boolean =>
+const isReported = ({ verdict, expected }: SimulatedPropertyResult): boolean =>
   verdict === "violated" || expected !== undefined;
 
 /** Safety must hold under every fault, so whatever the user does not bound is unlimited. */
@@ -198,16 +202,16 @@ function shrinkToTrace(setup: ModelSetup, property: ClusterInvariant, found: Vio
 }
 
 function formatSimulation(
-  simulation: Simulation,
+  simulation: SimulationReport,
   traces: readonly Trace[],
   directory: string | null,
 ): string[] {
-  const { assumptions, seed, walks, steps, stepsOfWalk, stopReason, results } = simulation;
+  const { assumptions, seed, walks, steps, maxStepsPerWalk, stopReason, results } = simulation;
   const lines = [...formatAssumptions(assumptions), ""];
   for (const result of results.filter(isReported)) {
     lines.push(...formatResult(result));
     if (result.seed !== null)
-      lines.push(`    Reproduce with --seed ${result.seed} --walks 1 --steps ${stepsOfWalk}`);
+      lines.push(`    Reproduce with --seed ${result.seed} --walks 1 --steps ${maxStepsPerWalk}`);
     lines.push("");
   }
   for (const trace of traces) lines.push(...formatCounterexample(trace), "");

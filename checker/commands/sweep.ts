@@ -1,7 +1,7 @@
 /** `quorate sweep`: runs the uncached jobs of a plan and prints all results. */
 
 import type { PropertyResult } from "../../traces/schema/documents.ts";
-import type { SweepReport, JobResult, SweepCell } from "../../traces/schema/sweep.ts";
+import type { SweepReport, SweepJobResult, SweepCell } from "../../traces/schema/sweep.ts";
 import { createProgressReporter } from "../check/search-context.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { readSweepPlan } from "../sweep/jobs.ts";
@@ -82,7 +82,7 @@ export async function runSweepCommand(
   };
   out(texts[options.format]());
   if (hasUsageError) return 2;
-  const answers = found.cells.map(({ answer }) => answer);
+  const answers = found.cells.map(({ result: answer }) => answer);
   if (answers.some((answer) => answer !== null && isViolated(answer))) return 1;
   return answers.some((answer) => answer === null || stopReasonOf(answer) !== null) ? 3 : 0;
 }
@@ -98,7 +98,7 @@ async function runSweepJobs(
   const outcomes = new Map<string, JobOutcome>();
   for (const { id } of cells) {
     const answer = store.get(id);
-    if (answer !== null) outcomes.set(id, { answer });
+    if (answer !== null) outcomes.set(id, { result: answer });
   }
   const missing = cells.filter(({ id }) => !outcomes.has(id));
   const progress = createProgressReporter(quiet);
@@ -114,7 +114,7 @@ async function runSweepJobs(
   const onOutcome: Parameters<typeof ask>[1] = ({ id }, { isUsageError = false, ...outcome }) => {
     hasUsageError ||= isUsageError;
     outcomes.set(id, outcome);
-    if (outcome.answer !== null) store.put(id, outcome.answer);
+    if (outcome.result !== null) store.put(id, outcome.result);
     progress.note(`${outcomes.size} of ${cells.length} questions answered`);
   };
   if (missing.length > 0) await ask(missing, onOutcome, createShutdownSignal());
@@ -124,12 +124,12 @@ async function runSweepJobs(
     version: 2,
     name: plan.name,
     ...(plan.description === undefined ? {} : { description: plan.description }),
-    rules,
-    cells: cells.map(({ id, fields, command }) => ({
+    sourceVersion: rules,
+    cells: cells.map(({ id, parameters, command }) => ({
       id,
-      fields,
+      parameters,
       command,
-      answer: null,
+      result: null,
       ...outcomes.get(id),
     })),
     run: { asked: missing.length, elapsedMs: Math.round(performance.now() - startMs) },
@@ -138,7 +138,7 @@ async function runSweepJobs(
 }
 
 function remarksOn({ cells, run = {} }: SweepReport): readonly string[] {
-  const failures = new Set(cells.flatMap(({ failed = [] }) => failed));
+  const failures = new Set(cells.flatMap(({ error: failed = [] }) => failed));
   const seconds = (Number(run["elapsedMs"]) / 1000).toFixed(1);
   return [
     ...[...failures].map((why) => `failed: ${why}`),
@@ -146,7 +146,7 @@ function remarksOn({ cells, run = {} }: SweepReport): readonly string[] {
   ];
 }
 
-const isViolated = (answer: JobResult): boolean =>
+const isViolated = (answer: SweepJobResult): boolean =>
   answer.format === "quorate-comparison"
     ? answer.rows.some(({ safety }) => safety === "violated")
     : answer.format === "quorate-report" &&
@@ -156,26 +156,28 @@ type Found = Readonly<Record<string, string>>;
 
 /** Builds a table with the parameters and the result of each job. */
 export function buildSweepTable({ cells }: SweepReport): Table {
-  const found = cells.map(({ answer, failed }): Found =>
+  const found = cells.map(({ result: answer, error: failed }): Found =>
     answer === null
       ? { states: failed === undefined ? "not asked" : "failed" }
       : measuresOf(answer),
   );
   const names = [
-    ...new Set(cells.flatMap(({ fields }) => Object.keys(fields))),
-  ] as (keyof SweepCell["fields"])[];
-  const varied = names.filter((name) => new Set(cells.map(({ fields }) => fields[name])).size > 1);
+    ...new Set(cells.flatMap(({ parameters: fields }) => Object.keys(fields))),
+  ] as (keyof SweepCell["parameters"])[];
+  const varied = names.filter(
+    (name) => new Set(cells.map(({ parameters: fields }) => fields[name])).size > 1,
+  );
   const measures = [...new Set(found.flatMap(Object.keys))];
   return {
     head: [...varied, ...measures],
-    rows: cells.map(({ fields }, i) => [
+    rows: cells.map(({ parameters: fields }, i) => [
       ...varied.map((name) => String(fields[name] ?? "")),
       ...measures.map((name) => found[i]?.[name] ?? ""),
     ]),
   };
 }
 
-function measuresOf(answer: JobResult): Found {
+function measuresOf(answer: SweepJobResult): Found {
   switch (answer.format) {
     case "quorate-comparison": {
       const [row] = answer.rows;

@@ -4,8 +4,8 @@ import { existsSync, readdirSync } from "node:fs";
 
 import { etcdVariants } from "../../model/cluster/variants.ts";
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
-import { maxMembers } from "../../traces/schema/model-schema.ts";
-import type { EpisodeMatch, Validation } from "../../traces/schema/documents.ts";
+import { maxClusterSize } from "../../traces/schema/model-schema.ts";
+import type { EpisodeMatchSummary, LogValidationReport } from "../../traces/schema/documents.ts";
 import { serializeDocument, writeDocument, writeFileAtomic } from "../../traces/schema/write.ts";
 import type { History } from "../../traces/logs/history/history.ts";
 import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
@@ -15,8 +15,12 @@ import { resolveVariant } from "../check/setup.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import { listLinesOutsideEpisodes, splitIntoEpisodes } from "../validate/episodes.ts";
 import type { LogEpisode } from "../validate/episodes.ts";
-import { formatNote, formatReproduction, formatValidation } from "../validate/report.ts";
-import { defaultMatchStates, reproduceEpisode } from "../validate/reproduce.ts";
+import {
+  formatReportNote,
+  formatEpisodeReproduction,
+  formatValidationReport,
+} from "../validate/report.ts";
+import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../validate/reproduce.ts";
 import type { TimerSettings } from "../validate/reproduce.ts";
 import { rejectModule } from "../modules/load.ts";
 
@@ -34,7 +38,7 @@ export interface ValidateCommandOptions {
   readonly maxStates?: number;
 }
 
-const exitCodes = { explained: 0, unexplained: 1, unknown: 3 } as const;
+const exitCodes = { conforming: 0, nonconforming: 1, unknown: 3 } as const;
 
 /**
  * Checks logs against a variant and, with `--out`, writes the executions that produce them.
@@ -62,7 +66,7 @@ export async function runValidateCommand(
     );
   const print = options.format === "text" ? out : () => undefined;
   let validation = validateAgainstVariants(history, options, isTimeUp);
-  print(formatValidation(validation));
+  print(formatValidationReport(validation));
   let exitCode: number = exitCodes[validation.verdict];
   if (options.out !== undefined) {
     const variant = options.variant === "auto" ? validation.variant : options.variant;
@@ -79,7 +83,7 @@ export async function runValidateCommand(
       describeSkippedLines(history, logEpisodes),
       describeStaleTraces(options.out, episodes),
     ].filter((note) => note !== null);
-    for (const note of notes) print(`\n${formatNote(note)}`);
+    for (const note of notes) print(`\n${formatReportNote(note)}`);
     validation = { ...validation, episodes, notes: [...(validation.notes ?? []), ...notes] };
     const isReproduced =
       episodes.length > 0 && episodes.every(({ stopReason }) => stopReason === null);
@@ -104,21 +108,23 @@ async function writeMatchingTraces(
   directory: string,
   isTimeUp: () => boolean,
   print: (text: string) => void,
-): Promise<EpisodeMatch[]> {
+): Promise<EpisodeMatchSummary[]> {
   const size = episodes[0]?.members.length;
   if (size === undefined) {
     print("\nNo trace: the logs contain no election or rejoin after the cluster's bootstrap.");
     return [];
   }
-  if (size < 3 || size > maxMembers) {
-    print(`\nNo trace: the search needs 3 to ${maxMembers} members, and the logs name ${size}.`);
+  if (size < 3 || size > maxClusterSize) {
+    print(
+      `\nNo trace: the search needs 3 to ${maxClusterSize} members, and the logs name ${size}.`,
+    );
     return [];
   }
   const { renderTracePage } = await import("../../traces/viewer/page.tsx");
   const variant = resolveVariant(options.variant);
   const timers = resolveTimers(history, options);
-  const limits = { maxStates: options.maxStates ?? defaultMatchStates, isTimeUp };
-  const matches: EpisodeMatch[] = [];
+  const limits = { maxStates: options.maxStates ?? defaultMaxStatesPerEpisode, isTimeUp };
+  const matches: EpisodeMatchSummary[] = [];
   for (const [i, episode] of episodes.entries()) {
     const reproduction = reproduceEpisode(episode, variant, timers, limits);
     const { match, trace } = reproduction;
@@ -128,7 +134,9 @@ async function writeMatchingTraces(
       writeFileAtomic(directory, `${stem}.html`, await renderTracePage(trace, { jsonPath })),
     );
     const title = `Episode ${i + 1} of ${episodes.length}`;
-    print(`\n${formatReproduction(title, reproduction, timers.source, [jsonPath, htmlPath])}`);
+    print(
+      `\n${formatEpisodeReproduction(title, reproduction, timers.source, [jsonPath, htmlPath])}`,
+    );
     matches.push({ ...match, trace: `${stem}.trace.json` });
     if (match.stopReason === "time") break;
   }
@@ -149,7 +157,10 @@ function describeSkippedLines(history: History, episodes: readonly LogEpisode[])
 }
 
 /** Names the traces in the directory that could be mistaken for results of this run, if any. */
-function describeStaleTraces(directory: string, matches: readonly EpisodeMatch[]): string | null {
+function describeStaleTraces(
+  directory: string,
+  matches: readonly EpisodeMatchSummary[],
+): string | null {
   const isDirectory = existsSync(`${directory}/.`);
   const stale = (isDirectory ? readdirSync(directory) : []).filter(
     (name) =>
@@ -193,7 +204,7 @@ export function validateAgainstVariants(
   history: History,
   { variant, electionTick }: Pick<ValidateCommandOptions, "variant" | "electionTick">,
   isTimeUp: () => boolean,
-): Validation {
+): LogValidationReport {
   const ticks = electionTick ?? inferElectionTick(history);
   const ask = (name: string): Answer =>
     validateHistory(
@@ -211,17 +222,17 @@ export function validateAgainstVariants(
     );
   }
   const others = etcdVariants.filter(({ name }) => name !== found.variant && !isTimeUp());
-  const explainedBy = others.filter(({ name }) => explainsAsWell(ask(name), found));
-  return { ...found, explainedBy: explainedBy.map(({ name }) => name) };
+  const otherConformingVariants = others.filter(({ name }) => explainsAsWell(ask(name), found));
+  return { ...found, otherConformingVariants: otherConformingVariants.map(({ name }) => name) };
 }
 
-type Answer = Omit<Validation, "explainedBy">;
+type Answer = Omit<LogValidationReport, "otherConformingVariants">;
 
 /** Scores a validation. The best score, 0, means that all lines match and none is missing. */
 const scoreValidation = ({ verdict, lines }: Answer): number =>
-  verdict === "explained" ? -lines.missing : lines.matched - 2 * lines.raft;
+  verdict === "conforming" ? -lines.missing : lines.matched - 2 * lines.raft;
 
 /** Tests whether another variant matches without assuming more missing lines. */
 const explainsAsWell = (other: Answer, found: Answer): boolean =>
-  other.verdict === "explained" &&
-  (found.verdict !== "explained" || scoreValidation(other) >= scoreValidation(found));
+  other.verdict === "conforming" &&
+  (found.verdict !== "conforming" || scoreValidation(other) >= scoreValidation(found));

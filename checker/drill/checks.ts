@@ -1,12 +1,12 @@
 /** Compares the measurements and logs of a drill with the model's prediction. */
 
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
-import type { Odds } from "../../traces/schema/documents.ts";
+import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import type {
-  DrillCheck,
+  DrillCheckResult,
   DrillPrediction,
-  DrillRow,
-  DrillRun,
+  DrillConfigurationResult,
+  DrillRunMeasurements,
   DrillLogAnalysis,
 } from "../../traces/schema/drill.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
@@ -82,18 +82,18 @@ export async function predictDrillOutcome(
   return {
     scenario: typeof scenario === "string" ? scenario : scenario.name,
     odds: preVote || fault.ends !== "restarts" ? null : computeOdds(setupUnder({ delay: "sync" })),
-    campaignsMax: within("ElectionRounds"),
+    maxCampaigns: within("ElectionRounds"),
     maxStepDowns: within("StepDowns"),
-    ticksMax: within("TimeToStableLeader"),
-    electionsMin: mayStay === null ? null : Number(!mayStay),
-    electionsMax: within("Elections"),
+    maxTicks: within("TimeToStableLeader"),
+    minElections: mayStay === null ? null : Number(!mayStay),
+    maxElections: within("Elections"),
     maxStepDownsSync: createWorstCaseLookup(syncResult)("StepDowns"),
   };
 }
 
 function createWorstCaseLookup(
   explored: ClusterSearchResult,
-): (name: WorstCaseMetric) => DrillPrediction["ticksMax"] {
+): (name: WorstCaseMetric) => DrillPrediction["maxTicks"] {
   const { worst } = analyzeProgressProperties(explored);
   return (asked) => worst.find(({ name }) => name === asked)?.worst ?? null;
 }
@@ -114,44 +114,53 @@ export const drillAssumptions = [
 
 /** Evaluates every check that applies to the drill. */
 export function compareDrillWithModel(
-  { fault, preVote, runs, logs, model, clients }: Omit<DrillRow, "checks">,
+  { fault, preVote, runs, logs, model, clients }: Omit<DrillConfigurationResult, "checks">,
   tickMs: number,
-): readonly DrillCheck[] {
+): readonly DrillCheckResult[] {
   const comparable = selectComparableRuns({ fault, preVote, runs });
-  const check = (description: string, holds: (run: DrillRun) => boolean): DrillCheck => ({
+  const check = (
+    description: string,
+    holds: (run: DrillRunMeasurements) => boolean,
+  ): DrillCheckResult => ({
     description,
     holds: comparable.runs.every(holds),
   });
-  const ofLogs = (description: string, holds: (logs: DrillLogAnalysis) => boolean): DrillCheck => ({
+  const ofLogs = (
+    description: string,
+    holds: (logs: DrillLogAnalysis) => boolean,
+  ): DrillCheckResult => ({
     description,
     holds: logs.every(holds),
   });
   const atMost = (
     what: string,
-    max: DrillPrediction["ticksMax"],
-    of: (run: DrillRun) => number,
-  ): readonly DrillCheck[] =>
+    max: DrillPrediction["maxTicks"],
+    of: (run: DrillRunMeasurements) => number,
+  ): readonly DrillCheckResult[] =>
     typeof max === "number" ? [check(`${what}: at most ${max}`, (run) => of(run) <= max)] : [];
-  const { odds, ticksMax, campaignsMax, maxStepDowns, electionsMin, electionsMax } = model;
-  const latestMs = ticksMax === 0 ? 0 : (Number(ticksMax) + toleranceTicks) * tickMs;
+  const { odds, maxTicks, maxCampaigns, maxStepDowns, minElections, maxElections } = model;
+  const latestMs = maxTicks === 0 ? 0 : (Number(maxTicks) + toleranceTicks) * tickMs;
   return [
-    ofLogs("every Raft line conforms to the model", ({ verdict }) => verdict === "explained"),
+    ofLogs("every Raft line conforms to the model", ({ verdict }) => verdict === "conforming"),
     ofLogs(
       "every line is parsed, and no invariant is violated",
-      ({ unparsed, brokenChecks }) => unparsed === 0 && brokenChecks.length === 0,
+      ({ unparsed, violatedInvariants }) => unparsed === 0 && violatedInvariants.length === 0,
     ),
-    ofLogs("every episode has a cause", ({ withoutCause }) => withoutCause === 0),
-    ofLogs("the logs identify the variant", ({ variantTold, variant }) => variantTold === variant),
-    ...(electionsMin === 1
+    ofLogs("every episode has a cause", ({ episodesWithoutCause }) => episodesWithoutCause === 0),
+    ofLogs(
+      "the logs identify the variant",
+      ({ inferredVariant, variant }) => inferredVariant === variant,
+    ),
+    ...(minElections === 1
       ? [check("the leader is replaced", ({ elections }) => elections > 0)]
       : []),
-    ...atMost("elections", electionsMax, ({ elections }) => elections),
-    ...atMost("campaigns", campaignsMax, ({ campaigns }) => campaigns),
+    ...atMost("elections", maxElections, ({ elections }) => elections),
+    ...atMost("campaigns", maxCampaigns, ({ campaigns }) => campaigns),
     ...atMost("step-downs", maxStepDowns, ({ stepDowns }) => stepDowns),
-    ...(typeof ticksMax === "number"
+    ...(typeof maxTicks === "number"
       ? [
           check(
-            `stable within ${ticksMax} ticks`,
+            `stable within ${maxTicks} ticks`,
             ({ timeToStableMs }) => timeToStableMs <= latestMs,
           ),
         ]
@@ -168,7 +177,10 @@ export function compareDrillWithModel(
   ];
 }
 
-function checkDistribution({ runs, isTypical }: ComparableRuns, odds: Odds): readonly DrillCheck[] {
+function checkDistribution(
+  { runs, isTypical }: ComparableRuns,
+  odds: RecoveryTimeOdds,
+): readonly DrillCheckResult[] {
   const { distribution, tickMs } = odds;
   const likely = (ms: number): number =>
     distribution.reduce(
@@ -176,7 +188,7 @@ function checkDistribution({ runs, isTypical }: ComparableRuns, odds: Odds): rea
       0,
     );
   const first = distribution[0]?.[0] ?? 0;
-  const isPossible = ({ timeToStableMs }: DrillRun): boolean =>
+  const isPossible = ({ timeToStableMs }: DrillRunMeasurements): boolean =>
     timeToStableMs >= (first - toleranceTicks) * tickMs && likely(timeToStableMs) > minProbability;
   return [
     { description: "each time is possible in the model", holds: runs.every(isPossible) },
@@ -203,7 +215,7 @@ export async function analyzeDrillLogs(
   const { variant } = setting;
   const asked = { variant: resolveVariant(variant), electionTick: electionTickOf(setting) };
   const endMs = performance.now() + maxValidationMs;
-  const { verdict, lines, firstUnexplained } = validateHistory(
+  const { verdict, lines, firstImpossibleLine } = validateHistory(
     history,
     asked,
     () => performance.now() > endMs,
@@ -211,14 +223,14 @@ export async function analyzeDrillLogs(
   const explanation = explain(history, { ask: null });
   return {
     variant,
-    variantTold: rankLikelyVariants(history)[0] ?? null,
+    inferredVariant: rankLikelyVariants(history)[0] ?? null,
     verdict,
     raftLines: lines.raft,
-    unexplained: lines.raft - lines.matched,
-    first: firstUnexplained?.text ?? null,
+    unmatchedLines: lines.raft - lines.matched,
+    firstImpossibleLine: firstImpossibleLine?.text ?? null,
     unparsed: explanation.sources.reduce((sum, { unknown }) => sum + unknown, 0),
     episodes: explanation.episodes.length,
-    withoutCause: explanation.complete ? 0 : explanation.missing.length,
-    brokenChecks: explanation.checks.filter(({ holds }) => !holds).map(({ name }) => name),
+    episodesWithoutCause: explanation.complete ? 0 : explanation.missing.length,
+    violatedInvariants: explanation.checks.filter(({ holds }) => !holds).map(({ name }) => name),
   };
 }

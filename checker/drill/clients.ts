@@ -5,7 +5,7 @@
 
 import { request } from "node:http";
 
-import type { DrillRow, ReadStatistics } from "../../traces/schema/drill.ts";
+import type { DrillConfigurationResult, StaleReadStatistics } from "../../traces/schema/drill.ts";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName } from "./network.ts";
 
@@ -144,25 +144,25 @@ function parseResponse(text: string, written: number | null): KeyState | null {
 export function countStaleReads(
   histories: readonly (readonly ClientOperation[])[],
   isSerializable: boolean,
-): ReadStatistics {
+): StaleReadStatistics {
   const all = histories.map((history) => analyzeReads(history, isSerializable));
-  const sum = (of: (one: ReadStatistics) => number): number =>
+  const sum = (of: (one: StaleReadStatistics) => number): number =>
     all.reduce((so, one) => so + of(one), 0);
   return {
     reads: sum(({ reads }) => reads),
     stale: sum(({ stale }) => stale),
-    behindMs: Math.max(0, ...all.map(({ behindMs }) => behindMs)),
+    maxStalenessMs: Math.max(0, ...all.map(({ maxStalenessMs }) => maxStalenessMs)),
   };
 }
 
 function analyzeReads(
   history: readonly ClientOperation[],
   isSerializable: boolean,
-): ReadStatistics {
+): StaleReadStatistics {
   /** The first observation of each new highest revision, in ascending order. */
   const observations: { readonly time: number; readonly revision: number }[] = [];
   const askedAt = new Map<number, number>();
-  let [reads, stale, behindMs] = [0, 0, 0];
+  let [reads, stale, maxStalenessMs] = [0, 0, 0];
   for (const { process, type, f, time, revision, ...one } of history) {
     if (type === "invoke") askedAt.set(process, time);
     if (type !== "ok" || revision === null) continue;
@@ -172,12 +172,12 @@ function analyzeReads(
       reads += 1;
       if (newer !== undefined && newer.time < asked) {
         stale += 1;
-        behindMs = Math.max(behindMs, (asked - newer.time) / 1e6);
+        maxStalenessMs = Math.max(maxStalenessMs, (asked - newer.time) / 1e6);
       }
     }
     if (revision > (observations.at(-1)?.revision ?? 0)) observations.push({ time, revision });
   }
-  return { reads, stale, behindMs: Math.round(behindMs) };
+  return { reads, stale, maxStalenessMs: Math.round(maxStalenessMs) };
 }
 
 /** Formats all writes and one kind of read as JSON Lines, for Knossos, Elle or Porcupine. */
@@ -206,5 +206,7 @@ export function countOperations(history: readonly ClientOperation[]): {
 }
 
 /** Without a successful write and a successful read, no read can be shown to be stale. */
-export const hasInconclusiveClients = ({ clients }: Pick<DrillRow, "clients">): boolean =>
+export const hasInconclusiveClients = ({
+  clients,
+}: Pick<DrillConfigurationResult, "clients">): boolean =>
   clients?.linearizable.stale === 0 && (clients.writes === 0 || clients.linearizable.reads === 0);

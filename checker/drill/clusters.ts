@@ -2,7 +2,7 @@
 
 import { availableParallelism } from "node:os";
 
-import type { DrillRun } from "../../traces/schema/drill.ts";
+import type { DrillRunMeasurements } from "../../traces/schema/drill.ts";
 import { startClients } from "./clients.ts";
 import type { ClientOperation } from "./clients.ts";
 import type { DrillFault } from "./faults.ts";
@@ -20,7 +20,7 @@ export interface DrillTask {
 /** The runs of one cluster. Its log files exist until the cluster is closed. */
 export interface DrillTaskResult {
   readonly task: DrillTask;
-  readonly runs: readonly DrillRun[];
+  readonly runs: readonly DrillRunMeasurements[];
   readonly cluster: DrillCluster;
   /** The client history, which is empty if there were no clients. */
   readonly history: readonly ClientOperation[];
@@ -71,7 +71,7 @@ export async function runDrillTasks(
       for (const name of drillMemberNames) cluster.start(name);
       const timeoutMs = clientTimeouts * asked.setting.electionMs;
       const clients = options.hasClients ? startClients(cluster.socketOf, timeoutMs) : null;
-      const runs: DrillRun[] = [];
+      const runs: DrillRunMeasurements[] = [];
       while (runs.length < count) {
         runs.push(await runFault(asked.fault, cluster, asked.setting));
         runsDone += 1;

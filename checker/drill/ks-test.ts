@@ -1,7 +1,7 @@
 /** Tests whether measured recovery times follow the model's distribution. */
 
-import type { Odds } from "../../traces/schema/documents.ts";
-import type { DrillRow, DrillRun } from "../../traces/schema/drill.ts";
+import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
+import type { DrillConfigurationResult, DrillRunMeasurements } from "../../traces/schema/drill.ts";
 import { drillFaults } from "./faults.ts";
 
 /** The probability of rejecting a correct model. */
@@ -15,7 +15,7 @@ const maxBusyFraction = 0.1;
 
 export interface ComparableRuns {
   /** The runs that match the model's initial state and were not affected by overload. */
-  readonly runs: readonly DrillRun[];
+  readonly runs: readonly DrillRunMeasurements[];
   /** The number of runs that were excluded only because the machine was overloaded. */
   readonly busy: number;
   /** Whether the sample is large and unbiased enough for the test. */
@@ -30,13 +30,13 @@ export function selectComparableRuns({
   fault,
   preVote,
   runs,
-}: Pick<DrillRow, "fault" | "preVote" | "runs">): ComparableRuns {
+}: Pick<DrillConfigurationResult, "fault" | "preVote" | "runs">): ComparableRuns {
   const isAway = drillFaults[fault].lasts === "untilCampaign";
   const alike = runs.filter(
-    ({ soloCampaigns, wroteMeanwhile }) =>
-      !isAway || (wroteMeanwhile && soloCampaigns === (preVote ? 0 : 1)),
+    ({ soloCampaigns, wroteDuringPartition }) =>
+      !isAway || (wroteDuringPartition && soloCampaigns === (preVote ? 0 : 1)),
   );
-  const calm = alike.filter(({ wasBusy }) => !wasBusy);
+  const calm = alike.filter(({ hostOverloaded }) => !hostOverloaded);
   const busy = alike.length - calm.length;
   return {
     runs: calm,
@@ -58,7 +58,10 @@ export const passesKsTest = ({ difference, criticalValue }: KsTestResult): boole
   difference <= criticalValue;
 
 /** Runs a one-sample Kolmogorov-Smirnov test with the Dvoretzky-Kiefer-Wolfowitz bound. */
-export function runKsTest(runs: readonly DrillRun[], { distribution, tickMs }: Odds): KsTestResult {
+export function runKsTest(
+  runs: readonly DrillRunMeasurements[],
+  { distribution, tickMs }: RecoveryTimeOdds,
+): KsTestResult {
   const ticks = runs.map((run) => Math.ceil(run.timeToStableMs / tickMs)).toSorted((a, b) => a - b);
   const differences = Array.from({ length: (ticks.at(-1) ?? 0) + 1 }, (_, most) => {
     const share = ticks.filter((tick) => tick <= most).length / ticks.length;

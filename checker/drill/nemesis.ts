@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { monitorEventLoopDelay } from "node:perf_hooks";
 
-import type { DrillRun } from "../../traces/schema/drill.ts";
+import type { DrillRunMeasurements } from "../../traces/schema/drill.ts";
 import type { DrillFault } from "./faults.ts";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName } from "./network.ts";
@@ -45,7 +45,7 @@ export async function runFault(
   fault: DrillFault,
   cluster: DrillCluster,
   setting: ServerSettings,
-): Promise<DrillRun> {
+): Promise<DrillRunMeasurements> {
   const { raftLines, serverEvents, network } = cluster;
   await network.heal();
   const leader = await waitForStableLeader(cluster, setting);
@@ -63,11 +63,11 @@ export async function runFault(
   const wasLate =
     fault.breaks !== "leader" &&
     serverEvents.slice(eventsBefore).some(({ kind }) => kind === "heartbeatLate");
-  const wasBusy = wasLate || delay.max / nsPerMs > heartbeatsLate * setting.heartbeatMs;
+  const hostOverloaded = wasLate || delay.max / nsPerMs > heartbeatsLate * setting.heartbeatMs;
   return {
     ...measureRecovery(raftLines, fault.lasts === "untilCampaign" ? back : broken),
     ...meanwhile,
-    wasBusy,
+    hostOverloaded,
   };
 }
 
@@ -75,21 +75,24 @@ export async function runFault(
 async function injectFault(
   { fault, cluster, setting, leader, follower }: FaultContext,
   since: LogCursor,
-): Promise<Pick<DrillRun, "soloCampaigns" | "wroteMeanwhile">> {
+): Promise<Pick<DrillRunMeasurements, "soloCampaigns" | "wroteDuringPartition">> {
   const { breaks, lasts } = fault;
   const { heartbeatMs, preVote } = setting;
   const count = (kind: string): number =>
     filterLines(follower, kind, cluster.raftLines.slice(since.at)).length;
   if (breaks === "leader") cluster.setPaused(leader, true);
   else await cluster.network.breakLinks(follower, breaks === "link" ? leader : null);
-  const wroteMeanwhile = breaks !== "leader" && (await cluster.put(leader));
+  const wroteDuringPartition = breaks !== "leader" && (await cluster.put(leader));
   if (lasts === "untilCampaign") {
     const awaited = preVote ? "becamePreCandidate" : "becameCandidate";
     await waitUntil(cluster, setting, `${follower} to campaign alone`, () => count(awaited) > 0);
     // etcd logs a new term before it persists it.
     await sleep(heartbeatsUntilStored * heartbeatMs);
   } else await sleep(lasts(electionTickOf(setting)) * heartbeatMs);
-  return { wroteMeanwhile, soloCampaigns: breaks === "leader" ? 0 : count("becameCandidate") };
+  return {
+    wroteDuringPartition,
+    soloCampaigns: breaks === "leader" ? 0 : count("becameCandidate"),
+  };
 }
 
 /** Heals the fault and waits for a stable leader. Returns the time at which the member rejoined. */
@@ -180,7 +183,7 @@ interface LogCursor {
 function measureRecovery(
   raftLines: readonly ObservedRaftLine[],
   { at: from, ms }: LogCursor,
-): Omit<DrillRun, "soloCampaigns" | "wroteMeanwhile" | "wasBusy"> {
+): Omit<DrillRunMeasurements, "soloCampaigns" | "wroteDuringPartition" | "hostOverloaded"> {
   const since = raftLines.slice(from);
   const count = (kind: string): number => since.filter(({ line }) => line.kind === kind).length;
   const elected = since.findLast(({ line }) => line.kind === "becameLeader");
@@ -195,7 +198,7 @@ function measureRecovery(
     campaigns: count("becameCandidate"),
     preCampaigns: count("becamePreCandidate"),
     elections: count("becameLeader"),
-    stepDowns: stepDowns,
+    stepDowns,
     timeToStableMs: elected === undefined ? 0 : elected.atMs - ms,
   };
 }

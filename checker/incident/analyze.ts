@@ -2,7 +2,7 @@
 
 import { basename } from "node:path";
 
-import type { Odds, CheckReport, Trace } from "../../traces/schema/documents.ts";
+import type { RecoveryTimeOdds, CheckReport, Trace } from "../../traces/schema/documents.ts";
 import type { History } from "../../traces/logs/history/history.ts";
 import { evaluateAbsentMember } from "../check/evaluate-absent-member.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
@@ -15,8 +15,8 @@ import { createJob } from "../sweep/jobs.ts";
 import { createJobThread } from "../sweep/threads.ts";
 import { splitIntoEpisodes } from "../validate/episodes.ts";
 import type { LogEpisode } from "../validate/episodes.ts";
-import { defaultMatchStates, reproduceEpisode } from "../validate/reproduce.ts";
-import type { Reproduction } from "../validate/reproduce.ts";
+import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../validate/reproduce.ts";
+import type { EpisodeReproduction } from "../validate/reproduce.ts";
 
 export interface CheckedSetup extends Pick<CheckReport, "results" | "explorations"> {
   readonly setup: ModelSetup;
@@ -26,12 +26,12 @@ export interface CheckedSetup extends Pick<CheckReport, "results" | "exploration
 
 export interface CheckedRejoin extends CheckedSetup {
   /** Null if the command was interrupted first. */
-  readonly odds: Odds | null;
+  readonly odds: RecoveryTimeOdds | null;
 }
 
 export interface IncidentAnalysis {
   readonly episode: LogEpisode;
-  readonly reproduction: Reproduction;
+  readonly reproduction: EpisodeReproduction;
   /** The incident's version from the post-reboot state. */
   readonly withoutPreVote: CheckedRejoin;
   /** The same, with PreVote as the only change. */
@@ -67,7 +67,7 @@ export async function analyzeIncident(
       createJob("safety", original.variant.name, { scenario: "rejoin", network: "sync" }),
     );
     run.progress.note("Reproducing the log");
-    const limits = { maxStates: defaultMatchStates, isTimeUp: run.isInterrupted };
+    const limits = { maxStates: defaultMaxStatesPerEpisode, isTimeUp: run.isInterrupted };
     const { match, trace } = reproduceEpisode(episode, original.variant, original.scenario, limits);
     const progress = await checkRejoin(original, progressProperties, run);
     const withPreVote = await checkRejoin(
@@ -76,7 +76,7 @@ export async function analyzeIncident(
       run,
     );
     const prevention = await checkPrevention(run);
-    const { answer, failed } = await safety;
+    const { result: answer, error: failed } = await safety;
     if (answer?.format !== "quorate-report") throw new Error(`the safety search failed: ${failed}`);
     const withoutPreVote = {
       ...progress,

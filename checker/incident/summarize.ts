@@ -2,20 +2,20 @@
 
 import type { PropertyResult, Trace } from "../../traces/schema/documents.ts";
 import { formatTimeOfDay } from "../../traces/logs/history/timestamps.ts";
-import { getNumberField, getStringField } from "../validate/lines.ts";
-import type { ExpectedLine } from "../validate/lines.ts";
+import { getNumericLogField, getStringLogField } from "../validate/expected-lines.ts";
+import type { ExpectedLogLine } from "../validate/expected-lines.ts";
 import type {
   IncidentReport,
-  ReportTrace,
+  IncidentReportTrace,
   VerdictCell,
   VerdictTable,
 } from "../../traces/viewer/incident-report.tsx";
 import { incidentDurationSeconds } from "../check/odds.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { formatCommandHint } from "../usage-error.ts";
-import { episodeLines, restartedMember } from "../validate/episodes.ts";
+import { listEpisodeLines, findRestartedMember } from "../validate/episodes.ts";
 import type { LogEpisode } from "../validate/episodes.ts";
-import type { Reproduction } from "../validate/reproduce.ts";
+import type { EpisodeReproduction } from "../validate/reproduce.ts";
 import type { CheckedRejoin, CheckedSetup, IncidentAnalysis } from "./analyze.ts";
 
 export type IncidentSummary = Omit<IncidentReport, "history" | "explanation">;
@@ -23,8 +23,11 @@ export type IncidentSummary = Omit<IncidentReport, "history" | "explanation">;
 export function summarizeIncident(analysis: IncidentAnalysis): IncidentSummary {
   const { episode, reproduction, withoutPreVote, withPreVote, prevention } = analysis;
   const { members, tickMs, electionTick } = withoutPreVote.setup.scenario;
-  const attach = (name: string, title: string, trace: Trace | undefined): ReportTrace | null =>
-    trace === undefined ? null : { name, title, trace };
+  const attach = (
+    name: string,
+    title: string,
+    trace: Trace | undefined,
+  ): IncidentReportTrace | null => (trace === undefined ? null : { name, title, trace });
   const matching = reproduction.match.stopReason === null ? reproduction.trace : undefined;
   const livelock = attach(
     "livelock",
@@ -78,13 +81,13 @@ const formatStates = ({ explorations }: CheckedSetup): string =>
 function describeCause(
   episode: LogEpisode,
 ): Pick<IncidentSummary, "title" | "causeSummary" | "cause"> {
-  const lines = episodeLines(episode);
-  const rejoiner = restartedMember(episode);
-  const ofKind = (kind: string): ExpectedLine[] => lines.filter((line) => line.kind === kind);
-  const causedByRejoiner = (kind: string): ExpectedLine[] =>
-    ofKind(kind).filter((line) => getStringField(line, "from") === rejoiner?.id);
+  const lines = listEpisodeLines(episode);
+  const rejoiner = findRestartedMember(episode);
+  const ofKind = (kind: string): ExpectedLogLine[] => lines.filter((line) => line.kind === kind);
+  const causedByRejoiner = (kind: string): ExpectedLogLine[] =>
+    ofKind(kind).filter((line) => getStringLogField(line, "from") === rejoiner?.id);
   const stepDowns = causedByRejoiner("higherTerm").filter(
-    (line) => getStringField(line, "type") === "MsgAppResp",
+    (line) => getStringLogField(line, "type") === "MsgAppResp",
   );
   const rejections = causedByRejoiner("rejectedVote");
   const [first] = stepDowns;
@@ -93,15 +96,15 @@ function describeCause(
   if (!rejoiner || !winner || !first?.line.timestamp || !election?.line.timestamp) {
     throw new Error("the incident's log does not show a rejoin that deposes a leader");
   }
-  const timeOf = (expected: ExpectedLine | undefined): string =>
+  const timeOf = (expected: ExpectedLogLine | undefined): string =>
     formatTimeOfDay(expected?.line.timestamp ?? null) ?? "";
   const seconds = (election.line.timestamp.ms - first.line.timestamp.ms) / 1000;
-  const lostElections = new Set(rejections.map((line) => getNumberField(line, "term"))).size;
+  const lostElections = new Set(rejections.map((line) => getNumericLogField(line, "term"))).size;
   const { name } = rejoiner;
   return {
     title: `etcd 3.1.4: no stable leader for ${seconds} s after ${name} rejoined`,
     causeSummary:
-      `${name} rejoined with a higher term (${getNumberField(first, "messageTerm")} > ${getNumberField(first, "term")}) ` +
+      `${name} rejoined with a higher term (${getNumericLogField(first, "messageTerm")} > ${getNumericLogField(first, "term")}) ` +
       "and a stale log.",
     cause: [
       {
@@ -117,13 +120,13 @@ function describeCause(
       },
       {
         time: timeOf(election),
-        text: `${winner.name} timed out first and won term ${getNumberField(election, "term")}, in election round ${ofKind("becameCandidate").length}.`,
+        text: `${winner.name} timed out first and won term ${getNumericLogField(election, "term")}, in election round ${ofKind("becameCandidate").length}.`,
       },
     ],
   };
 }
 
-function describeReproduction({ match, trace }: Reproduction): string {
+function describeReproduction({ match, trace }: EpisodeReproduction): string {
   if (match.stopReason !== null) {
     return `Not reproduced: the longest trace matches ${match.matchedLines} of ${match.lines} post-reboot Raft log lines.`;
   }

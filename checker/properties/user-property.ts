@@ -10,8 +10,12 @@ import type { MemberObservation, Member } from "../../model/cluster/member.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import type { PeerProgress } from "../../model/raft/node.ts";
-import { toMemberFields, createNameLookup, toTraceMessage } from "../../traces/trace/record.ts";
-import type { MemberFields, TraceMessage } from "../../traces/schema/model-schema.ts";
+import {
+  toTraceMemberState,
+  createMemberNameLookup,
+  toTraceMessage,
+} from "../../traces/trace/record.ts";
+import type { TraceMemberState, TraceMessage } from "../../traces/schema/model-schema.ts";
 import type { ObservedState } from "../explore/system.ts";
 import { UsageError } from "../usage-error.ts";
 import type { ClusterInvariant } from "./invariants.ts";
@@ -43,7 +47,7 @@ const hidden: readonly string[] = ["timeout", "timeoutOpen"] satisfies Hidden[];
 type Hidden = "timeout" | "timeoutOpen";
 
 /** One member's state. References to members are names or null, and times are in ticks. */
-export interface MemberView extends Omit<MemberFields, Hidden | "inbox" | "log" | "progress"> {
+export interface MemberView extends Omit<TraceMemberState, Hidden | "inbox" | "log" | "progress"> {
   readonly name: string;
   /** Messages in flight to it: by sender, then in the order sent (fifo). */
   readonly inbox: readonly TraceMessage[];
@@ -62,13 +66,13 @@ export interface EnvironmentView {
 }
 
 export function toMemberView(member: Member, members: readonly MemberIdentity[]): MemberView {
-  const nameOf = createNameLookup(members);
-  const fields = Object.entries(toMemberFields(member, nameOf)).filter(
+  const nameOf = createMemberNameLookup(members);
+  const fields = Object.entries(toTraceMemberState(member, nameOf)).filter(
     ([name]) => !hidden.includes(name),
   );
   const { id, log, progress } = member.node;
   return deepFreeze({
-    ...(Object.fromEntries(fields) as Omit<MemberFields, Hidden>),
+    ...(Object.fromEntries(fields) as Omit<TraceMemberState, Hidden>),
     name: nameOf(id),
     inbox: member.inbox.map(({ message }) => toTraceMessage(message, nameOf)),
     log,

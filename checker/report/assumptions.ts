@@ -3,7 +3,11 @@
 import type { FaultBudgets } from "../../model/cluster/config.ts";
 import type { NetworkLink } from "../../model/cluster/scenarios.ts";
 import { wrapText, formatDuration, pluralize } from "../../traces/util/format.ts";
-import type { Assumptions, CheckSummary, SearchStatistics } from "../../traces/schema/documents.ts";
+import type {
+  CheckAssumptions,
+  CheckConfigurationSummary,
+  SearchStatistics,
+} from "../../traces/schema/documents.ts";
 import { searchBoundNames } from "../analysis/progress.ts";
 import { findUnusableBudgets } from "../check/consistency.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
@@ -37,7 +41,7 @@ export function buildCheckSummary(
   setup: ModelSetup,
   asked: RequestedProperties,
   explorations: readonly SearchStatistics[],
-): CheckSummary {
+): CheckConfigurationSummary {
   const isComplete = ({ stopReason, endedEarly, boundHits }: SearchStatistics): boolean =>
     stopReason === null &&
     endedEarly !== true &&
@@ -54,7 +58,7 @@ export function buildCheckSummary(
 }
 
 /** @param checksProgress - Whether a liveness property or a worst case is checked; these assume fairness. */
-export function describeAssumptions(setup: ModelSetup, checksProgress: boolean): Assumptions {
+export function describeAssumptions(setup: ModelSetup, checksProgress: boolean): CheckAssumptions {
   const { scenario } = setup;
   const names = createStateMachine(createCluster(setup)).members.map(({ name }) => name);
   return {
@@ -216,7 +220,7 @@ export const formatField = (label: string, text: string): readonly string[] =>
   wrapText(text, label.padEnd(10), " ".repeat(10), 80);
 
 /** Formats the header of a report. Empty fields are omitted. */
-export function formatAssumptions(assumptions: Assumptions): string[] {
+export function formatAssumptions(assumptions: CheckAssumptions): string[] {
   const fields = {
     Model: assumptions.model,
     Scenario: assumptions.scenario,
@@ -231,7 +235,11 @@ export function formatAssumptions(assumptions: Assumptions): string[] {
 }
 
 /** Returns the header and the completeness of a check as one text, for CI formats. */
-export const summarizeCheck = ({ assumptions, complete, notes = [] }: CheckSummary): string =>
+export const summarizeCheck = ({
+  assumptions,
+  complete,
+  notes = [],
+}: CheckConfigurationSummary): string =>
   [
     ...formatAssumptions(assumptions),
     ...formatField("Search", complete ? "complete" : "incomplete"),

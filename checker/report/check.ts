@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 import { wrapText, formatCount } from "../../traces/util/format.ts";
 import type {
-  CheckSummary,
+  CheckConfigurationSummary,
   SearchStatistics,
   PropertyResult,
   Trace,
@@ -17,7 +17,7 @@ import { isAsExpected, summarizeVerdicts, isInconclusive } from "./expectations.
 
 /** Results that share one variant, scenario and network model. */
 export interface CheckSection {
-  readonly summary: CheckSummary;
+  readonly summary: CheckConfigurationSummary;
   readonly results: readonly PropertyResult[];
   readonly explorations: readonly SearchStatistics[];
   /** The traces of the violated properties. */

@@ -3,11 +3,11 @@
 import { wrapText, pluralize } from "../../traces/util/format.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { PartialMemberState } from "../../traces/logs/history/raft-events.ts";
-import { summarizeEvents, narrate } from "../../traces/timeline/narrate.ts";
+import { summarizeEvents, summarizeTimeline } from "../../traces/timeline/summarize.ts";
 import type {
   TimelineEvent,
   MemberStatesByName,
-  Timeline,
+  ExecutionTimeline,
   TimelineStep,
 } from "../../traces/timeline/timeline.ts";
 import { buildTraceTimeline } from "../../traces/timeline/build.ts";
@@ -48,7 +48,7 @@ export function formatCounterexample(trace: Trace): string[] {
   ];
 }
 
-function describeLength({ steps, loop }: Timeline): string {
+function describeLength({ steps, loop }: ExecutionTimeline): string {
   if (loop === null)
     return steps.length === 0 ? "the initial state" : pluralize(steps.length, "step");
   const cycle = `a cycle of ${pluralize(loop.length, "step")}`;
@@ -56,14 +56,14 @@ function describeLength({ steps, loop }: Timeline): string {
 }
 
 /** Lists election events, faults and client requests, and optionally changes to logs. */
-function listEvents(timeline: Timeline, isTimed: boolean, includesLogs: boolean): Row[] {
+function listEvents(timeline: ExecutionTimeline, isTimed: boolean, includesLogs: boolean): Row[] {
   const rows: Row[] = [];
   const addRow = (first: TimelineStep, last: TimelineStep, text: string): void => {
     const time =
       isTimed && first.atMs !== null ? (first.atMs / 1000).toFixed(1) : `${first.index + 1}`;
     rows.push({ step: first.index, time, text, members: last.after });
   };
-  for (const passage of narrate({ ...timeline, loop: null })) {
+  for (const passage of summarizeTimeline({ ...timeline, loop: null })) {
     const moments = timeline.steps.slice(passage.firstStep, passage.lastStep + 1);
     const [first, last] = [moments[0], moments.at(-1)];
     if (first === undefined || last === undefined) continue;
@@ -150,7 +150,7 @@ function describeSilentEffects(moment: TimelineStep, includesLogs: boolean): str
 const withoutPeriod = (sentence: string): string => sentence.replace(/\.$/, "");
 
 /** Keeps one iteration of the cycle, rotated to begin with an event, and adds a heading before it. */
-function markCycle({ loop, steps }: Timeline, events: readonly Row[]): readonly Row[] {
+function markCycle({ loop, steps }: ExecutionTimeline, events: readonly Row[]): readonly Row[] {
   if (loop === null) return events;
   const start =
     events.find(({ step }) => step >= loop.from && step < loop.from + loop.length)?.step ??

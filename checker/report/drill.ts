@@ -1,11 +1,11 @@
 /** Formats the report of a drill: the verdict, then the measurements beside the predictions. */
 
-import type { Odds } from "../../traces/schema/documents.ts";
+import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import type {
   DrillReport,
   DrillPrediction,
-  DrillRow,
-  DrillRun,
+  DrillConfigurationResult,
+  DrillRunMeasurements,
 } from "../../traces/schema/drill.ts";
 import {
   runKsTest,
@@ -29,13 +29,13 @@ export const listFailedDrillChecks = ({ rows }: Pick<DrillReport, "rows">): read
   );
 
 export function formatDrillReport(document: DrillReport): string {
-  const { etcd, heartbeatMs, electionMs, relaysBecause, rows } = document;
+  const { etcd, heartbeatMs, electionMs, relayReason, rows } = document;
   const many = rows.filter((row) => row.model.odds !== null && selectComparableRuns(row).isTypical);
   const few = rows.filter((row) => !many.includes(row));
   const network =
-    relaysBecause === null
+    relayReason === null
       ? "Each member ran in its own network namespace."
-      : `There are no network namespaces here (${relaysBecause}): partitions used TCP proxies, and reboots kept TCP state.`;
+      : `There are no network namespaces here (${relayReason}): partitions used TCP proxies, and reboots kept TCP state.`;
   return [
     ...verdictOf(rows),
     `etcd ${etcd}, heartbeat ${heartbeatMs} ms, election timeout ${electionMs} ms.`,
@@ -54,7 +54,7 @@ export function formatDrillReport(document: DrillReport): string {
   ].join("\n");
 }
 
-function verdictOf(rows: readonly DrillRow[]): readonly string[] {
+function verdictOf(rows: readonly DrillConfigurationResult[]): readonly string[] {
   const failed = listFailedDrillChecks({ rows });
   if (failed.length > 0) return ["Servers and model differ:", ...failed];
   if (rows.some(hasInconclusiveClients))
@@ -66,7 +66,7 @@ function verdictOf(rows: readonly DrillRow[]): readonly string[] {
   return [`Servers and model agree, as far as ${runs} can show.`];
 }
 
-function leftOut(row: DrillRow): readonly string[] {
+function leftOut(row: DrillConfigurationResult): readonly string[] {
   const { runs, busy } = selectComparableRuns(row);
   const what = `${row.fault}, ${row.variant}`;
   const different = row.runs.length - runs.length - busy;
@@ -92,16 +92,16 @@ function leftOut(row: DrillRow): readonly string[] {
 const whileIdle = "Run it again while the machine is idle.";
 
 /** Summarizes each kind of client read. */
-function readLines({ fault, variant, clients }: DrillRow): readonly string[] {
+function readLines({ fault, variant, clients }: DrillConfigurationResult): readonly string[] {
   if (clients === undefined) return [];
   const { writes, failedWrites, failedReads } = clients;
   const lines = [
     `${writes} writes succeeded; ${failedWrites} writes and ${failedReads} reads failed or timed out`,
   ];
   for (const kind of ["linearizable", "serializable"] as const) {
-    const { reads, stale, behindMs } = clients[kind];
+    const { reads, stale, maxStalenessMs } = clients[kind];
     if (stale === 0 && (writes === 0 || reads === 0)) continue;
-    const by = stale === 0 ? "" : `, by up to ${(behindMs / 1000).toFixed(1)} s`;
+    const by = stale === 0 ? "" : `, by up to ${(maxStalenessMs / 1000).toFixed(1)} s`;
     lines.push(`${stale} of ${reads} ${kind} reads returned stale data${by}`);
   }
   return lines.map((line) => `${fault}, ${variant}: ${line}.`);
@@ -109,7 +109,7 @@ function readLines({ fault, variant, clients }: DrillRow): readonly string[] {
 
 /* Compares the times of many runs with the model's distribution. */
 
-function measuredLines(row: DrillRow): readonly string[] {
+function measuredLines(row: DrillConfigurationResult): readonly string[] {
   const { fault, variant, model } = row;
   const { runs } = selectComparableRuns(row);
   if (model.odds === null) return [];
@@ -136,9 +136,9 @@ function measuredLines(row: DrillRow): readonly string[] {
 const sharesShown = [0.25, 0.5, 0.75, 0.9, 0.99];
 
 function buildMeasurementTable(
-  runs: readonly DrillRun[],
+  runs: readonly DrillRunMeasurements[],
   { ticks }: KsTestResult,
-  odds: Odds,
+  odds: RecoveryTimeOdds,
 ): Table {
   const { distribution, tickMs, meanTicks, expectedCampaigns, expectedStepDowns } = odds;
   const within = (most: number): number =>
@@ -178,7 +178,7 @@ const average = (numbers: readonly number[]): number =>
   numbers.reduce((sum, number) => sum + number, 0) / Math.max(1, numbers.length);
 
 /** Describes how likely the longest measured time is in this many runs. */
-function describeLongestRun({ distribution }: Odds, ticks: readonly number[]): string {
+function describeLongestRun({ distribution }: RecoveryTimeOdds, ticks: readonly number[]): string {
   const tail = distribution.reduce(
     (sum, [at, part]) => (at >= (ticks.at(-1) ?? 0) ? sum + part : sum),
     0,
@@ -193,11 +193,11 @@ function bound(most: number | "unbounded" | null): string {
   return most === "unbounded" ? "unbounded" : most === 0 ? "none" : `at most ${most}`;
 }
 
-export function buildDrillTable(rows: readonly DrillRow[]): Table {
+export function buildDrillTable(rows: readonly DrillConfigurationResult[]): Table {
   const cells = rows.map((row): Readonly<Record<string, string>> => {
     const { fault, variant, runs, model } = row;
     const { odds } = model;
-    const mean = (of: (run: DrillRun) => number): number => average(runs.map(of));
+    const mean = (of: (run: DrillRunMeasurements) => number): number => average(runs.map(of));
     const seconds = mean((run) => run.timeToStableMs) / 1000;
     const expected = odds?.meanTicks == null ? null : (odds.meanTicks * odds.tickMs) / 1000;
     return {
@@ -205,7 +205,7 @@ export function buildDrillTable(rows: readonly DrillRow[]): Table {
       variant,
       compared: `${selectComparableRuns(row).runs.length} of ${runs.length}`,
       "leader replaced": `${runs.filter(({ elections }) => elections > 0).length} of ${runs.length} (${describeLeaderOutcome(model)})`,
-      campaigns: `${mean((run) => run.campaigns).toFixed(1)} (${odds?.expectedCampaigns?.toFixed(1) ?? bound(model.campaignsMax)})`,
+      campaigns: `${mean((run) => run.campaigns).toFixed(1)} (${odds?.expectedCampaigns?.toFixed(1) ?? bound(model.maxCampaigns)})`,
       "step-downs": `${mean((run) => run.stepDowns).toFixed(1)} (${bound(model.maxStepDowns)})`,
       seconds: `${seconds.toFixed(1)}${expected === null ? "" : ` (${expected.toFixed(1)})`}`,
     };
@@ -214,5 +214,5 @@ export function buildDrillTable(rows: readonly DrillRow[]): Table {
 }
 
 /** Describes whether the model replaces the leader. */
-const describeLeaderOutcome = ({ electionsMin, electionsMax }: DrillPrediction): string =>
-  electionsMax === 0 ? "never" : electionsMin === 1 ? "always" : "perhaps";
+const describeLeaderOutcome = ({ minElections, maxElections }: DrillPrediction): string =>
+  maxElections === 0 ? "never" : minElections === 1 ? "always" : "perhaps";

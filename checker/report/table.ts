@@ -1,6 +1,6 @@
 /** Tables as text, for terminals, in Markdown and as CSV; and the table of a comparison. */
 
-import type { ComparisonRow, WorstCaseValue } from "../../traces/schema/documents.ts";
+import type { VariantComparisonRow, WorstCaseValue } from "../../traces/schema/documents.ts";
 import { describeNetwork, describeTiming } from "../check/network.ts";
 import { colours } from "./terminal.ts";
 
@@ -78,12 +78,12 @@ export const formatCsvTable = ({ head, rows }: Table): string =>
 
 export interface ComparisonColumn {
   readonly title: string;
-  readonly cell: (row: ComparisonRow) => string;
+  readonly cell: (row: VariantComparisonRow) => string;
 }
 
 const worstCell =
-  (name: string, of: (row: ComparisonRow) => WorstCaseValue) =>
-  (row: ComparisonRow): string => {
+  (name: string, of: (row: VariantComparisonRow) => WorstCaseValue) =>
+  (row: VariantComparisonRow): string => {
     const worst = of(row);
     if (worst === "unbounded") return "unbounded";
     if (worst !== null) return String(worst);
@@ -91,7 +91,7 @@ const worstCell =
     return found === undefined ? "unknown" : `≥ ${found} (incomplete)`;
   };
 
-function secondsCell(row: ComparisonRow): string {
+function secondsCell(row: VariantComparisonRow): string {
   const ticks = row.ticks ?? row.lowerBounds["TimeToStableLeader"];
   if (ticks === "unbounded") return "unbounded";
   if (ticks === undefined) return "unknown";
@@ -130,7 +130,10 @@ export const comparisonColumns: readonly ComparisonColumn[] = [
 export const oddsColumns: readonly ComparisonColumn[] = [
   { title: "recovery, mean (s)", cell: ({ meanSeconds }) => amount(meanSeconds) },
   { title: "recovery, p99 (s)", cell: ({ p99Seconds }) => amount(p99Seconds) },
-  { title: "P(≥ 13 s)", cell: ({ atLeast13s }) => formatProbability(atLeast13s) },
+  {
+    title: "P(≥ 13 s)",
+    cell: ({ probabilityAtLeast13s }) => formatProbability(probabilityAtLeast13s),
+  },
 ];
 
 /** The columns for member replacement. */
@@ -144,7 +147,7 @@ function leaderCell({
   stableLeaderReachable,
   ticks,
   tickMs,
-}: ComparisonRow): string {
+}: VariantComparisonRow): string {
   if (stableLeaderReachable === "violated") return "may be lost permanently";
   if (eventuallyStableLeader === "violated") return "may be lost until the new member is up";
   if (eventuallyStableLeader === "unknown" || typeof ticks !== "number") return "unknown";
@@ -153,12 +156,14 @@ function leaderCell({
 
 export interface NetworkRowGroup {
   readonly title: string;
-  readonly rows: readonly ComparisonRow[];
+  readonly rows: readonly VariantComparisonRow[];
 }
 
-export function groupRowsByNetwork(rows: readonly ComparisonRow[]): readonly NetworkRowGroup[] {
+export function groupRowsByNetwork(
+  rows: readonly VariantComparisonRow[],
+): readonly NetworkRowGroup[] {
   const isSwept = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
-  const titleOf = ({ scenario, ...timing }: ComparisonRow): string =>
+  const titleOf = ({ scenario, ...timing }: VariantComparisonRow): string =>
     [
       `From ${scenario}`,
       describeNetwork(timing),
@@ -171,7 +176,7 @@ export function groupRowsByNetwork(rows: readonly ComparisonRow[]): readonly Net
 }
 
 /** Builds the table for one network. The election timeout gets a column if it varies. */
-export function buildComparisonTable(rows: readonly ComparisonRow[]): Table {
+export function buildComparisonTable(rows: readonly VariantComparisonRow[]): Table {
   const hasOdds = rows.some(
     ({ network, meanSeconds }) => network.delay === "sync" && meanSeconds !== null,
   );
@@ -184,7 +189,7 @@ export function buildComparisonTable(rows: readonly ComparisonRow[]): Table {
       ? [
           {
             title: "election tick",
-            cell: ({ electionTick }: ComparisonRow) => String(electionTick),
+            cell: ({ electionTick }: VariantComparisonRow) => String(electionTick),
           },
         ]
       : []),
@@ -204,7 +209,7 @@ export function describeLimitingBounds({
   variant,
   limitingBounds,
   stopReason,
-}: ComparisonRow): readonly string[] {
+}: VariantComparisonRow): readonly string[] {
   const hits = Object.entries(limitingBounds).map(
     ([name, count]) => `${name} ${count.toLocaleString("en")}`,
   );

@@ -3,7 +3,11 @@
 import { join } from "node:path";
 
 import type { Trace } from "../../traces/schema/documents.ts";
-import { serializeDocument, traceFileName, writeFileAtomic } from "../../traces/schema/write.ts";
+import {
+  serializeDocument,
+  formatTraceFileName,
+  writeFileAtomic,
+} from "../../traces/schema/write.ts";
 import { UsageError } from "../usage-error.ts";
 
 /** A failed write does not throw, so that the command can print its results before it reports the error. */
@@ -19,14 +23,14 @@ export class TraceFiles {
 
   /** Returns the name of the file within the directory, or null if it was not saved. */
   saveJson(trace: Trace): string | null {
-    return this.#save(traceFileName(trace), serializeDocument(trace));
+    return this.#save(formatTraceFileName(trace), serializeDocument(trace));
   }
 
   /** Returns the name of the file within the directory, or null if it was not saved. */
   async saveHtml(trace: Trace): Promise<string | null> {
     if (this.directory === null || this.#error !== null) return null;
     const { renderTracePage } = await import("../../traces/viewer/page.tsx");
-    const name = traceFileName(trace);
+    const name = formatTraceFileName(trace);
     const html = await renderTracePage(trace, { jsonPath: join(this.directory, name) });
     return this.#save(name.replace(/\.trace\.json$/, ".html"), html);
   }

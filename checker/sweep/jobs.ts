@@ -10,7 +10,7 @@ import type {
   SweepCellFilter,
   SweepParameterName,
   SweepParameterValue,
-  JobResult,
+  SweepJobResult,
   SweepPlan,
 } from "../../traces/schema/sweep.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
@@ -32,10 +32,10 @@ import { isModuleFile, requireModule } from "../modules/load.ts";
 
 /** A serializable request. It contains the variant's rules, so any worker can run it. */
 export interface Job {
-  /** A hash of the setup, the limits and `ask`. */
+  /** A hash of the setup, the limits and `analysis`. */
   readonly id: string;
   /** "compare", "progress" (a comparison without safety), "odds", or comma-separated properties. */
-  readonly ask: string;
+  readonly analysis: string;
   readonly setup: ModelSetup;
   readonly asyncSafety?: PlannedCheck["asyncSafety"];
   readonly limits: LimitOptions;
@@ -48,25 +48,31 @@ const limitNames = ["maxStates", "maxSeconds"];
 /**
  * Resolves command-line options to a job.
  *
- * @throws UsageError if the options are invalid or do not apply to `ask`.
+ * @throws UsageError if the options are invalid or do not apply to `analysis`.
  */
-export function createJob(ask: string, variant: string, options: ModelOptions & LimitOptions): Job {
+export function createJob(
+  analysis: string,
+  variant: string,
+  options: ModelOptions & LimitOptions,
+): Job {
   const model = pickModelOptions(options);
   const limits: LimitOptions = pickDefined(options, limitNames);
-  const models = resolveJobModels(ask, variant, model);
+  const models = resolveJobModels(analysis, variant, model);
   const oddsFlags = [...Object.keys(oddsOptionSchemas), "maxStates"];
   const words = [
-    ...(ask === "odds" || ask === "compare"
-      ? [ask, variant]
-      : ["check", variant, "--property", ask]),
-    ...toCliArguments(ask === "odds" ? pickDefined(options, oddsFlags) : { ...model, ...limits }),
+    ...(analysis === "odds" || analysis === "compare"
+      ? [analysis, variant]
+      : ["check", variant, "--property", analysis]),
+    ...toCliArguments(
+      analysis === "odds" ? pickDefined(options, oddsFlags) : { ...model, ...limits },
+    ),
   ];
   const command = words
     .map((word) => (/^[\w.,:+=/@-]+$/.test(word) ? word : `"${word}"`))
     .join(" ");
   return {
-    id: contentHash(canonicalJson({ ask, ...models, limits })),
-    ask,
+    id: contentHash(canonicalJson({ analysis, ...models, limits })),
+    analysis,
     ...models,
     limits,
     command,
@@ -74,11 +80,11 @@ export function createJob(ask: string, variant: string, options: ModelOptions & 
 }
 
 function resolveJobModels(
-  ask: string,
+  analysis: string,
   variant: string,
   options: ModelOptions,
 ): Pick<Job, "setup" | "asyncSafety"> {
-  if (ask === "odds") {
+  if (analysis === "odds") {
     const initialState = pickDefined(options, Object.keys(oddsOptionSchemas));
     const setup = resolveModel(variant, initialState);
     assertOddsApply(setup);
@@ -87,14 +93,16 @@ function resolveJobModels(
       `odds take no network or search options: exclude the cell with ${toCliArguments(options).join(" ")}.`,
     );
   }
-  const properties = resolveProperties(ask === "compare" ? ["safety", "liveness"] : ask.split(","));
+  const properties = resolveProperties(
+    analysis === "compare" ? ["safety", "liveness"] : analysis.split(","),
+  );
   const [request, ...others] = planCheck(variant, options, properties);
   if (request !== undefined && others.length === 0) {
     const { setup, asyncSafety } = request;
-    return ask === "compare" || asyncSafety === undefined ? { setup } : { setup, asyncSafety };
+    return analysis === "compare" || asyncSafety === undefined ? { setup } : { setup, asyncSafety };
   }
   throw new UsageError(
-    `ask: "${ask}" mixes properties with different default scenarios; split it, or set "scenario".`,
+    `analysis: "${analysis}" mixes properties with different default scenarios; split it, or set "scenario".`,
   );
 }
 
@@ -107,17 +115,17 @@ export interface RunJobOptions {
 
 /** Runs a job and returns the document that its command prints with `--format json`. */
 export async function runJob(
-  { ask, setup, asyncSafety, limits }: Job,
+  { analysis, setup, asyncSafety, limits }: Job,
   run: SearchContext,
   { out, share = 1 }: RunJobOptions = {},
-): Promise<JobResult> {
+): Promise<SweepJobResult> {
   requireModule(setup.variant);
-  if (ask === "odds") return computeOdds(setup, { maxStates: limits.maxStates });
+  if (analysis === "odds") return computeOdds(setup, { maxStates: limits.maxStates });
   const { maxBytes, ...others } = resolveLimits(limits);
   const own = { ...run, limits: { ...others, maxBytes: maxBytes * share } };
   const write = out === undefined ? null : createTraceWriter(out, folderFor(setup));
-  if (ask === "compare" || ask === "progress") {
-    const row = await (ask === "compare" ? computeComparisonRow : computeProgressRow)(
+  if (analysis === "compare" || analysis === "progress") {
+    const row = await (analysis === "compare" ? computeComparisonRow : computeProgressRow)(
       setup,
       own,
       write,
@@ -126,7 +134,7 @@ export async function runJob(
   }
   const check = {
     setup,
-    asked: resolveProperties(ask.split(",")),
+    asked: resolveProperties(analysis.split(",")),
     ...(asyncSafety && { asyncSafety }),
   };
   const sections = await runCheck(check, own, write ?? (() => null));
@@ -162,7 +170,7 @@ export function cartesianProduct<Values extends Readonly<Record<string, readonly
 /** A job that belongs to a sweep plan. */
 export interface SweepJob extends Job {
   /** The parameter values of this cell. */
-  readonly fields: SweepParameters;
+  readonly parameters: SweepParameters;
 }
 
 /** All jobs are created up front, so their number is limited to bound memory. */
@@ -191,10 +199,13 @@ export function expandSweepPlan(plan: SweepPlan, folder: string): readonly Sweep
   const found = (name: string): string =>
     (name.endsWith(".json") || isModuleFile(name)) && !isAbsolute(name) ? join(folder, name) : name;
   const cells = expandMatrix(plan).map((fields): SweepJob => {
-    const { variant = "", ask = "compare", scenario, ...others } = fields;
+    const { variant = "", analysis = "compare", scenario, ...others } = fields;
     const options = { ...others, ...(scenario === undefined ? {} : { scenario: found(scenario) }) };
     const own = overrides.findLast(({ match }) => matchesFilter(fields, match))?.limits ?? limits;
-    return { ...createJob(ask, found(variant), { ...options, ...own } as ModelOptions), fields };
+    return {
+      ...createJob(analysis, found(variant), { ...options, ...own } as ModelOptions),
+      parameters: fields,
+    };
   });
   if (cells.length === 0) throw new UsageError("the plan has no cells; check its exclude list.");
   return [...new Map(cells.map((cell) => [cell.id, cell])).values()];

@@ -9,7 +9,7 @@ import { hostname } from "node:os";
 
 import type * as BullMQ from "bullmq";
 
-import type { JobResult } from "../../traces/schema/sweep.ts";
+import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Job } from "./jobs.ts";
 import { isReusable, parseJobResult } from "./store.ts";
@@ -56,8 +56,8 @@ export const createQueueExecutor =
         if (one?.finishedOn === undefined) awaited.add(job);
         if (one?.finishedOn === undefined || signal.aborted) continue;
         const { processedOn = one.finishedOn, returnvalue, failedReason } = one;
-        const outcome = validateJobOutcome(job, returnvalue ?? { failed: failedReason });
-        if (outcome.answer === null || !isReusable(outcome.answer)) {
+        const outcome = validateJobOutcome(job, returnvalue ?? { error: failedReason });
+        if (outcome.result === null || !isReusable(outcome.result)) {
           await one.remove().catch(() => undefined);
           if (!awaited.has(job)) continue;
         }
@@ -90,16 +90,16 @@ export const createQueueExecutor =
 
 /** Validates a result from Redis, which is untrusted, against its schema and the job's variant. */
 export function validateJobOutcome({ setup }: Pick<Job, "setup">, returned: unknown): JobOutcome {
-  const { answer = null, failed } = Object(returned) as { answer?: unknown; failed?: unknown };
-  if (answer === null)
-    return { answer, failed: typeof failed === "string" ? failed : "its worker gave no reason" };
-  const read = parseJobResult(JSON.stringify(answer));
+  const { result = null, error } = Object(returned) as { result?: unknown; error?: unknown };
+  if (result === null)
+    return { result, error: typeof error === "string" ? error : "its worker gave no reason" };
+  const read = parseJobResult(JSON.stringify(result));
   const isOwn =
     read !== null && listVariantNames(read).every((name) => name === setup.variant.name);
-  return isOwn ? { answer: read } : { answer: null, failed: "Redis returned an invalid result" };
+  return isOwn ? { result: read } : { result: null, error: "Redis returned an invalid result" };
 }
 
-const listVariantNames = (answer: JobResult): readonly string[] => {
+const listVariantNames = (answer: SweepJobResult): readonly string[] => {
   if (answer.format === "quorate-odds") return [answer.variant];
   const rows = answer.format === "quorate-report" ? answer.explorations : answer.rows;
   return rows.map(({ variant }) => variant);

@@ -6,16 +6,16 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import type { JobResult } from "../../traces/schema/sweep.ts";
+import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { writeFileAtomic } from "../../traces/schema/write.ts";
 import { unwrap } from "../usage-error.ts";
 
 export interface ResultCache {
   /** Returns null if the result is missing or unreadable. */
-  readonly get: (id: string) => JobResult | null;
+  readonly get: (id: string) => SweepJobResult | null;
   /** Stores a result, unless its search was stopped by time, memory or a signal. */
-  readonly put: (id: string, answer: JobResult) => void;
+  readonly put: (id: string, answer: SweepJobResult) => void;
 }
 
 /** Returns the default location, inside the user's cache folder. */
@@ -44,7 +44,7 @@ export function openResultCache(
 }
 
 /** Parses an untrusted job result. Returns null if it matches no result schema. */
-export function parseJobResult(text: string): JobResult | null {
+export function parseJobResult(text: string): SweepJobResult | null {
   for (const format of ["quorate-comparison", "quorate-report", "quorate-odds"] as const) {
     const read = parseDocument(format, text);
     if (read.ok) return read.value;
@@ -53,14 +53,14 @@ export function parseJobResult(text: string): JobResult | null {
 }
 
 /** Tests whether a rerun would give the same answer: no search was stopped by time, memory or a signal. */
-export function isReusable(answer: JobResult): boolean {
+export function isReusable(answer: SweepJobResult): boolean {
   if (answer.format === "quorate-odds") return true;
   const searches = answer.format === "quorate-report" ? answer.explorations : answer.rows;
   return searches.every(({ stopReason }) => stopReason === null || stopReason === "states");
 }
 
 /** Returns the reason why a result is incomplete, or null if it is complete. */
-export function stopReasonOf(answer: JobResult): string | null {
+export function stopReasonOf(answer: SweepJobResult): string | null {
   switch (answer.format) {
     case "quorate-comparison":
       return answer.rows[0]?.stopReason ?? null;

@@ -2,7 +2,7 @@
 
 import { Worker } from "node:worker_threads";
 
-import type { JobResult } from "../../traces/schema/sweep.ts";
+import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { resolveWorkerUrl } from "./worker-entry.ts";
 import { workerResourceLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
@@ -11,8 +11,8 @@ import type { RunJobOptions, Job } from "./jobs.ts";
 
 /** The result of a job, or the reason why it failed. */
 export interface JobOutcome {
-  readonly answer: JobResult | null;
-  readonly failed?: string;
+  readonly result: SweepJobResult | null;
+  readonly error?: string;
   /** Set if the job failed because of the user's input, such as a variant module that throws. */
   readonly isUsageError?: boolean;
 }
@@ -30,7 +30,7 @@ export const createInlineExecutor =
   async (jobs, onOutcome) => {
     for (const job of jobs) {
       const startMs = performance.now();
-      onOutcome(job, { answer: await runJob(job, run, { out }) }, performance.now() - startMs);
+      onOutcome(job, { result: await runJob(job, run, { out }) }, performance.now() - startMs);
     }
   };
 
@@ -96,21 +96,21 @@ export function createJobThread({ note, ...options }: ThreadOptions): JobThread 
         }));
         const settle = (outcome: JobOutcome): void => {
           for (const event of ["message", "error", "exit"]) own.removeAllListeners(event);
-          if (outcome.answer === null) worker = null;
+          if (outcome.result === null) worker = null;
           resolve(outcome);
         };
-        own.on("message", (message: string | JobResult) => {
+        own.on("message", (message: string | SweepJobResult) => {
           if (typeof message === "string") note?.(message);
-          else settle({ answer: message });
+          else settle({ result: message });
         });
         own.on("error", (error) =>
           settle({
-            answer: null,
-            failed: String(error.message),
+            result: null,
+            error: String(error.message),
             isUsageError: error.name === "UsageError",
           }),
         );
-        own.on("exit", () => settle({ answer: null, failed: "its thread was terminated" }));
+        own.on("exit", () => settle({ result: null, error: "its thread was terminated" }));
         own.postMessage(job);
       }),
     interrupt: () => void Atomics.store(interrupted, 0, 1),

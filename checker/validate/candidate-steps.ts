@@ -10,19 +10,19 @@ import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
 import type { NodeInput } from "../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
-import { parseMembership, getNumberField, getStringField } from "./lines.ts";
-import type { ExpectedLine } from "./lines.ts";
+import { parseMembershipLine, getNumericLogField, getStringLogField } from "./expected-lines.ts";
+import type { ExpectedLogLine } from "./expected-lines.ts";
 
 /** An input to the member whose log is being matched. */
-export type StepInput = Extract<NodeInput, { readonly kind: "tick" | "deliver" | "restart" }>;
+export type MemberStepInput = Extract<NodeInput, { readonly kind: "tick" | "deliver" | "restart" }>;
 
 export interface CandidateStep {
-  readonly before: Precondition;
-  readonly input: StepInput;
+  readonly before: StepPrecondition;
+  readonly input: MemberStepInput;
 }
 
 /** Constraints on a member's state just before a step. Absent fields are unknown. */
-export interface Precondition {
+export interface StepPrecondition {
   readonly term?: number | undefined;
   /** An exclusive upper bound on the term. */
   readonly termBelow?: number;
@@ -31,7 +31,7 @@ export interface Precondition {
   readonly lead?: NodeId;
   readonly hasLead?: boolean;
   /** The position of the last entry in the Raft log. */
-  readonly end?: LogPosition;
+  readonly end?: RaftLogPosition;
   /** The commit index, which is logged at a restart and when a snapshot is restored. */
   readonly commit?: number;
   /** The membership loaded at a restart, or logged during the same step. */
@@ -50,7 +50,7 @@ export interface Precondition {
   readonly hasNoActivePeer?: boolean;
 }
 
-export interface LogPosition {
+export interface RaftLogPosition {
   readonly term: number;
   readonly index: number;
 }
@@ -67,8 +67,8 @@ const candidateRoles: readonly Role[] = ["candidate", "preCandidate"];
 export const nonLeaderRoles: readonly Role[] = ["follower", ...candidateRoles];
 
 /** Lists the steps whose first logged line could be `lines[lineIndex]`. */
-export function listCandidateSteps(
-  lines: readonly ExpectedLine[],
+export function listCandidateStepsForLogLine(
+  lines: readonly ExpectedLogLine[],
   lineIndex: number,
   context: CandidateStepContext,
 ): readonly CandidateStep[] {
@@ -93,7 +93,7 @@ const termlessKinds = new Set([
 ]);
 
 /** Returns the member's term at a line, looking ahead if the line does not contain it. */
-function inferTermAt(lines: readonly ExpectedLine[], lineIndex: number): number | undefined {
+function inferTermAt(lines: readonly ExpectedLogLine[], lineIndex: number): number | undefined {
   if (termlessKinds.has(lines[lineIndex]?.kind ?? "")) return undefined;
   const next = lines.slice(lineIndex, lineIndex + maxLinesPerStep);
   const lineWithTerm = next.find(
@@ -101,7 +101,7 @@ function inferTermAt(lines: readonly ExpectedLine[], lineIndex: number): number 
   );
   if (lineWithTerm === undefined) return undefined;
   const isLater = lineWithTerm !== lines[lineIndex] && lineWithTerm.kind === "becameCandidate";
-  return getNumberField(lineWithTerm, "term") - (isLater ? 1 : 0);
+  return getNumericLogField(lineWithTerm, "term") - (isLater ? 1 : 0);
 }
 
 /** The kinds of line that always begin a step. Other kinds may continue one. */
@@ -121,7 +121,10 @@ const stepStartKinds = new Set([
 const leaderChangeKinds = new Set(["electedLeader", "changedLeader", "lostLeader"]);
 
 /** Returns the lines from `lineIndex` on that a single step could have printed. */
-function takeStepLines(lines: readonly ExpectedLine[], lineIndex: number): readonly ExpectedLine[] {
+function takeStepLines(
+  lines: readonly ExpectedLogLine[],
+  lineIndex: number,
+): readonly ExpectedLogLine[] {
   const rest = lines.slice(lineIndex, lineIndex + maxLinesPerStep);
   const end = rest.findIndex((line, offset) => {
     const isPeerVote = line.kind === "receivedVote" && line.fields["from"] !== line.fields["node"];
@@ -147,22 +150,22 @@ const maxLinesPerStep = 16;
 
 interface StepEvidence {
   /** What the step's lines reveal about the preceding state. */
-  readonly before: Precondition;
-  readonly lead: ExpectedLine | undefined;
+  readonly before: StepPrecondition;
+  readonly lead: ExpectedLogLine | undefined;
   /** The member's response to a vote request. */
-  readonly voteResponse: ExpectedLine | undefined;
-  readonly tally: ExpectedLine | undefined;
-  readonly restart: ExpectedLine | undefined;
-  readonly follower: ExpectedLine | undefined;
-  readonly snapshot: ExpectedLine | undefined;
+  readonly voteResponse: ExpectedLogLine | undefined;
+  readonly tally: ExpectedLogLine | undefined;
+  readonly restart: ExpectedLogLine | undefined;
+  readonly follower: ExpectedLogLine | undefined;
+  readonly snapshot: ExpectedLogLine | undefined;
   readonly configuration: Membership | undefined;
 }
 
 function collectEvidence(
-  step: readonly ExpectedLine[],
+  step: readonly ExpectedLogLine[],
   { nodeOf }: CandidateStepContext,
 ): StepEvidence {
-  const find = (...kinds: readonly string[]): ExpectedLine | undefined =>
+  const find = (...kinds: readonly string[]): ExpectedLogLine | undefined =>
     step.find(({ kind }) => kinds.includes(kind));
   const lead = find("electedLeader", "changedLeader", "lostLeader");
   const voteResponse = find("castVote", "rejectedVote", "leaseNotExpired");
@@ -171,13 +174,13 @@ function collectEvidence(
   const switched = find("switchedConfiguration");
   return {
     before: {
-      ...(lead === undefined ? {} : { lead: nodeOf(getStringField(lead, leadField)) }),
+      ...(lead === undefined ? {} : { lead: nodeOf(getStringLogField(lead, leadField)) }),
       ...(lineWithLogEnd === undefined
         ? {}
         : {
             end: {
-              term: getNumberField(lineWithLogEnd, "logTerm"),
-              index: getNumberField(lineWithLogEnd, "index"),
+              term: getNumericLogField(lineWithLogEnd, "logTerm"),
+              index: getNumericLogField(lineWithLogEnd, "index"),
             },
           }),
     },
@@ -188,19 +191,19 @@ function collectEvidence(
     restart: find("newRaft"),
     follower: find("becameFollower"),
     snapshot: find("restoringSnapshot", "restoredSnapshot", "tookSnapshot"),
-    configuration: switched === undefined ? undefined : parseMembership(switched, nodeOf),
+    configuration: switched === undefined ? undefined : parseMembershipLine(switched, nodeOf),
   };
 }
 
 function listStepsForLine(
-  line: ExpectedLine,
+  line: ExpectedLogLine,
   term: number,
   evidence: StepEvidence,
   context: CandidateStepContext,
 ): readonly CandidateStep[] {
   const { self, nodeOf } = context;
-  const from = nodeOf(getStringField(line, "from"));
-  const isPreVote = getStringField(line, "type").startsWith("MsgPreVote");
+  const from = nodeOf(getStringLogField(line, "from"));
+  const isPreVote = getStringLogField(line, "type").startsWith("MsgPreVote");
   if (line.kind === "switchedConfiguration") return listConfigurationSteps(line, evidence, context);
   if (termlessKinds.has(line.kind)) return [createSnapshotStep(line, evidence, context)];
   switch (line.kind) {
@@ -267,7 +270,7 @@ function listStepsForLine(
   }
 }
 
-const expiringTick: StepInput = { kind: "tick", fires: true, draws: "open" };
+const expiringTick: MemberStepInput = { kind: "tick", fires: true, draws: "open" };
 
 /** Returns the step in which the election timeout expires. */
 const createTimeoutStep = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
@@ -296,7 +299,7 @@ const createQuorumLossStep = (term: number, { rules }: CandidateStepContext): Ca
 function listVoteResponseSteps(
   from: NodeId,
   isGranted: boolean,
-  tally: ExpectedLine | undefined,
+  tally: ExpectedLogLine | undefined,
   term: number,
   isPreVote: boolean,
   context: CandidateStepContext,
@@ -306,8 +309,8 @@ function listVoteResponseSteps(
       ? {}
       : {
           voteCounts: {
-            granted: getNumberField(tally, "granted") - (isGranted ? 1 : 0),
-            rejected: getNumberField(tally, "rejected") - (isGranted ? 0 : 1),
+            granted: getNumericLogField(tally, "granted") - (isGranted ? 1 : 0),
+            rejected: getNumericLogField(tally, "rejected") - (isGranted ? 0 : 1),
           },
         };
   const type = isPreVote ? "MsgPreVoteResp" : "MsgVoteResp";
@@ -322,7 +325,7 @@ function listVoteResponseSteps(
 
 /** Lists the steps in which a vote response from an unknown sender decides the campaign. */
 function listDecidingVoteSteps(
-  tally: ExpectedLine | undefined,
+  tally: ExpectedLogLine | undefined,
   term: number,
   isPreVote: boolean,
   context: CandidateStepContext,
@@ -343,15 +346,15 @@ function listDecidingVoteSteps(
 }
 
 function listTermMismatchSteps(
-  line: ExpectedLine,
+  line: ExpectedLogLine,
   { voteResponse }: StepEvidence,
   context: CandidateStepContext,
 ): readonly CandidateStep[] {
   const { nodeOf } = context;
-  const type = getStringField(line, "type") as MessageType;
-  const from = nodeOf(getStringField(line, "from"));
-  const messageTerm = getNumberField(line, "messageTerm");
-  const before = { term: getNumberField(line, "term") };
+  const type = getStringLogField(line, "type") as MessageType;
+  const from = nodeOf(getStringLogField(line, "from"));
+  const messageTerm = getNumericLogField(line, "messageTerm");
+  const before = { term: getNumericLogField(line, "term") };
   const isRequest = type === "MsgVote" || type === "MsgPreVote";
   // A granted pre-vote never raises the receiver's term, so a MsgPreVoteResp must be a rejection.
   const requestFields =
@@ -370,25 +373,25 @@ function listTermMismatchSteps(
   ];
 }
 
-const parseRequestFields = (line: ExpectedLine): Partial<Message> => ({
-  logTerm: getNumberField(line, "messageLogTerm") as Term,
-  index: getNumberField(line, "messageIndex") as LogIndex,
+const parseRequestFields = (line: ExpectedLogLine): Partial<Message> => ({
+  logTerm: getNumericLogField(line, "messageLogTerm") as Term,
+  index: getNumericLogField(line, "messageIndex") as LogIndex,
 });
 
 /** Lists the steps that deliver a vote or pre-vote request. */
 function listVoteRequestSteps(
-  line: ExpectedLine,
+  line: ExpectedLogLine,
   context: CandidateStepContext,
 ): readonly CandidateStep[] {
   const { nodeOf, rules } = context;
-  const type = getStringField(line, "type") as MessageType;
-  const term = getNumberField(line, "term");
-  const from = nodeOf(getStringField(line, "from"));
-  const vote = nodeOf(getStringField(line, "vote"));
-  const deliverRequest = (messageTerm: number): StepInput =>
+  const type = getStringLogField(line, "type") as MessageType;
+  const term = getNumericLogField(line, "term");
+  const from = nodeOf(getStringLogField(line, "from"));
+  const vote = nodeOf(getStringLogField(line, "vote"));
+  const deliverRequest = (messageTerm: number): MemberStepInput =>
     createDelivery(context, type, from, messageTerm, parseRequestFields(line));
   if (line.kind === "leaseNotExpired") {
-    const elapsed = rules.electionTick - getNumberField(line, "remaining");
+    const elapsed = rules.electionTick - getNumericLogField(line, "remaining");
     return [{ before: { term, vote, hasLead: true, elapsed }, input: deliverRequest(term + 1) }];
   }
   if (type === "MsgPreVote") {
@@ -406,14 +409,14 @@ function listVoteRequestSteps(
 
 /** Lists the steps that switch the configuration: a restart, a snapshot or a membership change. */
 function listConfigurationSteps(
-  line: ExpectedLine,
+  line: ExpectedLogLine,
   evidence: StepEvidence,
   context: CandidateStepContext,
 ): readonly CandidateStep[] {
   const { restart, follower, configuration: membership } = evidence;
   if (membership === undefined) return [];
   if (restart !== undefined) return [createRestartStep(restart, evidence, context)];
-  const term = follower === undefined ? {} : { term: getNumberField(follower, "term") };
+  const term = follower === undefined ? {} : { term: getNumericLogField(follower, "term") };
   const start: CandidateStep = {
     before: { membership, ...term },
     input: createRestartStep(line, evidence, context).input,
@@ -433,29 +436,29 @@ function listConfigurationSteps(
  * Returns the step that delivers a snapshot. The logged term is that of the snapshot's last entry.
  */
 function createSnapshotStep(
-  line: ExpectedLine,
+  line: ExpectedLogLine,
   evidence: StepEvidence,
   context: CandidateStepContext,
 ): CandidateStep {
   const { configuration, snapshot = line, lead } = evidence;
   const [index, logTerm] = [
-    getNumberField(snapshot, "index") as LogIndex,
-    getNumberField(snapshot, "term") as Term,
+    getNumericLogField(snapshot, "index") as LogIndex,
+    getNumericLogField(snapshot, "term") as Term,
   ];
   const { self, rules, nodeOf } = context;
   const [peer = noNode] = rules.members.filter((id) => id !== self);
-  const sender = lead === undefined ? peer : nodeOf(getStringField(lead, "lead"));
+  const sender = lead === undefined ? peer : nodeOf(getStringLogField(lead, "lead"));
   const membership = configuration === undefined ? {} : { membership: configuration };
   return {
     before: {
-      ...(line.kind === "restoringSnapshot" ? { commit: getNumberField(line, "commit") } : {}),
+      ...(line.kind === "restoringSnapshot" ? { commit: getNumericLogField(line, "commit") } : {}),
     },
     input: createDelivery(context, "MsgSnap", sender, 0, { index, logTerm, ...membership }),
   };
 }
 
 function createRestartStep(
-  line: ExpectedLine,
+  line: ExpectedLogLine,
   { configuration }: StepEvidence,
   { rules }: CandidateStepContext,
 ): CandidateStep {
@@ -463,9 +466,12 @@ function createRestartStep(
   const advance = restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
   return {
     before: {
-      term: getNumberField(line, "term"),
-      end: { term: getNumberField(line, "lastTerm"), index: getNumberField(line, "lastIndex") },
-      commit: getNumberField(line, "commit"),
+      term: getNumericLogField(line, "term"),
+      end: {
+        term: getNumericLogField(line, "lastTerm"),
+        index: getNumericLogField(line, "lastIndex"),
+      },
+      commit: getNumericLogField(line, "commit"),
       ...(configuration === undefined ? {} : { membership: configuration }),
     },
     input: { kind: "restart", advance, draws: "open" },
@@ -477,21 +483,21 @@ function createRestartStep(
  * check, or a message whose receipt is not in the log.
  */
 function listBecomeFollowerSteps(
-  line: ExpectedLine,
+  line: ExpectedLogLine,
   evidence: StepEvidence,
   context: CandidateStepContext,
 ): readonly CandidateStep[] {
-  const term = getNumberField(line, "term");
+  const term = getNumericLogField(line, "term");
   const { restart, lead, voteResponse } = evidence;
   if (restart !== undefined) return [createRestartStep(restart, evidence, context)];
   const { self, rules, nodeOf } = context;
   const leader =
     lead?.kind === "lostLeader"
       ? noNode
-      : nodeOf(lead === undefined ? "" : getStringField(lead, "lead"));
+      : nodeOf(lead === undefined ? "" : getStringLogField(lead, "lead"));
   const [peer = noNode] = rules.members.filter((id) => id !== self);
   const candidate =
-    voteResponse === undefined ? peer : nodeOf(getStringField(voteResponse, "from"));
+    voteResponse === undefined ? peer : nodeOf(getStringLogField(voteResponse, "from"));
   const requestFields = voteResponse === undefined ? {} : parseRequestFields(voteResponse);
   const heartbeat = createDelivery(
     context,
@@ -519,13 +525,13 @@ function listBecomeFollowerSteps(
 
 /** Lists the steps that change the known leader when no preceding line shows the cause. */
 function listLeaderChangeSteps(
-  line: ExpectedLine,
+  line: ExpectedLogLine,
   evidence: StepEvidence,
   context: CandidateStepContext,
 ): readonly CandidateStep[] {
   const { self, nodeOf } = context;
-  const term = getNumberField(line, "term");
-  const lead = nodeOf(getStringField(line, "lead"));
+  const term = getNumericLogField(line, "term");
+  const lead = nodeOf(getStringLogField(line, "lead"));
   if (line.kind === "lostLeader") {
     const [peer = noNode] = context.rules.members.filter((id) => id !== self && id !== lead);
     const voteRequest = createDelivery(context, "MsgVote", peer, term);
@@ -550,7 +556,7 @@ const createDelivery = (
   from: NodeId,
   term: number,
   fields: Partial<Message> = {},
-): StepInput => ({
+): MemberStepInput => ({
   kind: "deliver",
   draws: "open",
   message: {

@@ -6,8 +6,8 @@
 import { asNodeId } from "../../model/raft/ids.ts";
 import type { History } from "../../traces/logs/history/history.ts";
 import { computeCausalOrder } from "../../traces/logs/history/causal-order.ts";
-import { getNumberField, getStringField, listObservedMembers } from "./lines.ts";
-import type { ExpectedLine, ObservedMember } from "./lines.ts";
+import { getNumericLogField, getStringLogField, listMembersSeenInLogs } from "./expected-lines.ts";
+import type { ExpectedLogLine, MemberSeenInLogs } from "./expected-lines.ts";
 
 /** The kinds of log line that a trace must reproduce: those about terms, votes and leaders. */
 export const electionLineKinds: ReadonlySet<string> = new Set([
@@ -35,24 +35,24 @@ export const electionLineKinds: ReadonlySet<string> = new Set([
 /**
  * A member's Raft state as far as its log shows it. Members are hexadecimal IDs, or "0" for none.
  */
-export interface LoggedState {
+export interface LoggedMemberState {
   readonly term?: number;
   readonly vote?: string;
   readonly lead?: string;
 }
 
-export interface EpisodeLine extends ExpectedLine {
+export interface EpisodeLine extends ExpectedLogLine {
   /** The line's position in the causal order of all members' lines. */
   readonly position: number;
 }
 
-export interface EpisodeMember extends ObservedMember {
+export interface EpisodeMember extends MemberSeenInLogs {
   /** The election lines of this episode, or null if the member's log was not given. */
   readonly lines: readonly EpisodeLine[] | null;
   /** The state shown by the member's earlier lines. */
-  readonly before: LoggedState;
+  readonly before: LoggedMemberState;
   /** The lines that Raft printed while this member restarted, if that begins the episode. */
-  readonly restartLines: readonly ExpectedLine[];
+  readonly restartLines: readonly ExpectedLogLine[];
   /** What the member's log continues with after the episode. */
   readonly followedBy: "lines" | "restart" | "nothing";
   /** The offset to add to this member's timestamps to get the reference member's time. */
@@ -83,8 +83,8 @@ const quietMs = 5000;
  */
 export function splitIntoEpisodes(history: History): LogEpisode[] {
   const { all, clocks } = computeCausalOrder(history);
-  const unknownState: LoggedState = {};
-  const readers = listObservedMembers(history)
+  const unknownState: LoggedMemberState = {};
+  const readers = listMembersSeenInLogs(history)
     .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
     .map((member) => ({
       member,
@@ -114,7 +114,7 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
   };
   // A line about a pre-vote or a lease lacks the request's term, so with coarse timestamps it can be
   // ordered before the campaign that caused it.
-  const precedesItsRequest = ({ kind, fields }: ExpectedLine, ms: number | null): boolean => {
+  const precedesItsRequest = ({ kind, fields }: ExpectedLogLine, ms: number | null): boolean => {
     if (ms === null || (fields["type"] !== "MsgPreVote" && kind !== "leaseNotExpired"))
       return false;
     const sender = readers.find(({ member }) => member.id === fields["from"]);
@@ -129,7 +129,7 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
     readers.map(({ state }) => ({
       before: state,
       lines: [] as EpisodeLine[],
-      restartLines: [] as ExpectedLine[],
+      restartLines: [] as ExpectedLogLine[],
     }));
 
   const episodes: LogEpisode[] = [];
@@ -194,12 +194,12 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
   finish();
 
   const candidates = episodes.filter(
-    (episode) => episodeLines(episode).length > 0 && !isBootstrap(episode),
+    (episode) => listEpisodeLines(episode).length > 0 && !isBootstrap(episode),
   );
   const significant = candidates.filter(
     (episode) =>
-      restartedMember(episode) !== undefined ||
-      episodeLines(episode).some(({ kind }) =>
+      findRestartedMember(episode) !== undefined ||
+      listEpisodeLines(episode).some(({ kind }) =>
         ["electedLeader", "changedLeader", "quorumNotActive"].includes(kind),
       ),
   );
@@ -207,45 +207,46 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
 }
 
 /** Returns the lines of all members in causal order. */
-export const episodeLines = ({ members }: LogEpisode): EpisodeLine[] =>
+export const listEpisodeLines = ({ members }: LogEpisode): EpisodeLine[] =>
   members.flatMap(({ lines }) => lines ?? []).sort((a, b) => a.position - b.position);
 
 /** Returns the election lines that belong to none of the episodes, member by member. */
 export function listLinesOutsideEpisodes(
   history: History,
   episodes: readonly LogEpisode[],
-): ExpectedLine[] {
+): ExpectedLogLine[] {
   const covered = new Set(
     episodes
       .flatMap(({ members }) => members)
       .flatMap(({ lines, restartLines }) => [...restartLines, ...(lines ?? [])])
       .map(({ line }) => line),
   );
-  return listObservedMembers(history)
+  return listMembersSeenInLogs(history)
     .flatMap(({ lines }) => lines ?? [])
     .filter(({ kind, line }) => electionLineKinds.has(kind) && !covered.has(line));
 }
 
 /** Returns the member whose restart begins the episode, if any. */
-export const restartedMember = ({ members }: LogEpisode): EpisodeMember | undefined =>
+export const findRestartedMember = ({ members }: LogEpisode): EpisodeMember | undefined =>
   members.find(({ restartLines }) => restartLines.length > 0);
 
-const isBootstrap = (episode: LogEpisode): boolean => restartedMember(episode)?.before.term === 0;
+const isBootstrap = (episode: LogEpisode): boolean =>
+  findRestartedMember(episode)?.before.term === 0;
 
 /** Raft prints "became follower" and then "newRaft" when it starts. An excerpt may omit the latter. */
-function isRestartLine(lines: readonly ExpectedLine[], i: number, history: History): boolean {
+function isRestartLine(lines: readonly ExpectedLogLine[], i: number, history: History): boolean {
   const expected = lines[i]!;
   if (expected.kind === "newRaft") return true;
   if (expected.kind !== "becameFollower") return false;
   if (lines[i + 1]?.kind === "newRaft") return true;
-  const member = history.members.find(({ id }) => id === getStringField(expected, "node"));
+  const member = history.members.find(({ id }) => id === getStringLogField(expected, "node"));
   return expected.beginsProcess && member?.processes[expected.line.process]?.begins === true;
 }
 
 /** Returns a member's state after it has printed a line. */
-function applyLine(state: LoggedState, line: ExpectedLine): LoggedState {
-  const term = getNumberField(line, "term");
-  const self = getStringField(line, "node");
+function applyLine(state: LoggedMemberState, line: ExpectedLogLine): LoggedMemberState {
+  const term = getNumericLogField(line, "term");
+  const self = getStringLogField(line, "node");
   switch (line.kind) {
     case "newRaft":
     case "becameFollower":
@@ -256,12 +257,12 @@ function applyLine(state: LoggedState, line: ExpectedLine): LoggedState {
     case "becameLeader":
       return { term, vote: self, lead: self };
     case "castVote":
-      return getStringField(line, "type") === "MsgVote"
-        ? { ...state, term, vote: getStringField(line, "from") }
+      return getStringLogField(line, "type") === "MsgVote"
+        ? { ...state, term, vote: getStringLogField(line, "from") }
         : state;
     case "electedLeader":
     case "changedLeader":
-      return { ...state, term, lead: getStringField(line, "lead") };
+      return { ...state, term, lead: getStringLogField(line, "lead") };
     case "lostLeader":
       return { ...state, term, lead: "0" };
     default:

@@ -25,36 +25,36 @@ import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { memoizeByObject } from "../../model/memoize.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { MachineState } from "../../traces/trace/record.ts";
-import { matchesLine } from "./match-member.ts";
+import { eventMatchesLogLine } from "./match-member.ts";
 import { applyTransition } from "../explore/successors.ts";
-import { electionLineKinds, episodeLines, restartedMember } from "./episodes.ts";
+import { electionLineKinds, listEpisodeLines, findRestartedMember } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
-import { listLoggedLogEnds, undoLatestWrites } from "./initial-state.ts";
-import type { EpisodeTiming, MatchPosition } from "./timing.ts";
-import type { Zone } from "./zone.ts";
+import { listLoggedLastEntries, undoLatestWrites } from "./initial-state.ts";
+import type { EpisodeTimingConstraints, EpisodeMatchProgress } from "./timing.ts";
+import type { ClockZone } from "./clock-zone.ts";
 
 /** The end of an execution that prints a prefix of each member's lines. */
-export interface MatchNode extends MatchPosition {
+export interface GuidedSearchNode extends EpisodeMatchProgress {
   /** The scenario whose initial state the execution starts from. */
   readonly scenario: Scenario;
   readonly state: MachineState;
-  readonly zone: Zone;
+  readonly zone: ClockZone;
   readonly matchedLines: number;
   /** The ticks of all members since the last matched line. */
   readonly silentTicks: number;
   /** The members that have ticked, the least recent first. */
   readonly tickOrder: readonly number[];
-  readonly previous: { readonly node: MatchNode; readonly action: ClusterAction } | null;
+  readonly previous: { readonly node: GuidedSearchNode; readonly action: ClusterAction } | null;
 }
 
-export interface MatchLimits {
+export interface GuidedSearchLimits {
   readonly maxStates: number;
   readonly isTimeUp: () => boolean;
 }
 
-export interface MatchOutcome {
+export interface GuidedSearchResult {
   /** The execution that matches the most lines. */
-  readonly best: MatchNode;
+  readonly best: GuidedSearchNode;
   readonly states: number;
   /** Why the search gave up, or null if `best` matches every line. */
   readonly stopReason: "states" | "time" | "exhausted" | null;
@@ -64,7 +64,7 @@ export interface MatchOutcome {
 const unlimited = 1_000_000;
 
 /** The network in which the search runs. It is FIFO so that inboxes keep the order of sending. */
-export const searchNetwork: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
+export const guidedSearchConfig: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
   delay: "async",
   skew: "async",
   loss: unlimited,
@@ -85,11 +85,11 @@ const deviationsPerPass = 4;
 const maxWritesPerTerm = 2000;
 
 /** A successor that is computed only when the search reaches it. */
-type PendingNode = () => MatchNode | null;
+type PendingNode = () => GuidedSearchNode | null;
 
-export class GuidedSearch {
+export class LogGuidedSearch {
   private readonly episode: LogEpisode;
-  private readonly timing: EpisodeTiming;
+  private readonly timing: EpisodeTimingConstraints;
   private readonly scenario: Scenario;
   private readonly cluster: ClusterTransitionSystem;
   /** The index of the member whose failure most likely began the episode, if it needs one. */
@@ -98,7 +98,7 @@ export class GuidedSearch {
   private readonly lastIndexByTerm = new Map<number, number>();
   /** Stacks of pending nodes, by number of deviations and then by number of matched lines. */
   private readonly queue: PendingNode[][][] = [];
-  private readonly visited = new Map<string, Zone[]>();
+  private readonly visited = new Map<string, ClockZone[]>();
   private readonly memberKey = memoizeByObject((member: Member) =>
     this.cluster.compactLocalStateKey(member),
   );
@@ -107,11 +107,11 @@ export class GuidedSearch {
     episode: LogEpisode,
     variant: RaftVariant,
     scenario: Scenario,
-    timing: EpisodeTiming,
+    timing: EpisodeTimingConstraints,
   ) {
     this.episode = episode;
     this.timing = timing;
-    const transfers = episodeLines(episode).filter(
+    const transfers = listEpisodeLines(episode).filter(
       ({ kind }) => kind === "startedElectionForTransfer",
     ).length;
     this.suspect = transfers > 0 ? null : findSuspect(episode, scenario);
@@ -128,14 +128,14 @@ export class GuidedSearch {
       },
     };
     const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
-    this.cluster = createUnreducedCluster(variant.name, rules, this.scenario, searchNetwork);
-    for (const { term, last } of listLoggedLogEnds(episode)) {
+    this.cluster = createUnreducedCluster(variant.name, rules, this.scenario, guidedSearchConfig);
+    for (const { term, last } of listLoggedLastEntries(episode)) {
       this.lastIndexByTerm.set(term, Math.max(last, this.lastIndexByTerm.get(term) ?? 0));
     }
   }
 
-  run({ maxStates, isTimeUp }: MatchLimits): MatchOutcome {
-    const totalLines = episodeLines(this.episode).length;
+  run({ maxStates, isTimeUp }: GuidedSearchLimits): GuidedSearchResult {
+    const totalLines = listEpisodeLines(this.episode).length;
     let best = this.createRoot(this.scenario, 0);
     let states = 0;
     this.enqueueRoots();
@@ -163,7 +163,7 @@ export class GuidedSearch {
   }
 
   /** Returns the unvisited node with this many deviations that matches the most lines, if any. */
-  private dequeue(deviations: number): MatchNode | null {
+  private dequeue(deviations: number): GuidedSearchNode | null {
     const stacks = this.queue[deviations] ?? [];
     while (stacks.length > 0) {
       const pending = stacks.at(-1)?.pop();
@@ -185,7 +185,7 @@ export class GuidedSearch {
 
   private enqueueRoots(): void {
     const { scenario } = this;
-    const isRejoin = restartedMember(this.episode) !== undefined;
+    const isRejoin = findRestartedMember(this.episode) !== undefined;
     // The time since the leader's last quorum check matters only if the leader's first line depends on it.
     const leader = this.episode.members.find((_, i) => scenario.cluster?.[i]?.role === "leader");
     const isTimerLogged = ["leaseNotExpired", "quorumNotActive"].includes(
@@ -208,11 +208,11 @@ export class GuidedSearch {
     }
   }
 
-  private createRoot(scenario: Scenario, startupMs: number): MatchNode {
+  private createRoot(scenario: Scenario, startupMs: number): GuidedSearchNode {
     const zeros = this.episode.members.map(() => 0);
     return {
       scenario,
-      state: createInitialState(this.cluster.rules, scenario, searchNetwork),
+      state: createInitialState(this.cluster.rules, scenario, guidedSearchConfig),
       zone: this.timing.initialZone(startupMs),
       ticks: zeros,
       cursors: zeros,
@@ -223,7 +223,7 @@ export class GuidedSearch {
     };
   }
 
-  private expand(node: MatchNode, deviations: number): void {
+  private expand(node: GuidedSearchNode, deviations: number): void {
     for (const [i, member] of node.state.localStates.entries()) {
       const consider = (transition: MemberTransition, cost: number | null): void => {
         const printed = cost === null ? null : this.countMatches(node, i, transition);
@@ -265,7 +265,11 @@ export class GuidedSearch {
    * Returns the number of deviations from a healthy synchronous cluster, or null to skip the
    * transition.
    */
-  private countDeviations(node: MatchNode, i: number, { kind }: MemberTransition): number | null {
+  private countDeviations(
+    node: GuidedSearchNode,
+    i: number,
+    { kind }: MemberTransition,
+  ): number | null {
     const { localStates } = node.state;
     const member = localStates[i]!;
     const { lines, followedBy } = this.episode.members[i]!;
@@ -310,7 +314,7 @@ export class GuidedSearch {
   }
 
   /** Tests whether the next line of some member reports a message to or from member `i`. */
-  private expectsContact({ cursors }: MatchNode, i: number): boolean {
+  private expectsContact({ cursors }: GuidedSearchNode, i: number): boolean {
     const { members } = this.episode;
     // A suspect stays partitioned until some line shows it, and any member until its last solitary campaign.
     const pending = members[i]!.lines?.slice(cursors[i]) ?? [];
@@ -330,7 +334,11 @@ export class GuidedSearch {
    * Returns how many of the member's next lines a transition prints, or null if it prints any
    * other.
    */
-  private countMatches(node: MatchNode, i: number, transition: MemberTransition): number | null {
+  private countMatches(
+    node: GuidedSearchNode,
+    i: number,
+    transition: MemberTransition,
+  ): number | null {
     const { members } = this.episode;
     const { lines, followedBy } = members[i]!;
     if (transition.localState.panic !== null) return null;
@@ -343,7 +351,9 @@ export class GuidedSearch {
       // A log may end in the middle of a step.
       if (line === undefined) return count > 0 && followedBy !== "lines" ? count : null;
       const candidates = event.kind === "sentVoteRequest" ? requests : [event];
-      const found = candidates.findIndex((candidate) => matchesLine(candidate, line, members));
+      const found = candidates.findIndex((candidate) =>
+        eventMatchesLogLine(candidate, line, members),
+      );
       if (found === -1) return null;
       candidates.splice(found, 1);
     }
@@ -351,11 +361,11 @@ export class GuidedSearch {
   }
 
   private take(
-    node: MatchNode,
+    node: GuidedSearchNode,
     i: number,
     transition: MemberTransition,
     printed: number,
-  ): MatchNode | null {
+  ): GuidedSearchNode | null {
     const ticked = transition.kind === "tick" ? 1 : 0;
     const ticks = node.ticks.with(i, node.ticks[i]! + ticked);
     const cursors = node.cursors.with(i, node.cursors[i]! + printed);
@@ -390,9 +400,9 @@ export class GuidedSearch {
  */
 function findSuspect(episode: LogEpisode, { cluster = [] }: Scenario): number | null {
   const leader = cluster.findIndex(({ role }) => role === "leader");
-  if (leader === -1 || restartedMember(episode) !== undefined) return null;
+  if (leader === -1 || findRestartedMember(episode) !== undefined) return null;
   if (cluster.some(({ term }) => term > cluster[leader]!.term)) return null;
-  const lines = episodeLines(episode);
+  const lines = listEpisodeLines(episode);
   const first = episode.members.findIndex((member) => member.lines?.[0] === lines[0]);
   const id = episode.members[first]?.id;
   const next = lines

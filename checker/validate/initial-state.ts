@@ -6,9 +6,9 @@
 
 import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
 import { quorumSize } from "../../model/raft/node.ts";
-import { getNumberField, getStringField } from "./lines.ts";
-import { episodeLines } from "./episodes.ts";
-import type { EpisodeMember, LogEpisode, LoggedState } from "./episodes.ts";
+import { getNumericLogField, getStringLogField } from "./expected-lines.ts";
+import { listEpisodeLines } from "./episodes.ts";
+import type { EpisodeMember, LogEpisode, LoggedMemberState } from "./episodes.ts";
 
 /** The term and index of the last entry of a Raft log. */
 interface LogEnd {
@@ -16,7 +16,7 @@ interface LogEnd {
   readonly last: number;
 }
 
-export function deriveInitialState(episode: LogEpisode): InitialMemberSpec[] {
+export function deriveEpisodeInitialState(episode: LogEpisode): InitialMemberSpec[] {
   const { members } = episode;
   const states = members.map((member) => ({
     ...member.before,
@@ -33,7 +33,7 @@ export function deriveInitialState(episode: LogEpisode): InitialMemberSpec[] {
 
   // Entries of a term whose leader is elected during the episode do not exist yet.
   const maxEntryTerm = leaderId === "0" ? Math.max(...terms) : leaderTerm;
-  const logged = listLoggedLogEnds(episode).filter(({ term }) => term <= maxEntryTerm);
+  const logged = listLoggedLastEntries(episode).filter(({ term }) => term <= maxEntryTerm);
   const knownEnds = members.map(({ id }) => logged.find(({ member }) => member === id));
   const known = knownEnds
     .filter((end) => end !== undefined)
@@ -94,7 +94,9 @@ export function undoLatestWrites(
 }
 
 /** Returns every end of a member's Raft log that a line of the episode mentions, in order. */
-export function listLoggedLogEnds(episode: LogEpisode): (LogEnd & { readonly member: string })[] {
+export function listLoggedLastEntries(
+  episode: LogEpisode,
+): (LogEnd & { readonly member: string })[] {
   const fieldNames = [
     ["node", "lastTerm", "lastIndex"],
     ["node", "logTerm", "index"],
@@ -102,15 +104,15 @@ export function listLoggedLogEnds(episode: LogEpisode): (LogEnd & { readonly mem
   ] as const;
   const lines = [
     ...episode.members.flatMap(({ restartLines }) => restartLines),
-    ...episodeLines(episode),
+    ...listEpisodeLines(episode),
   ];
   return lines.flatMap((line) =>
     fieldNames
       .filter(([, term]) => term in line.fields)
       .map(([member, term, last]) => ({
-        member: getStringField(line, member),
-        term: getNumberField(line, term),
-        last: getNumberField(line, last),
+        member: getStringLogField(line, member),
+        term: getNumericLogField(line, term),
+        last: getNumericLogField(line, last),
       })),
   );
 }
@@ -130,23 +132,23 @@ function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
 }
 
 /** If a reply from a member without a log begins the episode, that member already had the higher term. */
-function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode): LoggedState {
-  const [first] = episodeLines(episode);
+function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode): LoggedMemberState {
+  const [first] = listEpisodeLines(episode);
   if (lines !== null || first?.kind !== "higherTerm") return {};
   const isReply = first.fields["from"] === id && first.fields["type"] === "MsgAppResp";
-  return isReply ? { term: getNumberField(first, "messageTerm"), vote: id, lead: "0" } : {};
+  return isReply ? { term: getNumericLogField(first, "messageTerm"), vote: id, lead: "0" } : {};
 }
 
 /** Fills the gaps in `member.before` from the first lines of the episode that reveal each field. */
-function inferFromLaterLines({ lines, before }: EpisodeMember): LoggedState {
+function inferFromLaterLines({ lines, before }: EpisodeMember): LoggedMemberState {
   let { term, vote, lead } = before;
   for (const line of lines ?? []) {
-    if ("term" in line.fields) term ??= getNumberField(line, "term");
-    if ("vote" in line.fields && getNumberField(line, "term") === term)
-      vote ??= getStringField(line, "vote");
+    if ("term" in line.fields) term ??= getNumericLogField(line, "term");
+    if ("vote" in line.fields && getNumericLogField(line, "term") === term)
+      vote ??= getStringLogField(line, "vote");
     if (line.kind === "electedLeader") lead ??= "0";
-    if (line.kind === "changedLeader") lead ??= getStringField(line, "from");
-    if (line.kind === "lostLeader") lead ??= getStringField(line, "lead");
+    if (line.kind === "changedLeader") lead ??= getStringLogField(line, "from");
+    if (line.kind === "lostLeader") lead ??= getStringLogField(line, "lead");
   }
   return Object.fromEntries(
     Object.entries({ term, vote, lead }).filter(([, value]) => value !== undefined),

@@ -8,36 +8,36 @@ import type { RaftEvent } from "../../model/raft/events.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { NodeId, Term } from "../../model/raft/ids.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
-import { satisfyPrecondition, createUnknownMemberState } from "./hidden-steps.ts";
-import type { InferredMemberState } from "./hidden-steps.ts";
+import { advanceToSatisfyPrecondition, createUnknownMemberState } from "./unlogged-steps.ts";
+import type { InferredMemberState } from "./unlogged-steps.ts";
 import {
   validatedLineKinds,
-  getNumberField,
+  getNumericLogField,
   inferVotersFromCampaign,
-  inferInitialVoters,
+  listPossibleInitialMemberships,
   withMembership,
-} from "./lines.ts";
-import type { ExpectedLine, ObservedMember } from "./lines.ts";
-import { listCandidateSteps } from "./candidate-steps.ts";
-import type { StepInput, CandidateStepContext, CandidateStep } from "./candidate-steps.ts";
+} from "./expected-lines.ts";
+import type { ExpectedLogLine, MemberSeenInLogs } from "./expected-lines.ts";
+import { listCandidateStepsForLogLine } from "./candidate-steps.ts";
+import type { MemberStepInput, CandidateStepContext, CandidateStep } from "./candidate-steps.ts";
 
 /** A step that prints the lines from `from` (inclusive) to `to` (exclusive). */
 export interface MatchedStep {
   readonly from: number;
   readonly to: number;
-  readonly input: StepInput;
+  readonly input: MemberStepInput;
   /** The member's state after the step. */
   readonly state: InferredMemberState;
   readonly previous: MatchedStep | null;
   /**
    * The first line of the step that the log lacks, as a near miss, or null if the log has them all.
    */
-  readonly nearMiss: RejectedStep | null;
+  readonly nearMiss: RejectedCandidateStep | null;
 }
 
 /** A candidate step that does not print the logged lines. */
-export interface RejectedStep {
-  readonly input: StepInput;
+export interface RejectedCandidateStep {
+  readonly input: MemberStepInput;
   readonly node: NodeState;
   readonly from: number;
   /** The index of the first line at which the step disagrees with the log. */
@@ -48,19 +48,19 @@ export interface RejectedStep {
   readonly mismatchedEvent: RaftEvent | null;
 }
 
-export interface MemberMatchResult {
-  readonly outcome: "explained" | "unexplained" | "unknown";
+export interface MemberLogMatchResult {
+  readonly outcome: "conforming" | "nonconforming" | "unknown";
   /** The length of the matching prefix, in lines. */
   readonly matchedLines: number;
   readonly lastStep: MatchedStep | null;
   /** The steps that come closest to printing the first unmatched line. */
-  readonly closestRejections: readonly RejectedStep[];
+  readonly closestRejections: readonly RejectedCandidateStep[];
   readonly steps: number;
 }
 
-export interface MatchContext {
+export interface LogMatchContext {
   readonly rules: RaftRules;
-  readonly members: readonly ObservedMember[];
+  readonly members: readonly MemberSeenInLogs[];
   readonly isTimeUp: () => boolean;
 }
 
@@ -79,18 +79,21 @@ interface SearchNode {
 }
 
 /** Finds the longest prefix of a member's log that the model can print. */
-export function matchMemberLog(member: ObservedMember, context: MatchContext): MemberMatchResult {
+export function matchMemberLogAgainstModel(
+  member: MemberSeenInLogs,
+  context: LogMatchContext,
+): MemberLogMatchResult {
   const lines = member.lines ?? [];
   const stepContext = createStepContext(member, context);
   const frontier = new Map<number, SearchNode[]>();
-  const roots = inferInitialVoters(member, context.members, stepContext.nodeOf).map(
+  const roots = listPossibleInitialMemberships(member, context.members, stepContext.nodeOf).map(
     (voters): SearchNode => ({
       state: createUnknownMemberState(member.node, context.rules, voters),
       lastStep: null,
     }),
   );
   frontier.set(0, roots);
-  let [closest, steps]: [readonly RejectedStep[], number] = [[], 0];
+  let [closest, steps]: [readonly RejectedCandidateStep[], number] = [[], 0];
   for (let i = 0; i < lines.length; i += 1) {
     const current = frontier.get(i);
     if (current === undefined) continue;
@@ -104,7 +107,7 @@ export function matchMemberLog(member: ObservedMember, context: MatchContext): M
         steps,
       };
     }
-    const candidates = listCandidateSteps(lines, i, stepContext);
+    const candidates = listCandidateStepsForLogLine(lines, i, stepContext);
     const voters = inferVotersFromCampaign(lines, i, member.node, stepContext.nodeOf);
     const others = current.flatMap((node) => [
       ...undoLastStep(node),
@@ -130,7 +133,7 @@ export function matchMemberLog(member: ObservedMember, context: MatchContext): M
     if (frontier.size === 0) {
       const last = current[0]?.lastStep ?? null;
       return {
-        outcome: "unexplained",
+        outcome: "nonconforming",
         matchedLines: closest[0]?.to ?? i,
         lastStep: last,
         closestRejections: closest,
@@ -140,7 +143,7 @@ export function matchMemberLog(member: ObservedMember, context: MatchContext): M
   }
   const last = frontier.get(lines.length)?.[0]?.lastStep ?? null;
   return {
-    outcome: "explained",
+    outcome: "conforming",
     matchedLines: lines.length,
     lastStep: last,
     closestRejections: [],
@@ -150,17 +153,17 @@ export function matchMemberLog(member: ObservedMember, context: MatchContext): M
 
 /** Keeps the rejected steps that agree with the log the longest. */
 function keepClosest(
-  closest: readonly RejectedStep[],
-  step: RejectedStep,
-): readonly RejectedStep[] {
+  closest: readonly RejectedCandidateStep[],
+  step: RejectedCandidateStep,
+): readonly RejectedCandidateStep[] {
   const to = closest[0]?.to ?? 0;
   if (step.to > to) return [step];
   return step.to === to ? [...closest, step] : closest;
 }
 
 function createStepContext(
-  { node }: ObservedMember,
-  { rules, members }: MatchContext,
+  { node }: MemberSeenInLogs,
+  { rules, members }: LogMatchContext,
 ): CandidateStepContext {
   const byId = new Map(members.map((member) => [member.id, member.node]));
   const nodeOf = (id: string): NodeId => (id === "" ? undefined : byId.get(id)) ?? (0 as NodeId);
@@ -212,15 +215,15 @@ function assumeMembershipChange(
 /** Matches the step in which a new member enters term 1 without any input (node.go `StartNode`). */
 function matchBootstrapStep(
   { state, lastStep }: SearchNode,
-  lines: readonly ExpectedLine[],
+  lines: readonly ExpectedLogLine[],
   lineIndex: number,
 ): MatchedStep | null {
   const [previousLine, line] = [lines[lineIndex - 1], lines[lineIndex]];
   const starts = previousLine?.kind === "newRaft" || previousLine?.kind === "becameFollower";
-  if (!starts || getNumberField(previousLine, "term") !== 0) return null;
-  if (line?.kind !== "becameFollower" || getNumberField(line, "term") !== 1) return null;
+  if (!starts || getNumericLogField(previousLine, "term") !== 0) return null;
+  if (line?.kind !== "becameFollower" || getNumericLogField(line, "term") !== 1) return null;
   const after = { ...state.node, term: 1 as Term };
-  const input: StepInput = { kind: "restart", advance: 0, draws: "open" };
+  const input: MemberStepInput = { kind: "restart", advance: 0, draws: "open" };
   const next = { ...state, node: after };
   return {
     from: lineIndex,
@@ -243,9 +246,9 @@ function tryStep(
   { state, lastStep, isUnpersisted }: SearchNode,
   { before: precondition, input }: CandidateStep,
   lineIndex: number,
-  lines: readonly ExpectedLine[],
-  { rules, members }: MatchContext,
-): MatchedStep | RejectedStep {
+  lines: readonly ExpectedLogLine[],
+  { rules, members }: LogMatchContext,
+): MatchedStep | RejectedCandidateStep {
   const isRestart = input.kind === "restart";
   const rejection = {
     input,
@@ -258,7 +261,7 @@ function tryStep(
     return { ...rejection, reason: "only a restart can undo an unpersisted step" };
   const isNewProcess = lines[lineIndex]?.beginsProcess === true && !isRestart;
   const from = isNewProcess ? resetVolatileState(state) : state;
-  const ready = satisfyPrecondition(from, precondition, isRestart, rules);
+  const ready = advanceToSatisfyPrecondition(from, precondition, isRestart, rules);
   if (typeof ready === "string") return { ...rejection, reason: ready };
   const { node } = ready;
   const fullInput = completeInput(input, node);
@@ -305,7 +308,7 @@ const resetVolatileState = ({
   missing,
 });
 
-function completeInput(input: StepInput, node: NodeState): StepInput {
+function completeInput(input: MemberStepInput, node: NodeState): MemberStepInput {
   if (input.kind !== "deliver") return input;
   const { message } = input;
   if (message.type === "MsgSnap") {
@@ -333,9 +336,9 @@ const maxMissingLinesPerStep = 2;
  */
 export function matchEventsToLines(
   events: readonly RaftEvent[],
-  lines: readonly ExpectedLine[],
+  lines: readonly ExpectedLogLine[],
   lineIndex: number,
-  members: readonly ObservedMember[],
+  members: readonly MemberSeenInLogs[],
 ): LineMatch {
   const printed = events.filter(({ kind }) => validatedLineKinds.has(kind));
   const mayStartMidStep = lineIndex === 0 || lines[lineIndex]?.beginsProcess === true;
@@ -349,7 +352,7 @@ export function matchEventsToLines(
       break;
     // etcd 3.1 sends vote requests in the random order of a Go map.
     const same = event.kind === "sentVoteRequest" ? voteRequests : [event];
-    const found = same.findIndex((event) => matchesLine(event, line, members));
+    const found = same.findIndex((event) => eventMatchesLogLine(event, line, members));
     if (found !== -1) {
       same.splice(found, 1);
       to += 1;
@@ -377,23 +380,24 @@ export const unmodelledLogFields: ReadonlySet<string> = new Set([
 ]);
 
 /** Tests whether an event of the model prints exactly this log line. */
-export function matchesLine(
+export function eventMatchesLogLine(
   event: RaftEvent,
-  { kind, fields }: ExpectedLine,
-  members: readonly ObservedMember[],
+  { kind, fields }: ExpectedLogLine,
+  members: readonly MemberSeenInLogs[],
 ): boolean {
   if (event.kind !== kind) return false;
   const idOf = (node: number): string => members[node - 1]?.id ?? "0";
   return Object.entries(fields).every(
     ([name, value]) =>
-      unmodelledLogFields.has(name) || getEventField(event, name, idOf) === joinIfArray(value),
+      unmodelledLogFields.has(name) ||
+      getEventFieldAsLogged(event, name, idOf) === joinIfArray(value),
   );
 }
 
 /**
  * Returns an event's field as it appears in a log: members as IDs, and lists separated by spaces.
  */
-export function getEventField(
+export function getEventFieldAsLogged(
   event: RaftEvent,
   name: string,
   idOf: (node: number) => string,

@@ -11,16 +11,16 @@ import {
   matchEventsToLines,
   unmodelledLogFields,
   joinIfArray,
-  getEventField,
+  getEventFieldAsLogged,
 } from "./match-member.ts";
-import type { RejectedStep, MatchContext } from "./match-member.ts";
-import type { ExpectedLine, ObservedMember } from "./lines.ts";
-import type { StepInput } from "./candidate-steps.ts";
+import type { RejectedCandidateStep, LogMatchContext } from "./match-member.ts";
+import type { ExpectedLogLine, MemberSeenInLogs } from "./expected-lines.ts";
+import type { MemberStepInput } from "./candidate-steps.ts";
 import { isLeaderMessageType } from "../../traces/logs/history/message-edges.ts";
-import { getNumberField, getStringField } from "./lines.ts";
+import { getNumericLogField, getStringLogField } from "./expected-lines.ts";
 
 /** A step of the model that almost prints a log line. */
-export interface NearMiss {
+export interface NearMissStep {
   /** Describes the step. */
   readonly action: string;
   /** Describes the rule or state that prevents the step from printing the line. */
@@ -30,12 +30,12 @@ export interface NearMiss {
 const maxNearMisses = 6;
 
 /** Describes rejected steps, starting with those that are possible but print a different line. */
-export function findNearMisses(
-  rejected: readonly RejectedStep[],
-  lines: readonly ExpectedLine[],
-  context: MatchContext,
-): readonly NearMiss[] {
-  const misses = new Map<string, NearMiss>();
+export function describeNearMissSteps(
+  rejected: readonly RejectedCandidateStep[],
+  lines: readonly ExpectedLogLine[],
+  context: LogMatchContext,
+): readonly NearMissStep[] {
+  const misses = new Map<string, NearMissStep>();
   const printing = rejected.filter(({ mismatchedEvent }) => mismatchedEvent !== null);
   for (const step of [...printing, ...rejected]) {
     const action = describeInput(context.members, step.input);
@@ -46,9 +46,9 @@ export function findNearMisses(
 }
 
 function describeGuard(
-  rejected: RejectedStep,
-  lines: readonly ExpectedLine[],
-  context: MatchContext,
+  rejected: RejectedCandidateStep,
+  lines: readonly ExpectedLogLine[],
+  context: LogMatchContext,
 ): string {
   const { mismatchedEvent, to } = rejected;
   if (mismatchedEvent === null) return "it prints nothing";
@@ -76,9 +76,9 @@ const ruleAlternatives: Readonly<
 };
 
 function findBlockingRule(
-  { input, node, from, to }: RejectedStep,
-  lines: readonly ExpectedLine[],
-  { rules, members }: MatchContext,
+  { input, node, from, to }: RejectedCandidateStep,
+  lines: readonly ExpectedLogLine[],
+  { rules, members }: LogMatchContext,
 ): string | null {
   for (const [rule, values] of Object.entries(ruleAlternatives)) {
     const current = rules[rule as keyof VersionRules];
@@ -95,12 +95,12 @@ function findBlockingRule(
 /** Lists the fields in which an event differs from a line of the same kind, or returns null. */
 function describeFieldDifferences(
   event: RaftEvent,
-  line: ExpectedLine | undefined,
+  line: ExpectedLogLine | undefined,
   idOf: (node: number) => string,
 ): string | null {
   if (line?.kind !== event.kind) return null;
   const differences = Object.entries(line.fields).flatMap(([name, logged]) => {
-    const [value, expected] = [getEventField(event, name, idOf), joinIfArray(logged)];
+    const [value, expected] = [getEventFieldAsLogged(event, name, idOf), joinIfArray(logged)];
     return value === expected || unmodelledLogFields.has(name)
       ? []
       : [`${name} is ${String(value)}, not ${String(expected)}`];
@@ -108,7 +108,7 @@ function describeFieldDifferences(
   return differences.length === 0 ? null : differences.join(", ");
 }
 
-function describeInput(members: readonly ObservedMember[], input: StepInput): string {
+function describeInput(members: readonly MemberSeenInLogs[], input: MemberStepInput): string {
   const nameOf = (node: number): string => members[node - 1]?.name ?? "none";
   switch (input.kind) {
     case "tick":
@@ -124,7 +124,7 @@ function describeInput(members: readonly ObservedMember[], input: StepInput): st
 
 /** A line that another member's line contradicts. */
 interface Contradiction {
-  readonly member: ObservedMember;
+  readonly member: MemberSeenInLogs;
   readonly line: number;
   readonly reason: string;
 }
@@ -135,17 +135,17 @@ interface Contradiction {
  * they led.
  */
 export function findCrossLogContradictions(
-  members: readonly ObservedMember[],
+  members: readonly MemberSeenInLogs[],
 ): readonly Contradiction[] {
   const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
-  const votes = new Map<string, Map<string, ExpectedLine>>();
-  const requests = new Map<string, Map<string, ExpectedLine>>();
-  const leaders = new Map<number, Map<string, ExpectedLine>>();
+  const votes = new Map<string, Map<string, ExpectedLogLine>>();
+  const requests = new Map<string, Map<string, ExpectedLogLine>>();
+  const leaders = new Map<number, Map<string, ExpectedLogLine>>();
   for (const { id, lines } of members) {
     for (const line of lines ?? []) {
-      const term = getNumberField(line, "term");
+      const term = getNumericLogField(line, "term");
       const isVote = line.kind === "castVote" && line.fields["type"] === "MsgVote";
-      if (isVote) recordFirstLine(votes, `${id} ${term}`, getStringField(line, "from"), line);
+      if (isVote) recordFirstLine(votes, `${id} ${term}`, getStringLogField(line, "from"), line);
       // A candidate votes for itself.
       if (line.kind === "becameCandidate") recordFirstLine(votes, `${id} ${term}`, id, line);
       if (line.kind === "sentVoteRequest" && line.fields["type"] === "MsgVote")
@@ -153,20 +153,20 @@ export function findCrossLogContradictions(
       if (line.kind === "becameLeader") recordFirstLine(leaders, term, id, line);
     }
   }
-  const findContradiction = (id: string, line: ExpectedLine): string | null => {
+  const findContradiction = (id: string, line: ExpectedLogLine): string | null => {
     const [from, type, term] = [
-      getStringField(line, "from"),
-      getStringField(line, "type"),
-      getNumberField(line, "term"),
+      getStringLogField(line, "from"),
+      getStringLogField(line, "type"),
+      getNumericLogField(line, "term"),
     ];
     if (line.kind === "receivedVote" && type === "MsgVoteResp" && from !== id) {
-      const given = votes.get(`${from} ${term}`) ?? new Map<string, ExpectedLine>();
+      const given = votes.get(`${from} ${term}`) ?? new Map<string, ExpectedLogLine>();
       const [other] = given;
       if (other === undefined || given.has(id)) return null;
       return `${nameOf(from)} voted for ${nameOf(other[0])} in term ${term} (${formatLocation(other[1])})`;
     }
     if ((line.kind === "castVote" || line.kind === "rejectedVote") && type === "MsgVote") {
-      const sent = requests.get(`${from} ${term}`) ?? new Map<string, ExpectedLine>();
+      const sent = requests.get(`${from} ${term}`) ?? new Map<string, ExpectedLogLine>();
       const [other] = sent;
       if (other === undefined || sent.has(formatLogEnd(line, "messageLogTerm", "messageIndex")))
         return null;
@@ -174,7 +174,7 @@ export function findCrossLogContradictions(
     }
     const isMessage = line.kind === "higherTerm" && isLeaderMessageType(type);
     if (!isMessage && line.kind !== "becameLeader") return null;
-    const leaderTerm = isMessage ? getNumberField(line, "messageTerm") : term;
+    const leaderTerm = isMessage ? getNumericLogField(line, "messageTerm") : term;
     const other = [...(leaders.get(leaderTerm) ?? [])].find(
       ([leader]) => leader !== (isMessage ? from : id),
     );
@@ -190,19 +190,20 @@ export function findCrossLogContradictions(
   );
 }
 
-const formatLogEnd = (line: ExpectedLine, termField: string, indexField: string): string =>
-  `[logterm: ${getNumberField(line, termField)}, index: ${getNumberField(line, indexField)}]`;
+const formatLogEnd = (line: ExpectedLogLine, termField: string, indexField: string): string =>
+  `[logterm: ${getNumericLogField(line, termField)}, index: ${getNumericLogField(line, indexField)}]`;
 
 function recordFirstLine<Key>(
-  all: Map<Key, Map<string, ExpectedLine>>,
+  all: Map<Key, Map<string, ExpectedLogLine>>,
   key: Key,
   value: string,
-  line: ExpectedLine,
+  line: ExpectedLogLine,
 ): void {
-  const known = all.get(key) ?? new Map<string, ExpectedLine>();
+  const known = all.get(key) ?? new Map<string, ExpectedLogLine>();
   all.set(key, known.set(value, known.get(value) ?? line));
 }
 
-const msOf = ({ line }: ExpectedLine): number => line.timestamp?.ms ?? 0;
+const msOf = ({ line }: ExpectedLogLine): number => line.timestamp?.ms ?? 0;
 
-const formatLocation = ({ line }: ExpectedLine): string => `${line.place.file}:${line.place.line}`;
+const formatLocation = ({ line }: ExpectedLogLine): string =>
+  `${line.place.file}:${line.place.line}`;

@@ -1,28 +1,39 @@
 /** The text report of `quorate validate`. */
 
 import { wrapText } from "../../traces/util/format.ts";
-import type { EpisodeMatch, Trace, Validation } from "../../traces/schema/documents.ts";
+import type {
+  EpisodeMatchSummary,
+  Trace,
+  LogValidationReport,
+} from "../../traces/schema/documents.ts";
 import { describeNetwork } from "../check/network.ts";
-import type { Reproduction } from "./reproduce.ts";
+import type { EpisodeReproduction } from "./reproduce.ts";
 
 const formatQuantity = (count: number, noun: string, plural = `${noun}s`): string =>
   `${count.toLocaleString("en")} ${count === 1 ? noun : plural}`;
 
-export const formatNote = (note: string): string =>
+export const formatReportNote = (note: string): string =>
   wrapText(`Note: ${note}.`, "", "  ", 79).join("\n");
 
 /** Formats whether each member's log, taken on its own, conforms to the variant. */
-export function formatValidation(validation: Validation): string {
-  const { verdict, variant, lines, firstUnexplained, nearMisses, refutedBy, explainedBy } =
-    validation;
+export function formatValidationReport(validation: LogValidationReport): string {
+  const {
+    verdict,
+    variant,
+    lines,
+    firstImpossibleLine,
+    nearMisses,
+    refutedBy,
+    otherConformingVariants,
+  } = validation;
   const headlines = {
-    explained: `The logs conform to ${variant}`,
-    unexplained: `The logs do not conform to ${variant}`,
+    conforming: `The logs conform to ${variant}`,
+    nonconforming: `The logs do not conform to ${variant}`,
     unknown: `Reached --max-seconds while checking the logs against ${variant}`,
   };
   const output = [`${headlines[verdict]}: ${lines.matched} of ${lines.raft} Raft lines match.`];
-  if (firstUnexplained !== null) {
-    const { member, file, line, text } = firstUnexplained;
+  if (firstImpossibleLine !== null) {
+    const { member, file, line, text } = firstImpossibleLine;
     output.push(`First impossible line (${member}, ${file}:${line}):`, `  ${text}`);
     if (nearMisses.length > 0)
       output.push("Closest steps of the model, and why they do not match:");
@@ -33,7 +44,7 @@ export function formatValidation(validation: Validation): string {
         : `No sequence of messages makes ${member} print this line.`,
     );
   }
-  if (verdict !== "explained") {
+  if (verdict !== "conforming") {
     output.push("Longest conforming prefix:");
     for (const { member, lines: matched, of, last } of validation.longestPrefix) {
       output.push(
@@ -41,15 +52,15 @@ export function formatValidation(validation: Validation): string {
       );
     }
   }
-  if (explainedBy.length > 0) {
-    const label = verdict === "explained" ? "They also conform to" : "They conform to";
-    output.push(...wrapText(`${label}: ${explainedBy.join(", ")}.`, "", "  ", 79));
+  if (otherConformingVariants.length > 0) {
+    const label = verdict === "conforming" ? "They also conform to" : "They conform to";
+    output.push(...wrapText(`${label}: ${otherConformingVariants.join(", ")}.`, "", "  ", 79));
   }
-  for (const note of validation.notes ?? []) output.push(formatNote(note));
+  for (const note of validation.notes ?? []) output.push(formatReportNote(note));
   return output.join("\n");
 }
 
-const stopReasons: Record<NonNullable<EpisodeMatch["stopReason"]>, string> = {
+const stopReasons: Record<NonNullable<EpisodeMatchSummary["stopReason"]>, string> = {
   states: "reached --max-states",
   time: "reached --max-seconds",
   exhausted: "found no way to continue from the derived initial state",
@@ -61,9 +72,9 @@ const stopReasons: Record<NonNullable<EpisodeMatch["stopReason"]>, string> = {
  * @param timerSource - Where the heartbeat interval and the election timeout were taken from.
  * @param files - The paths under which the trace was saved.
  */
-export function formatReproduction(
+export function formatEpisodeReproduction(
   title: string,
-  { match, trace }: Reproduction,
+  { match, trace }: EpisodeReproduction,
   timerSource: string,
   files: readonly string[],
 ): string {

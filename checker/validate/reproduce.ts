@@ -4,30 +4,30 @@ import type { ClusterAction } from "../../model/cluster/actions.ts";
 import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
-import type { EpisodeMatch, Trace } from "../../traces/schema/documents.ts";
+import type { EpisodeMatchSummary, Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
-import type { ExpectedLine } from "./lines.ts";
+import type { ExpectedLogLine } from "./expected-lines.ts";
 import { createStateMachine, checkStepViolation } from "../check/concretize.ts";
 import { createCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { findInvariant } from "../properties/properties.ts";
-import { episodeLines, restartedMember } from "./episodes.ts";
+import { listEpisodeLines, findRestartedMember } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
-import { GuidedSearch, searchNetwork } from "./guided-search.ts";
-import type { MatchLimits, MatchNode } from "./guided-search.ts";
-import { deriveInitialState } from "./initial-state.ts";
-import { EpisodeTiming } from "./timing.ts";
+import { LogGuidedSearch, guidedSearchConfig } from "./guided-search.ts";
+import type { GuidedSearchLimits, GuidedSearchNode } from "./guided-search.ts";
+import { deriveEpisodeInitialState } from "./initial-state.ts";
+import { EpisodeTimingConstraints } from "./timing.ts";
 
 /** The cluster's heartbeat interval, and its election timeout in heartbeats. */
 export type TimerSettings = Pick<Scenario, "tickMs" | "electionTick">;
 
 /** The default limit on the states of one episode's search. */
-export const defaultMatchStates = 50_000;
+export const defaultMaxStatesPerEpisode = 50_000;
 
-export interface Reproduction {
-  readonly match: Omit<EpisodeMatch, "trace">;
+export interface EpisodeReproduction {
+  readonly match: Omit<EpisodeMatchSummary, "trace">;
   /** An execution that prints all lines of the episode, or else the longest prefix that was found. */
   readonly trace: Trace;
 }
@@ -37,10 +37,10 @@ export function reproduceEpisode(
   episode: LogEpisode,
   variant: RaftVariant,
   timers: TimerSettings,
-  limits: MatchLimits,
-): Reproduction {
-  const timing = new EpisodeTiming(episode, timers.tickMs);
-  const search = new GuidedSearch(episode, variant, deriveScenario(episode, timers), timing);
+  limits: GuidedSearchLimits,
+): EpisodeReproduction {
+  const timing = new EpisodeTimingConstraints(episode, timers.tickMs);
+  const search = new LogGuidedSearch(episode, variant, deriveScenario(episode, timers), timing);
   const { best, states, stopReason } = search.run(limits);
 
   const nodes = [best];
@@ -55,7 +55,7 @@ export function reproduceEpisode(
     ...timing.solve(best.zone, nodes),
     lines: locateMatchedLines(episode, nodes),
   };
-  const lines = episodeLines(episode);
+  const lines = listEpisodeLines(episode);
   const { setup, path } = findStrictestSetup(variant, best.scenario, actions);
   const electionRounds = path.filter(({ events }) =>
     events.some(({ kind }) => kind === "becameCandidate"),
@@ -70,14 +70,14 @@ export function reproduceEpisode(
           path,
         );
 
-  const cite = ({ fields, line }: ExpectedLine): EpisodeMatch["firstLine"] => ({
+  const cite = ({ fields, line }: ExpectedLogLine): EpisodeMatchSummary["firstLine"] => ({
     member: episode.members.find(({ id }) => id === fields["node"])?.name ?? "unknown",
     ...line.place,
     text: line.text,
   });
   const pending = episode.members.map((member, i) => member.lines?.[best.cursors[i]!]);
   const blocking = lines.find((line) => pending.includes(line));
-  const restarted = restartedMember(episode);
+  const restarted = findRestartedMember(episode);
   const [leader] = best.state.localStates
     .filter(({ up, cut }) => up && !cut)
     .map(({ node }) => node)
@@ -113,8 +113,8 @@ export function reproduceEpisode(
 }
 
 function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSettings): Scenario {
-  const cluster = deriveInitialState(episode);
-  const restarted = restartedMember(episode);
+  const cluster = deriveEpisodeInitialState(episode);
+  const restarted = findRestartedMember(episode);
   const moment =
     restarted === undefined ? "before an election" : `after ${restarted.name} restarted`;
   return {
@@ -132,7 +132,7 @@ function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSett
   };
 }
 
-function locateMatchedLines({ members }: LogEpisode, nodes: readonly MatchNode[]) {
+function locateMatchedLines({ members }: LogEpisode, nodes: readonly GuidedSearchNode[]) {
   return nodes
     .slice(1)
     .flatMap(({ cursors }, step) =>
@@ -168,7 +168,7 @@ function findStrictestSetup(
   for (const skew of [1, 2, "async"] as const) {
     for (const delay of ["sync", 0, 1, 2, 3, "async"] as const) {
       for (const order of ["fifo", "any"] as const) {
-        const searchConfig = overrideSearchConfig(searchNetwork, {
+        const searchConfig = overrideSearchConfig(guidedSearchConfig, {
           delay,
           order,
           skew,

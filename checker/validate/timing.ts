@@ -7,9 +7,9 @@
  * All times are whole milliseconds.
  */
 
-import type { ExpectedLine } from "./lines.ts";
+import type { ExpectedLogLine } from "./expected-lines.ts";
 import type { LogEpisode } from "./episodes.ts";
-import { Zone } from "./zone.ts";
+import { ClockZone } from "./clock-zone.ts";
 
 /** The variable for the time at which the episode starts. */
 const start = 0;
@@ -21,14 +21,14 @@ const firstTick = (member: number): number => 2 + 2 * member;
 const clockZero = (member: number): number => 3 + 2 * member;
 
 /** How far an execution has advanced, by member index. */
-export interface MatchPosition {
+export interface EpisodeMatchProgress {
   /** The number of ticks so far. */
   readonly ticks: readonly number[];
   /** The number of lines matched so far. */
   readonly cursors: readonly number[];
 }
 
-export class EpisodeTiming {
+export class EpisodeTimingConstraints {
   /** How late a busy server may process a tick or write a line. */
   readonly toleranceMs: number;
   private readonly members: LogEpisode["members"];
@@ -41,8 +41,8 @@ export class EpisodeTiming {
   }
 
   /** Returns the zone before the first step, at most `startupMs` after the restart, if there is one. */
-  initialZone(startupMs: number): Zone {
-    const zone = Zone.unconstrained(2 + 2 * this.members.length);
+  initialZone(startupMs: number): ClockZone {
+    const zone = ClockZone.unconstrained(2 + 2 * this.members.length);
     zone.constrain(now, start, 0, 0);
     for (const [i, { clockOffset, restartLines }] of this.members.entries()) {
       zone.constrain(firstTick(i), start, 0, this.tickMs);
@@ -65,11 +65,11 @@ export class EpisodeTiming {
    * @param isRunning - Whether a member, given by index, was running before the step.
    */
   step(
-    zone: Zone,
-    before: MatchPosition,
-    after: MatchPosition,
+    zone: ClockZone,
+    before: EpisodeMatchProgress,
+    after: EpisodeMatchProgress,
     isRunning: (member: number) => boolean,
-  ): Zone | null {
+  ): ClockZone | null {
     const next = zone.clone();
     next.advance(now);
     for (const [i, { lines }] of this.members.entries()) {
@@ -95,8 +95,8 @@ export class EpisodeTiming {
    * @returns The time of each step since the start, and each timestamped member's clock at the start.
    */
   solve(
-    finalZone: Zone,
-    positions: readonly MatchPosition[],
+    finalZone: ClockZone,
+    positions: readonly EpisodeMatchProgress[],
   ): { stepTimesMs: number[]; clockStartMs: Record<string, number> } {
     const zone = finalZone.clone();
     const middle = (variable: number): number =>
@@ -135,7 +135,7 @@ export class EpisodeTiming {
   }
 
   /** Returns when the step that printed a line can have happened, on the member's own clock. */
-  private window(expected: ExpectedLine | undefined): [earliest: number, latest: number] {
+  private window(expected: ExpectedLogLine | undefined): [earliest: number, latest: number] {
     const timestamp = expected?.line.timestamp ?? null;
     if (timestamp === null) return [-Infinity, Infinity];
     const ms = Math.floor(timestamp.ms);

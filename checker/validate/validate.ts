@@ -6,22 +6,22 @@
 import { minBy, sumBy } from "es-toolkit";
 
 import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
-import type { Validation } from "../../traces/schema/documents.ts";
+import type { LogValidationReport } from "../../traces/schema/documents.ts";
 import { estimateClockSkew } from "../../traces/logs/history/clock-skew.ts";
 import type { ClockSkewEstimate } from "../../traces/logs/history/clock-skew.ts";
 import type { History, MemberHistory } from "../../traces/logs/history/history.ts";
-import { findCrossLogContradictions, findNearMisses } from "./near-misses.ts";
-import { listObservedMembers } from "./lines.ts";
-import type { ObservedMember } from "./lines.ts";
-import { matchMemberLog } from "./match-member.ts";
-import type { MemberMatchResult, MatchContext } from "./match-member.ts";
-import type { NearMiss } from "./near-misses.ts";
+import { findCrossLogContradictions, describeNearMissSteps } from "./near-misses.ts";
+import { listMembersSeenInLogs } from "./expected-lines.ts";
+import type { MemberSeenInLogs } from "./expected-lines.ts";
+import { matchMemberLogAgainstModel } from "./match-member.ts";
+import type { MemberLogMatchResult, LogMatchContext } from "./match-member.ts";
+import type { NearMissStep } from "./near-misses.ts";
 import {
   listRemainingLeaseTicks,
   selectVariantForEtcdVersion,
 } from "../../traces/logs/ingest/versions.ts";
 
-export interface CandidateRules {
+export interface ValidationTarget {
   readonly variant: { readonly name: string; readonly rules: VersionRules };
   /** The election timeout, in ticks. */
   readonly electionTick: number;
@@ -29,15 +29,15 @@ export interface CandidateRules {
 
 /** The result for one member's log. */
 interface MemberResult {
-  readonly member: ObservedMember;
-  readonly match: MemberMatchResult;
+  readonly member: MemberSeenInLogs;
+  readonly match: MemberLogMatchResult;
   /** The first impossible line, or null if there is none or the time limit was reached first. */
   readonly mismatch: Mismatch | null;
 }
 
 interface Mismatch {
   readonly lineIndex: number;
-  readonly misses: readonly NearMiss[];
+  readonly misses: readonly NearMissStep[];
   readonly refutedBy: "member" | "others";
 }
 
@@ -47,10 +47,10 @@ interface Mismatch {
  */
 export function validateHistory(
   history: History,
-  { variant, electionTick }: CandidateRules,
+  { variant, electionTick }: ValidationTarget,
   isTimeUp: () => boolean,
-): Omit<Validation, "explainedBy"> {
-  const members = listObservedMembers(history);
+): Omit<LogValidationReport, "otherConformingVariants"> {
+  const members = listMembersSeenInLogs(history);
   const rules: RaftRules = {
     ...variant.rules,
     members: members.map(({ node }) => node),
@@ -63,12 +63,12 @@ export function validateHistory(
   const clocks = estimateClockSkew(history);
   const first = findFirstMismatch(results, clocks);
   const isIncomplete = results.some(({ match }) => match.outcome === "unknown");
-  const verdictWithoutMismatch = isIncomplete ? "unknown" : "explained";
+  const verdictWithoutMismatch = isIncomplete ? "unknown" : "conforming";
   return {
     format: "quorate-validation",
     version: 2,
     variant: variant.name,
-    verdict: first === null ? verdictWithoutMismatch : "unexplained",
+    verdict: first === null ? verdictWithoutMismatch : "nonconforming",
     electionTick,
     lines: {
       raft: sumBy(results, ({ member }) => member.lines?.length ?? 0),
@@ -77,7 +77,7 @@ export function validateHistory(
       ignored: sumBy(results, ({ member }) => member.ignored),
     },
     longestPrefix: results.map((outcome) => summarizePrefix(outcome)),
-    firstUnexplained: first === null ? null : citeLine(first.member, first.mismatch.lineIndex),
+    firstImpossibleLine: first === null ? null : citeLine(first.member, first.mismatch.lineIndex),
     nearMisses: first?.mismatch.misses ?? [],
     refutedBy: first?.mismatch.refutedBy ?? null,
     steps: sumBy(results, ({ match }) => match.steps),
@@ -89,14 +89,14 @@ export function validateHistory(
 }
 
 function matchMemberLogs(
-  members: readonly ObservedMember[],
-  context: MatchContext,
+  members: readonly MemberSeenInLogs[],
+  context: LogMatchContext,
 ): readonly MemberResult[] {
   const contradictions = findCrossLogContradictions(members);
   return members
     .filter(({ lines }) => lines !== null)
     .map((member) => {
-      const match = matchMemberLog(member, context);
+      const match = matchMemberLogAgainstModel(member, context);
       const refuted = contradictions.find((contradiction) => contradiction.member === member);
       const matchedLines = match.matchedLines;
       if (refuted !== undefined && refuted.line < matchedLines) {
@@ -107,8 +107,8 @@ function matchMemberLogs(
           mismatch: { lineIndex: refuted.line, misses, refutedBy: "others" },
         };
       }
-      if (match.outcome !== "unexplained") return { member, match, mismatch: null };
-      const misses = findNearMisses(match.closestRejections, member.lines ?? [], context);
+      if (match.outcome !== "nonconforming") return { member, match, mismatch: null };
+      const misses = describeNearMissSteps(match.closestRejections, member.lines ?? [], context);
       return { member, match, mismatch: { lineIndex: matchedLines, misses, refutedBy: "member" } };
     });
 }
@@ -129,7 +129,7 @@ function findFirstMismatch(
 const matchedLinesOf = ({ match, mismatch }: MemberResult): number =>
   mismatch?.lineIndex ?? match.matchedLines;
 
-function summarizePrefix(outcome: MemberResult): Validation["longestPrefix"][number] {
+function summarizePrefix(outcome: MemberResult): LogValidationReport["longestPrefix"][number] {
   const { name, lines } = outcome.member;
   const matched = matchedLinesOf(outcome);
   const last = lines?.[matched - 1]?.line.place.line ?? null;
@@ -137,9 +137,9 @@ function summarizePrefix(outcome: MemberResult): Validation["longestPrefix"][num
 }
 
 function citeLine(
-  { name, lines }: ObservedMember,
+  { name, lines }: MemberSeenInLogs,
   lineIndex: number,
-): Validation["firstUnexplained"] {
+): LogValidationReport["firstImpossibleLine"] {
   const line = lines?.[lineIndex]?.line;
   return line === undefined ? null : { member: name, ...line.place, text: line.text };
 }

@@ -26,7 +26,7 @@ import {
   spawnScript,
   pollUntil,
 } from "../checker/sweep/processes.ts";
-import { lassoTrace } from "../traces/toy-traces.ts";
+import { toyLassoTrace } from "../traces/toy-traces.ts";
 import { isSlowSuite, slowTest } from "../support/suite.ts";
 
 const quoted = (words: readonly string[]): string => words.map((word) => `'${word}'`).join(" ");
@@ -200,7 +200,7 @@ slowTest("SIGKILL leaves only valid files", async (context) => {
 
 test("an atomic write is never torn by SIGKILL", async (context) => {
   const out = folder(context);
-  const text = JSON.stringify(lassoTrace);
+  const text = JSON.stringify(toyLassoTrace);
   const script = `import { writeFileAtomic } from "./traces/schema/write.ts"; import { readFileSync } from "node:fs";
     const text = readFileSync(0, "utf8"); console.log("on");
     for (;;) writeFileAtomic(${JSON.stringify(out)}, "a.json", text);`;

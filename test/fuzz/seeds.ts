@@ -6,10 +6,10 @@ import { fileURLToPath } from "node:url";
 import { createStateMachine } from "../../checker/check/concretize.ts";
 import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
 import { randomWalk } from "../../checker/check/simulate.ts";
-import { exportLog } from "../../traces/timeline/markdown.ts";
+import { formatTraceAsLogLines } from "../../traces/timeline/text-export.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import { lassoTrace } from "../traces/toy-traces.ts";
+import { toyLassoTrace } from "../traces/toy-traces.ts";
 
 const fromHere = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -90,10 +90,10 @@ export const seedLogs: readonly string[] = [
     .join("\n"),
   `${ofServer}\n${raftLines.slice(0, 20).map(zap).join("\n")}\n`,
   `${ofServer}\n${ofServer}\n`,
-  exportLog(walk),
+  formatTraceAsLogLines(walk),
 ].map((text) => text.slice(0, maxCharacters));
 
-export const seedTraces: readonly string[] = [lassoTrace, walk].map(serializeDocument);
+export const seedTraces: readonly string[] = [toyLassoTrace, walk].map(serializeDocument);
 
 export const seedRecording: string = readFileSync(
   fromHere("../checker/conformance/sample.jsonl"),
@@ -110,10 +110,10 @@ export const seedPlan: string = JSON.stringify({
     electionTick: ["3..5", 9],
     loss: [0, 1],
     delay: ["sync"],
-    ask: ["compare", "safety"],
+    analysis: ["compare", "safety"],
   },
-  exclude: [{ loss: 1, ask: "compare" }],
-  include: [{ variant: "raft-basic", ask: "odds" }],
+  exclude: [{ loss: 1, analysis: "compare" }],
+  include: [{ variant: "raft-basic", analysis: "odds" }],
   limits: { maxStates: 100 },
   overrides: [{ match: { variant: ["etcd-3.4"] }, limits: { maxStates: 200 } }],
 });

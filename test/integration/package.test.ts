@@ -100,7 +100,7 @@ test("supports HTML reports and threads, and names the packages that a queue nee
     quorate("export", join(repositoryRoot, "traces/examples/incident.trace.json"), "--to", "html"),
     /^exit 0\n<!doctype html>/i,
   );
-  const matrix = { variant: ["etcd-3.4"], electionTick: [2, 3], ask: ["odds"] };
+  const matrix = { variant: ["etcd-3.4"], electionTick: [2, 3], analysis: ["odds"] };
   const plan = { format: "quorate-sweep-plan", version: 2, name: "two", matrix };
   writeFileSync(join(folder, "plan.json"), JSON.stringify(plan));
   assert.match(

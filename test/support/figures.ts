@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { etcdVariants } from "../../model/cluster/variants.ts";
-import type { Comparison } from "../../traces/schema/documents.ts";
+import type { VariantComparison } from "../../traces/schema/documents.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { quorate } from "../checker/commands/in-process.ts";
 import { writeGoldenReductionSavings } from "../checker/searches/reduction-savings.ts";
@@ -36,7 +36,7 @@ export const goldenComparisons: readonly GoldenComparison[] = [
 export const computeGoldenComparison = async ({
   name,
   args,
-}: GoldenComparison): Promise<Comparison> =>
+}: GoldenComparison): Promise<VariantComparison> =>
   read(await runCommand(["compare", ...args, "--format", "json", "--quiet"]), name);
 
 /** Returns a command's output. Exit code 3 is allowed, as a table may have unknown cells. */
@@ -46,10 +46,10 @@ async function runCommand(args: readonly string[]): Promise<string> {
   return out;
 }
 
-export const readGoldenComparison = (name: string): Comparison =>
+export const readGoldenComparison = (name: string): VariantComparison =>
   read(readFileSync(golden(name), "utf8"), name);
 
-function read(text: string, name: string): Comparison {
+function read(text: string, name: string): VariantComparison {
   const found = parseDocument("quorate-comparison", text);
   if (!found.ok) throw new Error(`${name}: ${found.error}`);
   const { format, version, rows } = found.value;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 
 import { repositoryRoot } from "./figures.ts";
-import { closeBrowser, openPage } from "../integration/viewer/browser.ts";
+import { closeBrowser, openHtmlInBrowser } from "../integration/viewer/browser.ts";
 import { generateIncidentReport } from "../traces/viewer/report.ts";
 
 const report = generateIncidentReport();
@@ -15,7 +15,7 @@ const pictures = [
 try {
   for (const { file, html, selector, width } of pictures) {
     assert.ok(html !== undefined, `the report has no page for ${file}`);
-    const { page } = await openPage(html, { width, height: 860 });
+    const { page } = await openHtmlInBrowser(html, { width, height: 860 });
     const path = join(repositoryRoot, "traces", "examples", file);
     await page.locator(selector).screenshot({ path });
     console.log(path);

@@ -9,7 +9,7 @@ import type { StateMachine, MachineState, MachineStep } from "../../traces/trace
 type Outcome = { readonly step: MachineStep } | { readonly refusedBy: string };
 type Move = ReturnType<ClusterTransitionSystem["transitions"]>["transitions"][number];
 
-export function createReferenceMachine(cluster: ClusterTransitionSystem): StateMachine {
+export function createReferenceStateMachine(cluster: ClusterTransitionSystem): StateMachine {
   const serializeState = ({ localStates, shared }: MachineState): string =>
     JSON.stringify([...localStates.map(cluster.localStateKey), cluster.sharedKey(shared)]);
   const outcomes = (state: MachineState): readonly Outcome[] =>

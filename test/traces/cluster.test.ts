@@ -9,13 +9,13 @@ import type { SearchConfig } from "../../model/cluster/config.ts";
 import { builtInScenarios, clusterSettingsOf } from "../../model/cluster/scenarios.ts";
 import { etcdVariants } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
-import { exportLog, exportMarkdown } from "../../traces/timeline/markdown.ts";
+import { formatTraceAsLogLines, formatTraceAsMarkdown } from "../../traces/timeline/text-export.ts";
 import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import { replaySteps } from "../../traces/trace/replay.ts";
+import { replayTraceSteps } from "../../traces/trace/replay.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
-import { createReferenceMachine } from "./cluster-machine.ts";
+import { createReferenceStateMachine } from "./cluster-machine.ts";
 import { assertMatchesGolden } from "./golden.ts";
 import { isSlowSuite } from "../support/suite.ts";
 
@@ -27,7 +27,7 @@ const createMachine = ({
   scenarioSettings,
   ...searchConfig
 }: Setup): StateMachine =>
-  createReferenceMachine(
+  createReferenceStateMachine(
     createReducedCluster(
       variant,
       { ...rules, ...clusterSettingsOf(scenarioSettings) },
@@ -94,11 +94,11 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
       const read = parseDocument("quorate-trace", serializeDocument(trace));
       assert.ok(read.ok, JSON.stringify(read));
       assert.deepEqual(read.value, JSON.parse(JSON.stringify(trace)));
-      const replayed = replaySteps(read.value, createMachine(read.value));
+      const replayed = replayTraceSteps(read.value, createMachine(read.value));
       assert.ok(replayed.ok, JSON.stringify(replayed));
-      const lines = exportLog(read.value).split("\n").length - 1;
+      const lines = formatTraceAsLogLines(read.value).split("\n").length - 1;
       assert.equal(lines, trace.steps.flatMap(({ log }) => log).length);
-      assert.ok(exportMarkdown(read.value).startsWith("# Execution of "));
+      assert.ok(formatTraceAsMarkdown(read.value).startsWith("# Execution of "));
     }),
     { numRuns: isSlowSuite ? 40 : 12 },
   );
@@ -110,7 +110,7 @@ const everyOrder: SearchConfig = overrideSearchConfig(defaultSearchConfig, { por
 const rejoin = recordWalk(createSetup("etcd-3.1.4", "rejoin", everyOrder), firstChoices, true);
 
 test("the Markdown narrative of a rejoin matches its golden file", () => {
-  assertMatchesGolden("rejoin-walk.md", exportMarkdown(rejoin));
+  assertMatchesGolden("rejoin-walk.md", formatTraceAsMarkdown(rejoin));
 });
 
 test("rejects a trace whose rules, scenario or configuration were edited", () => {
@@ -124,7 +124,7 @@ test("rejects a trace whose rules, scenario or configuration were edited", () =>
   ];
   for (const other of others) {
     const edited = { ...rejoin, ...other };
-    const replayed = replaySteps(edited, createMachine(edited));
+    const replayed = replayTraceSteps(edited, createMachine(edited));
     assert.ok(!replayed.ok, JSON.stringify(other));
   }
 });

@@ -5,9 +5,9 @@ import fc from "fast-check";
 
 import { etcdVariants } from "../../model/cluster/variants.ts";
 import type {
-  Comparison,
-  ComparisonRow,
-  Odds,
+  VariantComparison,
+  VariantComparisonRow,
+  RecoveryTimeOdds,
   CheckReport,
   VariantFile,
 } from "../../traces/schema/documents.ts";
@@ -116,7 +116,7 @@ const row = fc.record({
   stableLeaderReachable: verdict,
   meanSeconds: orNull(amount),
   p99Seconds: orNull(amount),
-  atLeast13s: orNull(probability),
+  probabilityAtLeast13s: orNull(probability),
   states: count,
   scenario: name,
   ...config,
@@ -130,15 +130,15 @@ const row = fc.record({
   depth: count,
   stopReason: orNull(name),
   traces: fc.dictionary(name, name),
-}) as fc.Arbitrary<ComparisonRow>;
+}) as fc.Arbitrary<VariantComparisonRow>;
 
-const comparison: fc.Arbitrary<Comparison> = fc.record({
+const comparison: fc.Arbitrary<VariantComparison> = fc.record({
   format: fc.constant("quorate-comparison" as const),
   version: fc.constant(2 as const),
   rows: fc.array(row, { maxLength: 3 }),
 });
 
-const odds: fc.Arbitrary<Odds> = fc.record({
+const odds: fc.Arbitrary<RecoveryTimeOdds> = fc.record({
   format: fc.constant("quorate-odds" as const),
   version: fc.constant(2 as const),
   variant: name,

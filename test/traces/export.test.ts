@@ -2,25 +2,25 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import type { Trace } from "../../traces/schema/documents.ts";
-import { exportLog, exportMarkdown } from "../../traces/timeline/markdown.ts";
-import { narrate } from "../../traces/timeline/narrate.ts";
+import { formatTraceAsLogLines, formatTraceAsMarkdown } from "../../traces/timeline/text-export.ts";
+import { summarizeTimeline } from "../../traces/timeline/summarize.ts";
 import { buildTraceTimeline } from "../../traces/timeline/build.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { assertMatchesGolden } from "./golden.ts";
-import { lassoTrace, walkToyMachine, recordToyWalk } from "./toy-traces.ts";
+import { toyLassoTrace, walkToyMachine, recordToyWalk } from "./toy-traces.ts";
 
 test("prefixes each exported log line with its tick and member", () => {
-  const log = exportLog(lassoTrace);
+  const log = formatTraceAsLogLines(toyLassoTrace);
   assertMatchesGolden("toy-lasso.log", log);
   for (const line of log.trimEnd().split("\n")) assert.match(line, /^tick \d+ [\w-]+: \S/);
 });
 
 test("separates the prefix and the cycle in the narrative of a lasso", () => {
-  assertMatchesGolden("toy-lasso.md", exportMarkdown(lassoTrace));
+  assertMatchesGolden("toy-lasso.md", formatTraceAsMarkdown(toyLassoTrace));
 });
 
 test("summarizes steps without log lines in one sentence", () => {
-  const passages = narrate(buildTraceTimeline(recordToyWalk(walkToyMachine(6, () => 0))));
+  const passages = summarizeTimeline(buildTraceTimeline(recordToyWalk(walkToyMachine(6, () => 0))));
   assert.deepEqual(passages, [
     { kind: "quiet", firstStep: 0, lastStep: 5, description: "2 ticks pass." },
   ]);
@@ -28,12 +28,15 @@ test("summarizes steps without log lines in one sentence", () => {
 
 test("describes a lost message", () => {
   const path = walkToyMachine(12, (count, i) => (i === 7 ? count - 1 : 0));
-  assert.match(exportMarkdown(recordToyWalk(path)), /mn-0's MsgVote of term 152 to sn-2 is lost/);
+  assert.match(
+    formatTraceAsMarkdown(recordToyWalk(path)),
+    /mn-0's MsgVote of term 152 to sn-2 is lost/,
+  );
 });
 
 test("assigns every step to one passage and every log line to an event", () => {
-  const { steps } = buildTraceTimeline(lassoTrace);
-  const passages = narrate(buildTraceTimeline(lassoTrace));
+  const { steps } = buildTraceTimeline(toyLassoTrace);
+  const passages = summarizeTimeline(buildTraceTimeline(toyLassoTrace));
   const covered = passages.flatMap(({ firstStep, lastStep }) =>
     steps.slice(firstStep, lastStep + 1),
   );
@@ -59,7 +62,7 @@ function renameMember(trace: Trace, name: string): Trace {
 }
 
 test("escapes Markdown in names and log lines", () => {
-  const markdown = exportMarkdown(renameMember(lassoTrace, hostile));
+  const markdown = formatTraceAsMarkdown(renameMember(toyLassoTrace, hostile));
   const prose = markdown.replaceAll(/^(`{3,})text\n[^]*?^\1$/gm, "");
   assert.doesNotMatch(prose, /became/);
   assert.doesNotMatch(prose, /<script>|[^\\]`|[^\\]\[/);

@@ -6,7 +6,7 @@ import fc from "fast-check";
 import type { Result } from "../../traces/schema/read.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
-import { lassoTrace } from "./toy-traces.ts";
+import { toyLassoTrace } from "./toy-traces.ts";
 
 const formats = [
   "quorate-trace",
@@ -63,13 +63,16 @@ test("a schema error gives the location, the problem and the expected value", ()
 });
 
 test("an error in a step names the step", () => {
-  const broken = { ...lassoTrace, steps: [{ ...lassoTrace.steps[0], action: { kind: "jump" } }] };
+  const broken = {
+    ...toyLassoTrace,
+    steps: [{ ...toyLassoTrace.steps[0], action: { kind: "jump" } }],
+  };
   const error = errorOf(parseDocument("quorate-trace", JSON.stringify(broken)));
   assert.equal(error, 'steps[0].action: missing required field "member".');
 });
 
 test("reports truncated or empty input as invalid JSON", () => {
-  const text = serializeDocument(lassoTrace);
+  const text = serializeDocument(toyLassoTrace);
   for (const length of [1, 20, 500, text.length - 3]) {
     assert.match(
       errorOf(parseDocument("quorate-trace", text.slice(0, length))),
@@ -84,11 +87,11 @@ test("reports truncated or empty input as invalid JSON", () => {
 });
 
 test("a byte order mark is skipped", () => {
-  assert.ok(parseDocument("quorate-trace", `\ufeff${serializeDocument(lassoTrace)}`).ok);
+  assert.ok(parseDocument("quorate-trace", `\ufeff${serializeDocument(toyLassoTrace)}`).ok);
 });
 
 test("rejects a key named __proto__ at any depth", () => {
-  const text = serializeDocument(lassoTrace);
+  const text = serializeDocument(toyLassoTrace);
   const first = text.replace("{", '{"__proto__": {"format": "quorate-trace"},');
   assert.match(
     errorOf(parseDocument("quorate-trace", first)),
@@ -105,7 +108,7 @@ test("rejects a key named __proto__ at any depth", () => {
 });
 
 test("returns errors for out-of-range numbers, wrong types and deep nesting without throwing", () => {
-  const text = serializeDocument(lassoTrace);
+  const text = serializeDocument(toyLassoTrace);
   for (const number of ["1e999", "-1", "1.5", "9007199254740993", "null", '"7"', "[]"]) {
     const error = errorOf(
       parseDocument("quorate-trace", text.replace(/"tickMs": 300/, `"tickMs": ${number}`)),

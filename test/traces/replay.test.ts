@@ -6,11 +6,17 @@ import fc from "fast-check";
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { StateMachine } from "../../traces/trace/record.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import { replaySteps } from "../../traces/trace/replay.ts";
+import { replayTraceSteps } from "../../traces/trace/replay.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
 import { toyMachine } from "./toy-machine.ts";
-import { lassoHeader, lassoPath, lassoTrace, walkToyMachine, recordToyWalk } from "./toy-traces.ts";
+import {
+  toyLassoHeader,
+  toyLassoPath,
+  toyLassoTrace,
+  walkToyMachine,
+  recordToyWalk,
+} from "./toy-traces.ts";
 import { isSlowSuite } from "../support/suite.ts";
 
 type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
@@ -22,8 +28,8 @@ const copyOf = (trace: Trace): Json => JSON.parse(serializeDocument(trace)) as J
 function findReplayError(text: string): string | null {
   const read = parseDocument("quorate-trace", text);
   if (!read.ok) return read.error;
-  const replayed = replaySteps(read.value, toyMachine);
-  return replayed.ok ? null : replayed.why;
+  const replayed = replayTraceSteps(read.value, toyMachine);
+  return replayed.ok ? null : replayed.error;
 }
 
 /** Lists the paths of all nested values, including arrays and objects. */
@@ -64,15 +70,15 @@ function perturb(value: Json): Json {
  */
 const isRecomputed = ([first, position]: Path): boolean =>
   ["members", "initial", "loop"].includes(String(first)) ||
-  (first === "steps" && Number(position ?? 0) < (lassoTrace.loop ?? 0));
+  (first === "steps" && Number(position ?? 0) < (toyLassoTrace.loop ?? 0));
 
 test("parses and replays a recorded lasso", () => {
-  const read = parseDocument("quorate-trace", serializeDocument(lassoTrace));
+  const read = parseDocument("quorate-trace", serializeDocument(toyLassoTrace));
   assert.ok(read.ok, JSON.stringify(read));
-  const replayed = replaySteps(read.value, toyMachine);
+  const replayed = replayTraceSteps(read.value, toyMachine);
   assert.ok(replayed.ok, JSON.stringify(replayed));
-  assert.equal(replayed.steps, lassoTrace.steps.length);
-  assert.equal(replayed.states.length, lassoTrace.steps.length + 1);
+  assert.equal(replayed.steps, toyLassoTrace.steps.length);
+  assert.equal(replayed.states.length, toyLassoTrace.steps.length + 1);
 });
 
 test("parses and replays random walks", () => {
@@ -87,7 +93,7 @@ test("parses and replays random walks", () => {
 });
 
 test("rejects a lasso in which any recomputed field was edited", () => {
-  const original = copyOf(lassoTrace);
+  const original = copyOf(toyLassoTrace);
   const all = listPaths(original).filter(isRecomputed);
   assert.ok(all.length > 500);
   const paths = all.filter((_, i) => isSlowSuite || i % 5 === 0);
@@ -101,7 +107,7 @@ test("rejects a lasso in which any recomputed field was edited", () => {
 });
 
 test("a mismatch names the step, the field, and the recorded and computed values", () => {
-  const original = copyOf(lassoTrace);
+  const original = copyOf(toyLassoTrace);
   const position: Path = ["steps", 6];
   const term: Path = [...position, "changes", "members", "mn-0", "term"];
   const cases: readonly (readonly [Path, Json, RegExp])[] = [
@@ -130,8 +136,8 @@ test("a mismatch names the step, the field, and the recorded and computed values
 });
 
 test("compares a disabled action with the closest enabled one", () => {
-  const original = copyOf(lassoTrace);
-  const position = lassoTrace.steps.findIndex(({ action }) => action.kind === "deliver");
+  const original = copyOf(toyLassoTrace);
+  const position = toyLassoTrace.steps.findIndex(({ action }) => action.kind === "deliver");
   const action: Path = ["steps", position, "action"];
   const old = editPath(original, [...action, "message", "term"], () => 150);
   assert.equal(
@@ -153,15 +159,18 @@ test("compares a disabled action with the closest enabled one", () => {
 });
 
 test("rejects a lasso whose cycle does not close or in which a member never ticks", () => {
-  const early = recordTrace(lassoHeader, toyMachine, lassoPath, 1);
-  const unclosed = replaySteps(early, toyMachine);
+  const early = recordTrace(toyLassoHeader, toyMachine, toyLassoPath, 1);
+  const unclosed = replayTraceSteps(early, toyMachine);
   assert.ok(!unclosed.ok);
   assert.match(
-    unclosed.why,
+    unclosed.error,
     /^loop: after iteration 1 \(steps\[28\]\) the cluster has not returned/,
   );
   const still: StateMachine = { ...toyMachine, canonicalKey: () => "the same" };
-  const short = replaySteps(recordTrace(lassoHeader, still, lassoPath.slice(0, 4), 0), still);
+  const short = replayTraceSteps(
+    recordTrace(toyLassoHeader, still, toyLassoPath.slice(0, 4), 0),
+    still,
+  );
   assert.ok(!short.ok);
-  assert.match(short.why, /^loop: sn-2 does not tick in iteration 1, so the cycle is unfair\.$/);
+  assert.match(short.error, /^loop: sn-2 does not tick in iteration 1, so the cycle is unfair\.$/);
 });

@@ -54,11 +54,16 @@ const stepsPerRound = 3 * 3 + 4 + 2 * 3;
  * The path that always takes the first enabled step. Its prefix is one round long, because no
  * member has voted in the initial state.
  */
-export const lassoPath = walkToyMachine(3 * stepsPerRound, () => 0);
-export const lassoHeader: TraceHeader = {
+export const toyLassoPath = walkToyMachine(3 * stepsPerRound, () => 0);
+export const toyLassoHeader: TraceHeader = {
   ...toyHeader,
   kind: "lasso",
   property: "EventuallyStableLeader",
   reason: "mn-0 is elected and steps down forever.",
 };
-export const lassoTrace: Trace = recordTrace(lassoHeader, toyMachine, lassoPath, stepsPerRound);
+export const toyLassoTrace: Trace = recordTrace(
+  toyLassoHeader,
+  toyMachine,
+  toyLassoPath,
+  stepsPerRound,
+);

@@ -9,10 +9,10 @@ import fc from "fast-check";
 import {
   serializeDocument,
   sanitizeFileName,
-  traceFileName,
+  formatTraceFileName,
   writeDocument,
 } from "../../traces/schema/write.ts";
-import { lassoTrace } from "./toy-traces.ts";
+import { toyLassoTrace } from "./toy-traces.ts";
 
 function withTempDirectory(run: (folder: string) => void): void {
   const folder = mkdtempSync(join(tmpdir(), "quorate-write-"));
@@ -26,10 +26,10 @@ function withTempDirectory(run: (folder: string) => void): void {
 test("writes and overwrites a document without leaving temporary files", () => {
   withTempDirectory((folder) => {
     const out = join(folder, "new", "out");
-    for (const name of [traceFileName(lassoTrace), traceFileName(lassoTrace)]) {
-      const written = writeDocument(out, name, lassoTrace);
+    for (const name of [formatTraceFileName(toyLassoTrace), formatTraceFileName(toyLassoTrace)]) {
+      const written = writeDocument(out, name, toyLassoTrace);
       assert.ok(written.ok, JSON.stringify(written));
-      assert.equal(readFileSync(written.value, "utf8"), serializeDocument(lassoTrace));
+      assert.equal(readFileSync(written.value, "utf8"), serializeDocument(toyLassoTrace));
       assert.deepEqual(readdirSync(out), [name]);
     }
   });
@@ -38,12 +38,12 @@ test("writes and overwrites a document without leaving temporary files", () => {
 test("a failed write returns an error and leaves existing files intact", () => {
   withTempDirectory((folder) => {
     mkdirSync(join(folder, "taken", "inner"), { recursive: true });
-    const failed = writeDocument(folder, "taken", lassoTrace);
+    const failed = writeDocument(folder, "taken", toyLassoTrace);
     assert.ok(!failed.ok);
     assert.match(failed.error, /taken: cannot be written \(.+\)\. Choose a writable directory/);
     assert.deepEqual(readdirSync(folder), ["taken"]);
     writeFileSync(join(folder, "file"), "kept");
-    const inFile = writeDocument(join(folder, "file"), "x.json", lassoTrace);
+    const inFile = writeDocument(join(folder, "file"), "x.json", toyLassoTrace);
     assert.ok(!inFile.ok);
     assert.equal(readFileSync(join(folder, "file"), "utf8"), "kept");
   });
@@ -52,7 +52,7 @@ test("a failed write returns an error and leaves existing files intact", () => {
 test("sanitized file names are safe and distinct", () => {
   assert.equal(sanitizeFileName("etcd-3.4+prevote"), "etcd-3.4+prevote");
   assert.equal(
-    traceFileName({ variant: "etcd-3.1.4", scenario: "rejoin", property: "ElectionSafety" }),
+    formatTraceFileName({ variant: "etcd-3.1.4", scenario: "rejoin", property: "ElectionSafety" }),
     "etcd-3.1.4.rejoin.ElectionSafety.trace.json",
   );
   fc.assert(

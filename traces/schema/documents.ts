@@ -14,24 +14,24 @@ import {
   memberIdentitySchema,
   replacementStepSchema,
   memberOverridesSchema,
-  configFields,
+  searchConfigFieldSchemas,
   ruleFieldSchemas,
-  rulesSchema,
+  versionRulesSchema,
   scenarioSchema,
   clusterSizeSchema,
   pauseTicksSchema,
   initialMemberFieldSchemas,
   tickMsSchema,
 } from "./model-schema.ts";
-import type { EnvironmentFields, MemberFields, TraceMessage } from "./model-schema.ts";
+import type { TraceEnvironmentState, TraceMemberState, TraceMessage } from "./model-schema.ts";
 import {
   nullableNumberSchema,
   noAdditionalProperties,
   countSchema,
   nullableCountSchema,
   countsByNameSchema,
-  documentSchema,
-  hashSchema,
+  createDocumentSchema,
+  stateHashSchema,
   nameSchema,
   nullableNameSchema,
   pairSchema,
@@ -48,9 +48,9 @@ import type { InferReadonly } from "./shared-types.ts";
 const optional = Type.Optional;
 
 /** What a step changed, as [before, after]; unchanged fields are absent. */
-export interface StateChanges {
-  readonly members: Readonly<Record<string, FieldChanges<MemberFields>>>;
-  readonly environment: FieldChanges<EnvironmentFields>;
+export interface TraceStateChanges {
+  readonly members: Readonly<Record<string, FieldChanges<TraceMemberState>>>;
+  readonly environment: FieldChanges<TraceEnvironmentState>;
 }
 
 export type FieldChanges<Fields> = {
@@ -70,24 +70,24 @@ const traceStep = strictObject({
   member: nameSchema,
   /** The lines that etcd prints at level "info" and above. */
   log: Type.Array(textSchema),
-  changes: Type.Unsafe<StateChanges>(object),
+  changes: Type.Unsafe<TraceStateChanges>(object),
   /** All messages sent, including those dropped by a broken link. */
   sent: Type.Unsafe<readonly TraceMessage[]>(Type.Array(object)),
   /** A hash of the entire state after the step. */
-  hash: hashSchema,
+  hash: stateHashSchema,
 });
 export type TraceStep = InferReadonly<typeof traceStep>;
 
-export interface InitialState {
-  readonly members: Readonly<Record<string, MemberFields>>;
-  readonly environment: EnvironmentFields;
+export interface TraceInitialState {
+  readonly members: Readonly<Record<string, TraceMemberState>>;
+  readonly environment: TraceEnvironmentState;
   readonly hash: string;
 }
 
 const traceKind = stringEnum("counterexample", "lasso", "witness", "walk");
 export type TraceKind = Static<typeof traceKind>;
 
-export const traceSchema = documentSchema(
+export const traceSchema = createDocumentSchema(
   "quorate-trace",
   "trace",
   "An execution of the model, with everything needed to replay it.",
@@ -95,17 +95,17 @@ export const traceSchema = documentSchema(
     kind: traceKind,
     variant: nameSchema,
     /** The complete rules, so that a user-defined variant can be replayed without its file. */
-    rules: rulesSchema,
+    rules: versionRulesSchema,
     scenario: nameSchema,
     scenarioSettings: scenarioSchema,
-    ...configFields,
+    ...searchConfigFieldSchemas,
     property: nameSchema,
     /** The file that defines a user's property. It is needed for a replay. */
-    propertyFrom: optional(nameSchema),
+    propertyFile: optional(nameSchema),
     /** Why the last state violates the property, or what a lasso, witness or walk shows. */
     reason: textSchema,
     members: Type.Array(memberIdentitySchema, { minItems: 1, maxItems: 7 }),
-    initial: Type.Unsafe<InitialState>(object),
+    initial: Type.Unsafe<TraceInitialState>(object),
     steps: Type.Array(traceStep),
     /**
      * For a lasso, the index at which the cycle starts. The remaining steps are `loopIterations`
@@ -152,7 +152,7 @@ const method = optional(Type.Union([Type.Literal("term-by-term"), Type.Literal("
 const resultFields = {
   variant: nameSchema,
   scenario: nameSchema,
-  ...configFields,
+  ...searchConfigFieldSchemas,
   method,
   property: nameSchema,
   verdict: verdictSchema,
@@ -211,15 +211,15 @@ const assumptions = strictObject({
   /** Null if no checked property depends on fairness. */
   fairness: nullableTextSchema,
 });
-export type Assumptions = InferReadonly<typeof assumptions>;
+export type CheckAssumptions = InferReadonly<typeof assumptions>;
 
 const checkSummary = strictObject({
   variant: nameSchema,
   scenario: nameSchema,
   /** Members, timing, fault budgets and fault targets. */
   scenarioSettings: scenarioSchema,
-  network: configFields.network,
-  bounds: configFields.bounds,
+  network: searchConfigFieldSchemas.network,
+  bounds: searchConfigFieldSchemas.bounds,
   /**
    * An over-approximation covers more than the three fields above, as described in `assumptions`.
    */
@@ -232,9 +232,9 @@ const checkSummary = strictObject({
   /** Whether every search visited every state within the bounds. */
   complete: Type.Boolean(),
 });
-export type CheckSummary = InferReadonly<typeof checkSummary>;
+export type CheckConfigurationSummary = InferReadonly<typeof checkSummary>;
 
-export const reportSchema = documentSchema(
+export const checkReportSchema = createDocumentSchema(
   "quorate-report",
   "report",
   "The results of quorate check.",
@@ -248,9 +248,9 @@ export const reportSchema = documentSchema(
     run: optional(runTimingsSchema),
   },
 );
-export type CheckReport = InferReadonly<typeof reportSchema>;
+export type CheckReport = InferReadonly<typeof checkReportSchema>;
 
-export const variantFileSchema = documentSchema(
+export const variantFileSchema = createDocumentSchema(
   "quorate-variant",
   "variant",
   "A user-defined variant that overrides rules of a built-in variant.",
@@ -278,7 +278,7 @@ const comparisonRow = strictObject({
   meanSeconds: nullableNumberSchema,
   p99Seconds: nullableNumberSchema,
   /** The probability that recovery takes 13 seconds or more. */
-  atLeast13s: Type.Unsafe<number | null>({
+  probabilityAtLeast13s: Type.Unsafe<number | null>({
     description: "a probability from 0 to 1, or null",
     type: ["number", "null"],
     minimum: 0,
@@ -286,7 +286,7 @@ const comparisonRow = strictObject({
   }),
   states: countSchema,
   scenario: nameSchema,
-  ...configFields,
+  ...searchConfigFieldSchemas,
   electionTick: countSchema,
   tickMs: countSchema,
   /** The steps with which an operator replaces a member. */
@@ -308,9 +308,9 @@ const comparisonRow = strictObject({
   /** The name of the trace file for each finding. */
   traces: Type.Record(Type.String(), nameSchema),
 });
-export type ComparisonRow = InferReadonly<typeof comparisonRow>;
+export type VariantComparisonRow = InferReadonly<typeof comparisonRow>;
 
-export const comparisonSchema = documentSchema(
+export const variantComparisonSchema = createDocumentSchema(
   "quorate-comparison",
   "comparison",
   "Verdicts, worst cases and recovery times for several variants.",
@@ -319,7 +319,7 @@ export const comparisonSchema = documentSchema(
     run: optional(runTimingsSchema),
   },
 );
-export type Comparison = InferReadonly<typeof comparisonSchema>;
+export type VariantComparison = InferReadonly<typeof variantComparisonSchema>;
 
 const linksRow = Type.Object(
   {
@@ -327,11 +327,11 @@ const linksRow = Type.Object(
     /** The broken links, such as "mn-0--sn-2" (both ways) or "mn-0->sn-2" (one way). */
     broken: Type.Array(nameSchema, { maxItems: 20 }),
     /** Whether the leader is undisturbed, a stable leader emerges, or no leader is ever stable. */
-    outcome: stringEnum("undisturbed", "settles", "never"),
+    outcome: stringEnum("noDisruption", "recovers", "neverStable"),
     /** The members that have two-way links to a quorum, counting themselves. */
-    couldLead: Type.Array(nameSchema),
+    possibleLeaders: Type.Array(nameSchema),
     /** The running members that lack a two-way link to the leader. */
-    lockedOut: Type.Array(nameSchema),
+    cutOffFromLeader: Type.Array(nameSchema),
     /**
      * The worst-case number of ticks until the last election, followed by its mean and 99th
      * percentile. Each is null if it is unknown or the cluster never stabilizes.
@@ -348,26 +348,31 @@ const linksRow = Type.Object(
      * True if the outcome follows from an argument in checker/analysis/markov instead of a complete
      * search.
      */
-    isArgued: optional(Type.Boolean()),
+    isAnalytic: optional(Type.Boolean()),
   },
   noAdditionalProperties,
 );
-export type LinksRow = InferReadonly<typeof linksRow>;
+export type BrokenLinksRow = InferReadonly<typeof linksRow>;
 
 const linksDescription = "The outcome of each pattern of broken links in a cluster with a leader.";
-export const linksTableSchema = documentSchema("quorate-links", "links", linksDescription, {
-  members: clusterSizeSchema,
-  electionTick: countSchema,
-  /** The leader before the links break. */
-  leader: nameSchema,
-  names: Type.Array(nameSchema),
-  rows: Type.Array(linksRow),
-  /** The number of rows that are missing because the command was interrupted. */
-  skippedRows: countSchema,
-});
-export type LinksTable = InferReadonly<typeof linksTableSchema>;
+export const brokenLinksReportSchema = createDocumentSchema(
+  "quorate-links",
+  "links",
+  linksDescription,
+  {
+    members: clusterSizeSchema,
+    electionTick: countSchema,
+    /** The leader before the links break. */
+    leader: nameSchema,
+    names: Type.Array(nameSchema),
+    rows: Type.Array(linksRow),
+    /** The number of rows that are missing because the command was interrupted. */
+    skippedRows: countSchema,
+  },
+);
+export type BrokenLinksReport = InferReadonly<typeof brokenLinksReportSchema>;
 
-export const oddsSchema = documentSchema(
+export const recoveryTimeOddsSchema = createDocumentSchema(
   "quorate-odds",
   "odds",
   "The distribution of the number of ticks until a stable leader is elected.",
@@ -419,7 +424,7 @@ export const oddsSchema = documentSchema(
     run: optional(runTimingsSchema),
   },
 );
-export type Odds = InferReadonly<typeof oddsSchema>;
+export type RecoveryTimeOdds = InferReadonly<typeof recoveryTimeOddsSchema>;
 
 const citedLine = strictObject({
   member: nameSchema,
@@ -452,15 +457,15 @@ const episodeMatch = strictObject({
   /** The name of the trace file. */
   trace: nameSchema,
 });
-export type EpisodeMatch = InferReadonly<typeof episodeMatch>;
+export type EpisodeMatchSummary = InferReadonly<typeof episodeMatch>;
 
-export const validationSchema = documentSchema(
+export const logValidationReportSchema = createDocumentSchema(
   "quorate-validation",
   "validation",
   "The results of quorate validate: whether logs conform to a variant.",
   {
     variant: nameSchema,
-    verdict: stringEnum("explained", "unexplained", "unknown"),
+    verdict: stringEnum("conforming", "nonconforming", "unknown"),
     /** The election timeout, in ticks. */
     electionTick: countSchema,
     /**
@@ -484,7 +489,7 @@ export const validationSchema = documentSchema(
       }),
     ),
     /** The first impossible line, or null if none was found. */
-    firstUnexplained: Type.Union([citedLine, Type.Null()]),
+    firstImpossibleLine: Type.Union([citedLine, Type.Null()]),
     nearMisses: Type.Array(strictObject({ action: textSchema, guard: textSchema })),
     /**
      * "member" if the member's log is impossible on its own, or "others" if another member's log
@@ -492,7 +497,7 @@ export const validationSchema = documentSchema(
      */
     refutedBy: Type.Unsafe<"member" | "others" | null>({ enum: ["member", "others", null] }),
     /** The other variants to which the logs conform. */
-    explainedBy: Type.Array(nameSchema),
+    otherConformingVariants: Type.Array(nameSchema),
     /** Present with `--out`. */
     episodes: optional(Type.Array(episodeMatch)),
     /** The number of candidate steps tried for this variant. */
@@ -501,7 +506,7 @@ export const validationSchema = documentSchema(
     run: optional(runTimingsSchema),
   },
 );
-export type Validation = InferReadonly<typeof validationSchema>;
+export type LogValidationReport = InferReadonly<typeof logValidationReportSchema>;
 
 const memberInFile = strictObject({
   ...Type.Partial(
@@ -528,7 +533,7 @@ const linksInFile = Type.Array(nameSchema, {
 });
 
 /** A user-defined scenario. Absent fields are inherited from the scenario that it extends. */
-export const scenarioFileSchema = documentSchema(
+export const scenarioFileSchema = createDocumentSchema(
   "quorate-scenario",
   "scenario-file",
   "A user-defined scenario that overrides settings of a built-in scenario.",
@@ -594,23 +599,23 @@ const simulationResult = strictObject({
   /** The length of that walk up to the violation. `depth` is its length after shrinking. */
   walkSteps: nullableCountSchema,
 });
-export type SimulationResult = InferReadonly<typeof simulationResult>;
+export type SimulatedPropertyResult = InferReadonly<typeof simulationResult>;
 
 /** The results of random walks. They prove nothing, so the verdict is never "holds". */
-export const simulationSchema = documentSchema(
+export const simulationReportSchema = createDocumentSchema(
   "quorate-simulation",
   "simulation",
   "The results of the random walks of quorate simulate.",
   {
     variant: nameSchema,
     scenario: nameSchema,
-    ...configFields,
+    ...searchConfigFieldSchemas,
     /** The seed of the first walk; each further walk adds 1. */
     seed: countSchema,
     assumptions,
-    walksAsked: countSchema,
+    requestedWalks: countSchema,
     /** The maximum length of a walk. */
-    stepsOfWalk: countSchema,
+    maxStepsPerWalk: countSchema,
     /** The number of walks started. `steps` is their total length. */
     walks: countSchema,
     steps: countSchema,
@@ -620,4 +625,4 @@ export const simulationSchema = documentSchema(
     run: optional(runTimingsSchema),
   },
 );
-export type Simulation = InferReadonly<typeof simulationSchema>;
+export type SimulationReport = InferReadonly<typeof simulationReportSchema>;

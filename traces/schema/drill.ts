@@ -1,11 +1,11 @@
 /** The schema of the report that `quorate drill` writes. */
 
 import Type from "typebox";
-import { oddsSchema } from "./documents.ts";
+import { recoveryTimeOddsSchema } from "./documents.ts";
 import {
   nullableNumberSchema,
   countSchema,
-  documentSchema,
+  createDocumentSchema,
   nameSchema,
   nullableNameSchema,
   runTimingsSchema,
@@ -17,20 +17,20 @@ import type { InferReadonly } from "./shared-types.ts";
 
 /** The results of `explain` and `validate` on the members' logs. */
 const logAnalysis = Type.Object({
-  /** The variant that models the servers. `variantTold` is the variant inferred from their logs. */
+  /** The variant that models the servers. `inferredVariant` is the variant inferred from their logs. */
   variant: nameSchema,
-  variantTold: nullableNameSchema,
-  verdict: stringEnum("explained", "unexplained", "unknown"),
+  inferredVariant: nullableNameSchema,
+  verdict: stringEnum("conforming", "nonconforming", "unknown"),
   raftLines: countSchema,
-  unexplained: countSchema,
+  unmatchedLines: countSchema,
   /** The first impossible line, or null. */
-  first: nullableTextSchema,
+  firstImpossibleLine: nullableTextSchema,
   /** The number of Raft lines that could not be parsed. */
   unparsed: countSchema,
   episodes: countSchema,
-  withoutCause: countSchema,
+  episodesWithoutCause: countSchema,
   /** The safety invariants that the logs violate. */
-  brokenChecks: Type.Array(nameSchema),
+  violatedInvariants: Type.Array(nameSchema),
 });
 export type DrillLogAnalysis = InferReadonly<typeof logAnalysis>;
 
@@ -45,18 +45,18 @@ const drillRun = Type.Object({
   stepDowns: countSchema,
   timeToStableMs: Type.Number({ description: "a non-negative number", minimum: 0 }),
   /**
-   * The member's campaigns during the partition. `wroteMeanwhile` is true if its peers accepted
+   * The member's campaigns during the partition. `wroteDuringPartition` is true if its peers accepted
    * writes then.
    */
   soloCampaigns: countSchema,
-  wroteMeanwhile: Type.Boolean(),
+  wroteDuringPartition: Type.Boolean(),
   /**
    * True if CPU or disk contention delayed the leader or the drill, which amounts to an extra
    * fault.
    */
-  wasBusy: Type.Boolean(),
+  hostOverloaded: Type.Boolean(),
 });
-export type DrillRun = InferReadonly<typeof drillRun>;
+export type DrillRunMeasurements = InferReadonly<typeof drillRun>;
 
 const bound = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
   description: 'an integer, "unbounded", or null if unknown',
@@ -66,23 +66,23 @@ const bound = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], 
 const drillModel = Type.Object({
   scenario: nameSchema,
   /** Null unless a member restarts one term ahead of its peers. */
-  odds: Type.Union([oddsSchema, Type.Null()]),
-  campaignsMax: bound,
+  odds: Type.Union([recoveryTimeOddsSchema, Type.Null()]),
+  maxCampaigns: bound,
   /** 0 if the leader may keep its role, or 1 if it is deposed in every execution. */
-  electionsMin: nullableNumberSchema,
-  electionsMax: bound,
+  minElections: nullableNumberSchema,
+  maxElections: bound,
   maxStepDowns: bound,
   /**
    * The bound on a synchronous network. The other bounds assume delivery before the receiver's next
    * tick.
    */
   maxStepDownsSync: bound,
-  ticksMax: bound,
+  maxTicks: bound,
 });
 export type DrillPrediction = InferReadonly<typeof drillModel>;
 
 const drillCheck = Type.Object({ description: textSchema, holds: Type.Boolean() });
-export type DrillCheck = InferReadonly<typeof drillCheck>;
+export type DrillCheckResult = InferReadonly<typeof drillCheck>;
 
 /** Statistics on either linearizable or serializable reads. */
 const readStatistics = Type.Object({
@@ -90,9 +90,9 @@ const readStatistics = Type.Object({
   /** The number of reads that began after some client had already seen a newer value. */
   stale: countSchema,
   /** The maximum staleness of a read. */
-  behindMs: countSchema,
+  maxStalenessMs: countSchema,
 });
-export type ReadStatistics = InferReadonly<typeof readStatistics>;
+export type StaleReadStatistics = InferReadonly<typeof readStatistics>;
 
 /** The results for one server configuration. */
 const drillRow = Type.Object({
@@ -120,9 +120,9 @@ const drillRow = Type.Object({
   model: drillModel,
   checks: Type.Array(drillCheck),
 });
-export type DrillRow = InferReadonly<typeof drillRow>;
+export type DrillConfigurationResult = InferReadonly<typeof drillRow>;
 
-export const drillSchema = documentSchema(
+export const drillReportSchema = createDocumentSchema(
   "quorate-drill",
   "drill",
   "Measurements of real servers, compared with the model's predictions.",
@@ -133,11 +133,11 @@ export const drillSchema = documentSchema(
     /**
      * Why the members were connected through relays, or null if each had its own network namespace.
      */
-    relaysBecause: nullableTextSchema,
+    relayReason: nullableTextSchema,
     rows: Type.Array(drillRow),
     /** The assumptions under which measured times were compared with the model. */
     assumptions: Type.Array(textSchema),
     run: Type.Optional(runTimingsSchema),
   },
 );
-export type DrillReport = InferReadonly<typeof drillSchema>;
+export type DrillReport = InferReadonly<typeof drillReportSchema>;

@@ -3,7 +3,7 @@
 import Type from "typebox";
 import type { Static } from "typebox";
 
-import { documentSchema, strictObject } from "./shared-types.ts";
+import { createDocumentSchema, strictObject } from "./shared-types.ts";
 import type { InferReadonly } from "./shared-types.ts";
 import type { HistoryInvariantName } from "../logs/history/invariants.ts";
 
@@ -280,7 +280,7 @@ const check = strictObject({
   violations: list(strictObject({ message: text, evidence: list(evidence) })),
 });
 
-export const explanationSchema = documentSchema(
+export const explanationSchema = createDocumentSchema(
   "quorate-explanation",
   "explanation",
   "The diagnosis produced by quorate explain.",

@@ -34,7 +34,7 @@ import {
   countSchema,
   nullableCountSchema,
   mapKeysToConstant,
-  integerSchema,
+  createIntegerSchema,
   nameSchema,
   textSchema,
 } from "./shared-types.ts";
@@ -50,11 +50,11 @@ const exactEnum = <Value extends string>(values: Readonly<Record<Value, true>>) 
 const boolean = Type.Boolean();
 const optional = Type.Optional;
 /** The maximum cluster size. */
-export const maxMembers = 7;
-const node = integerSchema(`a member number from 1 to ${maxMembers}`, 1, maxMembers);
+export const maxClusterSize = 7;
+const node = createIntegerSchema(`a member number from 1 to ${maxClusterSize}`, 1, maxClusterSize);
 
 /** The fields with which traces and results record their search configuration. */
-export const configFields = {
+export const searchConfigFieldSchemas = {
   network: exactObject<SearchConfig["network"]>({
     delay: Type.Union([countSchema, Type.Unsafe({ enum: ["sync", "lockstep", "async"] })], {
       description: 'a number of ticks, "sync", "lockstep" or "async"',
@@ -98,7 +98,7 @@ export const ruleFieldSchemas: Fields<Omit<VersionRules, "bug" | "module">> = {
   ...mapRules(optionalRuleDefinitions, (rule) => optional(toRuleSchema(rule))),
 };
 
-export const rulesSchema = exactObject<VersionRules>({
+export const versionRulesSchema = exactObject<VersionRules>({
   ...ruleFieldSchemas,
   module: optional(
     Type.String({ description: "the hash of a variant module", pattern: "^[0-9a-f]{24}$" }),
@@ -110,7 +110,7 @@ export const memberOverridesSchema = Type.Unsafe<MemberRuleOverrides>(
   Type.Partial(
     Type.Object({
       ...ruleFieldSchemas,
-      electionTick: integerSchema("an integer from 2 to 100000", 2, 100_000),
+      electionTick: createIntegerSchema("an integer from 2 to 100000", 2, 100_000),
     }),
     noAdditionalProperties,
   ),
@@ -126,7 +126,7 @@ const change = exactObject<ConfChange>({
   kind: exactEnum<ConfChange["kind"]>({ addVoter: true, addLearner: true, remove: true }),
   member: node,
 });
-const ids = Type.Array(node, { maxItems: maxMembers });
+const ids = Type.Array(node, { maxItems: maxClusterSize });
 
 const entries = Type.Array(
   exactObject<LogEntryRun>({ term: countSchema, last: countSchema, change: optional(change) }),
@@ -164,10 +164,18 @@ const startingMember = exactObject<InitialMemberSpec>({
   electionElapsed: optional(countSchema),
 });
 
-export const electionTickSchema = integerSchema("an integer from 2 to 100000", 2, 100_000);
-export const tickMsSchema = integerSchema("an integer from 1 to 1000000000", 1, 1_000_000_000);
-export const pauseTicksSchema = integerSchema("an integer from 1 to 1000", 1, 1000);
-export const clusterSizeSchema = integerSchema(`an integer from 2 to ${maxMembers}`, 2, maxMembers);
+export const electionTickSchema = createIntegerSchema("an integer from 2 to 100000", 2, 100_000);
+export const tickMsSchema = createIntegerSchema(
+  "an integer from 1 to 1000000000",
+  1,
+  1_000_000_000,
+);
+export const pauseTicksSchema = createIntegerSchema("an integer from 1 to 1000", 1, 1000);
+export const clusterSizeSchema = createIntegerSchema(
+  `an integer from 2 to ${maxClusterSize}`,
+  2,
+  maxClusterSize,
+);
 
 const links = Type.Array(exactObject<NetworkLink>({ from: node, to: node, oneWay: boolean }), {
   maxItems: 20,
@@ -194,12 +202,12 @@ export const scenarioSchema = exactObject<Scenario>({
     reads: true,
   }),
   description: textSchema,
-  members: integerSchema("an integer from 2 to 7", 2, maxMembers),
+  members: createIntegerSchema("an integer from 2 to 7", 2, maxClusterSize),
   term: countSchema,
   electionTick: electionTickSchema,
   tickMs: tickMsSchema,
   budgets: exactObject<FaultBudgets>(budgetFieldSchemas),
-  targets: Type.Array(node, { maxItems: maxMembers }),
+  targets: Type.Array(node, { maxItems: maxClusterSize }),
   oneEntryPerAppend: boolean,
   defaultNetwork: optional(Type.Literal("async")),
   broken: optional(links),
@@ -210,7 +218,7 @@ export const scenarioSchema = exactObject<Scenario>({
     Type.Record(Type.String({ pattern: "^[1-7]$" }), memberOverridesSchema),
   ),
   steps: optional(Type.Array(replacementStepSchema)),
-  cluster: optional(Type.Array(startingMember, { minItems: 3, maxItems: maxMembers })),
+  cluster: optional(Type.Array(startingMember, { minItems: 3, maxItems: maxClusterSize })),
   voters: optional(ids),
 });
 
@@ -268,9 +276,9 @@ type Unbranded<Fields> = {
 };
 
 /** A member's state as a flat record. Times are in ticks. */
-export type MemberFields = Unbranded<
+export type TraceMemberState = Unbranded<
   Omit<Member & NodeState, keyof DisplayFields | "node" | "id">
 > &
   DisplayFields;
 
-export type EnvironmentFields = Readonly<Omit<ClusterEnvironment, "left">> & RemainingBudget;
+export type TraceEnvironmentState = Readonly<Omit<ClusterEnvironment, "left">> & RemainingBudget;

@@ -16,7 +16,7 @@ import {
   replacementStepSchema,
   tickMsSchema,
 } from "./model-schema.ts";
-import { countSchema, integerSchema, nameSchema, stringEnum } from "./shared-types.ts";
+import { countSchema, createIntegerSchema, nameSchema, stringEnum } from "./shared-types.ts";
 
 /** Options that select the initial state and the timing. Omitted values come from the scenario. */
 export interface InitialStateOptions {
@@ -76,7 +76,7 @@ export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets>
   readonly abstraction?: boolean;
 }
 
-const positiveInteger = integerSchema("a positive integer", 1);
+const positiveInteger = createIntegerSchema("a positive integer", 1);
 
 const listOf = (item: TSchema, noun: string): TSchema =>
   Type.Array(item, {
@@ -99,7 +99,7 @@ const initialStateOptionSchemas: Record<keyof InitialStateOptions, TSchema> = {
   preVote: Type.Boolean(),
   tickMs: tickMsSchema,
   electionTick: electionTickSchema,
-  electionTimeout: integerSchema("a positive integer (milliseconds)", 1),
+  electionTimeout: createIntegerSchema("a positive integer (milliseconds)", 1),
 };
 
 const reductionOptionSchemas = {
@@ -141,7 +141,7 @@ export const modelOptionSchemas: Record<keyof ModelOptions, TSchema> = {
 /** Odds exclude faults, so they accept budgets only to let a user set those of a scenario to 0. */
 export const oddsOptionSchemas = { ...initialStateOptionSchemas, ...budgetFieldSchemas };
 
-export const limitOptionSchemas = {
+export const searchLimitOptionSchemas = {
   maxStates: positiveInteger,
   maxSeconds: Type.Number({ description: "a positive number of seconds", exclusiveMinimum: 0 }),
 };

@@ -4,7 +4,7 @@ import { lowerFirst } from "es-toolkit";
 
 import type { Result } from "../util/result.ts";
 import { err } from "../util/result.ts";
-import { stripLeadingDot, formatPathSegment } from "../util/json-diff.ts";
+import { stripLeadingDot, formatJsonPathSegment } from "../util/json-diff.ts";
 
 /**
  * Parses JSON text, ignoring a leading byte order mark. Invalid or unsafe input yields a one-line
@@ -50,7 +50,7 @@ export function findUnsafeJson(value: unknown): string | null {
     for (const [key, inner] of Object.entries(next.value) as [string, unknown][]) {
       if (key === "__proto__") return `${location}: the key "__proto__" is not allowed.`;
       if (typeof inner !== "object" || inner === null) continue;
-      const innerPath = truncatePath(path + (isArray ? `[${key}]` : formatPathSegment(key)));
+      const innerPath = truncatePath(path + (isArray ? `[${key}]` : formatJsonPathSegment(key)));
       stack.push({ value: inner, path: innerPath, depth: depth + 1 });
     }
   }

@@ -6,36 +6,36 @@ import type { ErrorObject, ValidateFunction } from "ajv/dist/2020.js";
 import { explanationSchema } from "./explanation.ts";
 import type { Explanation } from "./explanation.ts";
 import {
-  comparisonSchema,
-  linksTableSchema,
-  oddsSchema,
-  reportSchema,
+  variantComparisonSchema,
+  brokenLinksReportSchema,
+  recoveryTimeOddsSchema,
+  checkReportSchema,
   scenarioFileSchema,
-  simulationSchema,
+  simulationReportSchema,
   traceSchema,
-  validationSchema,
+  logValidationReportSchema,
   variantFileSchema,
 } from "./documents.ts";
 import type {
-  Comparison,
-  LinksTable,
-  Odds,
+  VariantComparison,
+  BrokenLinksReport,
+  RecoveryTimeOdds,
   CheckReport,
   ScenarioFile,
-  Simulation,
+  SimulationReport,
   Trace,
-  Validation,
+  LogValidationReport,
   VariantFile,
 } from "./documents.ts";
-import { sweepSchema, sweepPlanSchema } from "./sweep.ts";
-import { drillSchema } from "./drill.ts";
+import { sweepReportSchema, sweepPlanSchema } from "./sweep.ts";
+import { drillReportSchema } from "./drill.ts";
 import type { SweepReport, SweepPlan } from "./sweep.ts";
 import type { DrillReport } from "./drill.ts";
 import { parseJson } from "./parse-json.ts";
-import { formatPathSegment, stripLeadingDot } from "../util/json-diff.ts";
-import { suggestNames } from "../util/suggest.ts";
+import { formatJsonPathSegment, stripLeadingDot } from "../util/json-diff.ts";
+import { suggestSimilarNames } from "../util/suggest.ts";
 import { err } from "../util/result.ts";
-import { currentFieldName, upgradeUserFile } from "./upgrade.ts";
+import { upgradeFieldName, upgradeVersion1File } from "./upgrade.ts";
 import type { Result } from "../util/result.ts";
 import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
 
@@ -46,13 +46,13 @@ export type QuorateDocument =
   | CheckReport
   | VariantFile
   | ScenarioFile
-  | Comparison
-  | LinksTable
-  | Odds
-  | Validation
+  | VariantComparison
+  | BrokenLinksReport
+  | RecoveryTimeOdds
+  | LogValidationReport
   | SweepPlan
   | SweepReport
-  | Simulation
+  | SimulationReport
   | DrillReport
   | Explanation;
 
@@ -61,17 +61,17 @@ type DocumentOf<Name extends Format> = Extract<QuorateDocument, { readonly forma
 
 export const schemasByFormat: Readonly<Record<Format, object>> = {
   "quorate-trace": traceSchema,
-  "quorate-report": reportSchema,
+  "quorate-report": checkReportSchema,
   "quorate-variant": variantFileSchema,
   "quorate-scenario": scenarioFileSchema,
-  "quorate-comparison": comparisonSchema,
-  "quorate-links": linksTableSchema,
-  "quorate-odds": oddsSchema,
-  "quorate-validation": validationSchema,
-  "quorate-simulation": simulationSchema,
+  "quorate-comparison": variantComparisonSchema,
+  "quorate-links": brokenLinksReportSchema,
+  "quorate-odds": recoveryTimeOddsSchema,
+  "quorate-validation": logValidationReportSchema,
+  "quorate-simulation": simulationReportSchema,
   "quorate-sweep-plan": sweepPlanSchema,
-  "quorate-sweep": sweepSchema,
-  "quorate-drill": drillSchema,
+  "quorate-sweep": sweepReportSchema,
+  "quorate-drill": drillReportSchema,
   "quorate-explanation": explanationSchema,
 };
 
@@ -88,7 +88,7 @@ export function parseDocument<Name extends Format>(
 ): Result<DocumentOf<Name>> {
   const parsed = parseJson(text);
   if (!parsed.ok) return parsed;
-  const value = upgradeUserFile(parsed.value);
+  const value = upgradeVersion1File(parsed.value);
   const formatError = findFormatError(format, value);
   if (formatError !== null) return err(formatError);
   const validate = getValidator(format);
@@ -233,7 +233,7 @@ function describeUnknownField(
   { parentSchema }: ErrorObject,
 ): string {
   const known = Object.keys((parentSchema?.["properties"] as object | undefined) ?? {});
-  const suggestions = suggestNames(currentFieldName(String(field)) ?? String(field), known);
+  const suggestions = suggestSimilarNames(upgradeFieldName(String(field)) ?? String(field), known);
   const names = (suggestions.length > 0 ? suggestions : known).map(quote).join(", ");
   const hint = suggestions.length > 0 ? `did you mean ${names}?` : `expected one of ${names}.`;
   return `${location}: unknown field ${quote(field)}; ${hint}`;
@@ -262,7 +262,7 @@ function formatPointer(pointer: string, value: unknown): string {
   let path = "";
   for (const segment of pointer.slice(1).split("/")) {
     const key = segment.replaceAll("~1", "/").replaceAll("~0", "~");
-    path += Array.isArray(current) ? `[${key}]` : formatPathSegment(key);
+    path += Array.isArray(current) ? `[${key}]` : formatJsonPathSegment(key);
     current = (current as Readonly<Record<string, unknown>> | undefined)?.[key];
   }
   return stripLeadingDot(truncate(path, 200));

@@ -20,7 +20,7 @@ export const strictObject = <Fields extends TProperties>(fields: Fields) =>
   Type.Object(fields, noAdditionalProperties);
 
 /** Creates the schema of a versioned document, which is published as `schema/FILE.json`. */
-export const documentSchema = <const Format extends string, Fields extends TProperties>(
+export const createDocumentSchema = <const Format extends string, Fields extends TProperties>(
   format: Format,
   file: string,
   description: string,
@@ -37,7 +37,7 @@ export const documentSchema = <const Format extends string, Fields extends TProp
     },
   );
 
-export const integerSchema = (
+export const createIntegerSchema = (
   description: string,
   minimum: number,
   maximum = Number.MAX_SAFE_INTEGER,
@@ -51,7 +51,7 @@ const countDescription = "an integer from 0 to 9007199254740991";
 const textDescription = "one line of text without control characters";
 const nameDescription = "a name of 1 to 200 characters without control characters";
 
-export const countSchema = integerSchema(countDescription, 0);
+export const countSchema = createIntegerSchema(countDescription, 0);
 export const textSchema = Type.String({ description: textDescription, ...textLimits });
 export const nameSchema = Type.String({ description: nameDescription, ...nameLimits });
 
@@ -81,7 +81,7 @@ export const probabilitySchema = Type.Number({
   minimum: 0,
   maximum: 1,
 });
-export const hashSchema = Type.String({
+export const stateHashSchema = Type.String({
   description: "12 hexadecimal digits",
   pattern: "^[0-9a-f]{12}$",
 });

@@ -3,12 +3,12 @@
 import Type from "typebox";
 import type { TSchema } from "typebox";
 
-import { limitOptionSchemas, scalarOptionSchemas } from "./options.ts";
-import { comparisonSchema, oddsSchema, reportSchema } from "./documents.ts";
-import type { Comparison, Odds, CheckReport } from "./documents.ts";
+import { searchLimitOptionSchemas, scalarOptionSchemas } from "./options.ts";
+import { variantComparisonSchema, recoveryTimeOddsSchema, checkReportSchema } from "./documents.ts";
+import type { VariantComparison, RecoveryTimeOdds, CheckReport } from "./documents.ts";
 import {
   noAdditionalProperties,
-  documentSchema,
+  createDocumentSchema,
   nameSchema,
   runTimingsSchema,
   textSchema,
@@ -21,7 +21,7 @@ const fields = {
   ...scalarOptionSchemas,
   variant: nameSchema,
   scenario: nameSchema,
-  ask: Type.String({
+  analysis: Type.String({
     description: '"compare", "odds", or a comma-separated list of properties',
     minLength: 1,
     maxLength: 1000,
@@ -33,7 +33,8 @@ export type SweepParameterValue = string | number | boolean;
 
 const cellFields = Type.Unsafe<
   Partial<
-    Record<SweepParameterName, SweepParameterValue> & Record<"variant" | "scenario" | "ask", string>
+    Record<SweepParameterName, SweepParameterValue> &
+      Record<"variant" | "scenario" | "analysis", string>
   >
 >(Type.Partial(Type.Object(fields), noAdditionalProperties));
 export type SweepParameters = InferReadonly<typeof cellFields>;
@@ -74,9 +75,9 @@ const match = Type.Unsafe<
 );
 export type SweepCellFilter = InferReadonly<typeof match>;
 
-const limits = Type.Partial(Type.Object(limitOptionSchemas), noAdditionalProperties);
+const limits = Type.Partial(Type.Object(searchLimitOptionSchemas), noAdditionalProperties);
 
-export const sweepPlanSchema = documentSchema(
+export const sweepPlanSchema = createDocumentSchema(
   "quorate-sweep-plan",
   "sweep-plan",
   "The matrix of configurations that quorate sweep checks.",
@@ -97,33 +98,38 @@ export const sweepPlanSchema = documentSchema(
 export type SweepPlan = InferReadonly<typeof sweepPlanSchema>;
 
 /** The output of a cell's command with `--format json`, without timing statistics. */
-export type JobResult = Comparison | CheckReport | Odds;
+export type SweepJobResult = VariantComparison | CheckReport | RecoveryTimeOdds;
 
-const answer = Type.Unsafe<JobResult>({
+const answer = Type.Unsafe<SweepJobResult>({
   description: "a comparison, a report or odds",
-  anyOf: [comparisonSchema, reportSchema, oddsSchema],
+  anyOf: [variantComparisonSchema, checkReportSchema, recoveryTimeOddsSchema],
 });
 
-export const sweepSchema = documentSchema("quorate-sweep", "sweep", "The results of a sweep.", {
-  name: nameSchema,
-  description: Type.Optional(textSchema),
-  /** Identifies the version of the source code that computed the results. */
-  rules: textSchema,
-  cells: Type.Array(
-    strictObject({
-      /** A hash of the cell's job. */
-      id: nameSchema,
-      /** The parameters that the plan sets for this cell. */
-      fields: cellFields,
-      /** The equivalent command line. */
-      command: Type.String(),
-      /** The result, or null if the cell has not run or has failed. */
-      answer: Type.Union([answer, Type.Null()]),
-      /** The error message, if the cell failed. */
-      failed: Type.Optional(Type.String()),
-    }),
-  ),
-  run: Type.Optional(runTimingsSchema),
-});
-export type SweepReport = InferReadonly<typeof sweepSchema>;
+export const sweepReportSchema = createDocumentSchema(
+  "quorate-sweep",
+  "sweep",
+  "The results of a sweep.",
+  {
+    name: nameSchema,
+    description: Type.Optional(textSchema),
+    /** Identifies the version of the source code that computed the results. */
+    sourceVersion: textSchema,
+    cells: Type.Array(
+      strictObject({
+        /** A hash of the cell's job. */
+        id: nameSchema,
+        /** The parameters that the plan sets for this cell. */
+        parameters: cellFields,
+        /** The equivalent command line. */
+        command: Type.String(),
+        /** The result, or null if the cell has not run or has failed. */
+        result: Type.Union([answer, Type.Null()]),
+        /** The error message, if the cell failed. */
+        error: Type.Optional(Type.String()),
+      }),
+    ),
+    run: Type.Optional(runTimingsSchema),
+  },
+);
+export type SweepReport = InferReadonly<typeof sweepReportSchema>;
 export type SweepCell = SweepReport["cells"][number];

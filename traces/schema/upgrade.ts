@@ -13,22 +13,22 @@ const renamedFields = new Map([
 ]);
 
 /** Returns the current spelling of a variant name: "-prevote" became "+no-prevote". */
-export function currentVariantName(name: string): string {
+export function upgradeVariantName(name: string): string {
   return name.replace(/(?<=\d)-(prevote|check-quorum)/, "+no-$1");
 }
 
 /** Returns the version 2 name of a version 1 field, or undefined if it was not renamed. */
-export function currentFieldName(name: string): string | undefined {
+export function upgradeFieldName(name: string): string | undefined {
   return renamedFields.get(name);
 }
 
 /** Upgrades a parsed version 1 variant or scenario file. Any other value is returned unchanged. */
-export function upgradeUserFile(value: unknown): unknown {
+export function upgradeVersion1File(value: unknown): unknown {
   if (!isObject(value) || value["version"] !== 1) return value;
   if (value["format"] !== "quorate-variant" && value["format"] !== "quorate-scenario") return value;
   const file: JsonObject = { ...renameFields(value), version: 2 };
   const { extends: base, budgets, cluster } = file;
-  if (typeof base === "string") file["extends"] = currentVariantName(base);
+  if (typeof base === "string") file["extends"] = upgradeVariantName(base);
   if (isObject(budgets)) file["budgets"] = renameFields(budgets);
   if (Array.isArray(cluster)) {
     file["cluster"] = cluster.map((member: unknown) =>
@@ -44,7 +44,7 @@ export function upgradeUserFile(value: unknown): unknown {
 function renameFields(object: JsonObject): JsonObject {
   return Object.fromEntries(
     Object.entries(object).map(([name, value]) => {
-      const current = currentFieldName(name) ?? name;
+      const current = upgradeFieldName(name) ?? name;
       return [current in object ? name : current, value];
     }),
   );

@@ -61,7 +61,7 @@ export const describeSystemError = (error: unknown): string =>
   error instanceof Error ? error.message.replace(/, \w+(?: '.*')?$/, "") : String(error);
 
 /** Returns a file name such as `etcd-3.1.4.rejoin.ElectionSafety.trace.json`. */
-export const traceFileName = (trace: {
+export const formatTraceFileName = (trace: {
   readonly variant: string;
   readonly scenario: string;
   readonly property: string;

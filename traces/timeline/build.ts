@@ -5,21 +5,25 @@ import type { Trace, TraceStep } from "../schema/documents.ts";
 import type { TraceMessage } from "../schema/model-schema.ts";
 import { substituteNames, interpretRaftLine } from "../logs/history/raft-events.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
-import type { LoggedRun } from "./from-logs.ts";
-import { describeAction, summarizeEvents } from "./narrate.ts";
+import type { ExecutionFromLogs } from "./from-logs.ts";
+import { describeTraceAction, summarizeEvents } from "./summarize.ts";
 import { pluralize } from "../util/format.ts";
-import { toReadEvent, labelReadRequests } from "./reads.ts";
+import { deriveClientReadEvent, labelReadRequests } from "./reads.ts";
 import { toTraceMessage } from "../trace/record.ts";
 import type {
   MessageArrow,
   TimelineEvent,
   MemberStatesByName,
-  Timeline,
+  ExecutionTimeline,
   TimelineStep,
 } from "./timeline.ts";
 
 /** Builds the timeline of logs, accumulating the state that their lines reveal. */
-export function buildLogTimeline({ members, initial, steps }: LoggedRun): Timeline {
+export function buildLogTimeline({
+  members,
+  initial,
+  steps,
+}: ExecutionFromLogs): ExecutionTimeline {
   let before: MemberStatesByName = new Map(members.map(({ name }) => [name, initial[name] ?? {}]));
   const start = before;
   const timelineSteps = steps.map((step, i): TimelineStep => {
@@ -65,7 +69,7 @@ export function buildLogTimeline({ members, initial, steps }: LoggedRun): Timeli
 }
 
 /** Replaces hexadecimal member IDs in `text` with member names. */
-const replaceIdsWithNames = (text: string, members: Timeline["members"]): string =>
+const replaceIdsWithNames = (text: string, members: ExecutionTimeline["members"]): string =>
   text.replaceAll(
     /\b[0-9a-f]{4,16}\b/g,
     (id) => members.find((member) => member.id === id)?.name ?? id,
@@ -75,7 +79,10 @@ const replaceIdsWithNames = (text: string, members: Timeline["members"]): string
  * Builds the timeline of a trace. If `since` is given, the steps continue from the end of that
  * timeline instead of from the trace's initial state.
  */
-export function buildTraceTimeline(trace: Trace, since: Timeline | null = null): Timeline {
+export function buildTraceTimeline(
+  trace: Trace,
+  since: ExecutionTimeline | null = null,
+): ExecutionTimeline {
   const { members, steps, loop, rules, scenarioSettings } = trace;
   const { electionTick, tickMs } = scenarioSettings;
   const nameOf = createTraceNameLookup(members);
@@ -94,7 +101,7 @@ export function buildTraceTimeline(trace: Trace, since: Timeline | null = null):
     const current = after.get(member) ?? {};
     if (current.role === "leader") knownLeaders.add(`${current.term} ${member}`);
     const previous = before.get(member) ?? {};
-    const read = toReadEvent(step, [previous, current], requests, nameOf);
+    const read = deriveClientReadEvent(step, [previous, current], requests, nameOf);
     const events = [
       ...(read === null ? [] : [read]),
       ...deriveEvents(trace, step, previous, current, knownLeaders),
@@ -103,7 +110,9 @@ export function buildTraceTimeline(trace: Trace, since: Timeline | null = null):
         : []),
     ];
     const description =
-      events.length > 0 ? summarizeEvents(events) : `${describeAction(step, current, nameOf)}.`;
+      events.length > 0
+        ? summarizeEvents(events)
+        : `${describeTraceAction(step, current, nameOf)}.`;
     const lines = log.map((text) => ({ text, place: null }));
     // With free timers, ticks do not measure time.
     const tickTimeMs = trace.network.timers === "free" ? null : tick * tickMs;
@@ -327,7 +336,12 @@ export function formatTraceTitle({ kind, property, variant, steps, loop, history
 }
 
 /** Describes the configuration that produced a trace, as labelled values for a report. */
-export function describeModel({ variant, scenario, scenarioSettings, network }: Trace) {
+export function describeTraceConfiguration({
+  variant,
+  scenario,
+  scenarioSettings,
+  network,
+}: Trace) {
   const { delay, order, loss, dup, skew } = network;
   const timing =
     typeof delay === "number"

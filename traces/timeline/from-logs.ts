@@ -8,13 +8,13 @@ import { formatTimestamp } from "../logs/history/timestamps.ts";
 import type { LogAnalysis } from "../logs/history/analysis.ts";
 import { substituteNames } from "../logs/history/raft-events.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
-import { orderSteps } from "./logged-messages.ts";
-import type { LineGroup, ReceivedMessage } from "./logged-messages.ts";
+import { orderStepsCausally } from "./logged-messages.ts";
+import type { StepLogLines, LoggedMessageReceipt } from "./logged-messages.ts";
 import { formatDuration } from "../util/format.ts";
 import type { TimelineEvent, LogLineLocation, TimelineLogLine } from "./timeline.ts";
 
 /** The steps of a set of logs, as plain data that an HTML report can embed. */
-export interface LoggedRun {
+export interface ExecutionFromLogs {
   readonly members: readonly { readonly name: string; readonly id: string }[];
   /** Each member's state before its first line, by name, as far as the logs reveal it. */
   readonly initial: Readonly<Record<string, PartialMemberState>>;
@@ -29,7 +29,7 @@ export interface LoggedStep {
   readonly lines: readonly (TimelineLogLine & { readonly place: LogLineLocation })[];
   /** The fields that the step changes, by member name. */
   readonly fields: Readonly<Record<string, PartialMemberState>>;
-  readonly received: ReceivedMessage | null;
+  readonly received: LoggedMessageReceipt | null;
 }
 
 type Line = HistoryEvent["line"];
@@ -37,17 +37,20 @@ type Line = HistoryEvent["line"];
 type NameOf = (id: string) => string;
 
 /** Groups history events, which must be in causal order, into steps with member names for IDs. */
-export function buildLoggedRun(
+export function reconstructExecutionFromLogs(
   analysis: LogAnalysis,
   historyEvents: readonly HistoryEvent[],
-): LoggedRun {
+): ExecutionFromLogs {
   const members = [...analysis.history.members, ...analysis.history.absent].map(({ id, name }) => ({
     name: name ?? id,
     id,
   }));
   const names = new Map(members.map(({ id, name }) => [id, name]));
   const nameOf = (id: string): string => names.get(id) ?? id;
-  const ordered = orderSteps(groupLines(historyEvents.filter(isShown)), analysis.order.sentBy);
+  const ordered = orderStepsCausally(
+    groupLines(historyEvents.filter(isShown)),
+    analysis.order.sentBy,
+  );
   const ends = findProcessEnds(historyEvents);
   const known = inferInitialStates(historyEvents, analysis);
   const initial = Object.fromEntries(
@@ -94,7 +97,7 @@ export function buildLoggedRun(
 
 /** Returns the events logged by the server rather than by the Raft library. */
 function extractServerEvents(
-  group: LineGroup,
+  group: StepLogLines,
   term: number | undefined,
   nameOf: NameOf,
 ): readonly TimelineEvent[] {
@@ -110,7 +113,7 @@ function extractServerEvents(
 }
 
 /** Detects the configuration that is loaded at startup, which is not a membership change. */
-const isStartupConfiguration = ({ kind }: TimelineEvent, group: LineGroup): boolean =>
+const isStartupConfiguration = ({ kind }: TimelineEvent, group: StepLogLines): boolean =>
   kind === "reconfigured" &&
   (isStart(group) ||
     group.some(({ line }) => line.source === "raft" && line.parsed.kind === "newRaft"));
@@ -131,7 +134,7 @@ function findProcessEnds(historyEvents: readonly HistoryEvent[]): ReadonlySet<Li
 }
 
 /** Groups lines into steps, ordered by their first lines. */
-function groupLines(historyEvents: readonly HistoryEvent[]): readonly LineGroup[] {
+function groupLines(historyEvents: readonly HistoryEvent[]): readonly StepLogLines[] {
   const groups: [HistoryEvent, ...HistoryEvent[]][] = [];
   const latest = new Map<string, [HistoryEvent, ...HistoryEvent[]]>();
   for (const historyEvent of historyEvents) {
@@ -173,7 +176,7 @@ const predecessorKinds: Partial<Readonly<Record<Kind, readonly Kind[]>>> = {
 };
 
 /** Returns true if the line continues the member's latest step. */
-function continuesStep(group: LineGroup, historyEvent: HistoryEvent): boolean {
+function continuesStep(group: StepLogLines, historyEvent: HistoryEvent): boolean {
   const [first] = group;
   const last = group.at(-1) ?? first;
   if (first.line.process !== historyEvent.line.process) return false;
@@ -201,14 +204,14 @@ const beginsRaft = (kind: Kind): boolean => kind === "newRaft" || kind === "beca
 /**
  * Returns true if the step adopted a higher term from member `id`, other than by a vote request.
  */
-const adoptsTermFrom = (group: LineGroup, id: string): boolean =>
+const adoptsTermFrom = (group: StepLogLines, id: string): boolean =>
   group.some(
     ({ line }) =>
       line.source === "raft" && line.parsed.kind === "higherTerm" && line.parsed.fields.from === id,
   ) && !group.some(({ line }) => line.source === "raft" && /Vote$/.test(line.parsed.kind));
 
 /** Returns true if these are the first lines of a process. */
-function isStart([{ member, line }]: LineGroup): boolean {
+function isStart([{ member, line }]: StepLogLines): boolean {
   const process = member.processes[line.process];
   const isFirst = process?.first.file === line.place.file && process.first.line === line.place.line;
   return isFirst && process.begins;
@@ -216,7 +219,7 @@ function isStart([{ member, line }]: LineGroup): boolean {
 
 /** Returns the fields of the member's state that these lines set. */
 function collectStateDelta(
-  group: LineGroup,
+  group: StepLogLines,
   { interpretations }: LogAnalysis,
   ends: ReadonlySet<Line>,
 ): PartialMemberState {

@@ -11,7 +11,7 @@ import { isRaftEvent } from "../logs/history/causal-order.ts";
 import type { HistoryEvent, CausalOrder } from "../logs/history/causal-order.ts";
 
 /** The log lines that one step printed. */
-export type LineGroup = readonly [HistoryEvent, ...HistoryEvent[]];
+export type StepLogLines = readonly [HistoryEvent, ...HistoryEvent[]];
 
 interface LoggedMessage {
   readonly from: string;
@@ -22,7 +22,7 @@ interface LoggedMessage {
 }
 
 /** The message that triggers a step. */
-export interface ReceivedMessage extends LoggedMessage {
+export interface LoggedMessageReceipt extends LoggedMessage {
   /** The index of the sending step, or null if no step can be identified. */
   readonly sentIn: number | null;
   /** True if no line records the send. etcd logs only the sending of vote requests and votes. */
@@ -30,12 +30,12 @@ export interface ReceivedMessage extends LoggedMessage {
 }
 
 interface OrderedStep {
-  readonly group: LineGroup;
-  readonly received: ReceivedMessage | null;
+  readonly group: StepLogLines;
+  readonly received: LoggedMessageReceipt | null;
 }
 
 interface PendingStep {
-  readonly group: LineGroup;
+  readonly group: StepLogLines;
   readonly member: string;
   readonly receipt: (LoggedMessage & { readonly line: HistoryEvent["line"] }) | null;
   /** The messages that the step sends, as "TYPE RECEIVER". A broadcast has the receiver "*". */
@@ -53,8 +53,8 @@ const maxLookahead = 8;
  * Orders steps so that every message is sent before it is received. Each member's own order and the
  * links in `sentBy` are preserved; otherwise a step moves only to wait for its message.
  */
-export function orderSteps(
-  groups: readonly LineGroup[],
+export function orderStepsCausally(
+  groups: readonly StepLogLines[],
   sentBy: CausalOrder["sentBy"],
 ): readonly OrderedStep[] {
   // Each member's remaining steps, with the next one last.
@@ -104,7 +104,7 @@ export function orderSteps(
     const step = enabled.find((head) => findSender(head)?.index !== null) ?? enabled[0] ?? heads[0];
     if (step === undefined) return ordered;
 
-    let received: ReceivedMessage | null = null;
+    let received: LoggedMessageReceipt | null = null;
     if (step.receipt !== null) {
       const { from, type, term, isIgnored } = step.receipt;
       const sentIn = findSender(step)?.index ?? null;
@@ -131,7 +131,7 @@ export function orderSteps(
   }
 }
 
-function toPendingStep(group: LineGroup): PendingStep {
+function toPendingStep(group: StepLogLines): PendingStep {
   const member = group[0].member.id;
   const lines = group.filter(isRaftEvent).map(({ line }) => line);
   const [receipt = null] = lines.flatMap((line) => {

@@ -13,7 +13,7 @@ export function labelReadRequests({ steps }: Trace): ReadRequestLabels {
 }
 
 /** Returns the read event of a step, or null if the step is not part of a read. */
-export function toReadEvent(
+export function deriveClientReadEvent(
   { action, member, sent }: TraceStep,
   [before, after]: readonly [PartialMemberState, PartialMemberState],
   requests: ReadRequestLabels,

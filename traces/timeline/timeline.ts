@@ -3,7 +3,7 @@
 import type { TraceStep } from "../schema/documents.ts";
 import type { PartialMemberState, ElectionEvent } from "../logs/history/raft-events.ts";
 
-export interface Timeline {
+export interface ExecutionTimeline {
   readonly members: readonly { readonly name: string; readonly id: string }[];
   /** The election timeout in ticks, or null if it is unknown. */
   readonly electionTick: number | null;

@@ -16,13 +16,17 @@ import type { VersionRules } from "../../model/raft/rules.ts";
 import { formatRaftEvent } from "../logs/etcd/raft-lines.ts";
 import type {
   FieldChanges,
-  StateChanges,
-  InitialState,
+  TraceStateChanges,
+  TraceInitialState,
   Trace,
   TraceKind,
   TraceStep,
 } from "../schema/documents.ts";
-import type { EnvironmentFields, MemberFields, TraceMessage } from "../schema/model-schema.ts";
+import type {
+  TraceEnvironmentState,
+  TraceMemberState,
+  TraceMessage,
+} from "../schema/model-schema.ts";
 import { isJsonEqual } from "../util/json-diff.ts";
 
 /** The operations that recording and replay need from the model. */
@@ -96,14 +100,14 @@ export function recordTrace(
   };
 }
 
-export function recordInitialState({ members, initial, hashOf }: StateMachine): InitialState {
-  const nameOf = createNameLookup(members);
+export function recordInitialState({ members, initial, hashOf }: StateMachine): TraceInitialState {
+  const nameOf = createMemberNameLookup(members);
   const fields = initial.localStates.map((localState) => [
     nameOf(localState.node.id),
-    toMemberFields(localState, nameOf),
+    toTraceMemberState(localState, nameOf),
   ]);
   return {
-    members: Object.fromEntries(fields) as InitialState["members"],
+    members: Object.fromEntries(fields) as TraceInitialState["members"],
     environment: toEnvironmentFields(initial.shared),
     hash: hashOf(initial),
   };
@@ -115,7 +119,7 @@ export function recordStep(
   { members, hashOf }: StateMachine,
   wording: VersionRules["wording"],
 ): TraceStep {
-  const nameOf = createNameLookup(members);
+  const nameOf = createMemberNameLookup(members);
   const idOf = (node: NodeId): string => (node === 0 ? "0" : identityOf(members, node).id);
   const lines = events.flatMap((event) => formatRaftEvent(event, wording, idOf) ?? []);
   return {
@@ -132,11 +136,14 @@ function diffStates(
   before: MachineState,
   after: MachineState,
   nameOf: MemberNameLookup,
-): StateChanges {
+): TraceStateChanges {
   const diffMember = (localState: Member, processIndex: number): readonly [string, object][] => {
     const earlier = before.localStates[processIndex];
     if (earlier === undefined || earlier === localState) return [];
-    const changed = diffFields(toMemberFields(earlier, nameOf), toMemberFields(localState, nameOf));
+    const changed = diffFields(
+      toTraceMemberState(earlier, nameOf),
+      toTraceMemberState(localState, nameOf),
+    );
     return Object.keys(changed).length === 0 ? [] : [[nameOf(localState.node.id), changed]];
   };
   return {
@@ -154,7 +161,7 @@ function diffFields<Fields extends object>(before: Fields, after: Fields): Field
   return pairs as FieldChanges<Fields>;
 }
 
-export const createNameLookup =
+export const createMemberNameLookup =
   (members: readonly MemberIdentity[]): MemberNameLookup =>
   (node) =>
     identityOf(members, node).name;
@@ -167,10 +174,10 @@ function identityOf(members: readonly MemberIdentity[], node: NodeId): MemberIde
 
 export type MemberNameLookup = (node: NodeId) => string;
 
-export function toMemberFields(
+export function toTraceMemberState(
   { node, inbox, broken, ...server }: Member,
   nameOf: MemberNameLookup,
-): MemberFields {
+): TraceMemberState {
   const { id, log, ...state } = node;
   const nameOrNull = (other: NodeId): string | null => (other === 0 ? null : nameOf(other));
   const last = log.runs.at(-1) ?? log.base;
@@ -190,7 +197,7 @@ export function toMemberFields(
   };
 }
 
-const toEnvironmentFields = ({ left, ...counts }: ClusterEnvironment): EnvironmentFields => ({
+const toEnvironmentFields = ({ left, ...counts }: ClusterEnvironment): TraceEnvironmentState => ({
   ...counts,
   ...left,
 });

@@ -17,27 +17,27 @@ export type StepReplayResult =
 interface ReplayMismatch {
   /** The index of the mismatching step, or -1 if the mismatch is outside the steps. */
   readonly step: number;
-  readonly why: string;
+  readonly error: string;
 }
 
 /**
  * Replays a trace. The machine must be built from the trace's own rules, scenario and
  * configuration.
  */
-export function replaySteps(trace: Trace, machine: StateMachine): StepReplayResult {
+export function replayTraceSteps(trace: Trace, machine: StateMachine): StepReplayResult {
   const start = findInitialStateMismatch(trace, machine);
-  if (start !== null) return { ok: false, step: -1, why: start };
+  if (start !== null) return { ok: false, step: -1, error: start };
   const states = [machine.initial];
   for (const [i, step] of trace.steps.entries()) {
     const before = states[i] ?? machine.initial;
     const next = replayStep(step, before, machine, trace.rules.wording);
-    if (!next.ok) return { ok: false, step: i, why: `steps[${i}]${next.why}` };
+    if (!next.ok) return { ok: false, step: i, error: `steps[${i}]${next.error}` };
     states.push(next.after);
   }
   const cycle = findCycleError(trace, machine, states);
   if (cycle !== null) return { ok: false, ...cycle };
   const historyError = findHistoryError(trace);
-  if (historyError !== null) return { ok: false, step: -1, why: historyError };
+  if (historyError !== null) return { ok: false, step: -1, error: historyError };
   return { ok: true, steps: trace.steps.length, states };
 }
 
@@ -78,7 +78,7 @@ function findInitialStateMismatch(
 
 type StepResult =
   | { readonly ok: true; readonly after: MachineState }
-  | { readonly ok: false; readonly why: string };
+  | { readonly ok: false; readonly error: string };
 
 /** Replays one step. If its action has several outcomes, the recorded hash selects among them. */
 function replayStep(
@@ -94,11 +94,11 @@ function replayStep(
     const limitingBounds = machine.limitingBounds(before);
     return {
       ok: false,
-      why: `.action: ${describeDisabledAction(recorded, successors, limitingBounds)}`,
+      error: `.action: ${describeDisabledAction(recorded, successors, limitingBounds)}`,
     };
   }
   const why = describeDifference(recorded, recordStep(before, step, machine, wording));
-  return why === null ? { ok: true, after: step.after } : { ok: false, why };
+  return why === null ? { ok: true, after: step.after } : { ok: false, error: why };
 }
 
 /**
@@ -112,13 +112,13 @@ function findCycleError(
   const { kind, loop, loopIterations, steps } = trace;
   if (kind !== "lasso" && loop === undefined) return null;
   if (loop === undefined || loopIterations === undefined) {
-    return { step: -1, why: 'loop: a lasso requires "loop" and "loopIterations".' };
+    return { step: -1, error: 'loop: a lasso requires "loop" and "loopIterations".' };
   }
   const length = (steps.length - loop) / loopIterations;
   if (length <= 0 || !Number.isInteger(length)) {
     return {
       step: -1,
-      why: `loop: expected the remaining steps to form ${loopIterations} iterations of equal length.`,
+      error: `loop: expected the remaining steps to form ${loopIterations} iterations of equal length.`,
     };
   }
   const keyAt = (index: number): string => machine.canonicalKey(states[index] ?? machine.initial);
@@ -128,14 +128,14 @@ function findCycleError(
       const where = `after iteration ${iteration} (steps[${to - 1}])`;
       return {
         step: to - 1,
-        why: `loop: ${where} the cluster has not returned to an equivalent state.`,
+        error: `loop: ${where} the cluster has not returned to an equivalent state.`,
       };
     }
     const idle = findMemberWithoutTick(trace, machine, states[from] ?? machine.initial, from, to);
     if (idle !== null) {
       return {
         step: from,
-        why: `loop: ${idle} does not tick in iteration ${iteration}, so the cycle is unfair.`,
+        error: `loop: ${idle} does not tick in iteration ${iteration}, so the cycle is unfair.`,
       };
     }
   }

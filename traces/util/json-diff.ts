@@ -40,7 +40,7 @@ type Fields = Readonly<Record<string, unknown>>;
 function findObjectDifference(left: Fields, right: Fields): JsonDifference | null {
   for (const key of new Set([...Object.keys(right), ...Object.keys(left)])) {
     const found = findJsonDifference(ownField(left, key), ownField(right, key));
-    if (found !== null) return { ...found, path: `${formatPathSegment(key)}${found.path}` };
+    if (found !== null) return { ...found, path: `${formatJsonPathSegment(key)}${found.path}` };
   }
   return null;
 }
@@ -49,7 +49,7 @@ const ownField = (fields: Fields, key: string): unknown =>
   Object.hasOwn(fields, key) ? fields[key] : undefined;
 
 /** Formats a key as `.name` or, if it is not an identifier, as `["mn-1"]`. */
-export const formatPathSegment = (key: string): string =>
+export const formatJsonPathSegment = (key: string): string =>
   /^[A-Za-z_]\w*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
 
 const isObject = (value: unknown): value is Fields =>

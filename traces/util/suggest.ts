@@ -6,7 +6,7 @@ import leven from "leven";
  * Returns up to three known names that are closest to `name` by edit distance. A name that differs
  * in more than half of its characters is never suggested.
  */
-export function suggestNames(name: string, known: readonly string[]): readonly string[] {
+export function suggestSimilarNames(name: string, known: readonly string[]): readonly string[] {
   const near = known
     .map((candidate) => ({ candidate, distance: editDistance(name, candidate) }))
     .filter(({ candidate, distance }) => distance <= candidate.length / 2)
@@ -20,8 +20,12 @@ export function suggestNames(name: string, known: readonly string[]): readonly s
 const maxListedNames = 8;
 
 /** Formats the error for an unknown name, with suggestions or else the first few known names. */
-export function formatUnknownName(noun: string, name: string, known: readonly string[]): string {
-  const near = suggestNames(name, known);
+export function formatUnknownNameError(
+  noun: string,
+  name: string,
+  known: readonly string[],
+): string {
+  const near = suggestSimilarNames(name, known);
   const first = known.slice(0, maxListedNames).join(", ");
   const end = known.length > maxListedNames ? ", …" : ".";
   const hint = near.length > 0 ? `Did you mean ${near.join(", ")}?` : `Known: ${first}${end}`;

@@ -4,15 +4,15 @@ import { useMemo } from "preact/hooks";
 
 import type { LeadershipPeriod } from "../schema/explanation.ts";
 import { formatDuration } from "../util/format.ts";
-import type { TimelineEventKind, Timeline } from "../timeline/timeline.ts";
-import { groupIntoSpans } from "./sequence-diagram.tsx";
+import type { TimelineEventKind, ExecutionTimeline } from "../timeline/timeline.ts";
+import { splitIntoConstantSpans } from "./sequence-diagram.tsx";
 import { findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
-import { EventIcon, iconKinds, termCssClass, iconLabel } from "./icons.tsx";
+import { EventIcon, eventKindsWithIcons, termCssClassOf, iconLabelOf } from "./icons.tsx";
 import { createTimeScale } from "./time-scale.ts";
-import type { AxisBreak, AxisMark, TimeScale } from "./time-scale.ts";
+import type { TimeAxisBreak, TimeAxisLabel, TimeScale } from "./time-scale.ts";
 
 interface ChartProps {
-  readonly timeline: Timeline;
+  readonly timeline: ExecutionTimeline;
   readonly isNarrow: boolean;
   readonly selected: number;
   /** If empty, the chart has no "leader" row. */
@@ -36,7 +36,7 @@ export function OverviewChart({
         {leadershipPeriods.length > 0 && (
           <LeaderStrip {...{ timeline, scale, leadershipPeriods }} />
         )}
-        <MemberStrips {...{ timeline, scale }} iconSpacing={isNarrow ? 0.045 : 0.022} />
+        <MemberTermStrips {...{ timeline, scale }} iconSpacing={isNarrow ? 0.045 : 0.022} />
         <CycleStrip {...{ timeline, scale }} />
       </>
     ),
@@ -70,20 +70,20 @@ export function OverviewChart({
           />
         ))}
         <TimeAxis marks={scale.marks} />
-        <i class="cursor" style={{ left: toPercent(scale.positions[selected] ?? 0) }} />
+        <i class="cursor" style={{ left: toCssPercent(scale.positions[selected] ?? 0) }} />
       </div>
     </section>
   );
 }
 
 /** Converts an axis position to a CSS length. */
-export const toPercent = (fraction: number): string => `${(fraction * 100).toFixed(3)}%`;
+export const toCssPercent = (fraction: number): string => `${(fraction * 100).toFixed(3)}%`;
 
-export function TimeAxis({ marks }: { readonly marks: readonly AxisMark[] }) {
+export function TimeAxis({ marks }: { readonly marks: readonly TimeAxisLabel[] }) {
   return (
     <div class="axis">
       {marks.map(({ position, label }) => (
-        <span key={position} class="mark" style={{ left: toPercent(position) }}>
+        <span key={position} class="mark" style={{ left: toCssPercent(position) }}>
           {label}
         </span>
       ))}
@@ -98,7 +98,7 @@ interface BarProps {
   readonly to: number;
   readonly label: string;
   /** Parts of the axis that the label must avoid, in ascending order. */
-  readonly obstacles?: readonly Pick<AxisBreak, "from" | "to">[];
+  readonly obstacles?: readonly Pick<TimeAxisBreak, "from" | "to">[];
 }
 
 /** Draws an interval, with its label in the widest free part. page.css hides a label that does not fit. */
@@ -111,9 +111,9 @@ export function IntervalBar({ kind, from, to, label, obstacles = [] }: BarProps)
     start = Math.max(start, obstacle.to);
   }
   const style = {
-    left: toPercent(from),
-    width: toPercent(Math.max(0, to - from)),
-    padding: `0 ${toPercent(to - widest.to)} 0 ${toPercent(widest.from - from)}`,
+    left: toCssPercent(from),
+    width: toCssPercent(Math.max(0, to - from)),
+    padding: `0 ${toCssPercent(to - widest.to)} 0 ${toCssPercent(widest.from - from)}`,
   };
   return (
     <b class={`bar ${kind}`} style={style} title={escapeInvisibleCharacters(label)}>
@@ -123,7 +123,7 @@ export function IntervalBar({ kind, from, to, label, obstacles = [] }: BarProps)
 }
 
 interface StripProps {
-  readonly timeline: Timeline;
+  readonly timeline: ExecutionTimeline;
   readonly scale: TimeScale;
 }
 
@@ -143,7 +143,12 @@ function LeaderStrip({
         const extent = { from: starts[i] ?? 0, to: starts[i + 1] ?? 1, obstacles: scale.breaks };
         if (leader !== null)
           return (
-            <IntervalBar key={i} kind={`leader ${termCssClass(term)}`} label={leader} {...extent} />
+            <IntervalBar
+              key={i}
+              kind={`leader ${termCssClassOf(term)}`}
+              label={leader}
+              {...extent}
+            />
           );
         if (durationMs === null) return null;
         const kind = durationMs === longestMs ? "outage longest" : "outage";
@@ -184,15 +189,15 @@ interface MemberStripsProps extends StripProps {
 }
 
 /** Draws one strip per member. Steps at negative positions only determine the state at the left edge. */
-export function MemberStrips(props: MemberStripsProps) {
+export function MemberTermStrips(props: MemberStripsProps) {
   const { timeline, scale, end = 1 } = props;
   const positionOf = (step: number): number =>
     step < 0 ? 0 : Math.max(0, scale.positions[step] ?? end);
   return timeline.members.map(({ name }) => {
-    const intervals = groupIntoSpans(timeline, name, ({ term, role, up }) => {
+    const intervals = splitIntoConstantSpans(timeline, name, ({ term, role, up }) => {
       if (up === false) return { kind: "stopped", label: "" };
       return {
-        kind: `${role === "leader" ? "leader" : "running"} ${termCssClass(term)}`,
+        kind: `${role === "leader" ? "leader" : "running"} ${termCssClassOf(term)}`,
         label: String(term ?? ""),
       };
     });
@@ -217,8 +222,8 @@ export function MemberStrips(props: MemberStripsProps) {
           <span
             key={position}
             class="icons"
-            title={kinds.map(iconLabel).join(", ")}
-            style={{ left: toPercent(position) }}
+            title={kinds.map(iconLabelOf).join(", ")}
+            style={{ left: toCssPercent(position) }}
           >
             {kinds.map((kind) => (
               <EventIcon key={kind} kind={kind} />
@@ -235,7 +240,7 @@ export function MemberStrips(props: MemberStripsProps) {
  * and a step-down that coincide are drawn side by side, because a short-lived leader needs both.
  */
 function placeIcons(
-  { timeline, scale, iconSpacing, markedKinds = iconKinds }: MemberStripsProps,
+  { timeline, scale, iconSpacing, markedKinds = eventKindsWithIcons }: MemberStripsProps,
   member: string,
 ) {
   const groups: {

@@ -2,15 +2,15 @@
 
 import { hydrate } from "preact";
 
-import { readEmbeddedBlock } from "./shell.tsx";
-import { PageView } from "./open-view.tsx";
-import type { PageData } from "./open-view.tsx";
+import { readTextEmbeddedInPage } from "./page-helpers.tsx";
+import { RootPageComponent } from "./file-drop-view.tsx";
+import type { EmbeddedPageData } from "./file-drop-view.tsx";
 
 async function main(): Promise<void> {
   const container = document.getElementById("page");
-  const text = await readEmbeddedBlock("data");
+  const text = await readTextEmbeddedInPage("data");
   if (container === null || text === null) throw new Error("the page has no embedded data");
-  hydrate(<PageView data={JSON.parse(text) as PageData} />, container);
+  hydrate(<RootPageComponent data={JSON.parse(text) as EmbeddedPageData} />, container);
   document.documentElement.dataset["ready"] = "yes";
 }
 

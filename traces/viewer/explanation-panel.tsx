@@ -8,14 +8,14 @@ import type {
 } from "../schema/explanation.ts";
 import { compareEpisodesBySeverity } from "../logs/diagnosis/render.ts";
 import { pluralize } from "../util/format.ts";
-import type { Timeline } from "../timeline/timeline.ts";
+import type { ExecutionTimeline } from "../timeline/timeline.ts";
 import { escapeInvisibleCharacters } from "./page-data.ts";
-import { DefinitionList, stepUrlHash } from "./shell.tsx";
-import { Legend } from "./icons.tsx";
+import { DefinitionList, formatStepUrlHash } from "./page-helpers.tsx";
+import { DiagramLegend } from "./icons.tsx";
 
 interface ExplanationProps {
   readonly explanation: Explanation;
-  readonly timeline: Timeline;
+  readonly timeline: ExecutionTimeline;
 }
 
 const maxExpandedEpisodes = 3;
@@ -62,7 +62,7 @@ export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
       ))}
       <h2>Settings</h2>
       <DefinitionList entries={describeSettings(explanation)} />
-      <Legend />
+      <DiagramLegend />
     </>
   );
 }
@@ -152,7 +152,7 @@ interface EvidenceProps {
 /** Shows a piece of evidence with its location, linked to its step if that is displayed. */
 function Evidence({ message, place: { file, line }, steps }: EvidenceProps) {
   const index = steps.get(`${file}:${line}`);
-  const link = index === undefined ? {} : { href: stepUrlHash(index) };
+  const link = index === undefined ? {} : { href: formatStepUrlHash(index) };
   return (
     <p>
       {escapeInvisibleCharacters(message)}{" "}

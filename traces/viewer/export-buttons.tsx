@@ -4,9 +4,9 @@ import { useState } from "preact/hooks";
 
 import type { Explanation } from "../schema/explanation.ts";
 import { renderExplanationMarkdown } from "../logs/diagnosis/render.ts";
-import type { RunPageData } from "./page-data.ts";
+import type { ExecutionPageData } from "./page-data.ts";
 import { buildPageHeader } from "./page-data.ts";
-import { ToolbarButton } from "./shell.tsx";
+import { ToolbarButton } from "./page-helpers.tsx";
 
 /** Formats the summary and the main episode only, which is short enough for a bug report. */
 function formatBugReport(explanation: Explanation): string {
@@ -39,7 +39,7 @@ export function downloadFile(fileName: string, content: Blob): void {
   URL.revokeObjectURL(link.href);
 }
 
-export function SaveReportButton({ data }: { readonly data: RunPageData }) {
+export function SaveReportButton({ data }: { readonly data: ExecutionPageData }) {
   const save = async (): Promise<void> => {
     downloadFile("etcd.html", new Blob([await clonePageWithData(data)], { type: "text/html" }));
   };
@@ -51,7 +51,7 @@ export function SaveReportButton({ data }: { readonly data: RunPageData }) {
 }
 
 /** Returns a copy of this page that shows `data` instead of the file picker. */
-async function clonePageWithData(data: RunPageData): Promise<string> {
+async function clonePageWithData(data: ExecutionPageData): Promise<string> {
   const page = document.documentElement.cloneNode(true) as HTMLElement;
   delete page.dataset["ready"];
   const findBlock = (id: string): Element | null => page.querySelector(`#${id}`);

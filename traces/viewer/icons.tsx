@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 
 import type { TimelineEvent, TimelineEventKind } from "../timeline/timeline.ts";
-import { DefinitionList } from "./shell.tsx";
+import { DefinitionList } from "./page-helpers.tsx";
 
 interface Icon {
   readonly label: string;
@@ -38,16 +38,18 @@ const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
   preCampaign: { label: "pre-vote", path: "M-5 0A5 5 0 0 0 5 0A5 5 0 0 0 -5 0Z", tone: "plain" },
 };
 
-export const iconKinds = Object.keys(icons) as TimelineEventKind[];
+export const eventKindsWithIcons = Object.keys(icons) as TimelineEventKind[];
 
 /** Returns the distinct icons of these events, most important first. */
-export const iconsForEvents = (events: readonly TimelineEvent[]): readonly TimelineEventKind[] =>
-  iconKinds.filter((kind) => events.some((event) => event.kind === kind));
+export const selectIconsForEvents = (
+  events: readonly TimelineEvent[],
+): readonly TimelineEventKind[] =>
+  eventKindsWithIcons.filter((kind) => events.some((event) => event.kind === kind));
 
-export const iconLabel = (kind: TimelineEventKind): string => icons[kind]?.label ?? "";
+export const iconLabelOf = (kind: TimelineEventKind): string => icons[kind]?.label ?? "";
 
 /** Draws an icon inside an existing SVG element. */
-export function IconShape({ kind, x, y }: { kind: TimelineEventKind; x: number; y: number }) {
+export function EventIconShape({ kind, x, y }: { kind: TimelineEventKind; x: number; y: number }) {
   const { path, tone } = icons[kind] ?? { path: "", tone: "plain" };
   return (
     <g class={`sign ${tone}`} transform={`translate(${x} ${y})`} data-icon={kind}>
@@ -60,17 +62,17 @@ export function IconShape({ kind, x, y }: { kind: TimelineEventKind; x: number; 
 export function EventIcon({ kind }: { kind: TimelineEventKind }) {
   return (
     <svg viewBox="-12 -12 24 24" width="16" height="16" aria-hidden="true">
-      <IconShape kind={kind} x={0} y={0} />
+      <EventIconShape kind={kind} x={0} y={0} />
     </svg>
   );
 }
 
 /** Shows an icon with its label, for use in text. */
-export function EventChip({ kind }: { kind: TimelineEventKind }) {
+export function EventBadge({ kind }: { kind: TimelineEventKind }) {
   return (
     <span class={`chip ${icons[kind]?.tone}`}>
       <EventIcon kind={kind} />
-      <span class="word">{iconLabel(kind)}</span>
+      <span class="word">{iconLabelOf(kind)}</span>
     </span>
   );
 }
@@ -91,10 +93,10 @@ export const termColours = [
 /** The opacity of a non-leader's band, in percent. */
 export const followerBandOpacityPercent = 55;
 
-export const termCssClass = (term: number | null | undefined): string =>
+export const termCssClassOf = (term: number | null | undefined): string =>
   term == null ? "term-none" : `term-${term % termColours.length}`;
 
-export const paletteCss = (): string =>
+export const buildTermColourCss = (): string =>
   termColours
     .map(
       (colour, i) =>
@@ -103,14 +105,14 @@ export const paletteCss = (): string =>
     )
     .join("");
 
-export function TermChip({
+export function TermBadge({
   term,
   children,
 }: {
   term: number | undefined;
   children?: ComponentChildren;
 }) {
-  return <span class={`term-chip ${termCssClass(term)}`}>{children ?? term ?? "?"}</span>;
+  return <span class={`term-chip ${termCssClassOf(term)}`}>{children ?? term ?? "?"}</span>;
 }
 
 const legendEntries: readonly (readonly [means: string, shape: ComponentChildren])[] = [
@@ -135,9 +137,9 @@ const shortcuts = {
 };
 
 const isFirstWithLabel = (kind: TimelineEventKind, i: number): boolean =>
-  iconKinds.findIndex((other) => iconLabel(other) === iconLabel(kind)) === i;
+  eventKindsWithIcons.findIndex((other) => iconLabelOf(other) === iconLabelOf(kind)) === i;
 
-export function Legend() {
+export function DiagramLegend() {
   return (
     <details>
       <summary>Legend and keyboard shortcuts</summary>
@@ -150,9 +152,9 @@ export function Legend() {
             {meaning}
           </li>
         ))}
-        {iconKinds.filter(isFirstWithLabel).map((kind) => (
+        {eventKindsWithIcons.filter(isFirstWithLabel).map((kind) => (
           <li key={kind}>
-            <EventIcon kind={kind} /> {iconLabel(kind)}
+            <EventIcon kind={kind} /> {iconLabelOf(kind)}
           </li>
         ))}
       </ul>

@@ -4,14 +4,14 @@ import type { Explanation } from "../schema/explanation.ts";
 import type { Trace } from "../schema/documents.ts";
 import type { History } from "../logs/history/history.ts";
 import { formatDuration, pluralize } from "../util/format.ts";
-import type { TimelineEventKind, Timeline } from "../timeline/timeline.ts";
+import type { TimelineEventKind, ExecutionTimeline } from "../timeline/timeline.ts";
 import { buildLogTimeline, buildTraceTimeline } from "../timeline/build.ts";
-import { TimeAxis, IntervalBar, MemberStrips, toPercent } from "./chart.tsx";
+import { TimeAxis, IntervalBar, MemberTermStrips, toCssPercent } from "./chart.tsx";
 import { buildLogPageData, findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageLink } from "./page-data.ts";
-import { EventIcon, iconLabel } from "./icons.tsx";
-import { roundUpInterval, formatStepTime } from "./time-scale.ts";
-import type { AxisMark } from "./time-scale.ts";
+import { EventIcon, iconLabelOf } from "./icons.tsx";
+import { roundUpToNiceNumber, formatStepTime } from "./time-scale.ts";
+import type { TimeAxisLabel } from "./time-scale.ts";
 
 /** The content of the report. The caller computes every verdict; the page only presents them. */
 export interface IncidentReport {
@@ -33,11 +33,11 @@ export interface IncidentReport {
     readonly command?: string;
   }[];
   /** The execution that produces the log, or null if none was found. */
-  readonly matching: ReportTrace | null;
+  readonly matching: IncidentReportTrace | null;
   /** The worst case with PreVote, or null if the search was incomplete. */
-  readonly preVote: ReportTrace | null;
+  readonly preVote: IncidentReportTrace | null;
   /** Traces that are linked but not drawn on the front page. */
-  readonly otherTraces: readonly ReportTrace[];
+  readonly otherTraces: readonly IncidentReportTrace[];
 }
 
 export interface VerdictTable {
@@ -53,7 +53,7 @@ export interface VerdictCell {
   readonly status?: "pass" | "fail" | "unknown";
 }
 
-export interface ReportTrace {
+export interface IncidentReportTrace {
   /** The stem of the files NAME.html and NAME.trace.json. */
   readonly name: string;
   readonly title: string;
@@ -149,7 +149,7 @@ const Links = ({ links }: { readonly links: readonly PageLink[] }) => (
 /** One timeline of the comparison. */
 interface Track {
   readonly title: string;
-  readonly timeline: Timeline;
+  readonly timeline: ExecutionTimeline;
   /** The step at which the outage starts. Earlier events are not counted. */
   readonly firstStep: number;
   /** The time on the timeline's own clock that is drawn at 0. */
@@ -203,8 +203,8 @@ function Comparison({ report }: { readonly report: IncidentReport }) {
   const longestMs = Math.max(1000, ...lengthsMs);
   // The margins show the state before the outage and after the last election.
   const positionOf = (ms: number): number => 0.03 + (0.9 * ms) / longestMs;
-  const marks: AxisMark[] = [];
-  for (let ms = 0; positionOf(ms) < 0.98; ms += roundUpInterval(longestMs / 7.5)) {
+  const marks: TimeAxisLabel[] = [];
+  for (let ms = 0; positionOf(ms) < 0.98; ms += roundUpToNiceNumber(longestMs / 7.5)) {
     marks.push({ position: positionOf(ms), label: `${ms / 1000} s` });
   }
   return (
@@ -222,7 +222,7 @@ function Comparison({ report }: { readonly report: IncidentReport }) {
         <ul class="legend">
           {markedKinds.toReversed().map((kind) => (
             <li key={kind}>
-              <EventIcon kind={kind} /> {iconLabel(kind)}
+              <EventIcon kind={kind} /> {iconLabelOf(kind)}
             </li>
           ))}
           <li>
@@ -246,7 +246,7 @@ function Comparison({ report }: { readonly report: IncidentReport }) {
 
 interface TrackProps {
   readonly track: Track;
-  readonly marks: readonly AxisMark[];
+  readonly marks: readonly TimeAxisLabel[];
   readonly positionOf: (msSinceOrigin: number) => number;
 }
 
@@ -290,7 +290,7 @@ function TrackView({
         </div>
         <div class="chart-lanes">
           {marks.map(({ position }) => (
-            <i key={position} class="gridline" style={{ left: toPercent(position) }} />
+            <i key={position} class="gridline" style={{ left: toCssPercent(position) }} />
           ))}
           {hasRecovered && (
             <div class="strip leaders">
@@ -308,7 +308,7 @@ function TrackView({
               />
             </div>
           )}
-          <MemberStrips
+          <MemberTermStrips
             timeline={timeline}
             scale={{ positions, marks, breaks: [] }}
             iconSpacing={0.04}

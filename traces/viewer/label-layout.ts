@@ -27,7 +27,7 @@ const lineHeight = 14;
  * Gives each label, in order, its first position that is inside the diagram and clear of obstacles and
  * earlier labels. A label without such a position is omitted.
  */
-export function placeLabels(
+export function placeLabelsWithoutOverlap(
   labels: readonly DiagramLabel[],
   obstacles: readonly BoundingBox[],
   diagramWidth: number,

@@ -7,23 +7,23 @@ import type { History } from "../logs/history/history.ts";
 import type { HistoryEvent } from "../logs/history/causal-order.ts";
 import { analyzeHistory } from "../logs/history/analysis.ts";
 import type { LogAnalysis } from "../logs/history/analysis.ts";
-import { buildLoggedRun } from "../timeline/from-logs.ts";
-import type { LoggedRun } from "../timeline/from-logs.ts";
+import { reconstructExecutionFromLogs } from "../timeline/from-logs.ts";
+import type { ExecutionFromLogs } from "../timeline/from-logs.ts";
 import { pluralize } from "../util/format.ts";
-import type { Timeline } from "../timeline/timeline.ts";
-import { describeModel, formatTraceTitle } from "../timeline/build.ts";
+import type { ExecutionTimeline } from "../timeline/timeline.ts";
+import { describeTraceConfiguration, formatTraceTitle } from "../timeline/build.ts";
 
-export type RunPageData =
-  | { readonly kind: "trace"; readonly trace: Trace; readonly frame?: PageFrame }
+export type ExecutionPageData =
+  | { readonly kind: "trace"; readonly trace: Trace; readonly frame?: ReportPageOptions }
   | {
       readonly kind: "logs";
       readonly explanation: Explanation;
-      readonly run: LoggedRun;
-      readonly frame?: PageFrame;
+      readonly run: ExecutionFromLogs;
+      readonly frame?: ReportPageOptions;
     };
 
 /** Optional context for a page that is part of a larger report. */
-export interface PageFrame {
+export interface ReportPageOptions {
   readonly title?: string;
   readonly description?: string;
   readonly links?: readonly PageLink[];
@@ -40,9 +40,13 @@ export interface PageLink {
 export function buildLogPageData(
   history: History,
   explanation: Explanation,
-): Extract<RunPageData, { kind: "logs" }> {
+): Extract<ExecutionPageData, { kind: "logs" }> {
   const analysis = analyzeHistory(history);
-  return { kind: "logs", explanation, run: buildLoggedRun(analysis, selectLines(analysis)) };
+  return {
+    kind: "logs",
+    explanation,
+    run: reconstructExecutionFromLogs(analysis, selectLines(analysis)),
+  };
 }
 
 /** The maximum number of log lines in a report. */
@@ -63,7 +67,11 @@ function selectLines({ order: { all }, electionEvents }: LogAnalysis): readonly 
 }
 
 /** Returns the step that contains a log line, or else the nearest earlier line of the same file. */
-export function findStepForLogLine({ steps }: Timeline, file: string, line: number): number {
+export function findStepForLogLine(
+  { steps }: ExecutionTimeline,
+  file: string,
+  line: number,
+): number {
   let [found, nearest] = [0, -1];
   for (const { index, lines } of steps) {
     for (const { place } of lines) {
@@ -83,7 +91,7 @@ export interface PageHeader {
   readonly links?: readonly PageLink[];
 }
 
-export const buildPageHeader = (data: RunPageData): PageHeader =>
+export const buildPageHeader = (data: ExecutionPageData): PageHeader =>
   data.kind === "trace"
     ? buildTraceHeader(data.trace, data.frame)
     : { ...buildLogHeader(data.explanation), links: data.frame?.links ?? [] };
@@ -96,12 +104,12 @@ function buildLogHeader(explanation: Explanation): PageHeader {
   );
   return {
     title: first?.text ?? "",
-    paragraphs: paragraphs,
+    paragraphs,
     subtitle: `From the logs of ${names.join(", ")}`,
   };
 }
 
-function buildTraceHeader(trace: Trace, frame?: PageFrame): PageHeader {
+function buildTraceHeader(trace: Trace, frame?: ReportPageOptions): PageHeader {
   const { scenario, steps, reason, property, members } = trace;
   const { loop } = trace;
   const length =
@@ -116,7 +124,7 @@ function buildTraceHeader(trace: Trace, frame?: PageFrame): PageHeader {
     title: frame?.title ?? formatTraceTitle(trace),
     paragraphs: texts.map((text) => ({ label: "", text })),
     links: frame?.links ?? [],
-    subtitle: `Model: ${trace.variant}. Scenario: ${scenario}. Network: ${describeModel(trace).network}. ${length}.`,
+    subtitle: `Model: ${trace.variant}. Scenario: ${scenario}. Network: ${describeTraceConfiguration(trace).network}. ${length}.`,
   };
 }
 

@@ -15,17 +15,17 @@ import type { Trace } from "../schema/documents.ts";
 import type { Result } from "../util/result.ts";
 import { serializeDocument, writeFileAtomic } from "../schema/write.ts";
 import type { History } from "../logs/history/history.ts";
-import type { EmbeddedWorkerName } from "./shell.tsx";
+import type { EmbeddedWorkerName } from "./page-helpers.tsx";
 import { IncidentReportView } from "./incident-report.tsx";
 import type { IncidentReport } from "./incident-report.tsx";
-import { PageView, fileDropPageHeader } from "./open-view.tsx";
-import type { PageData } from "./open-view.tsx";
+import { RootPageComponent, fileDropPageHeader } from "./file-drop-view.tsx";
+import type { EmbeddedPageData } from "./file-drop-view.tsx";
 import { buildLogPageData, buildPageHeader } from "./page-data.ts";
-import type { PageFrame } from "./page-data.ts";
-import { paletteCss } from "./icons.tsx";
+import type { ReportPageOptions } from "./page-data.ts";
+import { buildTermColourCss } from "./icons.tsx";
 
 /** Renders the HTML report of a trace, with the model embedded for interactive exploration. */
-export const renderTracePage = (trace: Trace, frame?: PageFrame): Promise<string> =>
+export const renderTracePage = (trace: Trace, frame?: ReportPageOptions): Promise<string> =>
   renderInteractivePage({ kind: "trace", trace, ...(frame && { frame }) }, ["engine"]);
 
 /** Renders the HTML report of logs and their diagnosis. */
@@ -76,7 +76,7 @@ export const renderFileDropPage = (example: {
  * Renders an interactive page. Its content is pre-rendered, so it is readable without JavaScript.
  */
 async function renderInteractivePage(
-  data: PageData,
+  data: EmbeddedPageData,
   workers: readonly EmbeddedWorkerName[],
 ): Promise<string> {
   const { title } = data.kind === "open" ? fileDropPageHeader : buildPageHeader(data);
@@ -86,7 +86,7 @@ async function renderInteractivePage(
   const blocks = [noScript, embedBlock("data", JSON.stringify(data)), ...embedded];
   return await renderDocument(
     title,
-    renderToString(<PageView data={data} />),
+    renderToString(<RootPageComponent data={data} />),
     await loadBundle("page"),
     blocks,
   );
@@ -113,7 +113,7 @@ async function renderDocument(
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
     '<meta name="color-scheme" content="light dark"><meta name="referrer" content="no-referrer">',
     `${renderToString(<title>{title}</title>)}<link rel="icon" href="data:,">`,
-    `<style>${await loadBundle("style")}${paletteCss()}</style></head><body>`,
+    `<style>${await loadBundle("style")}${buildTermColourCss()}</style></head><body>`,
     `<div id="page">${body}</div>`,
     ...blocks,
     ...(script === "" ? [] : [`<script>${script}</script>`]),
@@ -214,7 +214,7 @@ export const renderKnownBugsPage = (props: KnownBugsProps): Promise<string> =>
 /** The entry point of each bundle, relative to the repository root. */
 const sources = {
   page: "traces/viewer/entry.tsx",
-  reader: "traces/viewer/reader.ts",
+  reader: "traces/viewer/reader-worker.ts",
   engine: "checker/browser/engine.ts",
   style: "traces/viewer/page.css",
 } as const;
@@ -236,7 +236,7 @@ function loadBundle(name: BundleName): Promise<string> {
 }
 
 /** Prebuilds all bundles for the published package. */
-export async function writeBundles(compiledViewer: string): Promise<void> {
+export async function writeViewerBundles(compiledViewer: string): Promise<void> {
   const folder = join(compiledViewer, "bundles");
   mkdirSync(folder, { recursive: true });
   for (const name of Object.keys(sources) as BundleName[]) {

@@ -4,11 +4,11 @@
 
 import { isJsonEqual } from "../util/json-diff.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
-import type { MessageArrow, Timeline } from "../timeline/timeline.ts";
-import { placeLabels } from "./label-layout.ts";
+import type { MessageArrow, ExecutionTimeline } from "../timeline/timeline.ts";
+import { placeLabelsWithoutOverlap } from "./label-layout.ts";
 import type { BoundingBox, DiagramLabel } from "./label-layout.ts";
 import { escapeInvisibleCharacters } from "./page-data.ts";
-import { IconShape, iconsForEvents, termCssClass } from "./icons.tsx";
+import { EventIconShape, selectIconsForEvents, termCssClassOf } from "./icons.tsx";
 
 /** Dimensions of the diagram, in pixels. */
 export interface DiagramGeometry {
@@ -26,12 +26,12 @@ export function computeDiagramGeometry(isNarrow: boolean, members: number): Diag
   return { lane, isNarrow, gutter: isNarrow ? 16 : 84, band: isNarrow ? 22 : 26 };
 }
 
-export const lanesWidth = ({ gutter, lane }: DiagramGeometry, members: number): number =>
+export const computeDiagramWidth = ({ gutter, lane }: DiagramGeometry, members: number): number =>
   gutter + lane * members + 6;
 
 interface DrawingProps {
-  readonly timeline: Timeline;
-  readonly lanes: readonly MemberLane[];
+  readonly timeline: ExecutionTimeline;
+  readonly lanes: readonly SequenceDiagramLane[];
   readonly geometry: DiagramGeometry;
   /** The steps to draw: `from` inclusive, `to` exclusive. */
   readonly from: number;
@@ -51,20 +51,20 @@ export function SequenceDiagram(props: DrawingProps) {
     .flatMap((arrow) => routeArrow(arrow, props) ?? []);
   // The row beside the diagram lists all events of a step; the lane shows the most important one.
   const icons = timeline.steps.slice(from, to).flatMap(({ index: step, member, events }) => {
-    const [kind] = iconsForEvents(events);
+    const [kind] = selectIconsForEvents(events);
     const lane = lanes.findIndex(({ name }) => name === member);
-    return kind === undefined ? [] : [{ kind, x: laneX(geometry, lane), y: y(step) }];
+    return kind === undefined ? [] : [{ kind, x: computeLaneCentreX(geometry, lane), y: y(step) }];
   });
-  const labels = placeLabels(
+  const labels = placeLabelsWithoutOverlap(
     [...labelTerms(props), ...labelArrows(arrows, geometry)],
     icons.map((icon): BoundingBox => ({ ...icon, width: 23, height: 23 })),
-    lanesWidth(geometry, lanes.length),
+    computeDiagramWidth(geometry, lanes.length),
   );
   return (
     <svg
       class="drawing"
       aria-hidden="true"
-      width={lanesWidth(geometry, lanes.length)}
+      width={computeDiagramWidth(geometry, lanes.length)}
       height={height}
     >
       <defs>
@@ -77,10 +77,10 @@ export function SequenceDiagram(props: DrawingProps) {
       {lanes.map(({ name, bands, leads }, i) => (
         <g key={name}>
           {bands.filter(isShown).map((span) => (
-            <BandShape key={span.from} span={span} x={laneX(geometry, i)} {...props} />
+            <BandShape key={span.from} span={span} x={computeLaneCentreX(geometry, i)} {...props} />
           ))}
           {leads.filter(isShown).map((span) => (
-            <LeadShape key={span.from} span={span} x={laneX(geometry, i)} {...props} />
+            <LeadShape key={span.from} span={span} x={computeLaneCentreX(geometry, i)} {...props} />
           ))}
         </g>
       ))}
@@ -88,7 +88,7 @@ export function SequenceDiagram(props: DrawingProps) {
         <ArrowShape key={i} {...route} />
       ))}
       {icons.map((icon, i) => (
-        <IconShape key={i} {...icon} />
+        <EventIconShape key={i} {...icon} />
       ))}
       {labels.map((label, i) => (
         <text key={i} class={`label ${label.kind}`} x={label.x} y={label.y}>
@@ -112,7 +112,7 @@ function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
   const { gutter, isNarrow } = geometry;
   return times.map(({ index, label }) => (
     <g key={index} class="time">
-      <path d={`M${gutter - 4} ${y(index)}H${lanesWidth(geometry, lanes.length)}`} />
+      <path d={`M${gutter - 4} ${y(index)}H${computeDiagramWidth(geometry, lanes.length)}`} />
       {isNarrow ? null : (
         <text x={gutter - 8} y={y(index) + 4}>
           {label}
@@ -122,7 +122,7 @@ function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
   ));
 }
 
-export const laneX = ({ gutter, lane }: DiagramGeometry, index: number): number =>
+export const computeLaneCentreX = ({ gutter, lane }: DiagramGeometry, index: number): number =>
   gutter + lane * (index + 0.5);
 
 /** Draws a bracket for each iteration of a lasso's cycle. */
@@ -161,7 +161,7 @@ function BandShape({
   const isCampaigning = role === "candidate" || role === "preCandidate";
   const [left, right] = [x - band / 2 - 4, x + band / 2 + 4];
   return (
-    <g class={termCssClass(term)}>
+    <g class={termCssClassOf(term)}>
       <rect class={`band ${role ?? ""}`} {...box} />
       {isCampaigning ? <rect class="striped" fill="url(#stripes)" {...box} /> : null}
       {isCut ? (
@@ -209,8 +209,8 @@ function routeArrow(
   const to = lanes.findIndex(({ name }) => name === arrow.to);
   if (from < 0 || to < 0 || from === to) return null;
   const side = Math.sign(to - from) * (geometry.band / 2);
-  const [x1, y1] = [laneX(geometry, from) + side, y(sentAt)];
-  const x2 = x1 + (laneX(geometry, to) - side - x1) * reachByOutcome[outcome];
+  const [x1, y1] = [computeLaneCentreX(geometry, from) + side, y(sentAt)];
+  const x2 = x1 + (computeLaneCentreX(geometry, to) - side - x1) * reachByOutcome[outcome];
   const y2 =
     y1 +
     (endsAt === null || outcome === "dropped" ? 12 : (y(endsAt) - y1) * reachByOutcome[outcome]);
@@ -222,7 +222,7 @@ function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
   const degrees = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
   const tip =
     outcome === "lost" || outcome === "dropped" ? "M-4 -4L4 4M4 -4L-4 4" : "M-8 -4L0 0L-8 4";
-  const classes = ["arrow", outcome, termCssClass(term === 0 ? null : term)];
+  const classes = ["arrow", outcome, termCssClassOf(term === 0 ? null : term)];
   if (isRoutine) classes.push("routine");
   if (isSelected) classes.push("selected");
   return (
@@ -245,9 +245,11 @@ function labelTerms({ lanes, geometry, y }: DrawingProps): readonly DiagramLabel
     bands.flatMap(({ from, to, value: { term, role, isUp } }) => {
       if (term === null || !isUp) return [];
       const candidates = [9, 20, 44]
-        .map((offset) => ({ x: laneX(geometry, lane), y: y(from) + offset }))
+        .map((offset) => ({ x: computeLaneCentreX(geometry, lane), y: y(from) + offset }))
         .filter((point) => point.y + 6 <= y(to));
-      return [{ text: String(term), kind: `term ${role ?? ""} ${termCssClass(term)}`, candidates }];
+      return [
+        { text: String(term), kind: `term ${role ?? ""} ${termCssClassOf(term)}`, candidates },
+      ];
     }),
   );
 }
@@ -286,7 +288,7 @@ function labelArrows(
     });
 }
 
-export interface MemberLane {
+export interface SequenceDiagramLane {
   readonly name: string;
   readonly bands: readonly StepSpan<RoleBand>[];
   readonly leads: readonly StepSpan<KnownLeader>[];
@@ -315,7 +317,9 @@ export interface KnownLeader {
   readonly hasLease: boolean;
 }
 
-export const buildMemberLanes = (timeline: Timeline): readonly MemberLane[] =>
+export const buildSequenceDiagramLanes = (
+  timeline: ExecutionTimeline,
+): readonly SequenceDiagramLane[] =>
   timeline.members.map(({ name }) => {
     const falseLeads = new Set(
       timeline.steps.flatMap(({ events }) =>
@@ -326,10 +330,12 @@ export const buildMemberLanes = (timeline: Timeline): readonly MemberLane[] =>
         ),
       ),
     );
-    const leads = groupIntoSpans(timeline, name, (fields) => leadOf(fields, timeline, falseLeads));
+    const leads = splitIntoConstantSpans(timeline, name, (fields) =>
+      leadOf(fields, timeline, falseLeads),
+    );
     return {
       name,
-      bands: groupIntoSpans(timeline, name, bandOf),
+      bands: splitIntoConstantSpans(timeline, name, bandOf),
       leads: leads.flatMap(({ value, ...span }) => (value === null ? [] : [{ ...span, value }])),
     };
   });
@@ -340,7 +346,7 @@ function bandOf({ term, role, up = true, cut = false }: PartialMemberState): Rol
 
 function leadOf(
   fields: PartialMemberState,
-  timeline: Timeline,
+  timeline: ExecutionTimeline,
   falseLeads: ReadonlySet<string>,
 ): KnownLeader | null {
   const { lead, up = true, electionElapsed = Infinity, role, term } = fields;
@@ -354,8 +360,8 @@ function leadOf(
 }
 
 /** Splits a member's history into maximal spans in which `valueOf` is constant. */
-export function groupIntoSpans<Value>(
-  { initial, steps }: Timeline,
+export function splitIntoConstantSpans<Value>(
+  { initial, steps }: ExecutionTimeline,
   name: string,
   valueOf: (fields: PartialMemberState) => Value,
 ): readonly StepSpan<Value>[] {

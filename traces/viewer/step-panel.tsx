@@ -3,17 +3,22 @@
 import type { Trace } from "../schema/documents.ts";
 import { pluralize } from "../util/format.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
-import type { MessageArrow, Timeline, TimelineStep } from "../timeline/timeline.ts";
-import { describeModel } from "../timeline/build.ts";
+import type { MessageArrow, ExecutionTimeline, TimelineStep } from "../timeline/timeline.ts";
+import { describeTraceConfiguration } from "../timeline/build.ts";
 import { downloadFile } from "./export-buttons.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
-import { DefinitionList, ToolbarButton, toStepNumber, stepUrlHash } from "./shell.tsx";
-import { Legend, EventIcon, TermChip, iconKinds, iconLabel } from "./icons.tsx";
-import { SourceLocationLabel } from "./timeline.tsx";
-import { NetworkTopology } from "./topology.tsx";
+import {
+  DefinitionList,
+  ToolbarButton,
+  toOneBasedStepNumber,
+  formatStepUrlHash,
+} from "./page-helpers.tsx";
+import { DiagramLegend, EventIcon, TermBadge, eventKindsWithIcons, iconLabelOf } from "./icons.tsx";
+import { SourceLocationLabel } from "./step-list.tsx";
+import { NetworkTopologyDiagram } from "./topology.tsx";
 
 interface StepProps {
-  readonly timeline: Timeline;
+  readonly timeline: ExecutionTimeline;
   /** The first and last step that are shown. */
   readonly firstStep: number;
   readonly lastStep: number;
@@ -22,7 +27,7 @@ interface StepProps {
 /** The maximum number of steps described at once. "Every step" gives access to the rest. */
 const maxDescribedSteps = 40;
 
-export function StepPanel({ timeline, firstStep, lastStep }: StepProps) {
+export function StepDetailsPanel({ timeline, firstStep, lastStep }: StepProps) {
   const steps = timeline.steps.slice(firstStep, lastStep + 1);
   const [first, last] = [steps[0], steps.at(-1)];
   if (first === undefined || last === undefined) return <InitialState timeline={timeline} />;
@@ -35,8 +40,8 @@ export function StepPanel({ timeline, firstStep, lastStep }: StepProps) {
     <div class="step-panel">
       <h2>
         {firstStep === lastStep
-          ? `Step ${toStepNumber(firstStep)}`
-          : `Steps ${toStepNumber(firstStep)} to ${toStepNumber(lastStep)}`}
+          ? `Step ${toOneBasedStepNumber(firstStep)}`
+          : `Steps ${toOneBasedStepNumber(firstStep)} to ${toOneBasedStepNumber(lastStep)}`}
         <span class="of">{when}</span>
       </h2>
       {steps.slice(0, maxDescribedSteps).map((step) => (
@@ -52,7 +57,7 @@ export function StepPanel({ timeline, firstStep, lastStep }: StepProps) {
       />
       <h3>Resulting state</h3>
       <StateTable timeline={timeline} before={first.before} after={last.after} />
-      <NetworkTopology title="Network" members={last.after} />
+      <NetworkTopologyDiagram title="Network" members={last.after} />
     </div>
   );
 }
@@ -90,7 +95,7 @@ function Messages({
   first,
   last,
 }: {
-  readonly timeline: Timeline;
+  readonly timeline: ExecutionTimeline;
   readonly first: number;
   readonly last: number;
 }) {
@@ -134,10 +139,10 @@ function SendTime({ sentAt, endsAt, isSendInferred }: MessageArrow) {
 }
 
 const StepLink = ({ index }: { readonly index: number }) => (
-  <a href={stepUrlHash(index)}>{`step ${toStepNumber(index)}`}</a>
+  <a href={formatStepUrlHash(index)}>{`step ${toOneBasedStepNumber(index)}`}</a>
 );
 
-type FieldFormatter = (fields: PartialMemberState, timeline: Timeline) => string;
+type FieldFormatter = (fields: PartialMemberState, timeline: ExecutionTimeline) => string;
 
 const mainFields: Readonly<Record<string, FieldFormatter>> = {
   role: ({ role = "?", up, cut }) =>
@@ -157,7 +162,7 @@ const mainFields: Readonly<Record<string, FieldFormatter>> = {
 
 function formatLease(
   { lead, electionElapsed, role }: PartialMemberState,
-  { hasLeases, electionTick }: Timeline,
+  { hasLeases, electionTick }: ExecutionTimeline,
 ): string {
   if (electionElapsed === undefined || electionTick === null) return "?";
   if (!hasLeases || lead == null || role === "leader") return "none";
@@ -171,7 +176,7 @@ function formatValue(value: unknown): string {
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-type StateProps = Pick<TimelineStep, "before" | "after"> & { readonly timeline: Timeline };
+type StateProps = Pick<TimelineStep, "before" | "after"> & { readonly timeline: ExecutionTimeline };
 
 /** Shows every member's state, highlighting changed fields with their previous values. */
 function StateTable({ timeline, before, after }: StateProps) {
@@ -223,7 +228,7 @@ function Rows({ timeline, before, after, rows }: RowsProps) {
                 ];
                 const shown =
                   name === "term" ? (
-                    <TermChip term={state.term} />
+                    <TermBadge term={state.term} />
                   ) : (
                     escapeInvisibleCharacters(newValue)
                   );
@@ -243,11 +248,11 @@ function Rows({ timeline, before, after, rows }: RowsProps) {
 }
 
 /** Summarizes a trace: its events, initial state, model configuration and replay command. */
-export function TracePanel({
+export function TraceSummaryPanel({
   trace,
   timeline,
   jsonPath,
-}: ReplayProps & { readonly timeline: Timeline }) {
+}: ReplayProps & { readonly timeline: ExecutionTimeline }) {
   return (
     <>
       <h2>Events</h2>
@@ -255,17 +260,17 @@ export function TracePanel({
       <Events timeline={timeline} />
       <InitialState timeline={timeline} />
       <h3>Model</h3>
-      <DefinitionList entries={describeModel(trace)} />
+      <DefinitionList entries={describeTraceConfiguration(trace)} />
       <Replay {...{ trace, jsonPath }} />
-      <Legend />
+      <DiagramLegend />
     </>
   );
 }
 
-function InitialState({ timeline }: { readonly timeline: Timeline }) {
+function InitialState({ timeline }: { readonly timeline: ExecutionTimeline }) {
   return (
     <>
-      <NetworkTopology title="Initial network" members={timeline.initial} />
+      <NetworkTopologyDiagram title="Initial network" members={timeline.initial} />
       <h3>Initial state</h3>
       <StateTable timeline={timeline} before={timeline.initial} after={timeline.initial} />
     </>
@@ -297,7 +302,7 @@ function Replay({ trace, jsonPath }: ReplayProps) {
   );
 }
 
-function Cycle({ timeline: { loop } }: { readonly timeline: Timeline }) {
+function Cycle({ timeline: { loop } }: { readonly timeline: ExecutionTimeline }) {
   if (loop === null) return null;
   return (
     <p>
@@ -309,19 +314,19 @@ function Cycle({ timeline: { loop } }: { readonly timeline: Timeline }) {
 }
 
 /** Counts each kind of event and links to its first occurrence. */
-function Events({ timeline }: { readonly timeline: Timeline }) {
+function Events({ timeline }: { readonly timeline: ExecutionTimeline }) {
   if (timeline.steps.every(({ events }) => events.length === 0))
     return <p>No election or fault occurs in this trace.</p>;
   return (
     <ul class="events">
-      {iconKinds.map((kind) => {
+      {eventKindsWithIcons.map((kind) => {
         const occurrences = timeline.steps.filter(({ events }) =>
           events.some((event) => event.kind === kind),
         );
         const [first] = occurrences;
         return first === undefined ? null : (
           <li key={kind}>
-            <EventIcon kind={kind} /> {`${occurrences.length} × ${iconLabel(kind)}, first in `}
+            <EventIcon kind={kind} /> {`${occurrences.length} × ${iconLabelOf(kind)}, first in `}
             <StepLink index={first.index} />
           </li>
         );

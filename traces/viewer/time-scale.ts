@@ -1,22 +1,22 @@
 /** Maps the steps of a timeline to positions on a horizontal axis. */
 
-import type { Timeline } from "../timeline/timeline.ts";
+import type { ExecutionTimeline } from "../timeline/timeline.ts";
 
 /** A horizontal axis. Every position is a fraction of its width, from 0 to 1. */
 export interface TimeScale {
   /** The position of each step, in non-decreasing order. */
   readonly positions: readonly number[];
-  readonly marks: readonly AxisMark[];
+  readonly marks: readonly TimeAxisLabel[];
   /** Long idle periods, which are drawn shorter than they were. */
-  readonly breaks: readonly AxisBreak[];
+  readonly breaks: readonly TimeAxisBreak[];
 }
 
-export interface AxisMark {
+export interface TimeAxisLabel {
   readonly position: number;
   readonly label: string;
 }
 
-export interface AxisBreak {
+export interface TimeAxisBreak {
   readonly from: number;
   readonly to: number;
   readonly durationMs: number;
@@ -29,12 +29,12 @@ const margin = 0.035;
  * Builds a linear time axis with at most about `maxMarks` labels at round times. Idle periods become
  * axis breaks. If no time passes (untimed traces, logs without timestamps), the axis counts steps.
  */
-export function createTimeScale(timeline: Timeline, maxMarks: number): TimeScale {
+export function createTimeScale(timeline: ExecutionTimeline, maxMarks: number): TimeScale {
   const steps = timeline.steps;
   const gapsMs = steps.map((_, i) => msSincePreviousStep(timeline, i));
   if (gapsMs.every((gapMs) => gapMs === 0)) return buildStepScale(steps.length, maxMarks);
 
-  const isIdle = (gapMs: number): boolean => gapMs > idleGapThresholdMs(timeline);
+  const isIdle = (gapMs: number): boolean => gapMs > computeIdleGapThresholdMs(timeline);
   const firstMs =
     timeline.tickMs === null ? (steps.find(({ atMs }) => atMs !== null)?.atMs ?? 0) : 0;
   const activeMs = gapsMs.reduce((sum, gapMs) => (isIdle(gapMs) ? sum : sum + gapMs), 0);
@@ -44,7 +44,7 @@ export function createTimeScale(timeline: Timeline, maxMarks: number): TimeScale
   const widthPerMs = activeMs === 0 ? 0 : (usableWidth - allBreaksWidth) / activeMs;
 
   const positions: number[] = [];
-  const breaks: AxisBreak[] = [];
+  const breaks: TimeAxisBreak[] = [];
   let segment = { position: margin, fromMs: firstMs, toMs: firstMs };
   const segments = [segment];
   let position = margin;
@@ -69,10 +69,10 @@ export function createTimeScale(timeline: Timeline, maxMarks: number): TimeScale
 
   const minSpacing = 0.8 / maxMarks;
   const minIntervalMs = timeline.tickMs === null ? 1000 : 100;
-  const intervalMs = roundUpInterval(
+  const intervalMs = roundUpToNiceNumber(
     Math.max(minIntervalMs, activeMs === 0 ? 0 : minSpacing / widthPerMs),
   );
-  const marks: AxisMark[] = [];
+  const marks: TimeAxisLabel[] = [];
   for (const { position: start, fromMs, toMs } of segments) {
     const firstRoundMs = Math.ceil(fromMs / intervalMs) * intervalMs;
     for (let ms = firstRoundMs <= toMs ? firstRoundMs : fromMs; ms <= toMs; ms += intervalMs) {
@@ -89,7 +89,7 @@ export function createTimeScale(timeline: Timeline, maxMarks: number): TimeScale
 
 function buildStepScale(stepCount: number, maxMarks: number): TimeScale {
   const positions = Array.from({ length: stepCount }, (_, i) => (i + 1) / (stepCount + 1));
-  const interval = roundUpInterval(Math.max(1, (stepCount + 1) / maxMarks));
+  const interval = roundUpToNiceNumber(Math.max(1, (stepCount + 1) / maxMarks));
   const marks = positions
     .map((position, i) => ({ position, label: `step ${i + 1}` }))
     .filter(({ position }, i) => (i + 1) % interval === 0 && position <= 1 - 0.4 / maxMarks);
@@ -97,13 +97,13 @@ function buildStepScale(stepCount: number, maxMarks: number): TimeScale {
 }
 
 /** Rounds a positive number up to 1, 2 or 5 times a power of ten. */
-export function roundUpInterval(value: number): number {
+export function roundUpToNiceNumber(value: number): number {
   const power = 10 ** Math.floor(Math.log10(value));
   return power * ([1, 2, 5].find((factor) => factor * power >= value) ?? 10);
 }
 
 /** Returns the milliseconds between a step and the previous one, or 0 if either has no time. */
-export function msSincePreviousStep({ steps: steps, tickMs }: Timeline, index: number): number {
+export function msSincePreviousStep({ steps, tickMs }: ExecutionTimeline, index: number): number {
   const previousMs = index === 0 && tickMs !== null ? 0 : steps[index - 1]?.atMs;
   const currentMs = steps[index]?.atMs;
   return previousMs == null || currentMs == null ? 0 : currentMs - previousMs;
@@ -113,12 +113,12 @@ export function msSincePreviousStep({ steps: steps, tickMs }: Timeline, index: n
  * Returns the gap above which the cluster counts as idle: four election timeouts, of 1 s if unknown.
  * A member without a leader would have campaigned by then.
  */
-export function idleGapThresholdMs({ electionTick, tickMs }: Timeline): number {
+export function computeIdleGapThresholdMs({ electionTick, tickMs }: ExecutionTimeline): number {
   return 4 * (electionTick === null || tickMs === null ? 1000 : electionTick * tickMs);
 }
 
 /** Formats a time as seconds since the start of a trace, or as the time of day in a log. */
-function formatTime({ tickMs }: Timeline, ms: number): string {
+function formatTime({ tickMs }: ExecutionTimeline, ms: number): string {
   return tickMs === null ? new Date(ms).toISOString().slice(11, 19) : `${(ms / 1000).toFixed(1)} s`;
 }
 
@@ -128,7 +128,7 @@ function formatTime({ tickMs }: Timeline, ms: number): string {
  * A step from a log is labelled only if its own timestamp agrees with the skew-corrected time. Every
  * label can therefore be found in the log, and labels never run backwards.
  */
-export function formatStepTime(timeline: Timeline, index: number): string {
+export function formatStepTime(timeline: ExecutionTimeline, index: number): string {
   const step = timeline.steps[index];
   if (step?.atMs == null) return "";
   const label = formatTime(timeline, step.atMs);

@@ -14,7 +14,7 @@ function isBlocked(members: MemberStatesByName, from: string, to: string): boole
 }
 
 /** Renders nothing if every link works. */
-export function NetworkTopology({
+export function NetworkTopologyDiagram({
   title,
   members,
 }: {

@@ -79,7 +79,7 @@ test("rejects an edited trace and names the step", async () => {
   const replayed = quorate.replay({ ...trace, steps });
   assert.ok(!replayed.ok);
   assert.equal(replayed.step, last);
-  assert.match(replayed.why, /^steps\[\d+\]\.log/);
+  assert.match(replayed.error, /^steps\[\d+\]\.log/);
   assert.throws(() => quorate.parseTrace("{}"), /format: expected "quorate-trace"/);
 });
 
@@ -119,7 +119,7 @@ test("a history is validated", async () => {
   const text = readFileSync(incident, "utf8").split("\n").slice(0, 60).join("\n");
   const history = await quorate.parseLogs([{ name: "its beginning", text }]);
   const { validation } = quorate.validate(history);
-  assert.deepEqual([validation.variant, validation.verdict], ["etcd-3.1.4", "explained"]);
+  assert.deepEqual([validation.variant, validation.verdict], ["etcd-3.1.4", "conforming"]);
 });
 
 test("lists the known names and suggests them for an unknown one", async () => {

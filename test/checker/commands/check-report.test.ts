@@ -123,7 +123,7 @@ test("replay rejects forged claims about liveness", () => {
   for (const forged of [
     { ...lasso, reason: "data is lost" },
     { ...lasso, violatedAt: 3 },
-    { ...lasso, property: "Mine", propertyFrom: "mine.js" },
+    { ...lasso, property: "Mine", propertyFile: "mine.js" },
     { ...read("prevote"), property: "EventuallyStableLeader", reason: "PreVote livelocks" },
   ]) {
     assert.equal(replay(forged).ok, false);

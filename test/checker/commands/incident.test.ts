@@ -12,7 +12,7 @@ import type { Trace } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 import { loadHistory } from "../validate/helpers.ts";
-import { assertMatchesLogs } from "../validate/matching.ts";
+import { assertTraceMatchesLogs } from "../validate/matching.ts";
 import { quorate } from "./in-process.ts";
 
 const examples = join(repositoryRoot, "traces/examples");
@@ -64,7 +64,7 @@ test("incident prints the README's results on one screen, and regenerates the ex
 test("the incident's trace prints every Raft line after the reboot, and no other", async () => {
   const log = join(repositoryRoot, "test/traces/logs/samples/incident.txt");
   const trace = readExample("incident.trace.json");
-  assertMatchesLogs(trace, await loadHistory(log));
+  assertTraceMatchesLogs(trace, await loadHistory(log));
 
   // The first line is the restart itself. etcd 3.1 sends its vote requests in random order.
   const logged = [

@@ -10,7 +10,7 @@ import { setImmediate } from "node:timers/promises";
 import { runLinksCommand } from "../../../checker/commands/links.ts";
 import { check, replay } from "../../../checker/api.ts";
 import type { ModelConfig, ScenarioFile } from "../../../checker/api.ts";
-import type { LinksRow } from "../../../traces/schema/documents.ts";
+import type { BrokenLinksRow } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { quorate } from "./in-process.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
@@ -133,13 +133,13 @@ const sampled: Readonly<Record<string, readonly [number, number]>> = {
  * The rows of `quorate links` under an election timeout of 5 ticks. Each must agree with the samples, and
  * settle exactly where somebody is linked both ways with a majority.
  */
-async function linksRows(...args: readonly string[]): Promise<readonly LinksRow[]> {
+async function linksRows(...args: readonly string[]): Promise<readonly BrokenLinksRow[]> {
   const { out } = await quorate("links", ...args, "--election-tick", "5", "--format", "json");
   const read = parseDocument("quorate-links", out);
   assert.ok(read.ok, read.ok ? "" : read.error);
   const { rows, names, members } = read.value;
-  for (const { variant, broken, meanTicks, outcome, couldLead, stopReason } of rows) {
-    assert.equal(outcome === "never", couldLead.length === 0, broken.join());
+  for (const { variant, broken, meanTicks, outcome, possibleLeaders, stopReason } of rows) {
+    assert.equal(outcome === "neverStable", possibleLeaders.length === 0, broken.join());
     assert.equal(stopReason, null);
     const numbered = broken.join().replace(/[\w]+-\d+/g, (name) => String(names.indexOf(name) + 1));
     const reference = sampled[`${variant}: ${members === 3 ? broken.join() : numbered}`];
@@ -162,7 +162,7 @@ test("every pattern of cut links has the same outcome as in the real library", a
   assert.ok(Math.abs((exact?.meanTicks ?? 0) - 31 / 5) < 1e-9);
   // With pre-vote there is a worst case wherever somebody can lead.
   const settling = rows.filter(
-    ({ variant, couldLead }) => variant.endsWith("+prevote") && couldLead.length > 0,
+    ({ variant, possibleLeaders }) => variant.endsWith("+prevote") && possibleLeaders.length > 0,
   );
   assert.ok(settling.every(({ worst }) => typeof worst === "number"));
 });
@@ -175,7 +175,7 @@ test("marks stabilization as argued when the search was incomplete", async () =>
   );
   assert.ok(read.ok);
   assert.deepEqual(
-    read.value.rows.map(({ isArgued, stopReason }) => [isArgued, stopReason]),
+    read.value.rows.map(({ isAnalytic, stopReason }) => [isAnalytic, stopReason]),
     [[true, null]],
   );
 });
@@ -209,10 +209,10 @@ slowTest("five members settle around the only one that reaches a majority", asyn
     assert.ok(rows.every(({ variant, worst }) => variant === "etcd-3.4" || worst !== "unbounded"));
   }
   const [row] = await linksRows("etcd-3.4", "--members", "5", "--broken", "1--3,2--3,3--4");
-  assert.deepEqual([row?.outcome, row?.worst], ["settles", 14]);
+  assert.deepEqual([row?.outcome, row?.worst], ["recovers", 14]);
   const star = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,2--4,3--4"];
   const [hub] = await linksRows("etcd-3.4+prevote", ...star);
-  assert.deepEqual([hub?.couldLead, hub?.worst], [["sn-4"], 18]);
+  assert.deepEqual([hub?.possibleLeaders, hub?.worst], [["sn-4"], 18]);
 });
 
 test("variants without check-quorum are refused", async () => {

@@ -16,7 +16,7 @@ import { createSeededRandom, randomWalk, shrink } from "../../../checker/check/s
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { MachineStep } from "../../../traces/trace/record.ts";
 import { recordTrace } from "../../../traces/trace/record.ts";
-import { replaySteps } from "../../../traces/trace/replay.ts";
+import { replayTraceSteps } from "../../../traces/trace/replay.ts";
 import { listRandomWalkActions } from "../searches/search-helpers.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { serializeDocument } from "../../../traces/schema/write.ts";
@@ -146,8 +146,8 @@ test("a violation is shrunk to real steps of which none can be left out, and it 
   }
   const found = { kind: "counterexample", property: property.name, reason: "see" } as const;
   const trace = recordTrace({ ...question, ...found }, machine, short);
-  const replayed = replaySteps(trace, createStateMachine(createClusterForTrace(trace)));
-  assert.ok(replayed.ok, replayed.ok ? "" : replayed.why);
+  const replayed = replayTraceSteps(trace, createStateMachine(createClusterForTrace(trace)));
+  assert.ok(replayed.ok, replayed.ok ? "" : replayed.error);
 
   /** The rest of the steps taken exactly; null: they cannot be, or break nothing. */
   function shrunkWithout(left: number): number | null {

@@ -124,7 +124,7 @@ test("a verdict that a bound on campaigns limits says so", async () => {
 test("replays a user property's trace and checks it if the property is given", async () => {
   const { traces } = await check(prompt, { properties: [termsBelow153] });
   const trace = parseTrace(JSON.stringify(traces["TermsBelow153"]));
-  assert.equal(trace.propertyFrom, "TermsBelow153");
+  assert.equal(trace.propertyFile, "TermsBelow153");
   assert.equal(replay(trace).ok, true);
   assert.equal(replay(trace, termsBelow153).ok, true);
   const other = replay(
@@ -134,7 +134,7 @@ test("replays a user property's trace and checks it if the property is given", a
   assert.deepEqual(other, {
     ok: false,
     step: -1,
-    why: "every step replays, but none violates TermsBelow153.",
+    error: "every step replays, but none violates TermsBelow153.",
   });
 });
 

@@ -29,7 +29,11 @@ test("a read is stale if a newer revision was observed before its invocation", (
   const seen = (...operations: readonly (readonly ClientOperation[])[]) =>
     countStaleReads([operations.flat().toSorted((one, other) => one.time - other.time)], true);
   const written = at(0, "write", [0, 10], 2);
-  assert.deepEqual(seen(written, at(1, "read", [15, 20], 1)), { reads: 1, stale: 1, behindMs: 5 });
+  assert.deepEqual(seen(written, at(1, "read", [15, 20], 1)), {
+    reads: 1,
+    stale: 1,
+    maxStalenessMs: 5,
+  });
   assert.equal(seen(written, at(1, "read", [5, 20], 1)).stale, 0);
   assert.equal(seen(written, at(1, "read", [15, 20], 2)).stale, 0);
   // Another read can observe the revision before the write completes.

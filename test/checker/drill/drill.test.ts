@@ -38,7 +38,7 @@ import type { ServerSettings } from "../../../checker/drill/servers.ts";
 import type {
   DrillReport,
   DrillPrediction,
-  DrillRun,
+  DrillRunMeasurements,
   DrillLogAnalysis,
 } from "../../../traces/schema/drill.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
@@ -55,32 +55,32 @@ const setting: ServerSettings = {
   logger: "zap",
 };
 
-const run: DrillRun = {
+const run: DrillRunMeasurements = {
   campaigns: 2,
   preCampaigns: 0,
   elections: 1,
   stepDowns: 1,
   timeToStableMs: 900,
   soloCampaigns: 1,
-  wroteMeanwhile: true,
-  wasBusy: false,
+  wroteDuringPartition: true,
+  hostOverloaded: false,
 };
 
 const logs: DrillLogAnalysis = {
   variant: "etcd-3.4",
-  variantTold: "etcd-3.4",
-  verdict: "explained",
+  inferredVariant: "etcd-3.4",
+  verdict: "conforming",
   raftLines: 60,
-  unexplained: 0,
-  first: null,
+  unmatchedLines: 0,
+  firstImpossibleLine: null,
   unparsed: 0,
   episodes: 1,
-  withoutCause: 0,
-  brokenChecks: [],
+  episodesWithoutCause: 0,
+  violatedInvariants: [],
 };
 
 /** A run without an election. */
-const stayed: DrillRun = {
+const stayed: DrillRunMeasurements = {
   ...run,
   campaigns: 0,
   elections: 0,
@@ -110,26 +110,26 @@ const model: DrillPrediction = {
     expectedStepDowns: 1,
     truncatedProbability: 0,
   },
-  campaignsMax: "unbounded",
-  electionsMin: 1,
-  electionsMax: "unbounded",
+  maxCampaigns: "unbounded",
+  minElections: 1,
+  maxElections: "unbounded",
   maxStepDowns: 1,
   maxStepDownsSync: 1,
-  ticksMax: "unbounded",
+  maxTicks: "unbounded",
 };
 
 const never: DrillPrediction = {
   ...model,
   odds: null,
-  campaignsMax: 0,
+  maxCampaigns: 0,
   maxStepDowns: 0,
-  ticksMax: 0,
-  electionsMin: 0,
-  electionsMax: 0,
+  maxTicks: 0,
+  minElections: 0,
+  maxElections: 0,
 };
 
 const listFailedChecks = (
-  runs: readonly DrillRun[],
+  runs: readonly DrillRunMeasurements[],
   expected: DrillPrediction,
   asked = setting,
   judged: readonly DrillLogAnalysis[] = [logs],
@@ -145,7 +145,7 @@ test("accepts runs that the model allows", () => {
 });
 
 test("fails the matching check for a run that the model does not allow", () => {
-  const wrong: readonly (readonly [string, Partial<DrillRun>])[] = [
+  const wrong: readonly (readonly [string, Partial<DrillRunMeasurements>])[] = [
     ["the leader is replaced", { elections: 0 }],
     ["step-downs: at most 1", { stepDowns: 2 }],
     ["each time is possible in the model", { timeToStableMs: 650 }],
@@ -162,12 +162,12 @@ test("fails the matching check for a run that the model does not allow", () => {
 
 test("fails the matching check for nonconforming logs", () => {
   const wrong: readonly (readonly [string, Partial<DrillLogAnalysis>])[] = [
-    ["every Raft line conforms to the model", { verdict: "unexplained" }],
+    ["every Raft line conforms to the model", { verdict: "nonconforming" }],
     ["every Raft line conforms to the model", { verdict: "unknown" }],
     ["every line is parsed, and no invariant is violated", { unparsed: 1 }],
-    ["every line is parsed, and no invariant is violated", { brokenChecks: ["x"] }],
-    ["every episode has a cause", { withoutCause: 1 }],
-    ["the logs identify the variant", { variantTold: "etcd-3.4+prevote" }],
+    ["every line is parsed, and no invariant is violated", { violatedInvariants: ["x"] }],
+    ["every episode has a cause", { episodesWithoutCause: 1 }],
+    ["the logs identify the variant", { inferredVariant: "etcd-3.4+prevote" }],
   ];
   for (const [text, change] of wrong) {
     assert.deepEqual(listFailedChecks([run], model, setting, [logs, { ...logs, ...change }]), [
@@ -185,7 +185,7 @@ test("rejects any campaign when the model predicts none", () => {
 test("excludes runs with two solo campaigns or an overloaded machine", () => {
   const twice = { ...run, soloCampaigns: 2, depositions: 2, timeToStableMs: 9000 };
   assert.deepEqual(listFailedChecks([run, twice], model), []);
-  const slow = { ...run, depositions: 2, wasBusy: true };
+  const slow = { ...run, depositions: 2, hostOverloaded: true };
   assert.deepEqual(
     listFailedChecks([run, slow], model),
     [],
@@ -200,7 +200,7 @@ test("excludes runs with two solo campaigns or an overloaded machine", () => {
 /* The distribution test. */
 
 /** Creates runs from a histogram of recovery times in ticks. */
-const runsOf = (counts: Readonly<Record<number, number>>): readonly DrillRun[] =>
+const runsOf = (counts: Readonly<Record<number, number>>): readonly DrillRunMeasurements[] =>
   Object.entries(counts).flatMap(([ticks, count]) =>
     Array.from({ length: count }, () => ({ ...run, timeToStableMs: (Number(ticks) - 0.4) * 100 })),
   );
@@ -217,7 +217,7 @@ test("rejects a different distribution even if each time is possible", () => {
     [],
     "20 runs show nothing of the kind",
   );
-  const busy = runsOf({ 8: 60 }).map((one) => ({ ...one, wasBusy: true }));
+  const busy = runsOf({ 8: 60 }).map((one) => ({ ...one, hostOverloaded: true }));
   assert.deepEqual(
     listFailedChecks([...runsOf({ 10: 400 }), ...busy], model),
     [],
@@ -267,7 +267,7 @@ test("predicts the outcome of each fault", async () => {
       { ...setting, variant, preVote },
       silent,
     );
-    return [found.electionsMin, found.electionsMax, found.campaignsMax];
+    return [found.minElections, found.maxElections, found.maxCampaigns];
   };
   assert.deepEqual(
     await most("link", false),
@@ -284,7 +284,7 @@ const drill: DrillReport = {
   etcd: "3.4.23",
   heartbeatMs: 100,
   electionMs: 500,
-  relaysBecause: null,
+  relayReason: null,
   rows: [
     {
       fault: "rejoin",
@@ -324,7 +324,7 @@ test("prints a row per setting and lists the failed checks", () => {
 test("prints the distribution of many runs and the test's resolution", () => {
   const [row] = drill.rows;
   assert.ok(row !== undefined);
-  const textOf = (runs: readonly DrillRun[]): string =>
+  const textOf = (runs: readonly DrillRunMeasurements[]): string =>
     formatDrillReport({ ...drill, rows: [{ ...row, runs, checks: [] }] });
   const agreed = textOf(runsOf({ 8: 104, 10: 96 }));
   assert.match(agreed, /within 0\.8 s +52 % +50 %/);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import type { Comparison } from "../../../traces/schema/documents.ts";
+import type { VariantComparison } from "../../../traces/schema/documents.ts";
 import { quorate } from "../commands/in-process.ts";
 import { checkVariant, example } from "./support.ts";
 
@@ -32,7 +32,7 @@ test("keep-timer and loser-waits bound the rejoin, but loser-waits livelocks wit
     "json",
     "--quiet",
   );
-  const { rows } = JSON.parse(out) as Comparison;
+  const { rows } = JSON.parse(out) as VariantComparison;
   assert.deepEqual(
     rows.map((row) => [row.scenario, row.variant, row.safety, row.rounds, row.ticks]),
     [

@@ -235,7 +235,7 @@ slowTest("a job runs on a thread only if its module was loaded before", async (c
   const job = createJob("odds", writeModule(""), { electionTick: 2 });
   const thread = createJobThread({});
   context.after(thread.end);
-  assert.equal((await thread.run(job)).answer?.format, "quorate-odds");
+  assert.equal((await thread.run(job)).result?.format, "quorate-odds");
 
   const tripwire = writeTripwire();
   const { variant } = job.setup;
@@ -244,7 +244,7 @@ slowTest("a job runs on a thread only if its module was loaded before", async (c
     name: tripwire.file,
     rules: { ...variant.rules, module: tripwire.file },
   };
-  const { failed, isUsageError } = await thread.run({
+  const { error: failed, isUsageError } = await thread.run({
     ...job,
     setup: { ...job.setup, variant: forged },
   });

@@ -24,7 +24,7 @@ import {
   seeded,
 } from "./eager-timeout-cluster.ts";
 import type { DrawTimeout, EagerTimeoutCluster } from "./eager-timeout-cluster.ts";
-import type { Odds } from "../../../traces/schema/documents.ts";
+import type { RecoveryTimeOdds } from "../../../traces/schema/documents.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
 function clusterAt(
@@ -217,7 +217,7 @@ function agrees(name: string, values: readonly number[], expected: number): void
   assert.ok(Math.abs(mean - expected) <= 5 * error, about);
 }
 
-const tail = ({ distribution }: Odds, least: number): number =>
+const tail = ({ distribution }: RecoveryTimeOdds, least: number): number =>
   distribution.reduce((sum, [ticks, probability]) => (ticks >= least ? sum + probability : sum), 0);
 
 for (const [variant, count] of [

@@ -25,7 +25,7 @@ import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { crashMember } from "../../../model/cluster/member-transition.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
-import type { Odds } from "../../../traces/schema/documents.ts";
+import type { RecoveryTimeOdds } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { slowTest } from "../../support/suite.ts";
 
@@ -34,12 +34,16 @@ function asked(
   scenario: string,
   electionTick: number,
   more: OddsOptions = {},
-): Odds {
+): RecoveryTimeOdds {
   const question = resolveSetup(variant, { scenario, electionTick, budgets: zeroFaultBudgets });
   return computeOdds(question, more);
 }
 
-const total = ({ distribution, truncatedProbability, neverStableProbability = 0 }: Odds): number =>
+const total = ({
+  distribution,
+  truncatedProbability,
+  neverStableProbability = 0,
+}: RecoveryTimeOdds): number =>
   distribution.reduce((sum, [, probability]) => sum + probability, 0) +
   truncatedProbability +
   neverStableProbability;

@@ -37,7 +37,7 @@ import {
   createMemberPermuter,
 } from "../../../model/reductions/symmetry.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
-import { replaySteps } from "../../../traces/trace/replay.ts";
+import { replayTraceSteps } from "../../../traces/trace/replay.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
@@ -359,7 +359,7 @@ for (const { name, caughtBy } of mutantVariants.filter(
     const trace = reduced.evaluated[0]?.trace;
     assert.ok(trace !== undefined && trace !== null, "not caught");
     assert.equal(trace.steps.length, full.evaluated[0]?.trace?.steps.length);
-    const replayed = replaySteps(trace, createStateMachine(full.cluster));
-    assert.ok(replayed.ok, replayed.ok ? "" : replayed.why);
+    const replayed = replayTraceSteps(trace, createStateMachine(full.cluster));
+    assert.ok(replayed.ok, replayed.ok ? "" : replayed.error);
   });
 }

@@ -53,14 +53,14 @@ test("returns the same results as the equivalent commands, and runs only new job
     assert.ok(read.ok, read.ok ? "" : read.error);
     return read.value;
   };
-  const first = await swept({ electionTick: [3], ask: ["compare", "odds", "safety"] });
+  const first = await swept({ electionTick: [3], analysis: ["compare", "odds", "safety"] });
   assert.equal(first.run?.["asked"], 3);
-  for (const { command, answer } of first.cells) {
+  for (const { command, result: answer } of first.cells) {
     const { out } = await quorate(...command.split(" "), "--format", "json");
     const printed = JSON.parse(out) as object;
     assert.deepEqual({ ...answer, run: null }, { ...printed, run: null }, command);
   }
-  const second = await swept({ electionTick: [3, 4], ask: ["compare"] });
+  const second = await swept({ electionTick: [3, 4], analysis: ["compare"] });
   assert.equal(second.run?.["asked"], 1);
   assert.deepEqual(second.cells[0], first.cells[0]);
 });
@@ -74,7 +74,7 @@ test("does not reuse a corrupt or timed-out result", async (context) => {
   const store = openResultCache(folder, "rules");
   const [cell, other] = plan.cells;
   assert.ok(cell !== undefined && other !== undefined);
-  const answer = await runJob({ ...cell, ask: "odds" }, createSilentContext(noSearchLimits));
+  const answer = await runJob({ ...cell, analysis: "odds" }, createSilentContext(noSearchLimits));
   store.put(cell.id, answer);
   assert.deepEqual(store.get(cell.id), JSON.parse(JSON.stringify(answer)));
   assert.equal(openResultCache(folder, "others").get(cell.id), null, "other rules, other answers");
@@ -103,19 +103,22 @@ test("does not reuse a corrupt or timed-out result", async (context) => {
 test("rejects an invalid or foreign result from Redis", async () => {
   const [cell] = plan.cells;
   assert.ok(cell !== undefined);
-  const answer = await runJob({ ...cell, ask: "odds" }, createSilentContext(noSearchLimits));
-  assert.deepEqual(validateJobOutcome(cell, { answer }).answer, JSON.parse(JSON.stringify(answer)));
+  const answer = await runJob({ ...cell, analysis: "odds" }, createSilentContext(noSearchLimits));
+  assert.deepEqual(
+    validateJobOutcome(cell, { result: answer }).result,
+    JSON.parse(JSON.stringify(answer)),
+  );
   const foreign = { ...answer, variant: "raft-basic" };
   for (const returned of [
     null,
     7,
     "x",
     {},
-    { answer: "x" },
-    { answer: { ...answer, mean: "x" } },
-    { answer: foreign },
+    { result: "x" },
+    { result: { ...answer, mean: "x" } },
+    { result: foreign },
   ]) {
-    const { answer: read, failed } = validateJobOutcome(cell, returned);
+    const { result: read, error: failed } = validateJobOutcome(cell, returned);
     assert.deepEqual([read, typeof failed], [null, "string"], JSON.stringify(returned));
   }
 });
@@ -137,16 +140,22 @@ const stored = rows.map((row) => new Map(head.map((title, at) => [title, row[at]
 
 test("recomputes two cells of the stored sweep", async () => {
   assert.equal(stored.length, plan.cells.length);
-  const quick = plan.cells.filter(({ fields, setup }) => {
+  const quick = plan.cells.filter(({ parameters: fields, setup }) => {
     const { electionTick, loss } = fields;
     return electionTick === 3 && loss === 0 && setup.variant.rules.preVote;
   });
   assert.equal(quick.length, 2);
   for (const cell of quick) {
-    const { id, fields, command } = cell;
+    const { id, parameters: fields, command } = cell;
     const answer = await runJob(cell, createSilentContext(noSearchLimits));
-    const cells = [{ id, fields, command, answer }];
-    const found = { format: "quorate-sweep", version: 2, name: "", rules: "", cells } as const;
+    const cells = [{ id, parameters: fields, command, result: answer }];
+    const found = {
+      format: "quorate-sweep",
+      version: 2,
+      name: "",
+      sourceVersion: "",
+      cells,
+    } as const;
     const {
       head: titles,
       rows: [row = []],
@@ -207,7 +216,7 @@ test("omits excluded cells and appends included ones", () => {
   const plan = planOf({
     matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"], loss: [0, 1] },
     exclude: [{ electionTick: "4..9", loss: 1 }, { electionTick: [5, 6] }],
-    include: [{ variant: "raft-basic", ask: "odds", electionTick: 5 }],
+    include: [{ variant: "raft-basic", analysis: "odds", electionTick: 5 }],
   });
   assert.deepEqual(commandsOf(plan), [
     "compare etcd-3.4 --election-tick 3 --loss 0",
@@ -240,14 +249,14 @@ test("gives equal ids to equivalent cells only", () => {
     {},
     { electionTick: [6] },
     { loss: [1] },
-    { ask: ["odds"] },
+    { analysis: ["odds"] },
     { term: [9] },
     { crashes: [1] },
   ];
   const all = changes.flatMap(ids);
   assert.equal(new Set(all).size, all.length);
   assert.deepEqual(ids({}), ids({ electionTick: [5], tickMs: [300] }), "defaults may be named");
-  assert.throws(() => ids({ ask: ["odds"], delay: [0] }), /odds take no network/);
+  assert.throws(() => ids({ analysis: ["odds"], delay: [0] }), /odds take no network/);
 });
 
 test("includes the contents of a variant file in the id", (context) => {
@@ -291,7 +300,7 @@ test("reports the location of an error in a plan", () => {
       { ...plan, matrix: { variant: ["etcd-3.4"], members: [4] } },
       /--members 4: rejoin has 3 or 5 members/,
     ],
-    [{ ...plan, matrix: { variant: ["etcd-3.4"], ask: ["Luck"] } }, /unknown property "Luck"/],
+    [{ ...plan, matrix: { variant: ["etcd-3.4"], analysis: ["Luck"] } }, /unknown property "Luck"/],
     [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cells/],
     [
       { ...plan, matrix: { ...plan.matrix, term: ["1..1000"], tickMs: ["1..1000"] } },

@@ -6,7 +6,7 @@ import test from "node:test";
 import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
 import { findHistoryViolations } from "../../../traces/logs/history/invariants.ts";
 import type { History, MemberHistory, RaftLine } from "../../../traces/logs/history/history.ts";
-import { validateAgainst, loadHistory } from "./helpers.ts";
+import { validateAgainstVariant, loadHistory } from "./helpers.ts";
 import { generateRandomHistory, createSeededRandom } from "./random-history.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 import { readRecordedClusters } from "../../support/recorded-clusters.ts";
@@ -48,8 +48,8 @@ test("accepts the logs of real clusters when complete, truncated or missing line
       );
       assert.equal(
         result.verdict,
-        "explained",
-        `${name}, ${transformName}: ${result.firstUnexplained?.text ?? ""}`,
+        "conforming",
+        `${name}, ${transformName}: ${result.firstImpossibleLine?.text ?? ""}`,
       );
       if (transformName === "complete") assert.equal(result.lines.missing, 0, name);
     }
@@ -63,15 +63,15 @@ for (const variant of ["etcd-3.1.4", "etcd-3.4", "etcd-3.4+prevote", "etcd-3.6"]
     for (const seed of seeds) {
       const history = generateRandomHistory(variant, seed, 500);
       for (const [transformName, transform] of Object.entries(transforms)) {
-        const { verdict, firstUnexplained } = validateAgainst(
+        const { verdict, firstImpossibleLine } = validateAgainstVariant(
           transformLogs(history, transform, seed),
           variant,
           5,
         );
         assert.equal(
           verdict,
-          "explained",
-          `seed ${seed}, ${transformName}: ${firstUnexplained?.text ?? ""}`,
+          "conforming",
+          `seed ${seed}, ${transformName}: ${firstImpossibleLine?.text ?? ""}`,
         );
       }
     }
@@ -86,7 +86,7 @@ test("rejects the logs of a mutant that violate a safety invariant", (context) =
       .map((seed) => generateRandomHistory(`mutant:${name}`, seed, 500))
       .filter((history) => findHistoryViolations(history).length > 0);
     const missed = broken.filter(
-      (history) => validateAgainst(history, "etcd-3.4", 5).verdict === "explained",
+      (history) => validateAgainstVariant(history, "etcd-3.4", 5).verdict === "conforming",
     );
     context.diagnostic(
       `${name}: ${broken.length} histories violate an invariant, ${missed.length} are missed`,

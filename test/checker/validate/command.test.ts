@@ -36,7 +36,7 @@ test("selects the variant from the logged version and exits 0", async () => {
   assert.equal(result.code, 0);
   const read = parseDocument("quorate-validation", result.out);
   assert.ok(read.ok, read.ok ? "" : read.error);
-  assert.deepEqual([read.value.variant, read.value.verdict], ["etcd-3.1.4", "explained"]);
+  assert.deepEqual([read.value.variant, read.value.verdict], ["etcd-3.1.4", "conforming"]);
 });
 
 test("reports the first impossible line and the responsible rule, and exits 1", async () => {

@@ -2,13 +2,13 @@
 
 import { variantsAndMutants } from "../../../checker/check/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
-import type { Validation } from "../../../traces/schema/documents.ts";
+import type { LogValidationReport } from "../../../traces/schema/documents.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { validateHistory } from "../../../checker/validate/validate.ts";
 import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
 
-export function getVariant(name: string): RaftVariant {
+export function getVariantByName(name: string): RaftVariant {
   const found = variantsAndMutants.find((variant) => variant.name === name);
   if (found === undefined) throw new Error(`no variant ${name}`);
   return found;
@@ -20,9 +20,9 @@ export async function loadHistory(...paths: readonly LogSource[]): Promise<Histo
   return read.value;
 }
 
-export const validateAgainst = (
+export const validateAgainstVariant = (
   history: History,
   variant: string,
   electionTick: number,
-): Omit<Validation, "explainedBy"> =>
-  validateHistory(history, { variant: getVariant(variant), electionTick }, () => false);
+): Omit<LogValidationReport, "otherConformingVariants"> =>
+  validateHistory(history, { variant: getVariantByName(variant), electionTick }, () => false);

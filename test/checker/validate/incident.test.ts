@@ -9,7 +9,7 @@ import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
 import type { History, MemberHistory, RaftLine } from "../../../traces/logs/history/history.ts";
 import { parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
 import { historyOf } from "../../traces/logs/reading.ts";
-import { validateAgainst, loadHistory } from "./helpers.ts";
+import { validateAgainstVariant, loadHistory } from "./helpers.ts";
 
 const incident = await loadHistory(join(dirname(fileURLToPath(import.meta.url)), "incident.txt"));
 
@@ -21,10 +21,10 @@ const transformLogs = (transform: (member: MemberHistory) => readonly RaftLine[]
 test("the incident conforms to etcd 3.1.4 but not to later versions", () => {
   const result = validateAgainstVariants(incident, { variant: "auto" }, () => false);
   assert.equal(result.variant, "etcd-3.1.4");
-  assert.equal(result.verdict, "explained");
+  assert.equal(result.verdict, "conforming");
   assert.deepEqual(result.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });
   // The tick advance at a restart is not logged, so the lines cannot distinguish these variants.
-  assert.deepEqual(result.explainedBy, [
+  assert.deepEqual(result.otherConformingVariants, [
     "etcd-3.1.4+no-tick-advance",
     "etcd-3.1.4+late-tick-advance",
   ]);
@@ -32,10 +32,10 @@ test("the incident conforms to etcd 3.1.4 but not to later versions", () => {
 
 test("later versions fail at the false leader's line because of higherTermLead", () => {
   for (const name of ["etcd-3.1.4+lead-fix", "etcd-3.4"]) {
-    const result = validateAgainst(incident, name, 5);
-    assert.equal(result.verdict, "unexplained");
+    const result = validateAgainstVariant(incident, name, 5);
+    assert.equal(result.verdict, "nonconforming");
     assert.equal(
-      result.firstUnexplained?.text,
+      result.firstImpossibleLine?.text,
       "raft.node: 60d080439b99d9ca changed leader " +
         "from 60d080439b99d9ca to 8296553e8d2c027d at term 152",
     );
@@ -47,8 +47,8 @@ test("later versions fail at the false leader's line because of higherTermLead",
 });
 
 test("rejects a logged lease when CheckQuorum is off", () => {
-  const result = validateAgainst(incident, "etcd-3.1.4+no-check-quorum", 5);
-  assert.match(result.firstUnexplained?.text ?? "", /ignored MsgVote .* lease is not expired/);
+  const result = validateAgainstVariant(incident, "etcd-3.1.4+no-check-quorum", 5);
+  assert.match(result.firstImpossibleLine?.text ?? "", /ignored MsgVote .* lease is not expired/);
   assert.ok(
     result.nearMisses.some(({ guard }) => guard.startsWith("checkQuorum is false, and only true")),
   );
@@ -60,8 +60,8 @@ test("accepts each member's log without the logs of its peers", () => {
     const others = incident.members.filter((member) => member.name !== name);
     const absent = others.map((other) => ({ name: other.name, id: other.id }));
     assert.equal(
-      validateAgainst({ ...incident, members, absent }, "etcd-3.1.4", 5).verdict,
-      "explained",
+      validateAgainstVariant({ ...incident, members, absent }, "etcd-3.1.4", 5).verdict,
+      "conforming",
       name,
     );
   }
@@ -72,8 +72,8 @@ test("accepts excerpts that begin and end at any line", () => {
   for (let from = 0; from < length; from += 1) {
     const truncated = transformLogs(({ raft }) => raft.slice(from, from + 7));
     assert.equal(
-      validateAgainst(truncated, "etcd-3.1.4", 5).verdict,
-      "explained",
+      validateAgainstVariant(truncated, "etcd-3.1.4", 5).verdict,
+      "conforming",
       `7 lines from ${from}`,
     );
   }
@@ -82,15 +82,15 @@ test("accepts excerpts that begin and end at any line", () => {
 test("accepts the logs with any single line missing", () => {
   const { length } = incident.members[0]?.raft ?? [];
   for (let omitted = 0; omitted < length; omitted += 1) {
-    const result = validateAgainst(
+    const result = validateAgainstVariant(
       transformLogs(({ raft }) => raft.toSpliced(omitted, 1)),
       "etcd-3.1.4",
       5,
     );
     assert.equal(
       result.verdict,
-      "explained",
-      `without line ${omitted}: ${result.firstUnexplained?.text ?? ""}`,
+      "conforming",
+      `without line ${omitted}: ${result.firstImpossibleLine?.text ?? ""}`,
     );
   }
 });
@@ -106,14 +106,14 @@ const replaceInLines = (from: RegExp, to: string): History =>
   );
 
 test("reports an altered line as the first impossible line", () => {
-  const miscounted = validateAgainst(
+  const miscounted = validateAgainstVariant(
     replaceInLines(/1 vote rejections/, "0 vote rejections"),
     "etcd-3.1.4",
     5,
   );
-  assert.equal(miscounted.verdict, "unexplained");
+  assert.equal(miscounted.verdict, "nonconforming");
   assert.match(
-    miscounted.firstUnexplained?.text ?? "",
+    miscounted.firstImpossibleLine?.text ?? "",
     /1 MsgVoteResp votes and 0 vote rejections/,
   );
   assert.match(miscounted.nearMisses[0]?.guard ?? "", /rejected is 1, not 0/);
@@ -143,8 +143,9 @@ test("allows a crashed leader to lose unpersisted entries but not committed ones
     const text = lines.map(
       (line, i) => `Mar 13 05:51:0${i % 10} host etcd[${i < 12 ? 10 : 11}]: ${line}`,
     );
-    return validateAgainst(await historyOf({ "a.log": text.join("\n") }), "etcd-3.1.4", 10).verdict;
+    return validateAgainstVariant(await historyOf({ "a.log": text.join("\n") }), "etcd-3.1.4", 10)
+      .verdict;
   };
-  assert.equal(await verdictOf(11), "explained");
-  assert.equal(await verdictOf(7), "unexplained");
+  assert.equal(await verdictOf(11), "conforming");
+  assert.equal(await verdictOf(7), "nonconforming");
 });

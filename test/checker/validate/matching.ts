@@ -9,7 +9,7 @@ import { parseDocument } from "../../../traces/schema/read.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 
 /** Asserts that a trace replays, ticks regularly, and prints each line that it cites on time. */
-export function assertMatchesLogs(trace: Trace, history: History): void {
+export function assertTraceMatchesLogs(trace: Trace, history: History): void {
   assert.ok(parseDocument("quorate-trace", JSON.stringify(trace)).ok);
   assert.ok(replay(trace).ok);
   assert.ok(trace.history !== undefined);

@@ -11,7 +11,7 @@ import { compactLog } from "../../../model/raft/membership.ts";
 import { createSnapshotStatusMessage, stepNode } from "../../../model/raft/step.ts";
 import { formatRaftEvent, parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
 import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
-import { getVariant } from "./helpers.ts";
+import { getVariantByName } from "./helpers.ts";
 
 const ids = ["a1", "b2", "c3", "d4", "e5"];
 const electionTick = 5;
@@ -116,7 +116,7 @@ export function createSeededRandom(seed: number): () => number {
 
 /** Creates a cluster in which the first three members vote. Any others have yet to join. */
 function createCluster(variant: string, size: 3 | 5): Cluster {
-  const { rules: version } = getVariant(variant);
+  const { rules: version } = getVariantByName(variant);
   const processIndexes = Array.from({ length: size }, (_, processIndex) => processIndex);
   const members = processIndexes.map((processIndex) => asNodeId(processIndex + 1));
   const rules: RaftRules = {

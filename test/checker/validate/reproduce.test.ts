@@ -9,11 +9,11 @@ import { fileURLToPath } from "node:url";
 
 import { splitIntoEpisodes } from "../../../checker/validate/episodes.ts";
 import { reproduceEpisode } from "../../../checker/validate/reproduce.ts";
-import type { Reproduction } from "../../../checker/validate/reproduce.ts";
+import type { EpisodeReproduction } from "../../../checker/validate/reproduce.ts";
 import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
 import { quorate } from "../commands/in-process.ts";
-import { loadHistory, getVariant } from "./helpers.ts";
-import { assertMatchesLogs } from "./matching.ts";
+import { loadHistory, getVariantByName } from "./helpers.ts";
+import { assertTraceMatchesLogs } from "./matching.ts";
 
 const recording = (name: string): string =>
   fileURLToPath(new URL(`rejoins/${name}.tar.gz`, import.meta.url));
@@ -21,15 +21,15 @@ const recording = (name: string): string =>
 function reproduce(
   history: History,
   { episode = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
-): Reproduction {
+): EpisodeReproduction {
   const limits = { maxStates, isTimeUp: () => false };
   const result = reproduceEpisode(
     splitIntoEpisodes(history)[episode]!,
-    getVariant(variant),
+    getVariantByName(variant),
     { tickMs, electionTick },
     limits,
   );
-  assertMatchesLogs(result.trace, history);
+  assertTraceMatchesLogs(result.trace, history);
   return result;
 }
 

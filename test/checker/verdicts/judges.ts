@@ -23,7 +23,7 @@ import {
 } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import type { LinksTable, VariantFile } from "../../../traces/schema/documents.ts";
+import type { BrokenLinksReport, VariantFile } from "../../../traces/schema/documents.ts";
 import type { RandomModelConfig } from "../../support/random-config.ts";
 import { tryResolveModel, withSearchOverrides } from "../../support/random-config.ts";
 import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
@@ -100,7 +100,7 @@ async function answersTo(
       const found = verifyTrace(trace, findInvariant(trace.property));
       assert.ok(
         found.ok,
-        found.ok ? "" : `${trace.property}: its trace does not replay: ${found.why}`,
+        found.ok ? "" : `${trace.property}: its trace does not replay: ${found.error}`,
       );
       return "";
     },
@@ -175,7 +175,7 @@ export async function linksJudge({
   const { code, out } = await quorate("links", file, ...options);
   rmSync(folder, { recursive: true });
   if (code === 2) return 0;
-  const row = (JSON.parse(out) as LinksTable).rows[0] ?? assert.fail("no row");
+  const row = (JSON.parse(out) as BrokenLinksReport).rows[0] ?? assert.fail("no row");
   const searchConfig = withProgressReductions(
     overrideSearchConfig(defaultSearchConfig, { delay: "sync" }),
   );
@@ -204,7 +204,7 @@ export async function linksJudge({
   const isLasting = !verdicts.includes("violated");
   if (isLasting && verdicts.includes("unknown")) return 0;
   assert.equal(
-    row.outcome !== "never",
+    row.outcome !== "neverStable",
     isLasting,
     `links: ${row.outcome}; check: StableLeaderReachable is ${isLasting}`,
   );

@@ -38,7 +38,7 @@ async function answers(asked: ModelConfig, ...properties: readonly string[]): Pr
   const { results, traces } = await check(asked, { properties, maxStates: 10_000 });
   for (const trace of Object.values(traces)) {
     const found = verifyTrace(trace, findInvariant(trace.property));
-    assert.ok(found.ok, found.ok ? "" : found.why);
+    assert.ok(found.ok, found.ok ? "" : found.error);
   }
   return Object.fromEntries(results.map((one) => [one.property, one.worst ?? one.verdict]));
 }
@@ -228,6 +228,9 @@ test("rejects a lasso whose cycle has only heartbeats", () => {
     "EventuallyFollowed",
   ]) {
     const found = verifyTrace(forged(property, "there is no bound"), null);
-    assert.ok(!found.ok && found.why.includes(`nothing in its cycle breaks ${property}`), property);
+    assert.ok(
+      !found.ok && found.error.includes(`nothing in its cycle breaks ${property}`),
+      property,
+    );
   }
 });

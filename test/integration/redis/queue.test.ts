@@ -23,7 +23,7 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
   const redis = await startRedisServer(folder, ["--requirepass", "sesame"]);
   context.after(redis.kill);
   const plan = join(folder, "plan.json");
-  const matrix = { variant: ["etcd-3.4"], electionTick: ["3..4"], ask: ["odds"] };
+  const matrix = { variant: ["etcd-3.4"], electionTick: ["3..4"], analysis: ["odds"] };
   writeFileSync(
     plan,
     JSON.stringify({ format: "quorate-sweep-plan", version: 2, name: "tiny", matrix }),
@@ -71,7 +71,12 @@ test("does not reuse a timed-out result in the next sweep", async (context) => {
   const redis = await startRedisServer(folder, []);
   context.after(redis.kill);
   const plan = join(folder, "plan.json");
-  const matrix = { variant: ["etcd-3.4"], members: [5], delay: [1], ask: ["ElectionRounds:50"] };
+  const matrix = {
+    variant: ["etcd-3.4"],
+    members: [5],
+    delay: [1],
+    analysis: ["ElectionRounds:50"],
+  };
   writeFileSync(
     plan,
     JSON.stringify({

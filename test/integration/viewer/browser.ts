@@ -33,7 +33,7 @@ export async function closeBrowser(): Promise<void> {
   await (await running)?.close();
 }
 
-export interface OpenedPage {
+export interface MonitoredBrowserPage {
   readonly page: Page;
   /** Console errors and warnings, and uncaught exceptions. */
   readonly errors: readonly string[];
@@ -41,7 +41,7 @@ export interface OpenedPage {
   readonly requests: readonly string[];
 }
 
-export interface PageOptions {
+export interface BrowserPageOptions {
   readonly width?: number;
   readonly height?: number;
   readonly scheme?: "light" | "dark";
@@ -49,7 +49,10 @@ export interface PageOptions {
 }
 
 /** Writes HTML to a temporary file, opens it, and waits until its script has started. */
-export async function openPage(html: string, options: PageOptions = {}): Promise<OpenedPage> {
+export async function openHtmlInBrowser(
+  html: string,
+  options: BrowserPageOptions = {},
+): Promise<MonitoredBrowserPage> {
   const { width = 1280, height = 800, scheme = "light", hash = "" } = options;
   const file = join(mkdtempSync(join(tmpdir(), "quorate-page-")), "page.html");
   writeFileSync(file, html);

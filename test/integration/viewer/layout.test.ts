@@ -9,7 +9,7 @@ import type { Page } from "playwright-core";
 import { check } from "../../../checker/api.ts";
 import type { ScenarioFile } from "../../../checker/api.ts";
 import { renderTracePage } from "../../../traces/viewer/page.tsx";
-import { closeBrowser, openPage } from "./browser.ts";
+import { closeBrowser, openHtmlInBrowser } from "./browser.ts";
 import { generateIncidentReport } from "../../traces/viewer/report.ts";
 
 const report = once(async () => generateIncidentReport());
@@ -17,7 +17,7 @@ const report = once(async () => generateIncidentReport());
 async function openReport(name: string, width: number): Promise<Page> {
   const html = (await report())[name];
   assert.ok(html !== undefined, `the report has no ${name}`);
-  const { page, errors } = await openPage(html, { width });
+  const { page, errors } = await openHtmlInBrowser(html, { width });
   assert.deepEqual(errors, []);
   return page;
 }
@@ -159,7 +159,7 @@ describe("HTML report layout", () => {
     );
     const trace = traces["StableLeaderReachable"];
     assert.ok(trace !== undefined);
-    const { page } = await openPage(await renderTracePage(trace));
+    const { page } = await openHtmlInBrowser(await renderTracePage(trace));
     assert.match(await page.innerText(".topology p"), /mn-0 ↔ mn-1, mn-0 ↔ sn-2, mn-1 → sn-2/);
     assert.equal(await page.locator(".drawing .cycle").count(), 2);
     assert.ok((await page.locator('.drawing [data-icon="preCampaign"]').count()) > 0);

@@ -11,13 +11,13 @@ import type { Page } from "playwright-core";
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import { buildLogPageData, buildPageHeader } from "../../../traces/viewer/page-data.ts";
 import { renderFileDropPage } from "../../../traces/viewer/page.tsx";
-import { lassoTrace } from "../../traces/toy-traces.ts";
-import { closeBrowser, openPage, waitForText } from "./browser.ts";
+import { toyLassoTrace } from "../../traces/toy-traces.ts";
+import { closeBrowser, openHtmlInBrowser, waitForText } from "./browser.ts";
 import { loadIncidentHistory, incidentLogPath } from "../../traces/viewer/incident.ts";
 
 const text = readFileSync(incidentLogPath, "utf8");
 const html = once(() => renderFileDropPage({ name: "incident.txt", text }));
-const getSharedPage = once(async () => openPage(await html()));
+const getSharedPage = once(async () => openHtmlInBrowser(await html()));
 
 interface DroppedFile {
   readonly name: string;
@@ -61,7 +61,7 @@ describe("file drop page", () => {
   test("saves a standalone report that opens at the main finding", async () => {
     const { page } = await getSharedPage();
     const [download] = await Promise.all([page.waitForEvent("download"), page.click("text=Save")]);
-    const saved = await openPage(readFileSync(await download.path(), "utf8"));
+    const saved = await openHtmlInBrowser(readFileSync(await download.path(), "utf8"));
     assert.equal(await saved.page.textContent("h1"), await page.textContent("h1"));
     assert.equal(await saved.page.textContent(".leaders .longest"), "13.0 s");
     await waitForText(saved.page, "[aria-current]", /steps down as leader/);
@@ -84,7 +84,7 @@ describe("file drop page", () => {
 
   test("opens a trace and rejects a truncated one", async () => {
     const { page } = await getSharedPage();
-    const trace = JSON.stringify(lassoTrace);
+    const trace = JSON.stringify(toyLassoTrace);
     await drop(page, encodeFile("toy.trace.json", trace));
     await waitForText(page, "h1", /Counterexample: .* in toy/);
     await drop(page, encodeFile("torn.trace.json", trace.slice(0, trace.length / 2)));

@@ -9,9 +9,18 @@ import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
 
 import { renderTracePage } from "../../../traces/viewer/page.tsx";
-import { waitForStep, closeBrowser, openPage, waitForText, readSelectedStep } from "./browser.ts";
-import type { PageOptions, OpenedPage } from "./browser.ts";
-import { injectMarkup, scriptInjectionPayload } from "../../traces/viewer/inject-markup.ts";
+import {
+  waitForStep,
+  closeBrowser,
+  openHtmlInBrowser,
+  waitForText,
+  readSelectedStep,
+} from "./browser.ts";
+import type { BrowserPageOptions, MonitoredBrowserPage } from "./browser.ts";
+import {
+  injectMarkupIntoTrace,
+  scriptInjectionPayload,
+} from "../../traces/viewer/inject-markup.ts";
 import { renderIncidentLogPage } from "../../traces/viewer/incident.ts";
 import { findCounterexample, repeatTraceSteps } from "../../traces/viewer/traces.ts";
 
@@ -33,10 +42,10 @@ async function findStepDownNumber(): Promise<number> {
  */
 async function withPage(
   html: string,
-  options: PageOptions,
-  act: (opened: OpenedPage) => Promise<void>,
+  options: BrowserPageOptions,
+  act: (opened: MonitoredBrowserPage) => Promise<void>,
 ): Promise<void> {
-  const opened = await openPage(html, options);
+  const opened = await openHtmlInBrowser(html, options);
   await act(opened);
   assert.deepEqual(opened.errors, []);
   assert.deepEqual(
@@ -179,7 +188,7 @@ describe("interactive HTML report", () => {
   });
 
   test("does not interpret text from a trace as markup or script", async () => {
-    const html = await renderTracePage(injectMarkup(await deposed));
+    const html = await renderTracePage(injectMarkupIntoTrace(await deposed));
     assert.ok(!html.includes("<img") && !html.includes(scriptInjectionPayload));
     await withPage(html, { hash: "#step=5" }, async ({ page }) => {
       assert.equal(await page.evaluate("window.wasRun"), undefined);
@@ -193,7 +202,7 @@ describe("interactive HTML report", () => {
 
   test("blocks injected scripts and network requests", async () => {
     const html = (await tracePage).replace("</body>", "<script>window.wasRun = 1</script></body>");
-    const opened = await openPage(html);
+    const opened = await openHtmlInBrowser(html);
     assert.equal(await opened.page.evaluate("window.wasRun"), undefined);
     assert.ok(opened.errors.some((error) => error.includes("Content Security Policy")));
     const fetchScript = `fetch("https://example.org/").then(() => "asked", () => "refused")`;

@@ -7,19 +7,22 @@ import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import { analyzeHistory } from "../../../traces/logs/history/analysis.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import { buildLoggedRun } from "../../../traces/timeline/from-logs.ts";
-import type { TimelineEventKind, Timeline } from "../../../traces/timeline/timeline.ts";
+import { reconstructExecutionFromLogs } from "../../../traces/timeline/from-logs.ts";
+import type { TimelineEventKind, ExecutionTimeline } from "../../../traces/timeline/timeline.ts";
 import { buildLogTimeline } from "../../../traces/timeline/build.ts";
 import { createTimeScale, formatStepTime } from "../../../traces/viewer/time-scale.ts";
 import { loadIncidentHistory } from "./incident.ts";
 
-function toTimeline(history: History): Timeline {
+function toTimeline(history: History): ExecutionTimeline {
   const analysis = analyzeHistory(history);
-  return buildLogTimeline(buildLoggedRun(analysis, analysis.order.all));
+  return buildLogTimeline(reconstructExecutionFromLogs(analysis, analysis.order.all));
 }
 
 /** Returns the first step whose description matches. */
-function findStep(timeline: Timeline, pattern: RegExp): Timeline["steps"][number] {
+function findStep(
+  timeline: ExecutionTimeline,
+  pattern: RegExp,
+): ExecutionTimeline["steps"][number] {
   const found = timeline.steps.find((step) => pattern.test(step.description));
   assert.ok(found, `${pattern}`);
   return found;

@@ -11,7 +11,7 @@ const lines = [
   `" onmouseover="window.wasRun = 1`,
 ];
 
-export const injectMarkup = (trace: Trace): Trace => ({
+export const injectMarkupIntoTrace = (trace: Trace): Trace => ({
   ...trace,
   reason: `${lines[0]} ${lines[1]}`,
   property: `<b onclick="window.wasRun = 1">${trace.property}</b>`,

@@ -5,8 +5,8 @@ import test from "node:test";
 
 import { listNextSteps } from "../../../checker/browser/live.ts";
 import { createClusterForTrace, createStateMachine } from "../../../checker/check/concretize.ts";
-import { replaySteps } from "../../../traces/trace/replay.ts";
-import { extendTraceWithLiveSteps } from "../../../traces/viewer/live-panel.tsx";
+import { replayTraceSteps } from "../../../traces/trace/replay.ts";
+import { buildBranchedTrace } from "../../../traces/viewer/exploration-panel.tsx";
 import { findCounterexample } from "./traces.ts";
 
 const deposed = findCounterexample("etcd-3.1.4", "StepDowns:1");
@@ -27,8 +27,8 @@ test("a branch off a trace can be replayed", async () => {
   const request = { trace, after: 5, mayFail: false, chosen: [0, 0, 0] };
   const response = listNextSteps(request);
   assert.equal(response.taken.length, 3);
-  const branch = extendTraceWithLiveSteps(trace, { ...response, request });
-  assert.ok(replaySteps(branch, createStateMachine(createClusterForTrace(branch))).ok);
+  const branch = buildBranchedTrace(trace, { ...response, request });
+  assert.ok(replayTraceSteps(branch, createStateMachine(createClusterForTrace(branch))).ok);
 });
 
 test("offers faults and client writes only when they are enabled", async () => {

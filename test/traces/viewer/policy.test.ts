@@ -4,13 +4,13 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { renderTracePage } from "../../../traces/viewer/page.tsx";
-import { lassoTrace } from "../toy-traces.ts";
+import { toyLassoTrace } from "../toy-traces.ts";
 
 /** Matches the source expressions that cannot refer to a remote location. */
 const local = /^(?:'none'|'unsafe-inline'|'sha256-[A-Za-z0-9+/]{43}='|blob:|data:)$/;
 
 test("the security policy forbids remote resources and precedes every element that it governs", async () => {
-  const html = await renderTracePage(lassoTrace);
+  const html = await renderTracePage(toyLassoTrace);
   const policy = /<meta http-equiv="Content-Security-Policy" content="([^"]+)">/.exec(html);
   assert.ok(policy);
   const before = html.slice(0, policy.index);

@@ -6,11 +6,11 @@ import test from "node:test";
 import * as culori from "culori";
 
 import { buildTraceTimeline } from "../../../traces/timeline/build.ts";
-import { buildMemberLanes } from "../../../traces/viewer/sequence-diagram.tsx";
+import { buildSequenceDiagramLanes } from "../../../traces/viewer/sequence-diagram.tsx";
 import { escapeInvisibleCharacters } from "../../../traces/viewer/page-data.ts";
-import { searchSteps } from "../../../traces/viewer/run-view.tsx";
+import { findStepsContainingText } from "../../../traces/viewer/execution-viewer.tsx";
 import { followerBandOpacityPercent, termColours } from "../../../traces/viewer/icons.tsx";
-import { buildTimelineRows } from "../../../traces/viewer/timeline.tsx";
+import { buildStepListRows } from "../../../traces/viewer/step-list.tsx";
 import { findCounterexample, repeatTraceSteps } from "./traces.ts";
 
 /** Returns the smallest CIE76 distance under normal vision and the three kinds of colour blindness. */
@@ -73,7 +73,7 @@ test("in etcd 3.1.4 the deposed leader treats the rejoined member as a false lea
       ["falseLead", "sn-2"],
     ],
   );
-  const lane = buildMemberLanes(timeline).find(({ name }) => name === "sn-2");
+  const lane = buildSequenceDiagramLanes(timeline).find(({ name }) => name === "sn-2");
   const lead = lane?.leads.find(({ from }) => from === index)?.value;
   assert.deepEqual(lead, { lead: "mn-1", isFalse: true, hasLease: true });
   assert.equal(lane?.leads[0]?.value.isFalse, false);
@@ -81,7 +81,7 @@ test("in etcd 3.1.4 the deposed leader treats the rejoined member as a false lea
 
 test("the bands of a lane are contiguous and match the member's states", async () => {
   const timeline = buildTraceTimeline(await deposed);
-  for (const { name, bands } of buildMemberLanes(timeline)) {
+  for (const { name, bands } of buildSequenceDiagramLanes(timeline)) {
     assert.equal(bands[0]?.from, -1);
     assert.equal(bands.at(-1)?.to, timeline.steps.length);
     for (const [i, { from, value }] of bands.entries()) {
@@ -107,8 +107,8 @@ test("every step belongs to exactly one row", async () => {
     buildTraceTimeline(await lasso),
   ]) {
     const count = timeline.steps.length;
-    assert.equal(buildTimelineRows(timeline, true).length, count);
-    const rows = buildTimelineRows(timeline, false);
+    assert.equal(buildStepListRows(timeline, true).length, count);
+    const rows = buildStepListRows(timeline, false);
     const covered = rows.flatMap(({ firstStep, lastStep }) =>
       Array.from({ length: lastStep - firstStep + 1 }, (_, i) => firstStep + i),
     );
@@ -122,7 +122,7 @@ test("every step belongs to exactly one row", async () => {
 
 test("searches log lines case-insensitively", async () => {
   const timeline = buildTraceTimeline(await deposed);
-  const found = searchSteps(timeline, "LEASE IS NOT EXPIRED");
+  const found = findStepsContainingText(timeline, "LEASE IS NOT EXPIRED");
   assert.ok(found.length > 0);
   for (const index of found) {
     assert.match(JSON.stringify(timeline.steps[index]?.lines), /lease is not expired/);

@@ -2,7 +2,7 @@
 
 import { check } from "../../../checker/api.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
-import { toWalkTrace } from "../../../traces/viewer/live-panel.tsx";
+import { toTraceWithoutVerdict } from "../../../traces/viewer/exploration-panel.tsx";
 
 /** Finds a violation of a property from the post-reboot state, on a synchronous network. */
 export async function findCounterexample(variant: string, property: string): Promise<Trace> {
@@ -21,5 +21,5 @@ export function repeatTraceSteps(trace: Trace, count: number): Trace {
     if (step === undefined) throw new Error("a trace without steps cannot be made longer");
     return step;
   });
-  return { ...toWalkTrace(trace), steps };
+  return { ...toTraceWithoutVerdict(trace), steps };
 }

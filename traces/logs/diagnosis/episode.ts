@@ -1,8 +1,8 @@
 /** Details each outage, and each time that a single member lacked a leader, event by event. */
 
 import type { ExplainedEpisode } from "../../schema/explanation.ts";
-import { buildLoggedRun } from "../../timeline/from-logs.ts";
-import { summarizeEvents } from "../../timeline/narrate.ts";
+import { reconstructExecutionFromLogs } from "../../timeline/from-logs.ts";
+import { summarizeEvents } from "../../timeline/summarize.ts";
 import { formatDuration, pluralize } from "../../util/format.ts";
 import { findEventAt } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
@@ -202,7 +202,7 @@ export function explainEpisode(
       timeToStableMs === null
         ? null
         : estimateUncertaintyMs(first, tenure?.first ?? first, analysis) + (first.timeMs - startMs),
-    timeline: buildLoggedRun(analysis, lines).steps.flatMap(
+    timeline: reconstructExecutionFromLogs(analysis, lines).steps.flatMap(
       ({ member: name, atMs, events, lines: [line] }) => {
         if (events.length === 0 || line === undefined) return [];
         return [

@@ -1,12 +1,12 @@
 /** Interprets Raft log lines as state changes and election events. */
 
-import type { MemberFields } from "../../schema/model-schema.ts";
+import type { TraceMemberState } from "../../schema/model-schema.ts";
 import { isCandidateLogStale } from "../etcd/raft-lines.ts";
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import { isLeaderMessageType } from "./message-edges.ts";
 
 /** A member's state, as far as it is known. */
-export type PartialMemberState = Partial<MemberFields>;
+export type PartialMemberState = Partial<TraceMemberState>;
 
 /** An event of an election. Members are ids until they are replaced with names. */
 export type ElectionEvent = { readonly member: string } &

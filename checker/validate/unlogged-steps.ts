@@ -14,9 +14,9 @@ import type {
 } from "../../model/raft/node.ts";
 import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
-import { withPendingConfChange, withMembership } from "./lines.ts";
+import { withPendingConfChange, withMembership } from "./expected-lines.ts";
 import { nonLeaderRoles } from "./candidate-steps.ts";
-import type { Precondition, LogPosition } from "./candidate-steps.ts";
+import type { StepPrecondition, RaftLogPosition } from "./candidate-steps.ts";
 
 /**
  * How much of a member's state is known: only what the lines have revealed since the log began,
@@ -66,9 +66,9 @@ export const createUnknownMemberState = (
  *
  * @returns The new state, or the reason why no such state is reachable.
  */
-export function satisfyPrecondition(
+export function advanceToSatisfyPrecondition(
   state: InferredMemberState,
-  precondition: Precondition,
+  precondition: StepPrecondition,
   isRestart: boolean,
   rules: RaftRules,
 ): InferredMemberState | string {
@@ -102,7 +102,7 @@ export function satisfyPrecondition(
 
 function inferTerm(
   { node, knowledge }: InferredMemberState,
-  { term, termBelow }: Precondition,
+  { term, termBelow }: StepPrecondition,
 ): number | string {
   const isFirst = knowledge === "sinceLogStart" && node.term === 0;
   if (termBelow !== undefined) {
@@ -143,7 +143,7 @@ function advanceToTerm(
  */
 function inferLog(
   node: NodeState,
-  { end, commit }: Precondition,
+  { end, commit }: StepPrecondition,
   isRestart: boolean,
 ): Pick<NodeState, "log" | "commit"> | string {
   const currentEnd = logEndOf(node);
@@ -164,7 +164,7 @@ function inferLog(
   return { log: createLogEndingAt(end, commit ?? end.index), commit: knownCommit as LogIndex };
 }
 
-const logEndOf = ({ log }: NodeState): LogPosition => {
+const logEndOf = ({ log }: NodeState): RaftLogPosition => {
   const { term, last } = log.runs.at(-1) ?? log.base;
   return { term, index: last };
 };
@@ -172,7 +172,7 @@ const logEndOf = ({ log }: NodeState): LogPosition => {
 /**
  * Creates a Raft log with the given last entry. No validated line depends on the earlier entries.
  */
-function createLogEndingAt({ term, index }: LogPosition, commit: number): NodeState["log"] {
+function createLogEndingAt({ term, index }: RaftLogPosition, commit: number): NodeState["log"] {
   const baseIndex = Math.min(index, commit) as LogIndex;
   const run = { term: term as Term, last: index as LogIndex };
   return { base: { term: term as Term, last: baseIndex }, runs: baseIndex < index ? [run] : [] };
@@ -183,7 +183,7 @@ type InferredLoggedFields = { readonly node: NodeState; readonly changed: boolea
 /** Infers the role, vote, leader and received votes, all of whose changes are logged. */
 function inferLoggedFields(
   { node, knowledge }: InferredMemberState,
-  precondition: Precondition,
+  precondition: StepPrecondition,
   rules: RaftRules,
 ): InferredLoggedFields | string {
   const role = inferRole(node, knowledge, precondition);
@@ -216,7 +216,7 @@ const nextRolesInTerm: Readonly<Record<Role, readonly Role[]>> = {
 function inferRole(
   { role, vote, id }: NodeState,
   knowledge: StateKnowledge,
-  precondition: Precondition,
+  precondition: StepPrecondition,
 ): Role | null {
   // Only a leader records itself as the leader.
   let byLead: readonly Role[] = [role];
@@ -233,7 +233,7 @@ function inferRole(
 function inferLeader(
   node: NodeState,
   isLeaderCertain: boolean,
-  { lead, hasLead }: Precondition,
+  { lead, hasLead }: StepPrecondition,
 ): NodeId | null {
   const { id, role, vote } = node;
   if (role === "leader") return lead === undefined || lead === id ? id : null;
@@ -250,7 +250,7 @@ function inferLeader(
 /** Returns a candidate's own vote and as many other responses as the precondition counts. */
 function inferVotes(
   { id, role, votes, log }: NodeState,
-  { voteCounts: loggedCounts, responder, needsOneMoreVote }: Precondition,
+  { voteCounts: loggedCounts, responder, needsOneMoreVote }: StepPrecondition,
   { members }: RaftRules,
 ): readonly ReceivedVote[] {
   if (role !== "candidate" && role !== "preCandidate") return votes;
@@ -277,7 +277,7 @@ function inferVotes(
 /** Sets the timers and a leader's replication progress, whose changes are never logged. */
 function withTimers(
   node: NodeState,
-  precondition: Precondition,
+  precondition: StepPrecondition,
   { electionTick, members }: RaftRules,
 ): NodeState {
   const { voters, learners } = node.log.base.membership ?? { voters: members, learners: [] };

@@ -2,24 +2,28 @@
 
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
-import type { TimelineEventKind, LogLineLocation, Timeline } from "../timeline/timeline.ts";
-import { isNotableStep, narrate } from "../timeline/narrate.ts";
+import type {
+  TimelineEventKind,
+  LogLineLocation,
+  ExecutionTimeline,
+} from "../timeline/timeline.ts";
+import { hasEventsOrLogLines, summarizeTimeline } from "../timeline/summarize.ts";
 import { formatDuration } from "../util/format.ts";
-import type { NarratedPassage } from "../timeline/narrate.ts";
-import { msSincePreviousStep, idleGapThresholdMs, formatStepTime } from "./time-scale.ts";
+import type { StepRangeSummary } from "../timeline/summarize.ts";
+import { msSincePreviousStep, computeIdleGapThresholdMs, formatStepTime } from "./time-scale.ts";
 import {
   SequenceDiagram,
   computeDiagramGeometry,
-  laneX,
-  buildMemberLanes,
-  lanesWidth,
+  computeLaneCentreX,
+  buildSequenceDiagramLanes,
+  computeDiagramWidth,
 } from "./sequence-diagram.tsx";
 import type { DiagramGeometry } from "./sequence-diagram.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
-import { readStepFromUrl, stepUrlHash } from "./shell.tsx";
-import { EventChip, TermChip, iconsForEvents } from "./icons.tsx";
+import { readStepFromUrl, formatStepUrlHash } from "./page-helpers.tsx";
+import { EventBadge, TermBadge, selectIconsForEvents } from "./icons.tsx";
 
-export interface TimelineRow extends NarratedPassage {
+export interface StepListRow extends StepRangeSummary {
   readonly icons: readonly TimelineEventKind[];
   readonly place: LogLineLocation | null;
   /** The length of the idle period before this row of a log, or 0 if there was none. */
@@ -27,21 +31,21 @@ export interface TimelineRow extends NarratedPassage {
 }
 
 /** Builds one row per passage, or one per step if `showsEveryStep` is set. */
-export function buildTimelineRows(
-  timeline: Timeline,
+export function buildStepListRows(
+  timeline: ExecutionTimeline,
   showsEveryStep: boolean,
-): readonly TimelineRow[] {
+): readonly StepListRow[] {
   const passages = showsEveryStep
-    ? timeline.steps.map((step): NarratedPassage => {
+    ? timeline.steps.map((step): StepRangeSummary => {
         const { index, description } = step;
         return {
           firstStep: index,
           lastStep: index,
           description,
-          kind: isNotableStep(step) ? "event" : "quiet",
+          kind: hasEventsOrLogLines(step) ? "event" : "quiet",
         };
       })
-    : narrate(timeline);
+    : summarizeTimeline(timeline);
   return passages.map((passage) => {
     const { firstStep, lastStep } = passage;
     const rowSteps = timeline.steps.slice(firstStep, lastStep + 1);
@@ -49,18 +53,18 @@ export function buildTimelineRows(
     return {
       ...passage,
       // The sentence already names the campaign.
-      icons: iconsForEvents(rowSteps.flatMap(({ events }) => events)).filter(
+      icons: selectIconsForEvents(rowSteps.flatMap(({ events }) => events)).filter(
         (kind) => kind !== "campaign" && kind !== "preCampaign",
       ),
       place: rowSteps[0]?.lines[0]?.place ?? null,
-      pauseMs: ms > idleGapThresholdMs(timeline) ? ms : 0,
+      pauseMs: ms > computeIdleGapThresholdMs(timeline) ? ms : 0,
     };
   });
 }
 
 interface TimelineProps {
-  readonly timeline: Timeline;
-  readonly rows: readonly TimelineRow[];
+  readonly timeline: ExecutionTimeline;
+  readonly rows: readonly StepListRow[];
   readonly isNarrow: boolean;
   readonly selected: number;
   readonly found: readonly number[];
@@ -70,7 +74,7 @@ interface TimelineProps {
 /** The page size of the list. Rendering more rows at once makes navigation slow. */
 const maxRows = 200;
 
-export function TimelineView({
+export function StepListView({
   timeline,
   rows,
   isNarrow,
@@ -78,7 +82,7 @@ export function TimelineView({
   found,
   onSelect,
 }: TimelineProps) {
-  const lanes = useMemo(() => buildMemberLanes(timeline), [timeline]);
+  const lanes = useMemo(() => buildSequenceDiagramLanes(timeline), [timeline]);
   const geometry = computeDiagramGeometry(isNarrow, lanes.length);
   const current = rows.findIndex(({ lastStep }) => selected <= lastStep);
   const start = current - (current % maxRows);
@@ -99,7 +103,7 @@ export function TimelineView({
     <div class="timeline" tabIndex={0} role="region" aria-label="Steps">
       <LaneHeaders timeline={timeline} geometry={geometry} selected={selected} />
       {before === undefined ? null : (
-        <a class="more" href={stepUrlHash(before.firstStep)}>
+        <a class="more" href={formatStepUrlHash(before.firstStep)}>
           Earlier steps
         </a>
       )}
@@ -111,7 +115,7 @@ export function TimelineView({
         <ol
           ref={list}
           class="rows"
-          style={{ marginLeft: `${lanesWidth(geometry, lanes.length)}px` }}
+          style={{ marginLeft: `${computeDiagramWidth(geometry, lanes.length)}px` }}
         >
           {rows.length === 0 && (
             <li class="initial-state">There are no steps. This is the initial state.</li>
@@ -126,7 +130,7 @@ export function TimelineView({
         </ol>
       </div>
       {after === undefined ? null : (
-        <a class="more" href={stepUrlHash(after.firstStep)}>
+        <a class="more" href={formatStepUrlHash(after.firstStep)}>
           Later steps
         </a>
       )}
@@ -150,7 +154,7 @@ const headerHeight = 60;
 /** Measures the vertical position of each step, in pixels. Steps are spread evenly within a row. */
 function useStepPositions(
   list: { readonly current: HTMLOListElement | null },
-  shown: readonly TimelineRow[],
+  shown: readonly StepListRow[],
 ) {
   const [heights, setHeights] = useState<{ ys: readonly number[]; height: number }>({
     ys: [],
@@ -189,7 +193,7 @@ const maxRowHeight = 340;
 const maxQuietHeight = 64;
 
 type ItemProps = Pick<TimelineProps, "selected" | "found" | "onSelect"> & {
-  readonly row: TimelineRow;
+  readonly row: StepListRow;
   /** The time label, if the diagram is too narrow to show it; otherwise "". */
   readonly time: string;
 };
@@ -208,14 +212,14 @@ function RowItem({ row, time, selected, found, onSelect }: ItemProps) {
     >
       {pauseMs === 0 ? null : <p class="pause">{`${formatDuration(pauseMs)} later`}</p>}
       <a
-        href={stepUrlHash(firstStep)}
+        href={formatStepUrlHash(firstStep)}
         onClick={() => onSelect(firstStep)}
         style={{ minHeight: `${minHeight}px` }}
         {...(isCurrent ? { "aria-current": "step" } : {})}
       >
         {time !== "" && kind === "event" && <span class="row-time">{`${time} `}</span>}
         {icons.map((icon) => (
-          <EventChip key={icon} kind={icon} />
+          <EventBadge key={icon} kind={icon} />
         ))}
         <span class="description">{escapeInvisibleCharacters(description)}</span>{" "}
         <SourceLocationLabel place={place} />
@@ -236,7 +240,7 @@ export function SourceLocationLabel({ place }: { readonly place: LogLineLocation
 }
 
 interface LaneHeadersProps {
-  readonly timeline: Timeline;
+  readonly timeline: ExecutionTimeline;
   readonly geometry: DiagramGeometry;
   readonly selected: number;
 }
@@ -249,11 +253,11 @@ function LaneHeaders({ timeline, geometry, selected }: LaneHeadersProps) {
       {timeline.members.map(({ name }, i) => {
         const { role, term, up } = now.get(name) ?? {};
         const star = role === "leader" && up !== false ? "★ " : "";
-        const left = laneX(geometry, i) - geometry.lane / 2;
+        const left = computeLaneCentreX(geometry, i) - geometry.lane / 2;
         return (
           <div key={name} style={{ left: `${left}px`, width: `${geometry.lane}px` }}>
             <b>{escapeInvisibleCharacters(name)}</b>
-            <TermChip term={term}>{up === false ? "down" : `${star}${term ?? "?"}`}</TermChip>
+            <TermBadge term={term}>{up === false ? "down" : `${star}${term ?? "?"}`}</TermBadge>
           </div>
         );
       })}

@@ -6,13 +6,13 @@ import { err } from "../util/result.ts";
 import type { Result } from "../util/result.ts";
 import { readHistoryFromStreams } from "../logs/ingest/read-logs.ts";
 import { buildTraceTimeline } from "../timeline/build.ts";
-import type { NamedFile, ReaderWorkerMessage } from "./open-view.tsx";
+import type { FileWithRelativePath, FileReaderWorkerMessage } from "./file-drop-view.tsx";
 import { buildLogPageData } from "./page-data.ts";
-import type { RunPageData } from "./page-data.ts";
+import type { ExecutionPageData } from "./page-data.ts";
 
-const send = (message: ReaderWorkerMessage): void => postMessage(message);
+const send = (message: FileReaderWorkerMessage): void => postMessage(message);
 
-async function read(files: readonly NamedFile[]): Promise<Result<RunPageData>> {
+async function read(files: readonly FileWithRelativePath[]): Promise<Result<ExecutionPageData>> {
   const [first] = files;
   if (first !== undefined && files.length === 1 && (await isTrace(first.file)))
     return parseTrace(first);
@@ -48,7 +48,10 @@ const isTrace = async (file: File): Promise<boolean> =>
 /**
  * Parses a trace. The page has no schema validator, so it accepts any trace that it can display.
  */
-async function parseTrace({ name, file }: NamedFile): Promise<Result<RunPageData>> {
+async function parseTrace({
+  name,
+  file,
+}: FileWithRelativePath): Promise<Result<ExecutionPageData>> {
   try {
     const trace = JSON.parse(await file.text()) as Trace;
     buildTraceTimeline(trace);
@@ -58,7 +61,7 @@ async function parseTrace({ name, file }: NamedFile): Promise<Result<RunPageData
   }
 }
 
-addEventListener("message", ({ data }: MessageEvent<readonly NamedFile[]>) => {
+addEventListener("message", ({ data }: MessageEvent<readonly FileWithRelativePath[]>) => {
   void read(data)
     .catch((error: unknown) => err(`Reading failed: ${String(error)}`))
     .then((result) => send({ kind: "read", read: result }));

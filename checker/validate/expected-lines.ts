@@ -10,7 +10,7 @@ import type {
 } from "../../traces/logs/history/history.ts";
 
 /** A log line that the model must print. */
-export interface ExpectedLine {
+export interface ExpectedLogLine {
   readonly line: RaftLine;
   readonly kind: string;
   /** The parsed fields, in which members are hexadecimal IDs. */
@@ -19,14 +19,14 @@ export interface ExpectedLine {
   readonly beginsProcess: boolean;
 }
 
-export interface ObservedMember {
+export interface MemberSeenInLogs {
   /** The member's number, from 1. Like etcd, validation orders members by ID. */
   readonly node: NodeId;
   readonly name: string;
   /** The hexadecimal ID, or "" if no line mentions this member. */
   readonly id: string;
   /** Null if the member's log was not given, which leaves its behaviour unconstrained. */
-  readonly lines: readonly ExpectedLine[] | null;
+  readonly lines: readonly ExpectedLogLine[] | null;
   /** The number of Raft lines whose kind is not in `validatedLineKinds`. */
   readonly ignored: number;
 }
@@ -64,9 +64,9 @@ export const validatedLineKinds: ReadonlySet<string> = new Set([
 ]);
 
 /** Lists every member that has a log, is mentioned in a log, or is implied by the cluster size. */
-export function listObservedMembers(
+export function listMembersSeenInLogs(
   history: Pick<History, "members" | "absent"> & Partial<Pick<History, "clusterSize">>,
-): readonly ObservedMember[] {
+): readonly MemberSeenInLogs[] {
   // A member without a known ID has no Raft lines.
   const named = [...history.members, ...history.absent].filter(({ id }) =>
     /^[0-9a-f]{1,16}$/.test(id),
@@ -118,7 +118,7 @@ const toExpectedLine = (
   line: RaftLine,
   lineIndex: number,
   all: readonly RaftLine[],
-): ExpectedLine => ({
+): ExpectedLogLine => ({
   line,
   kind: line.parsed.kind,
   fields: line.parsed.fields,
@@ -126,13 +126,19 @@ const toExpectedLine = (
 });
 
 /** Returns a numeric field of a line, or 0 if the line has no such field. */
-export const getNumberField = ({ fields }: Pick<ExpectedLine, "fields">, name: string): number => {
+export const getNumericLogField = (
+  { fields }: Pick<ExpectedLogLine, "fields">,
+  name: string,
+): number => {
   const value = fields[name];
   return typeof value === "number" ? value : 0;
 };
 
 /** Returns a string field of a line, or "" if the line has no such field. */
-export const getStringField = ({ fields }: Pick<ExpectedLine, "fields">, name: string): string => {
+export const getStringLogField = (
+  { fields }: Pick<ExpectedLogLine, "fields">,
+  name: string,
+): string => {
   const value = fields[name];
   return typeof value === "string" ? value : "";
 };
@@ -144,8 +150,8 @@ export const getStringField = ({ fields }: Pick<ExpectedLine, "fields">, name: s
  */
 
 /** Returns the membership in a "switched to configuration" line. */
-export function parseMembership(
-  { fields }: ExpectedLine,
+export function parseMembershipLine(
+  { fields }: ExpectedLogLine,
   nodeOf: (id: string) => NodeId,
 ): Membership {
   const parseNodes = (name: string): readonly NodeId[] =>
@@ -158,9 +164,9 @@ export function parseMembership(
  * requests before its first configuration line, and each compatible configuration in any log. The
  * entry `undefined` means that all members vote.
  */
-export function inferInitialVoters(
-  { node, lines }: ObservedMember,
-  members: readonly ObservedMember[],
+export function listPossibleInitialMemberships(
+  { node, lines }: MemberSeenInLogs,
+  members: readonly MemberSeenInLogs[],
   nodeOf: (id: string) => NodeId,
 ): readonly (Membership | undefined)[] {
   const ownLines = lines ?? [];
@@ -170,7 +176,7 @@ export function inferInitialVoters(
   const requests = before.filter(({ kind }) => kind === "sentVoteRequest");
   const participants = new Set([
     node,
-    ...requests.map((line) => nodeOf(getStringField(line, "to"))),
+    ...requests.map((line) => nodeOf(getStringLogField(line, "to"))),
   ]);
   // At startup, members are added one at a time, so only the last consecutive configuration counts.
   const finalConfigurations = members.flatMap(({ lines: all }) =>
@@ -181,7 +187,7 @@ export function inferInitialVoters(
     ...(participants.size === 1
       ? []
       : [{ voters: [...participants].toSorted((a, b) => a - b), learners: [] }]),
-    ...finalConfigurations.map((line) => parseMembership(line, nodeOf)),
+    ...finalConfigurations.map((line) => parseMembershipLine(line, nodeOf)),
   ].filter(
     ({ voters }) =>
       voters.length < members.length && [...participants].every((id) => voters.includes(id)),
@@ -195,7 +201,7 @@ export function inferInitialVoters(
  * `lineIndex`.
  */
 export function inferVotersFromCampaign(
-  lines: readonly ExpectedLine[],
+  lines: readonly ExpectedLogLine[],
   lineIndex: number,
   self: NodeId,
   nodeOf: (id: string) => NodeId,
@@ -203,8 +209,9 @@ export function inferVotersFromCampaign(
   if (!campaignStartKinds.has(lines[lineIndex]?.kind ?? "")) return null;
   const participants = new Set([self]);
   for (const line of lines.slice(lineIndex + 1)) {
-    const isOwnVote = line.kind === "receivedVote" && nodeOf(getStringField(line, "from")) === self;
-    if (line.kind === "sentVoteRequest") participants.add(nodeOf(getStringField(line, "to")));
+    const isOwnVote =
+      line.kind === "receivedVote" && nodeOf(getStringLogField(line, "from")) === self;
+    if (line.kind === "sentVoteRequest") participants.add(nodeOf(getStringLogField(line, "to")));
     else if (participants.size > 1 || !(isOwnVote || campaignStartKinds.has(line.kind))) break;
   }
   return [...participants].toSorted((a, b) => a - b);
@@ -212,7 +219,7 @@ export function inferVotersFromCampaign(
 
 const campaignStartKinds = new Set(["startingElection", "becamePreCandidate", "becameCandidate"]);
 
-const isConfiguration = (line: ExpectedLine | undefined): boolean =>
+const isConfiguration = (line: ExpectedLogLine | undefined): boolean =>
   line?.kind === "switchedConfiguration";
 
 /** Sets a node's membership and marks all committed entries as applied. */

@@ -71,7 +71,7 @@ export const DefinitionList = ({
 );
 
 /** Decompresses the embedded block with this element ID, or returns null if there is none. */
-export async function readEmbeddedBlock(id: string): Promise<string | null> {
+export async function readTextEmbeddedInPage(id: string): Promise<string | null> {
   const block = document.getElementById(id)?.textContent ?? null;
   if (block === null) return null;
   const bytes = Uint8Array.from(atob(block.trim()), (character) => character.charCodeAt(0));
@@ -83,7 +83,7 @@ export type EmbeddedWorkerName = "engine" | "reader";
 
 /** Starts a web worker from a script that is embedded in the page. */
 export async function startEmbeddedWorker(name: EmbeddedWorkerName): Promise<Worker> {
-  const code = await readEmbeddedBlock(name);
+  const code = await readTextEmbeddedInPage(name);
   if (code === null) throw new Error(`the page has no embedded ${name} script`);
   const url = URL.createObjectURL(new Blob([code], { type: "text/javascript" }));
   const worker = new Worker(url);
@@ -92,8 +92,8 @@ export async function startEmbeddedWorker(name: EmbeddedWorkerName): Promise<Wor
 }
 
 /** Converts a step index to the 1-based number used in text and URLs. */
-export const toStepNumber = (index: number): number => index + 1;
-export const stepUrlHash = (index: number): string => `#step=${toStepNumber(index)}`;
+export const toOneBasedStepNumber = (index: number): number => index + 1;
+export const formatStepUrlHash = (index: number): string => `#step=${toOneBasedStepNumber(index)}`;
 
 /** Returns the index of the step in the URL fragment, or null if there is none. */
 export const readStepFromUrl = (): number | null => {
@@ -116,7 +116,7 @@ export function useStepInUrl(
   const clamp = (index: number): number => Math.max(0, Math.min(count - 1, index));
   const select = (index: number): void => {
     setStep(clamp(index));
-    history.replaceState(null, "", stepUrlHash(clamp(index)));
+    history.replaceState(null, "", formatStepUrlHash(clamp(index)));
   };
   return [clamp(step), select];
 }
@@ -141,7 +141,7 @@ export function useKeyboardShortcuts(actions: Readonly<Record<string, () => void
 }
 
 /** Returns true on phone-sized windows. page.css uses the same breakpoint. */
-export function useIsNarrow(): boolean {
+export function useIsNarrowViewport(): boolean {
   const [isNarrow, setNarrow] = useState(false);
   useEffect(() => {
     const query = matchMedia("(max-width: 760px)");

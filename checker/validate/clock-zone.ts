@@ -3,7 +3,7 @@
  * difference. This is the difference bound matrix of timed automata (Dill, 1989). The bounds are
  * always kept tight, so emptiness and inclusion can be read directly from them.
  */
-export class Zone {
+export class ClockZone {
   private readonly size: number;
   /** Entry `a * size + b` is the maximum of variable `a` minus variable `b`. */
   private readonly bounds: number[];
@@ -14,14 +14,14 @@ export class Zone {
   }
 
   /** Creates a zone of `size` variables that may take any values. */
-  static unconstrained(size: number): Zone {
+  static unconstrained(size: number): ClockZone {
     const bounds = new Array<number>(size * size).fill(Infinity);
     for (let i = 0; i < size; i += 1) bounds[i * size + i] = 0;
-    return new Zone(size, bounds);
+    return new ClockZone(size, bounds);
   }
 
-  clone(): Zone {
-    return new Zone(this.size, this.bounds.slice());
+  clone(): ClockZone {
+    return new ClockZone(this.size, this.bounds.slice());
   }
 
   /** Returns the largest possible value of variable `a` minus variable `b`. */
@@ -55,7 +55,7 @@ export class Zone {
     }
   }
 
-  includes(other: Zone): boolean {
+  includes(other: ClockZone): boolean {
     return this.bounds.every((bound, i) => bound >= other.bounds[i]!);
   }
 

@@ -3,11 +3,16 @@
 import type { Message } from "../../model/raft/message.ts";
 import type { TraceStep } from "../schema/documents.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
-import type { TimelineEvent, TimelineEventKind, Timeline, TimelineStep } from "./timeline.ts";
+import type {
+  TimelineEvent,
+  TimelineEventKind,
+  ExecutionTimeline,
+  TimelineStep,
+} from "./timeline.ts";
 import { formatList, pluralize } from "../util/format.ts";
 
 /** One sentence about an inclusive range of steps. Every step belongs to exactly one passage. */
-export interface NarratedPassage {
+export interface StepRangeSummary {
   /** A quiet passage contains nothing that affects the election. */
   readonly kind: "event" | "quiet";
   readonly firstStep: number;
@@ -16,17 +21,17 @@ export interface NarratedPassage {
 }
 
 /** Splits a timeline into passages. No passage crosses the start of a cycle iteration. */
-export function narrate(timeline: Timeline): readonly NarratedPassage[] {
+export function summarizeTimeline(timeline: ExecutionTimeline): readonly StepRangeSummary[] {
   const { steps, loop } = timeline;
   const iterationStarts = loop === null ? [] : [loop.from, loop.from + loop.length];
   const starts = [...new Set([0, ...iterationStarts])];
   return starts.flatMap((start, i) => {
     const end = starts[i + 1] ?? steps.length;
-    const passages: NarratedPassage[] = [];
+    const passages: StepRangeSummary[] = [];
     const addQuietPassage = (lastStep: number): void => {
       const last = passages.at(-1);
       const firstStep = last === undefined ? start : last.lastStep + 1;
-      const description = summarizeQuietSteps(timeline, firstStep, lastStep);
+      const description = summarizeRoutineSteps(timeline, firstStep, lastStep);
       if (description === "" && last !== undefined)
         passages[passages.length - 1] = { ...last, lastStep };
       else if (firstStep <= lastStep)
@@ -55,7 +60,7 @@ export function narrate(timeline: Timeline): readonly NarratedPassage[] {
 const maxLogEffectDelayMs = 1000;
 
 /** Returns true if the step has a log line or an event. */
-export const isNotableStep = ({ lines, events }: TimelineStep): boolean =>
+export const hasEventsOrLogLines = ({ lines, events }: TimelineStep): boolean =>
   lines.length + events.length > 0;
 
 interface EventGroup {
@@ -67,7 +72,7 @@ interface EventGroup {
 
 function groupEvents(steps: readonly TimelineStep[], pauseMs: number): readonly EventGroup[] {
   const groups: EventGroup[] = [];
-  for (const step of steps.filter(isNotableStep)) {
+  for (const step of steps.filter(hasEventsOrLogLines)) {
     const { index, events } = step;
     const current = groups.at(-1);
     const atMs = step.atMs ?? 0;
@@ -296,7 +301,7 @@ function describeVoteResponse(
 }
 
 /** Describes the action of a trace step, given the state of its member after the step. */
-export function describeAction(
+export function describeTraceAction(
   { action, member, sent }: TraceStep,
   state: PartialMemberState,
   nameOf: (node: number) => string,
@@ -325,12 +330,12 @@ const isFromStaleLeader = (
 ): boolean => (type === "MsgApp" || type === "MsgHeartbeat") && term < (state.term ?? 0);
 
 /** Summarizes routine steps, as in "3 ticks pass; 4 heartbeats arrive.", or returns "". */
-export function summarizeQuietSteps(
-  { steps }: Timeline,
+export function summarizeRoutineSteps(
+  { steps }: ExecutionTimeline,
   firstStep: number,
   lastStep: number,
 ): string {
-  const quiet = steps.slice(firstStep, lastStep + 1).filter((step) => !isNotableStep(step));
+  const quiet = steps.slice(firstStep, lastStep + 1).filter((step) => !hasEventsOrLogLines(step));
   const arrived: string[] = [];
   const others: string[] = [];
   for (const { traceStep, member, after, description } of quiet) {

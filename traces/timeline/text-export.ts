@@ -1,18 +1,18 @@
 /** Exports a trace as a Markdown narrative or as etcd log lines. */
 
 import type { Trace, TraceKind } from "../schema/documents.ts";
-import { narrate, summarizeQuietSteps } from "./narrate.ts";
-import type { NarratedPassage } from "./narrate.ts";
-import { describeModel, buildTraceTimeline, formatTraceTitle } from "./build.ts";
+import { summarizeTimeline, summarizeRoutineSteps } from "./summarize.ts";
+import type { StepRangeSummary } from "./summarize.ts";
+import { describeTraceConfiguration, buildTraceTimeline, formatTraceTitle } from "./build.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
-import type { MemberStatesByName, Timeline } from "./timeline.ts";
+import type { MemberStatesByName, ExecutionTimeline } from "./timeline.ts";
 
-export function exportMarkdown(trace: Trace): string {
+export function formatTraceAsMarkdown(trace: Trace): string {
   const timeline = buildTraceTimeline(trace);
   const { initial, steps, loop } = timeline;
   let number = 0;
   let recorded = initial;
-  const paragraphs = narrate(timeline).flatMap((passage): readonly string[] => {
+  const paragraphs = summarizeTimeline(timeline).flatMap((passage): readonly string[] => {
     const { kind, firstStep, lastStep, description } = passage;
     const heading = headingAt(timeline, firstStep);
     if (kind === "quiet") return [...heading, escapeMarkdown(description)];
@@ -49,12 +49,16 @@ const reasonHeadings: Readonly<Record<TraceKind, string>> = {
 
 function formatSettings(trace: Trace): string {
   const members = trace.members.map(({ name, id }) => `${name} ${id}`).join(", ");
-  return Object.entries({ ...describeModel(trace), members, steps: String(trace.steps.length) })
+  return Object.entries({
+    ...describeTraceConfiguration(trace),
+    members,
+    steps: String(trace.steps.length),
+  })
     .map(([name, value]) => `- ${name}: ${escapeMarkdown(value)}`)
     .join("\n");
 }
 
-function headingAt(timeline: Timeline, index: number): readonly string[] {
+function headingAt(timeline: ExecutionTimeline, index: number): readonly string[] {
   const { from, length } = timeline.loop ?? { from: -1, length: 0 };
   if (index === from + length) return ["### Iteration 2"];
   if (index !== from) return [];
@@ -63,8 +67,8 @@ function headingAt(timeline: Timeline, index: number): readonly string[] {
 }
 
 function formatEvent(
-  timeline: Timeline,
-  { firstStep, lastStep, description }: NarratedPassage,
+  timeline: ExecutionTimeline,
+  { firstStep, lastStep, description }: StepRangeSummary,
   heading: string,
   record: string,
 ): readonly string[] {
@@ -77,7 +81,7 @@ function formatEvent(
       member === name ? lines.map(({ text }) => `  ${text}`) : [],
     ),
   ]);
-  const meanwhile = summarizeQuietSteps(timeline, firstStep, lastStep);
+  const meanwhile = summarizeRoutineSteps(timeline, firstStep, lastStep);
   return [
     `${heading} ${escapeMarkdown(description)}`,
     ...(log.length === 0 ? [] : [codeBlock(log)]),
@@ -89,7 +93,7 @@ function formatEvent(
 /** Formats the time of a step. With free timers, ticks do not measure time, so this returns "". */
 function formatTime(
   { network, scenarioSettings }: Trace,
-  { steps }: Timeline,
+  { steps }: ExecutionTimeline,
   index: number,
 ): string {
   const tick = steps[index]?.tick ?? 0;
@@ -128,7 +132,7 @@ function formatStateChanges(before: MemberStatesByName, after: MemberStatesByNam
 }
 
 /** Describes how terms grow in each iteration of the cycle, or returns null without a cycle. */
-function describeCycle({ loop, steps, initial }: Timeline): string | null {
+function describeCycle({ loop, steps, initial }: ExecutionTimeline): string | null {
   if (loop === null) return null;
   const membersAt = (count: number): MemberStatesByName => steps[count - 1]?.after ?? initial;
   const [begins, ends] = [membersAt(loop.from), membersAt(loop.from + loop.length)];
@@ -140,7 +144,7 @@ function describeCycle({ loop, steps, initial }: Timeline): string | null {
 }
 
 /** Exports a trace as lines such as `tick 12 mn-0: ID became leader at term 152`. */
-export const exportLog = (trace: Trace): string =>
+export const formatTraceAsLogLines = (trace: Trace): string =>
   buildTraceTimeline(trace)
     .steps.flatMap(({ tick, member, lines }) =>
       lines.map(({ text }) => `tick ${tick} ${member}: ${text}\n`),

@@ -3,21 +3,21 @@
 import { useEffect, useState } from "preact/hooks";
 
 import type { Result } from "../util/result.ts";
-import { DefinitionList, PageLayout, ToolbarButton, startEmbeddedWorker } from "./shell.tsx";
+import { DefinitionList, PageLayout, ToolbarButton, startEmbeddedWorker } from "./page-helpers.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
-import type { PageHeader, RunPageData } from "./page-data.ts";
-import { RunView } from "./run-view.tsx";
+import type { PageHeader, ExecutionPageData } from "./page-data.ts";
+import { ExecutionViewer } from "./execution-viewer.tsx";
 import { SaveReportButton } from "./export-buttons.tsx";
 
 /** The data embedded in a page: an execution to show, or the file picker with its example log. */
-export type PageData = RunPageData | OpenData;
+export type EmbeddedPageData = ExecutionPageData | OpenData;
 interface OpenData {
   readonly kind: "open";
   readonly example: { readonly name: string; readonly text: string };
 }
 
-export const PageView = ({ data }: { readonly data: PageData }) =>
-  data.kind === "open" ? <OpenView {...data} /> : <RunView data={data} />;
+export const RootPageComponent = ({ data }: { readonly data: EmbeddedPageData }) =>
+  data.kind === "open" ? <OpenView {...data} /> : <ExecutionViewer data={data} />;
 
 /** The header of the file picker. */
 export const fileDropPageHeader: PageHeader = {
@@ -36,7 +36,7 @@ type LoadState =
   | { readonly kind: "reading"; readonly fraction: number }
   | { readonly kind: "failed"; readonly error: string }
   /** The counter serves as a key, which resets the viewer's state for each set of files. */
-  | { readonly kind: "read"; readonly data: RunPageData; readonly number: number };
+  | { readonly kind: "read"; readonly data: ExecutionPageData; readonly number: number };
 
 function OpenView({ example: { name, text } }: OpenData) {
   const { loadState, open, close } = useFileLoader();
@@ -50,7 +50,7 @@ function OpenView({ example: { name, text } }: OpenData) {
         <ToolbarButton onClick={close}>Open other files</ToolbarButton>
       </>
     );
-    return <RunView key={number} data={data} tools={tools} />;
+    return <ExecutionViewer key={number} data={data} tools={tools} />;
   }
   const openExample = (): void => void open([{ name, file: new File([text], name) }]);
   return (
@@ -79,7 +79,9 @@ let loadCount = 0;
 
 function useFileLoader() {
   const [loadState, setLoadState] = useState<LoadState>({ kind: "waiting" });
-  const open = async (files: readonly NamedFile[] | Promise<readonly NamedFile[]>) => {
+  const open = async (
+    files: readonly FileWithRelativePath[] | Promise<readonly FileWithRelativePath[]>,
+  ) => {
     loadCount += 1;
     const number = loadCount;
     const update = (next: LoadState): void => {
@@ -123,7 +125,7 @@ function LoadStatus({ loadState }: { readonly loadState: LoadState }) {
 interface FileButtonProps {
   readonly label: string;
   readonly isFolder?: boolean;
-  readonly onFiles: (files: readonly NamedFile[]) => Promise<void>;
+  readonly onFiles: (files: readonly FileWithRelativePath[]) => Promise<void>;
 }
 
 function FileButton({ label, isFolder = false, onFiles }: FileButtonProps) {
@@ -159,24 +161,28 @@ function useDrop(onDrop: (dropped: DataTransfer) => void, onOver: (isOver: boole
 }
 
 /** A file with its path relative to the dropped or chosen folder. */
-export interface NamedFile {
+export interface FileWithRelativePath {
   readonly name: string;
   readonly file: File;
 }
 
-const listChosenFiles = (files: FileList): readonly NamedFile[] =>
+const listChosenFiles = (files: FileList): readonly FileWithRelativePath[] =>
   [...files].map((file) => ({ name: file.webkitRelativePath || file.name, file })).toSorted(byName);
 
 /** Lists dropped files recursively. The browser invalidates `items` at the first await. */
-async function listDroppedFiles({ items, files }: DataTransfer): Promise<readonly NamedFile[]> {
+async function listDroppedFiles({
+  items,
+  files,
+}: DataTransfer): Promise<readonly FileWithRelativePath[]> {
   const entries = [...items].flatMap((item) => item.webkitGetAsEntry() ?? []);
   if (entries.length === 0) return listChosenFiles(files);
   return (await Promise.all(entries.map(listFiles))).flat().toSorted(byName);
 }
 
-const byName = (a: NamedFile, b: NamedFile): number => (a.name < b.name ? -1 : 1);
+const byName = (a: FileWithRelativePath, b: FileWithRelativePath): number =>
+  a.name < b.name ? -1 : 1;
 
-async function listFiles(entry: FileSystemEntry): Promise<readonly NamedFile[]> {
+async function listFiles(entry: FileSystemEntry): Promise<readonly FileWithRelativePath[]> {
   if (entry.isFile) {
     const file = await new Promise<File>((resolve, reject) =>
       (entry as FileSystemFileEntry).file(resolve, reject),
@@ -197,20 +203,20 @@ async function listFiles(entry: FileSystemEntry): Promise<readonly NamedFile[]> 
 }
 
 /** Messages from the reader: progress as a fraction from 0 to 1, then the result. */
-export type ReaderWorkerMessage =
+export type FileReaderWorkerMessage =
   | { readonly kind: "progress"; readonly fraction: number }
-  | { readonly kind: "read"; readonly read: Result<RunPageData> };
+  | { readonly kind: "read"; readonly read: Result<ExecutionPageData> };
 
 /** Parses the files in a worker, so that the page stays responsive. */
 async function readFiles(
-  files: readonly NamedFile[],
+  files: readonly FileWithRelativePath[],
   onProgress: (fraction: number) => void,
-): Promise<Result<RunPageData>> {
+): Promise<Result<ExecutionPageData>> {
   const worker = await startEmbeddedWorker("reader");
   try {
-    return await new Promise<Result<RunPageData>>((resolve) => {
+    return await new Promise<Result<ExecutionPageData>>((resolve) => {
       worker.onerror = ({ message }) => resolve({ ok: false, error: `Reading failed: ${message}` });
-      worker.onmessage = ({ data }: MessageEvent<ReaderWorkerMessage>) => {
+      worker.onmessage = ({ data }: MessageEvent<FileReaderWorkerMessage>) => {
         if (data.kind === "progress") onProgress(data.fraction);
         else resolve(data.read);
       };

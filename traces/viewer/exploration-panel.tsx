@@ -5,8 +5,8 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { Trace, TraceStep } from "../schema/documents.ts";
 import { pluralize } from "../util/format.ts";
 import { buildTraceTimeline } from "../timeline/build.ts";
-import type { Timeline } from "../timeline/timeline.ts";
-import { ToolbarButton, toStepNumber, startEmbeddedWorker } from "./shell.tsx";
+import type { ExecutionTimeline } from "../timeline/timeline.ts";
+import { ToolbarButton, toOneBasedStepNumber, startEmbeddedWorker } from "./page-helpers.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 
 /** A request to the model, which runs in a worker (checker/browser/live.ts). */
@@ -31,14 +31,14 @@ export interface NextStepsResponse {
 }
 
 interface LiveProps {
-  readonly live: LiveModel;
+  readonly live: InteractiveExploration;
   readonly trace: Trace;
-  readonly timeline: Timeline;
+  readonly timeline: ExecutionTimeline;
   /** The index of the selected step. */
   readonly selected: number;
 }
 
-export function LivePanel({ live, trace, timeline, selected }: LiveProps) {
+export function InteractiveExplorationPanel({ live, trace, timeline, selected }: LiveProps) {
   const { state, send, end } = live;
   if (trace.rules.module !== undefined) {
     return (
@@ -50,8 +50,8 @@ export function LivePanel({ live, trace, timeline, selected }: LiveProps) {
   const { after, chosen } = request;
   const since = after === 0 ? "the start" : `step ${after} of the trace`;
   const describeStep = (step: TraceStep): string =>
-    buildTraceTimeline({ ...toWalkTrace(trace), steps: [step] }, timeline).steps[0]?.description ??
-    "";
+    buildTraceTimeline({ ...toTraceWithoutVerdict(trace), steps: [step] }, timeline).steps[0]
+      ?.description ?? "";
   return (
     <>
       <h2>Explore</h2>
@@ -121,7 +121,7 @@ function BranchControls({ live, trace, selected }: Omit<LiveProps, "timeline">) 
         <ToolbarButton
           class="tool strong"
           onClick={branchAfter(selected + 1)}
-        >{`Branch after step ${toStepNumber(selected)}`}</ToolbarButton>
+        >{`Branch after step ${toOneBasedStepNumber(selected)}`}</ToolbarButton>
         <ToolbarButton onClick={branchAfter(0)}>Branch from the initial state</ToolbarButton>
       </div>
       <p role="status">{escapeInvisibleCharacters(live.failure)}</p>
@@ -129,7 +129,7 @@ function BranchControls({ live, trace, selected }: Omit<LiveProps, "timeline">) 
   );
 }
 
-export interface LiveModel {
+export interface InteractiveExploration {
   /** The current branch, or null while the original trace is shown. */
   readonly state: (NextStepsResponse & { readonly request: NextStepsRequest }) | null;
   /** The latest error message, or "". */
@@ -140,8 +140,8 @@ export interface LiveModel {
 }
 
 /** Runs the embedded model in a worker, which starts on the first request. */
-export function useLiveModel(): LiveModel {
-  const [state, setState] = useState<LiveModel["state"]>(null);
+export function useInteractiveExploration(): InteractiveExploration {
+  const [state, setState] = useState<InteractiveExploration["state"]>(null);
   const [failure, setFailure] = useState("");
   const engine = useRef<Promise<Worker> | null>(null);
   const end = (): void => {
@@ -169,15 +169,21 @@ export function useLiveModel(): LiveModel {
 }
 
 /** Returns the trace up to the branch, followed by the steps that the user chose. */
-export const extendTraceWithLiveSteps = (
+export const buildBranchedTrace = (
   trace: Trace,
-  { request, taken }: NonNullable<LiveModel["state"]>,
+  { request, taken }: NonNullable<InteractiveExploration["state"]>,
 ): Trace => ({
-  ...toWalkTrace(trace),
+  ...toTraceWithoutVerdict(trace),
   steps: [...trace.steps.slice(0, request.after), ...taken],
 });
 
 /** Turns a trace into a plain walk, dropping the fields that refer to its original steps. */
-export function toWalkTrace({ loop, loopIterations, violatedAt, history, ...trace }: Trace): Trace {
+export function toTraceWithoutVerdict({
+  loop,
+  loopIterations,
+  violatedAt,
+  history,
+  ...trace
+}: Trace): Trace {
   return { ...trace, kind: "walk" };
 }

@@ -5,40 +5,44 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 
 import type { Explanation } from "../schema/explanation.ts";
 import { buildLogTimeline, buildTraceTimeline } from "../timeline/build.ts";
-import type { Timeline } from "../timeline/timeline.ts";
+import type { ExecutionTimeline } from "../timeline/timeline.ts";
 import {
   PageLayout,
   ToolbarButton,
   readStepFromUrl,
-  useIsNarrow,
+  useIsNarrowViewport,
   useKeyboardShortcuts,
   useStepInUrl,
-} from "./shell.tsx";
+} from "./page-helpers.tsx";
 import { OverviewChart } from "./chart.tsx";
 import { ExplanationPanel } from "./explanation-panel.tsx";
 import { CopyMarkdownButton } from "./export-buttons.tsx";
-import { LivePanel, extendTraceWithLiveSteps, useLiveModel } from "./live-panel.tsx";
+import {
+  InteractiveExplorationPanel,
+  buildBranchedTrace,
+  useInteractiveExploration,
+} from "./exploration-panel.tsx";
 import { buildPageHeader, findStepForLogLine } from "./page-data.ts";
-import type { RunPageData } from "./page-data.ts";
-import { StepPanel, TracePanel } from "./step-panel.tsx";
-import { TimelineView, buildTimelineRows } from "./timeline.tsx";
+import type { ExecutionPageData } from "./page-data.ts";
+import { StepDetailsPanel, TraceSummaryPanel } from "./step-panel.tsx";
+import { StepListView, buildStepListRows } from "./step-list.tsx";
 
 interface ViewProps {
-  readonly data: RunPageData;
+  readonly data: ExecutionPageData;
   /** Buttons beside the title. */
   readonly tools?: ComponentChildren;
 }
 
-export function RunView({ data, tools }: ViewProps) {
-  const live = useLiveModel();
+export function ExecutionViewer({ data, tools }: ViewProps) {
+  const live = useInteractiveExploration();
   const taken = live.state?.taken;
   const timeline = useMemo(() => {
     if (data.kind === "logs") return buildLogTimeline(data.run);
     return buildTraceTimeline(
-      live.state === null ? data.trace : extendTraceWithLiveSteps(data.trace, live.state),
+      live.state === null ? data.trace : buildBranchedTrace(data.trace, live.state),
     );
   }, [data, taken]);
-  const isNarrow = useIsNarrow();
+  const isNarrow = useIsNarrowViewport();
   const explanation = data.kind === "logs" ? data.explanation : null;
   const navigation = useNavigation(timeline, explanation?.finding ?? null);
   const { rows, row, selected, found, tab, select, showStep } = navigation;
@@ -47,12 +51,23 @@ export function RunView({ data, tools }: ViewProps) {
   }, [taken]);
   const panel = () => {
     if (tab === "Step")
-      return <StepPanel timeline={timeline} firstStep={row.firstStep} lastStep={row.lastStep} />;
+      return (
+        <StepDetailsPanel timeline={timeline} firstStep={row.firstStep} lastStep={row.lastStep} />
+      );
     if (data.kind === "logs")
       return <ExplanationPanel explanation={data.explanation} timeline={timeline} />;
     if (tab === "Summary")
-      return <TracePanel jsonPath={data.frame?.jsonPath} trace={data.trace} timeline={timeline} />;
-    return <LivePanel live={live} trace={data.trace} timeline={timeline} selected={selected} />;
+      return (
+        <TraceSummaryPanel jsonPath={data.frame?.jsonPath} trace={data.trace} timeline={timeline} />
+      );
+    return (
+      <InteractiveExplorationPanel
+        live={live}
+        trace={data.trace}
+        timeline={timeline}
+        selected={selected}
+      />
+    );
   };
   return (
     <PageLayout
@@ -70,7 +85,7 @@ export function RunView({ data, tools }: ViewProps) {
         <div class="split">
           <section class="steps">
             <Toolbar navigation={navigation} />
-            <TimelineView {...{ timeline, rows, isNarrow, selected, found }} onSelect={showStep} />
+            <StepListView {...{ timeline, rows, isNarrow, selected, found }} onSelect={showStep} />
           </section>
           <Tabs
             navigation={navigation}
@@ -88,7 +103,7 @@ type Tab = "Summary" | "Step" | "Explore";
 type Navigation = ReturnType<typeof useNavigation>;
 
 /** Holds the selected step, the active tab and the search. Logs open at their main finding. */
-function useNavigation(timeline: Timeline, finding: Explanation["finding"]) {
+function useNavigation(timeline: ExecutionTimeline, finding: Explanation["finding"]) {
   const last = timeline.steps.length - 1;
   const first = useMemo(
     () => (finding === null ? 0 : findStepForLogLine(timeline, finding.file, finding.line)),
@@ -99,10 +114,10 @@ function useNavigation(timeline: Timeline, finding: Explanation["finding"]) {
   const [showsEveryStep, setShowsEveryStep] = useState(false);
   const [query, setQuery] = useState("");
   const rows = useMemo(
-    () => buildTimelineRows(timeline, showsEveryStep),
+    () => buildStepListRows(timeline, showsEveryStep),
     [timeline, showsEveryStep],
   );
-  const found = useMemo(() => searchSteps(timeline, query), [timeline, query]);
+  const found = useMemo(() => findStepsContainingText(timeline, query), [timeline, query]);
   /** Selects a step and opens its details. */
   const showStep = (index: number): void => {
     select(index);
@@ -151,7 +166,10 @@ function useNavigation(timeline: Timeline, finding: Explanation["finding"]) {
 /**
  * Returns the steps whose description, log lines, member or messages contain `text`, ignoring case.
  */
-export function searchSteps({ steps }: Timeline, text: string): readonly number[] {
+export function findStepsContainingText(
+  { steps }: ExecutionTimeline,
+  text: string,
+): readonly number[] {
   const needle = text.trim().toLowerCase();
   if (needle === "") return [];
   return steps.flatMap(({ index, description, member, lines, traceStep }) => {
