@@ -151,7 +151,7 @@ function startsHealthy(members: readonly Member[], absent: number): boolean {
     members.every(
       ({ node, inbox }) =>
         node.term === leader?.node.term && node.applied === undefined && inbox.length === 0,
-    ) && others.every(({ up, cut }) => up && !cut)
+    ) && others.every(({ up, isolated }) => up && !isolated)
   );
 }
 

@@ -164,7 +164,7 @@ const restless = edgeLabelBits.election | edgeLabelBits.stepDown;
 function statesWithLeader({ graph, flagStates, stateAt }: ClusterSearchResult): Uint8Array {
   const hasLeader = flagStates((_processIndex, { up, node }) => up && node.role === "leader");
   const isUnwell = flagStates(
-    (_processIndex, { up, cut, broken }) => !up || cut || broken !== undefined,
+    (_processIndex, { up, isolated, broken }) => !up || isolated || broken !== undefined,
   );
   for (let state = 0; state < hasLeader.length; state += 1) {
     if ((state & 0xffff) === 0) graph?.throwIfAborted?.();

@@ -71,6 +71,6 @@ function refillFaultBudgets(
   state: MachineState,
   { network }: Pick<Trace, "network">,
 ): MachineState {
-  const left = { ...state.shared.left, ...faults, losses, dups: network.dup };
-  return { ...state, shared: { ...state.shared, left } };
+  const remainingBudget = { ...state.shared.remainingBudget, ...faults, losses, dups: network.dup };
+  return { ...state, shared: { ...state.shared, remainingBudget } };
 }

@@ -105,10 +105,10 @@ export function findUnusableBudgets({
   if (!targets.some(({ up }) => !up || budgets.crashes > 0)) {
     unusable.set("restarts", "no target is ever down; add --crashes");
   }
-  if (!mayIsolate && !mayHealLink && !targets.some(({ cut }) => cut)) {
+  if (!mayIsolate && !mayHealLink && !targets.some(({ isolated }) => isolated)) {
     unusable.set("heals", "only partitions and flapping links heal, and there are none");
   }
-  if (!mayIsolate && !members.some(({ cut }) => cut)) {
+  if (!mayIsolate && !members.some(({ isolated }) => isolated)) {
     unusable.set("soloCampaigns", "no member is ever partitioned; add --partitions");
   }
   if (unlimitedFaults) {

@@ -87,15 +87,15 @@ type Consequence = Pick<PropertyResult, "property" | "worst" | "reason">;
 
 function listConsequences({ properties, progress }: RequestedProperties): Consequence[] {
   const consequences: Consequence[] = [];
-  for (const { name, finding } of progress) {
-    const metric = worstCaseMetrics.find((known) => known === finding);
+  for (const { name, analysis } of progress) {
+    const metric = worstCaseMetrics.find((known) => known === analysis);
     if (metric !== undefined) {
       consequences.push({
         property: name,
         worst: 0,
         reason: `at most 0 ${metricUnitNames[metric]}s`,
       });
-    } else if (finding === "EventuallyStableLeader" || finding === "StableLeaderReachable") {
+    } else if (analysis === "EventuallyStableLeader" || analysis === "StableLeaderReachable") {
       consequences.push({ property: name, reason: "the leader never changes" });
     }
   }

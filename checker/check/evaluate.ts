@@ -128,11 +128,11 @@ export async function runPlannedSearch(
   const analyses = await runProgressAnalyses(
     setup,
     context,
-    progress.map(({ finding }) => finding),
+    progress.map(({ analysis }) => analysis),
   );
   return {
     evaluated: progress.map((property) => {
-      const analysis = pickDecidingAnalysis(property.finding, analyses);
+      const analysis = pickDecidingAnalysis(property.analysis, analyses);
       return evaluateProgress(property, analysis.progress, analysis, setup.searchConfig);
     }),
     explorations: analyses.map((analysis) => explorationOf(analysis.setup, analysis.explored)),
@@ -288,7 +288,7 @@ function recordCounterexample(
   const machine = createStateMachine(cluster);
   const about = { property: property.name, reason: substituteMemberNames(reason, machine.members) };
   const trace = recordTrace({ ...setup, kind: "counterexample", ...about }, machine, path);
-  return isUserProperty(property) ? { ...trace, propertyFile: basename(property.from) } : trace;
+  return isUserProperty(property) ? { ...trace, propertyFile: basename(property.origin) } : trace;
 }
 
 function resultOf(

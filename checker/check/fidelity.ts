@@ -12,7 +12,7 @@ export const omittedExecutionsNote =
  */
 export function omitsRealExecutions({ variant, scenario }: ModelSetup): boolean {
   const rules = [variant.rules, ...Object.values(scenario.memberOverrides ?? {})];
-  return rules.some(({ followersTimer }) => followersTimer === "runsOn");
+  return rules.some(({ followerTimer }) => followerTimer === "freeRunning");
 }
 
 /** Turns the model's finite worst cases into lower bounds. */

@@ -80,7 +80,7 @@ export function planSearches(
     if (search.properties.length + search.progress.length > 0) searches.push(search);
   };
   const ofKind = (kind: InvariantKind) => properties.filter((property) => property.kind === kind);
-  const aboutLogs = progress.filter(({ finding }) => finding === "EventuallyCaughtUp");
+  const aboutLogs = progress.filter(({ analysis }) => analysis === "EventuallyCaughtUp");
 
   add({ properties: ofKind("safety") }, withSafetyReductions(searchConfig));
   add({ properties: ofKind("reads") }, withReadReductions(searchConfig));

@@ -79,13 +79,13 @@ interface Finding {
 }
 
 function findingFor(
-  { finding, max }: ProgressProperty,
+  { analysis, max }: ProgressProperty,
   { worst: worsts, liveness }: ProgressFindings,
 ): Finding {
-  const live = liveness.find(({ name }) => name === finding);
+  const live = liveness.find(({ name }) => name === analysis);
   if (live !== undefined) return { ...live, worst: null };
-  const found = worsts.find(({ name }) => name === finding);
-  if (found === undefined) throw new Error(`no finding ${finding}`);
+  const found = worsts.find(({ name }) => name === analysis);
+  if (found === undefined) throw new Error(`no finding ${analysis}`);
   const { worst, atLeast, shown } = found;
   const noun = metricUnitNames[found.name];
   const counted = (count: number): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
@@ -119,11 +119,11 @@ export function confirmProgressFindings(
   }): boolean => shown === null || traceOf(searched, name, "", shown) !== null;
   return {
     ...progress,
-    worst: progress.worst.map((finding) =>
-      isReal(finding) ? finding : { ...finding, worst: null, atLeast: null, shown: null },
+    worst: progress.worst.map((analysis) =>
+      isReal(analysis) ? analysis : { ...analysis, worst: null, atLeast: null, shown: null },
     ),
-    liveness: progress.liveness.map((finding) =>
-      isReal(finding) ? finding : { ...finding, verdict: "unknown", reason: null, shown: null },
+    liveness: progress.liveness.map((analysis) =>
+      isReal(analysis) ? analysis : { ...analysis, verdict: "unknown", reason: null, shown: null },
     ),
   };
 }

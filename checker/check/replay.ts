@@ -111,19 +111,23 @@ function findUnsupportedClaim(
   if (property === null) return `"${name}" is not a known property of progress`;
   const taken = computeEdgeLabels(trace, cluster, states);
   if (trace.violatedAt !== undefined) return `a ${kind} has no single violating step (violatedAt)`;
-  const { finding } = property;
-  const claim = isLiveness(finding)
-    ? livenessViolationMessages[finding]
-    : describeUnbounded(finding);
-  if (kind === "witness" && isLiveness(finding)) {
+  const { analysis } = property;
+  const claim = isLiveness(analysis)
+    ? livenessViolationMessages[analysis]
+    : describeUnbounded(analysis);
+  if (kind === "witness" && isLiveness(analysis)) {
     if (keepsTicking(cluster, states.at(-1) ?? cluster.initial[0]))
       return `it has neither a cycle nor a deadlock, so it shows nothing about ${name}`;
-    const expected = finding === "StableLeaderReachable" ? claim : timeDeadlockMessage;
+    const expected = analysis === "StableLeaderReachable" ? claim : timeDeadlockMessage;
     return reason === expected ? null : `its reason should be "${expected}"`;
   }
   if (kind === "witness") {
-    const why = findCountMismatch(property, reason, computeMetric(property.finding, taken, states));
-    if (why === null || property.finding !== "TimeToStableLeader") return why;
+    const why = findCountMismatch(
+      property,
+      reason,
+      computeMetric(property.analysis, taken, states),
+    );
+    if (why === null || property.analysis !== "TimeToStableLeader") return why;
     return findCountMismatch(
       property,
       reason,
@@ -133,18 +137,18 @@ function findUnsupportedClaim(
   const end = loop + (steps.length - loop) / loopIterations;
   const [cycle, within] = [taken.slice(loop, end), states.slice(loop, end + 1)];
   const isShown =
-    mayRepeat[property.finding](cycle, within) ||
+    mayRepeat[property.analysis](cycle, within) ||
     // A leader is also unstable if it can remain indefinitely and still be deposed later.
-    (aboutStability.includes(property.finding) &&
+    (aboutStability.includes(property.analysis) &&
       canLeaderChange(cluster, states[loop] ?? cluster.initial[0]));
   if (!isShown) return `nothing in its cycle breaks ${name}`;
-  const keepsLeader = finding === "EventuallyStableLeader" && !isRestless(cycle, within);
+  const keepsLeader = analysis === "EventuallyStableLeader" && !isRestless(cycle, within);
   const expected = keepsLeader ? unstableLeaderMessage : claim;
   return reason === expected ? null : `its reason should be "${expected}"`;
 }
 
-const isLiveness = (finding: ProgressProperty["finding"]): finding is LivenessPropertyName =>
-  Object.hasOwn(livenessViolationMessages, finding);
+const isLiveness = (analysis: ProgressProperty["analysis"]): analysis is LivenessPropertyName =>
+  Object.hasOwn(livenessViolationMessages, analysis);
 
 /** Follows one fault-free execution that delivers messages first, and tests whether time keeps passing on it. */
 function keepsTicking(cluster: ClusterTransitionSystem, from: MachineState): boolean {
@@ -210,7 +214,7 @@ const isRestless: Repeats = (cycle, states) =>
   has(edgeLabelBits.election | edgeLabelBits.stepDown)(cycle) ||
   states.some(({ localStates }) => !hasLeaderWithQuorum(localStates));
 
-const aboutStability: readonly ProgressProperty["finding"][] = [
+const aboutStability: readonly ProgressProperty["analysis"][] = [
   "TimeToStableLeader",
   "EventuallyStableLeader",
   "StableLeaderReachable",
@@ -246,7 +250,7 @@ const neverShared =
   };
 
 /** For each finding, tests whether repeating a cycle forever refutes it. */
-const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
+const mayRepeat: Readonly<Record<ProgressProperty["analysis"], Repeats>> = {
   ElectionRounds: has(edgeLabelBits.campaign),
   Elections: has(edgeLabelBits.election),
   StepDowns: has(edgeLabelBits.stepDown),
@@ -261,12 +265,12 @@ const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
 
 /** Computes a worst-case metric for one execution. Returns null for a liveness property. */
 function computeMetric(
-  finding: WorstCaseMetric | LivenessPropertyName,
+  analysis: WorstCaseMetric | LivenessPropertyName,
   taken: readonly number[],
   states: readonly MachineState[],
 ): number | null {
   const count = (mark: number, of = taken): number => of.filter((own) => (own & mark) !== 0).length;
-  switch (finding) {
+  switch (analysis) {
     case "ElectionRounds":
       return count(edgeLabelBits.campaign);
     case "Elections":
@@ -286,13 +290,13 @@ function computeMetric(
 
 /** Checks that a witness has the count that its reason states. */
 function findCountMismatch(
-  { finding }: ProgressProperty,
+  { analysis }: ProgressProperty,
   reason: string,
   count: number | null,
 ): string | null {
   if (count === null) return null;
-  const one = metricUnitNames[finding as WorstCaseMetric];
-  const isSaid = new RegExp(`\\b${count} (${one}s?|${finding.toLowerCase()})(?!\\w)`).test(reason);
+  const one = metricUnitNames[analysis as WorstCaseMetric];
+  const isSaid = new RegExp(`\\b${count} (${one}s?|${analysis.toLowerCase()})(?!\\w)`).test(reason);
   return isSaid
     ? null
     : `it has ${count} ${one}${count === 1 ? "" : "s"}, not what its reason says`;

@@ -108,7 +108,7 @@ export function resolveSetup(
   // This rule identifies hashicorp/raft, whose read protocol is not modeled.
   const allRules = [variant.rules, ...Object.values(scenario.memberOverrides ?? {})];
   if (
-    allRules.some(({ followersTimer }) => followersTimer === "runsOn") &&
+    allRules.some(({ followerTimer }) => followerTimer === "freeRunning") &&
     (budgets.reads ?? 0) > 0
   )
     throw new UsageError(`${variant.name}: the model has only the reads of etcd.`);

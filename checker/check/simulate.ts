@@ -79,7 +79,7 @@ type Kind = ClusterAction["kind"];
  * How often each kind of action is chosen among those that are enabled. Ticks and messages come before
  * faults: if all were equally likely, no leader would last long enough to do anything wrong.
  */
-const weights: Readonly<Record<Exclude<Kind, "read" | "readAgain">, number>> = {
+const weights: Readonly<Record<Exclude<Kind, "read" | "retryRead">, number>> = {
   tick: 8,
   deliver: 24,
   peersConnect: 8,

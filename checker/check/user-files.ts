@@ -339,7 +339,7 @@ export async function loadProperties(
   );
   if (duplicate !== undefined) {
     throw new UsageError(
-      `${duplicate.from}: name: "${duplicate.name}" is given twice; property names must be unique.`,
+      `${duplicate.origin}: name: "${duplicate.name}" is given twice; property names must be unique.`,
     );
   }
   return resolveProperties(names, users);

@@ -54,7 +54,7 @@ export function withholdVacuousProgress(
 }
 
 function findObstacle(
-  name: ProgressProperty["finding"],
+  name: ProgressProperty["analysis"],
   { setup, explored }: Search,
 ): WithheldVerdict | null {
   if (explored.transitions === 0) return { verdict: "vacuous", reason: noSteps };

@@ -103,7 +103,7 @@ function resolveSupportedVariant(name: string, broken: string, electionTick: num
       `${variant.name} has no check-quorum. Give variants that have it, as etcd does.`,
     );
   }
-  const unknown = findUnsupportedRule("timers", variant.rules);
+  const unknown = findUnsupportedRule("stableTimers", variant.rules);
   if (unknown === null) return variant;
   const asks = `check ${name} --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --network sync`;
   throw new UsageError(

@@ -77,7 +77,8 @@ export async function predictDrillOutcome(
   const mayStay = canKeepInitialLeader(
     syncResult,
     ({ localStates, shared }) =>
-      shared.left.partitions === 0 && localStates.every(({ paused }) => paused === undefined),
+      shared.remainingBudget.partitions === 0 &&
+      localStates.every(({ paused }) => paused === undefined),
   );
   return {
     scenario: typeof scenario === "string" ? scenario : scenario.name,

@@ -383,8 +383,8 @@ export const knownBugs: readonly KnownBug[] = [
     source: "TiKV 5.4 to 7.5 with hibernating regions (tikv#16429, 2024)",
     extends: "etcd-3.4+prevote",
     rules: { restartTicks: "electionTickLess1AtOnce" },
-    bug: { idleFollower: "sleepsUntilLed" },
-    fix: { idleFollower: "sleepsUntilAsked" },
+    bug: { idleFollower: "hibernatesUntilLeaderMessage" },
+    fix: { idleFollower: "hibernatesUntilVoteRequest" },
     fixDescription: "A request for its vote wakes a member, whatever it answers.",
     start: {
       cluster: [
@@ -403,7 +403,7 @@ export const knownBugs: readonly KnownBug[] = [
       "before they arrive, and deposes the healthy leader.",
     source: "Redpanda 26.1.9 and 26.1.10 (redpanda#30815, 2026), with pre-votes",
     extends: "raft-basic",
-    bug: { refusedAppend: "changesNothing" },
+    bug: { rejectedAppend: "changesNothing" },
     fix: {},
     fixDescription: "Every message from the leader resets the timer.",
     start: {
@@ -442,7 +442,7 @@ export const knownBugs: readonly KnownBug[] = [
       "commit.",
     source: "Raft's single-server changes as first published (raft-dev, 2015)",
     extends: "etcd-3.4+prevote",
-    rules: { changeCounts: "onceInLog" },
+    rules: { changeTakesEffect: "onceInLog" },
     bug: { changeNeeds: "nothing" },
     fix: { changeNeeds: "ownTermCommitted" },
     fixDescription:

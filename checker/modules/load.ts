@@ -172,7 +172,7 @@ function registerModule(
       throw new UsageError(`${file}: variant.extends: ${error.message}`);
     throw error;
   }
-  if (rules.followersTimer === "runsOn") {
+  if (rules.followerTimer === "freeRunning") {
     throw new UsageError(
       `${file}: variant.extends: ${module.extends} does not draw concrete timeouts; expected an etcd variant.`,
     );

@@ -341,7 +341,7 @@ export function isDisruptiveServer(members: readonly Member[], sender: number): 
   const isStale = (member: Member): boolean =>
     members.filter((voter) => isUpToDate(member, voter)).length < quorum;
   const disturber = members.find(({ node }) => node.id === sender);
-  const inContact = members.filter((member) => member.up && !member.cut && !isStale(member));
+  const inContact = members.filter((member) => member.up && !member.isolated && !isStale(member));
   return disturber !== undefined && isStale(disturber) && inContact.length >= quorum;
 }
 
@@ -405,7 +405,7 @@ function isSharedByAll(
 function areLinked(a: Member, b: Member): boolean {
   const isBrokenAt = ({ broken = [] }: Member, { node }: Member): boolean =>
     broken.some(({ to }) => to === node.id);
-  const areInTouch = [a, b].every((member) => member.up && !member.cut);
+  const areInTouch = [a, b].every((member) => member.up && !member.isolated);
   return areInTouch && !isBrokenAt(a, b) && !isBrokenAt(b, a);
 }
 

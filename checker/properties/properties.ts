@@ -127,17 +127,17 @@ export interface ProgressProperty {
   readonly name: string;
   readonly description: string;
   /** The analysis that decides the property. A `max` of null allows any finite value. */
-  readonly finding: WorstCaseMetric | LivenessPropertyName;
+  readonly analysis: WorstCaseMetric | LivenessPropertyName;
   readonly max: number | null;
 }
 
 const defineProgressProperty = (
-  finding: ProgressProperty["finding"],
+  analysis: ProgressProperty["analysis"],
   description: string,
 ): ProgressProperty => ({
-  name: finding,
+  name: analysis,
   description,
-  finding,
+  analysis,
   max: null,
 });
 
@@ -181,7 +181,7 @@ const progressProperties: readonly ProgressProperty[] = [
   {
     name: "NoDisruption",
     description: "No member with a stale log deposes a leader that has its quorum. Counted.",
-    finding: "Disruptions",
+    analysis: "Disruptions",
     max: 0,
   },
 ];
@@ -191,7 +191,7 @@ const stableWithin = "The stable leader is elected within t ticks in every execu
 export function findProgressProperty(name: string): ProgressProperty | null {
   const { family, max = 0 } = parseParameterizedName(name) ?? {};
   if (family === "TimeToStableLeader")
-    return { name, description: stableWithin, finding: "TimeToStableLeader", max };
+    return { name, description: stableWithin, analysis: "TimeToStableLeader", max };
   return progressProperties.find((property) => property.name === name) ?? null;
 }
 

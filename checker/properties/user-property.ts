@@ -62,7 +62,7 @@ export interface MemberView extends Omit<TraceMemberState, Hidden | "inbox" | "l
 
 export interface EnvironmentView {
   /** The remaining fault budgets. */
-  readonly left: RemainingBudget;
+  readonly remainingBudget: RemainingBudget;
 }
 
 export function toMemberView(member: Member, members: readonly MemberIdentity[]): MemberView {
@@ -80,8 +80,8 @@ export function toMemberView(member: Member, members: readonly MemberIdentity[])
   });
 }
 
-export const toEnvironmentView = ({ left }: ClusterEnvironment): EnvironmentView =>
-  deepFreeze({ left: { ...left } });
+export const toEnvironmentView = ({ remainingBudget }: ClusterEnvironment): EnvironmentView =>
+  deepFreeze({ remainingBudget: { ...remainingBudget } });
 
 /** Freezes a value deeply, so that a property cannot mutate its argument. */
 function deepFreeze<Value>(value: Value): Value {
@@ -92,7 +92,7 @@ function deepFreeze<Value>(value: Value): Value {
 
 /** A user's property in the explorer's form. `from` names its origin in errors. */
 export interface AdaptedUserProperty extends ClusterInvariant {
-  readonly from: string;
+  readonly origin: string;
 }
 
 export const isUserProperty = (property: ClusterInvariant): property is AdaptedUserProperty =>
@@ -125,7 +125,7 @@ export function adaptUserProperty(property: UserProperty, from: string): Adapted
     description,
     kind: "user",
     source: from,
-    from,
+    origin: from,
     checkState:
       checkState === undefined
         ? null

@@ -283,7 +283,7 @@ export class LogGuidedSearch {
         const isAhead = localStates.some(
           ({ up }, other) => up && node.ticks[other]! < node.ticks[i]!,
         );
-        const awaitsPeers = member.owedTicks > 0 && !member.cut;
+        const awaitsPeers = member.pendingAdvanceTicks > 0 && !member.isolated;
         // Periodic ticks keep their order, unless two phases are within the jitter of each other.
         const isOutOfTurn =
           isAhead ||
@@ -299,7 +299,7 @@ export class LogGuidedSearch {
         return isIdle && !isStart && this.expectsContact(node, i) ? 0 : null;
       case "crash": {
         const hasLoggedAll = followedBy !== "lines" && node.cursors[i] === (lines?.length ?? 0);
-        if (!hasLoggedAll || member.cut) return null;
+        if (!hasLoggedAll || member.isolated) return null;
         // Later on, a late or lost message is a more likely reason for silence.
         return isStart ? faultCost : 3;
       }

@@ -79,7 +79,7 @@ export function reproduceEpisode(
   const blocking = lines.find((line) => pending.includes(line));
   const restarted = findRestartedMember(episode);
   const [leader] = best.state.localStates
-    .filter(({ up, cut }) => up && !cut)
+    .filter(({ up, isolated }) => up && !isolated)
     .map(({ node }) => node)
     .filter(({ role }) => role === "leader")
     .sort((a, b) => b.term - a.term);

@@ -24,7 +24,7 @@ export const clusterActionKinds = [
   "pause",
   "resume",
   "read",
-  "readAgain",
+  "retryRead",
 ] as const;
 
 export type ClusterAction =
@@ -46,7 +46,7 @@ export type ClusterAction =
   | { readonly kind: "propose"; readonly member: NodeId; readonly draws: TimeoutDraws }
   /** A client read at this member, or the server's retry of its ReadIndex request. */
   | {
-      readonly kind: "read" | "readAgain";
+      readonly kind: "read" | "retryRead";
       readonly member: NodeId;
       /** The request's id. */
       readonly context: string;

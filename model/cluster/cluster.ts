@@ -52,7 +52,7 @@ export function createUnreducedCluster(
   rules: RaftRules,
   scenario: Scenario,
   searchConfig: SearchConfig,
-  ampleOf: AmpleTransitionSelector = () => null,
+  selectAmple: AmpleTransitionSelector = () => null,
   customSteps?: ClusterTransitionSystem["steps"],
 ): ClusterTransitionSystem {
   const initial = createInitialState(rules, scenario, searchConfig);
@@ -70,10 +70,10 @@ export function createUnreducedCluster(
     memberRules,
     searchConfig,
     steps,
-    ampleOf,
+    selectAmple,
     isTarget: (processIndex) => scenario.targets.includes(processIndex + 1),
-    isPossible: (spending) =>
-      (initial.shared.left[spending] ?? 0) > 0 || mayFlap(spending, scenario),
+    hasBudget: (spending) =>
+      (initial.shared.remainingBudget[spending] ?? 0) > 0 || mayFlap(spending, scenario),
     limitsSoloCampaigns: scenario.budgets.soloCampaigns !== undefined,
     faultConfig: scenario,
     changes: planMembershipChanges(scenario, rules),
@@ -104,8 +104,8 @@ export function createUnreducedCluster(
         ? searchBoundNamesWithReads
         : searchBoundNames,
     steps,
-    carries: isLinkUp,
-    hasHeard: hasHeardLeaderOrCandidate,
+    isLinkUp,
+    hasHeardLeaderOrCandidate,
     rules,
     memberRules,
     abstraction: "none",
@@ -133,7 +133,7 @@ const listActionKinds = ({
   clusterActionKinds.filter((kind) => {
     if (kind === "cut") return flappingLinks !== undefined;
     if (kind === "pause" || kind === "resume") return pauseTicks !== undefined;
-    if (kind === "read" || kind === "readAgain") return (budgets.reads ?? 0) > 0;
+    if (kind === "read" || kind === "retryRead") return (budgets.reads ?? 0) > 0;
     return kind !== "change" || steps !== undefined;
   });
 

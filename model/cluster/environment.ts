@@ -9,7 +9,7 @@ import { edgeLabelBits } from "./edge-labels.ts";
 export interface ClusterEnvironment {
   /** For each member, its ticks ahead of the slowest running member, or -1 while it is down. */
   readonly clocks: readonly number[];
-  readonly left: RemainingBudget;
+  readonly remainingBudget: RemainingBudget;
   readonly campaigns: number;
   readonly stepDowns: number;
   /** The number of messages in flight. It is counted only on a synchronous network. */
@@ -83,11 +83,11 @@ export interface SharedEffect {
 export interface ClientReadEffect {
   /** The member's commit index after the step. */
   readonly committed: LogIndex;
-  readonly isAsked: boolean;
+  readonly isInvoked: boolean;
   /** The index at which a read was served in this step, or null if none was. */
-  readonly answer: LogIndex | null;
+  readonly servedIndex: LogIndex | null;
   /** Whether the server has no pending read after the step. */
-  readonly isOver: boolean;
+  readonly isFinished: boolean;
 }
 
 export const sharedEffectKey = (sharedEffect: SharedEffect): string =>
@@ -95,15 +95,21 @@ export const sharedEffectKey = (sharedEffect: SharedEffect): string =>
   (sharedEffect.read === undefined ? "" : ` ${Object.values(sharedEffect.read).join()}`);
 
 export const environmentKey = (environment: ClusterEnvironment): string => {
-  const { clocks, left, campaigns, stepDowns, inFlight } = environment;
-  const spent = budgetKinds.map((name) => left[name]).join();
+  const { clocks, remainingBudget, campaigns, stepDowns, inFlight } = environment;
+  const spent = budgetKinds.map((name) => remainingBudget[name]).join();
   const key = `${clocks.join()} ${spent} ${campaigns} ${stepDowns} ${inFlight}`;
-  if (environment.clients !== undefined) return `${key} ${clientsKey(environment.clients, left)}`;
-  return left.expiries === undefined ? key : `${key} ${left.expiries} ${left.heartbeats}`;
+  if (environment.clients !== undefined)
+    return `${key} ${clientsKey(environment.clients, remainingBudget)}`;
+  return remainingBudget.expiries === undefined
+    ? key
+    : `${key} ${remainingBudget.expiries} ${remainingBudget.heartbeats}`;
 };
 
-const clientsKey = ({ committed, floors, stale }: ClientReadState, left: RemainingBudget): string =>
-  `${readBudgetKinds.map((name) => left[name]).join()} ${committed} ${floors.join()} ` +
+const clientsKey = (
+  { committed, floors, stale }: ClientReadState,
+  remainingBudget: RemainingBudget,
+): string =>
+  `${readBudgetKinds.map((name) => remainingBudget[name]).join()} ${committed} ${floors.join()} ` +
   (stale === null ? "" : Object.values(stale).join());
 
 /** Creates the environment. `committed` is the highest initial commit index. */
@@ -116,7 +122,11 @@ export function createInitialEnvironment(
   const hasClients = (budgets.reads ?? 0) > 0;
   return {
     clocks: up.map((isUp) => (isUp ? 0 : -1)),
-    left: { ...budgets, losses: searchConfig.network.loss, dups: searchConfig.network.dup },
+    remainingBudget: {
+      ...budgets,
+      losses: searchConfig.network.loss,
+      dups: searchConfig.network.dup,
+    },
     campaigns: 0,
     stepDowns: 0,
     inFlight: 0,
@@ -137,11 +147,11 @@ export function applySharedEffect(
   if (
     clients !== undefined &&
     searchConfig.reductions.abstraction === "reads" &&
-    isOver(clients, environment.left)
+    isFinished(clients, environment.remainingBudget)
   ) {
     return { shared: null, refusedBy: "reads" };
   }
-  const mayStillSpend = spends === null ? 1 : (environment.left[spends] ?? 0);
+  const mayStillSpend = spends === null ? 1 : (environment.remainingBudget[spends] ?? 0);
   if (spends !== null && mayStillSpend === 0) return { shared: null, refusedBy: spends };
   const campaigns = environment.campaigns + sharedEffect.campaigns;
   const isCounted = searchConfig.bounds.maxCampaigns !== null;
@@ -157,14 +167,16 @@ export function applySharedEffect(
   const mayTick = isInTurn(environment, sharedEffect, searchConfig);
   const clocks = mayTick ? clocksAfter(environment.clocks, sharedEffect, searchConfig) : null;
   if (clocks === null) return { shared: null, refusedBy: "skew" };
-  const left =
-    spends === null ? environment.left : { ...environment.left, [spends]: mayStillSpend - 1 };
+  const remainingBudget =
+    spends === null
+      ? environment.remainingBudget
+      : { ...environment.remainingBudget, [spends]: mayStillSpend - 1 };
   const counted = environment.stepDowns + sharedEffect.stepDowns;
   const stepDowns = Math.min(counted, searchConfig.bounds.countedStepDowns ?? 0);
   return {
     shared: {
       clocks: clocks.relative,
-      left,
+      remainingBudget,
       campaigns: isCounted ? campaigns : 0,
       stepDowns,
       inFlight:
@@ -179,7 +191,7 @@ export function applySharedEffect(
 }
 
 /** Tests whether no read is pending or possible, so that none can be stale. */
-const isOver = ({ floors }: ClientReadState, { reads }: RemainingBudget): boolean =>
+const isFinished = ({ floors }: ClientReadState, { reads }: RemainingBudget): boolean =>
   reads === 0 && floors.every((floor) => floor === noIndex);
 
 function clientsAfter(
@@ -187,12 +199,15 @@ function clientsAfter(
   { processIndex, read }: SharedEffect,
 ): ClientReadState {
   if (read === undefined) return clients;
-  const { isAsked, answer, isOver } = read;
-  const floor = isAsked ? clients.committed : (clients.floors[processIndex] ?? noIndex);
+  const { isInvoked, servedIndex, isFinished } = read;
+  const floor = isInvoked ? clients.committed : (clients.floors[processIndex] ?? noIndex);
   return {
     committed: maxIndex(clients.committed, read.committed),
-    floors: clients.floors.with(processIndex, isOver ? noIndex : floor),
-    stale: answer !== null && answer < floor ? { processIndex, index: answer, floor } : null,
+    floors: clients.floors.with(processIndex, isFinished ? noIndex : floor),
+    stale:
+      servedIndex !== null && servedIndex < floor
+        ? { processIndex, index: servedIndex, floor }
+        : null,
   };
 }
 
@@ -264,9 +279,9 @@ export function permuteEnvironment(
 }
 
 export const observeEnvironment = (environment: ClusterEnvironment): EnvironmentObservation => {
-  const { campaigns, stepDowns, clients, left } = environment;
+  const { campaigns, stepDowns, clients, remainingBudget } = environment;
   if (clients === undefined) return { campaigns, stepDowns };
-  const hasRead = left.reads === 0 || clients.floors.some((floor) => floor > noIndex);
+  const hasRead = remainingBudget.reads === 0 || clients.floors.some((floor) => floor > noIndex);
   return { campaigns, stepDowns, reads: { hasRead, stale: clients.stale } };
 };
 

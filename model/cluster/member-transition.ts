@@ -35,14 +35,14 @@ export interface StepSideEffects {
   /** The sender of the delivered message, or `noNode`. */
   readonly sender: NodeId;
   /** How many messages leave the channels. */
-  readonly taken: number;
+  readonly removedMessages: number;
 }
 
 export const noSideEffects: StepSideEffects = {
   clock: null,
   spends: null,
   sender: noNode,
-  taken: 0,
+  removedMessages: 0,
 };
 
 /** The aspects of a Raft step that matter to the cluster. */
@@ -94,7 +94,7 @@ export function createMemberTransition(
     step: { events, sent, panic, readStates },
     result,
   }: { readonly step: RaftStepResult; readonly result: StepSummary },
-  { clock, spends, sender, taken }: StepSideEffects,
+  { clock, spends, sender, removedMessages }: StepSideEffects,
 ): MemberTransition {
   const { kind } = action;
   const { node, campaigns, isElected, isDeposed, isRemoved } = result;
@@ -102,7 +102,7 @@ export function createMemberTransition(
     const localState =
       node === null ? { ...crashMember(member), panic } : crashMember({ ...member, node });
     const messages = node === null ? [] : filterDeliverable(member, result.messages);
-    const lost = taken + member.inbox.length;
+    const lost = removedMessages + member.inbox.length;
     const sharedEffect = {
       ...createEmptySharedEffect(processIndex),
       clock: "stops",
@@ -112,8 +112,16 @@ export function createMemberTransition(
     return { action, kind, localState, sharedEffect, messages, edgeLabels: 0, events, sent };
   }
   const stepDowns = isDeposed ? 1 : 0;
-  const sharedEffect = { processIndex, clock, spends, campaigns, stepDowns, inFlight: -taken };
-  const isFree = clock === null && spends === null && campaigns === 0 && !isDeposed && taken === 0;
+  const sharedEffect = {
+    processIndex,
+    clock,
+    spends,
+    campaigns,
+    stepDowns,
+    inFlight: -removedMessages,
+  };
+  const isFree =
+    clock === null && spends === null && campaigns === 0 && !isDeposed && removedMessages === 0;
   return {
     action,
     kind,
@@ -135,7 +143,7 @@ const filterDeliverable = (
   member: Member,
   messages: MemberTransition["messages"],
 ): MemberTransition["messages"] =>
-  member.cut || member.broken !== undefined
+  member.isolated || member.broken !== undefined
     ? messages.filter(({ message }) => isLinkUp(member, member.node.id, message.to))
     : messages;
 
@@ -186,11 +194,11 @@ export const createEmptySharedEffect = (processIndex: number): SharedEffect => (
 export const createBudgetSpendingEffect = (
   processIndex: number,
   spends: BudgetKind,
-  taken: number,
+  removedMessages: number,
 ): SharedEffect => ({
   ...createEmptySharedEffect(processIndex),
   spends,
-  inFlight: -taken,
+  inFlight: -removedMessages,
 });
 
 /** Returns the member after a crash. Only its hard state and log remain. */
@@ -199,9 +207,9 @@ export function crashMember(member: Member): Member {
   return {
     ...member,
     up: false,
-    owedTicks: 0,
+    pendingAdvanceTicks: 0,
     advancing: false,
-    waitedTicks: 0,
+    peerWaitTicks: 0,
     inbox: [],
     node: { ...node, ...clearedVolatileState },
   };

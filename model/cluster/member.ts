@@ -159,7 +159,7 @@ export interface Member {
   readonly node: NodeState;
   readonly up: boolean;
   /** Whether the member is isolated from all others. */
-  readonly cut: boolean;
+  readonly isolated: boolean;
   /** Individually cut links, if any. Each is stored at one of its two ends. */
   readonly broken?: readonly BrokenLink[] | undefined;
   /** If the member is paused, the number of ticks that it will still miss. */
@@ -167,13 +167,13 @@ export interface Member {
   /**
    * The remaining ticks of etcd's tick advance after a restart. `advancing` is set once it starts.
    */
-  readonly owedTicks: number;
+  readonly pendingAdvanceTicks: number;
   readonly advancing: boolean;
   /** Ticks spent waiting for peers to connect after a restart, bounded by the message delay. */
-  readonly waitedTicks: number;
+  readonly peerWaitTicks: number;
   readonly panic: string | null;
   /** The server's read state, which is absent before its first read. */
-  readonly reading?: ServerReadState | undefined;
+  readonly serverReads?: ServerReadState | undefined;
   /** Sorted by sender, then in sending order (FIFO) or by age and key (unordered). */
   readonly inbox: readonly InFlightMessage[];
 }
@@ -196,16 +196,16 @@ const memberTextOf = (
   keyOf<Member>({
     node: nodeText,
     up: String,
-    cut: String,
-    owedTicks: String,
+    isolated: String,
+    pendingAdvanceTicks: String,
     advancing: String,
-    waitedTicks: String,
+    peerWaitTicks: String,
     // The numbers in a panic are indexes, which term normalization cannot renumber in a text.
     panic: (panic) => JSON.stringify(panic && panic.replaceAll(/\d+/g, "N")),
     inbox: (inbox) => inbox.map(({ message, age }) => `${age}:${messageText(message)}`).join("&"),
     broken: (links) => links?.map(({ to, oneWay }) => `${oneWay ? ">" : "-"}${to}`).join(" "),
     paused: (ticks) => (ticks === undefined ? undefined : `paused ${ticks}`),
-    reading: (reading) => reading && readStateKey(reading),
+    serverReads: (serverReads) => serverReads && readStateKey(serverReads),
   });
 
 export const memberKey: (member: Member) => string = memberTextOf(nodeStateKey, messageKey);
@@ -220,17 +220,27 @@ export function createCompactMemberKey({
     (of) => String(message(of)),
   );
   return (member) => {
-    const { up, cut, advancing, owedTicks, waitedTicks, panic, broken, paused, inbox, reading } =
-      member;
+    const {
+      up,
+      isolated,
+      advancing,
+      pendingAdvanceTicks,
+      peerWaitTicks,
+      panic,
+      broken,
+      paused,
+      inbox,
+      serverReads,
+    } = member;
     if (
       panic !== null ||
       broken !== undefined ||
       paused !== undefined ||
-      owedTicks + waitedTicks > 0
+      pendingAdvanceTicks + peerWaitTicks > 0
     )
       return generalKey(member);
     // One UTF-16 code unit per 16 bits. The first is not a digit, unlike the start of a general key.
-    const flags = Number(up) + 2 * Number(cut) + 4 * Number(advancing);
+    const flags = Number(up) + 2 * Number(isolated) + 4 * Number(advancing);
     const nodeId = node(member.node);
     const codes = [flags, nodeId >>> 16, nodeId, inbox.length];
     for (const envelope of inbox) {
@@ -238,24 +248,28 @@ export function createCompactMemberKey({
       codes.push(envelope.age >>> 16, envelope.age, messageId >>> 16, messageId);
     }
     const key = String.fromCharCode(...codes);
-    return reading === undefined ? key : key + readStateKey(reading);
+    return serverReads === undefined ? key : key + readStateKey(serverReads);
   };
 }
 
 export const createMember = (node: NodeState): Member => ({
   node,
   up: true,
-  cut: false,
-  owedTicks: 0,
+  isolated: false,
+  pendingAdvanceTicks: 0,
   advancing: false,
-  waitedTicks: 0,
+  peerWaitTicks: 0,
   panic: null,
   inbox: [],
 });
 
 /** Tests whether this member's link state allows a message from `from` to `to`. */
-export const isLinkUp = ({ node, cut, broken = [] }: Member, from: NodeId, to: NodeId): boolean =>
-  !cut &&
+export const isLinkUp = (
+  { node, isolated, broken = [] }: Member,
+  from: NodeId,
+  to: NodeId,
+): boolean =>
+  !isolated &&
   !broken.some((link) => (from === node.id ? link.to === to : link.to === from && !link.oneWay));
 
 /** Returns the member with one of its links broken or healed. */
@@ -290,16 +304,18 @@ export const dequeueMessage = (member: Member, position: number): Member => ({
 /** Ages every message by one tick, if delay is bounded. */
 export function ageInboxMessages(member: Member, searchConfig: SearchConfig): Member {
   if (searchConfig.network.delay === "async") return member;
-  const waitedTicks = member.owedTicks > 0 && !member.cut ? member.waitedTicks + 1 : 0;
+  const peerWaitTicks =
+    member.pendingAdvanceTicks > 0 && !member.isolated ? member.peerWaitTicks + 1 : 0;
   const inbox = member.inbox.map(({ message, age }) => ({ message, age: age + 1 }));
-  return { ...member, waitedTicks, inbox: sortInbox(inbox, searchConfig) };
+  return { ...member, peerWaitTicks, inbox: sortInbox(inbox, searchConfig) };
 }
 
 /** Tests whether the member can tick without exceeding the delay bound. */
 export function canTickWithinDelayBound(member: Member, { network }: SearchConfig): boolean {
   const delay = maxDelayTicks(network);
   if (delay === null) return true;
-  const isOverdue = member.owedTicks > 0 && !member.cut && member.waitedTicks >= delay;
+  const isOverdue =
+    member.pendingAdvanceTicks > 0 && !member.isolated && member.peerWaitTicks >= delay;
   return !isOverdue && member.inbox.every(({ age }) => age < delay);
 }
 

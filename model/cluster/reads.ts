@@ -22,7 +22,7 @@ import type { RaftRules } from "../raft/rules.ts";
 
 /** A ReadIndex request that a server can send, and the member after sending it. */
 export interface ServerReadRequest {
-  readonly kind: "read" | "readAgain";
+  readonly kind: "read" | "retryRead";
   readonly context: string;
   readonly member: Member;
 }
@@ -34,18 +34,18 @@ export function nextReadRequest(
   member: Member,
   { repeatedRead }: RaftRules,
 ): ServerReadRequest | null {
-  const { node, reading = noReading } = member;
-  const { count, waiting } = reading;
+  const { node, serverReads: serverReads = noReading } = member;
+  const { count, waiting } = serverReads;
   const [first] = waiting;
   const isRepeated = first !== undefined;
   if (!knowsLeader(node) || (isRepeated && repeatedRead === "none")) return null;
   const keepsId = isRepeated && repeatedRead === "sameId";
   const context = keepsId ? first : `${node.id}.${count + 1}`;
-  const after = keepsId ? reading : { count: count + 1, waiting: [...waiting, context] };
+  const after = keepsId ? serverReads : { count: count + 1, waiting: [...waiting, context] };
   return {
-    kind: isRepeated ? "readAgain" : "read",
+    kind: isRepeated ? "retryRead" : "read",
     context,
-    member: { ...member, reading: after },
+    member: { ...member, serverReads: after },
   };
 }
 
@@ -71,16 +71,24 @@ function applyReadResult(
   isAlwaysTold: boolean,
 ): MemberTransition {
   const { localState, kind, readStates = [] } = transition;
-  const { reading = noReading, node } = localState;
+  const { serverReads: serverReads = noReading, node } = localState;
   const hasNewLead = node.lead !== noNode && node.lead !== before.node.lead;
   // The server uses only the last of several results (etcdserver/raft.go `start`).
   const last = readStates.at(-1);
-  const isMeant = last !== undefined && reading.waiting.includes(last.context);
-  const answer: LogIndex | null = isMeant && !hasNewLead ? last.index : null;
-  const isWaiting = localState.up && reading.waiting.length > 0 && answer === null && !hasNewLead;
-  const read = { committed: node.commit, isAsked: kind === "read", answer, isOver: !isWaiting };
-  const isSame = isWaiting || reading.waiting.length === 0;
-  const next = isSame ? localState : { ...localState, reading: { ...reading, waiting: [] } };
+  const isMeant = last !== undefined && serverReads.waiting.includes(last.context);
+  const servedIndex: LogIndex | null = isMeant && !hasNewLead ? last.index : null;
+  const isWaiting =
+    localState.up && serverReads.waiting.length > 0 && servedIndex === null && !hasNewLead;
+  const read = {
+    committed: node.commit,
+    isInvoked: kind === "read",
+    servedIndex,
+    isFinished: !isWaiting,
+  };
+  const isSame = isWaiting || serverReads.waiting.length === 0;
+  const next = isSame
+    ? localState
+    : { ...localState, serverReads: { ...serverReads, waiting: [] } };
   if (!isAlwaysTold && !changesClients(read, before)) return { ...transition, localState: next };
   return {
     ...transition,
@@ -93,8 +101,11 @@ function applyReadResult(
 }
 
 /** Tests whether the effect changes the clients' state. */
-function changesClients({ committed, isAsked, isOver }: ClientReadEffect, before: Member): boolean {
-  const { node, reading = noReading } = before;
-  const wasWaiting = reading.waiting.length > 0;
-  return committed > node.commit || isAsked || (wasWaiting && isOver);
+function changesClients(
+  { committed, isInvoked, isFinished }: ClientReadEffect,
+  before: Member,
+): boolean {
+  const { node, serverReads: serverReads = noReading } = before;
+  const wasWaiting = serverReads.waiting.length > 0;
+  return committed > node.commit || isInvoked || (wasWaiting && isFinished);
 }

@@ -503,7 +503,7 @@ function startingMembers(
     const { electionElapsed = 0 } = own;
     const member = {
       ...createMember({ ...node, electionElapsed }),
-      cut: own.condition === "isolated",
+      isolated: own.condition === "isolated",
     };
     return own.condition === "down" ? crashMember(member) : member;
   });
@@ -557,7 +557,7 @@ function createRestartedMember(id: NodeId, disk: PersistentState, rules: RaftRul
   };
   const restarted =
     findModuleTransitions(rules)?.restart(node, node.electionElapsed, rules) ?? node;
-  return { ...createMember(restarted), owedTicks: isLate ? electionTick - 2 : 0 };
+  return { ...createMember(restarted), pendingAdvanceTicks: isLate ? electionTick - 2 : 0 };
 }
 
 export function createFollowerNode(

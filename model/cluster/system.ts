@@ -43,8 +43,8 @@ export interface ClusterTransitionSystem {
   readonly bounds: readonly string[];
   readonly steps: StepCache;
   /** Tests whether a member's link state allows a message. */
-  readonly carries: typeof isLinkUp;
-  readonly hasHeard: typeof hasHeardLeaderOrCandidate;
+  readonly isLinkUp: typeof isLinkUp;
+  readonly hasHeardLeaderOrCandidate: typeof hasHeardLeaderOrCandidate;
   readonly rules: RaftRules;
   /** The rules of each member, including overrides. */
   readonly memberRules: readonly RaftRules[];

@@ -42,11 +42,11 @@ export interface TransitionContext {
   readonly memberRules: readonly RaftRules[];
   readonly searchConfig: SearchConfig;
   readonly steps: StepCache;
-  readonly ampleOf: AmpleTransitionSelector;
+  readonly selectAmple: AmpleTransitionSelector;
   /** Tests whether the member may crash, restart or be isolated. */
   readonly isTarget: (processIndex: number) => boolean;
   /** Tests for a nonzero initial budget. Without one, a transition is omitted and hits no bound. */
-  readonly isPossible: (spending: BudgetKind) => boolean;
+  readonly hasBudget: (spending: BudgetKind) => boolean;
   readonly limitsSoloCampaigns: boolean;
   readonly faultConfig: FaultConfig;
   /** The membership changes that an operator makes, in this order. */
@@ -73,7 +73,7 @@ export function listMemberTransitions(
     const transitions = listTickAdvances(processIndex, member, context);
     return {
       transitions,
-      ample: context.ampleOf(processIndex, member, transitions, context),
+      ample: context.selectAmple(processIndex, member, transitions, context),
       refused: [],
     };
   }
@@ -89,7 +89,7 @@ export function listMemberTransitions(
   ];
   return {
     transitions,
-    ample: context.ampleOf(processIndex, member, transitions, context),
+    ample: context.selectAmple(processIndex, member, transitions, context),
     refused: tickable ? [] : ["delay"],
   };
 }
@@ -132,7 +132,7 @@ function listTicks(
       fires,
     }),
   );
-  const isCounted = member.cut && context.limitsSoloCampaigns;
+  const isCounted = member.isolated && context.limitsSoloCampaigns;
   return isCounted ? ticked.map(chargeSoloCampaign) : ticked;
 }
 
@@ -143,7 +143,7 @@ function ticksAtAnyTime(
 ): readonly MemberTransition[] {
   const all = listTimerExpiries(member, rulesForMember(context.memberRules, processIndex));
   return all
-    .filter(({ spends }) => context.isPossible(spends))
+    .filter(({ spends }) => context.hasBudget(spends))
     .flatMap(({ member: ready, fires, spends }) =>
       expandStep(
         processIndex,
@@ -173,8 +173,8 @@ function listTickAdvances(
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
-  const owedTicks = member.owedTicks - 1;
-  const next = { ...member, owedTicks, advancing: owedTicks > 0 };
+  const pendingAdvanceTicks = member.pendingAdvanceTicks - 1;
+  const next = { ...member, pendingAdvanceTicks, advancing: pendingAdvanceTicks > 0 };
   return listExpiryChoices(member, context).flatMap((fires) =>
     expandStep(processIndex, next, { kind: "tick", fires }, noSideEffects, context, {
       kind: "advance",
@@ -205,7 +205,7 @@ function listDeliveries(
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
-  const isTwice = context.isPossible("dups");
+  const isTwice = context.hasBudget("dups");
   const kinds = isTwice ? (["deliver", "duplicate"] as const) : (["deliver"] as const);
   return kinds.flatMap((kind) =>
     findDeliverableInboxPositions(member, context.searchConfig).flatMap((position) =>
@@ -228,7 +228,7 @@ function delivery(
     clock: null,
     spends: isKept ? ("dups" as const) : null,
     sender: message.from,
-    taken: isKept || context.searchConfig.network.delay !== "sync" ? 0 : 1,
+    removedMessages: isKept || context.searchConfig.network.delay !== "sync" ? 0 : 1,
   };
   const action = { kind, member: member.node.id, message } as const;
   return expandStep(processIndex, rest, { kind: "deliver", message }, effects, context, action);
@@ -239,7 +239,7 @@ function listLosses(
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
-  if (!context.isPossible("losses")) return [];
+  if (!context.hasBudget("losses")) return [];
   const sharedEffect = createBudgetSpendingEffect(processIndex, "losses", 1);
   return findDeliverableInboxPositions(member, context.searchConfig).map((position) => {
     const message = messageAt(member, position);
@@ -255,8 +255,8 @@ function listClientRequests(
   context: TransitionContext,
 ): readonly MemberTransition[] {
   const { node } = member;
-  const mayPropose = context.isPossible("proposals") && knowsLeader(node);
-  const mayTransfer = context.isPossible("transfers") && node.role === "leader";
+  const mayPropose = context.hasBudget("proposals") && knowsLeader(node);
+  const mayTransfer = context.hasBudget("transfers") && node.role === "leader";
   const targets = rulesForMember(context.memberRules, processIndex).members.filter(
     (to) => mayTransfer && to !== node.id,
   );
@@ -299,10 +299,10 @@ function readRequests(
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
-  if (!context.isPossible("reads")) return [];
+  if (!context.hasBudget("reads")) return [];
   const asking = nextReadRequest(member, rulesForMember(context.memberRules, processIndex));
-  const spends = asking?.kind === "readAgain" ? "readRetries" : "reads";
-  if (asking === null || !context.isPossible(spends)) return [];
+  const spends = asking?.kind === "retryRead" ? "readRetries" : "reads";
+  if (asking === null || !context.hasBudget(spends)) return [];
   const { kind, context: id, member: after } = asking;
   const effects = { ...noSideEffects, spends } as const;
   return expandStep(processIndex, after, { kind: "readIndex", context: id }, effects, context, {
@@ -354,16 +354,16 @@ function listFaults(
     createEnvironmentTransition({ kind, member: member.node.id }, localState, sharedEffect);
   const { pauseTicks, flappingLinks, unlimitedFaults } = context.faultConfig;
   const isAllowed = (spends: BudgetKind): boolean =>
-    context.isTarget(processIndex) && context.isPossible(spends);
+    context.isTarget(processIndex) && context.hasBudget(spends);
   // With flapping links, unlimited faults apply to those links only.
   const mayBreak = unlimitedFaults !== true || flappingLinks === undefined;
   const breaking = (spends: "partitions" | "heals", taken: number): SharedEffect => ({
     ...createBudgetSpendingEffect(processIndex, spends, taken),
     spends: unlimitedFaults === true ? null : spends,
   });
-  const mayConnect = member.owedTicks > 0 && !member.cut;
-  const mayCut = mayBreak && !member.cut && isAllowed("partitions");
-  const mayHeal = mayBreak && member.cut && isAllowed("heals");
+  const mayConnect = member.pendingAdvanceTicks > 0 && !member.isolated;
+  const mayCut = mayBreak && !member.isolated && isAllowed("partitions");
+  const mayHeal = mayBreak && member.isolated && isAllowed("heals");
   if (!mayConnect && !mayCut && !mayHeal && !isAllowed("crashes"))
     return linkFaults(processIndex, member, context);
   const waiting = member.inbox.length;
@@ -371,18 +371,18 @@ function listFaults(
     ...createBudgetSpendingEffect(processIndex, "crashes", waiting),
     clock: "stops",
   };
-  const cutOff = { ...member, cut: true, waitedTicks: 0, inbox: [] };
+  const cutOff = { ...member, isolated: true, peerWaitTicks: 0, inbox: [] };
   const paused = { ...member, paused: (pauseTicks ?? 0) - 1 };
   const missing: SharedEffect = { ...breaking("partitions", 0), clock: "ticks" };
   return [
     ...(mayConnect
-      ? [fault("peersConnect", { ...member, advancing: true, waitedTicks: 0 }, null)]
+      ? [fault("peersConnect", { ...member, advancing: true, peerWaitTicks: 0 }, null)]
       : []),
     ...(isAllowed("crashes") ? [fault("crash", crashMember(member), stops)] : []),
     ...(mayCut && pauseTicks === undefined
       ? [fault("isolate", cutOff, breaking("partitions", waiting))]
       : []),
-    ...(mayHeal ? [fault("heal", { ...member, cut: false }, breaking("heals", 0))] : []),
+    ...(mayHeal ? [fault("heal", { ...member, isolated: false }, breaking("heals", 0))] : []),
     ...(mayCut && pauseTicks !== undefined
       ? [createEnvironmentTransition({ kind: "pause", member: member.node.id }, paused, missing)]
       : []),
@@ -404,7 +404,7 @@ function linkFaults(
     const [kind, spends] = isBroken
       ? (["heal", "heals"] as const)
       : (["cut", "partitions"] as const);
-    if (!context.isPossible(spends)) return [];
+    if (!context.hasBudget(spends)) return [];
     const sharedEffect: SharedEffect = {
       ...createEmptySharedEffect(processIndex),
       clock: "waits",
@@ -454,11 +454,12 @@ function listRestarts(
 ): readonly MemberTransition[] {
   // A member that has never run may start at any time.
   const isNew = member.node.applied === noIndex;
-  if (!isNew && !(context.isTarget(processIndex) && context.isPossible("restarts"))) return [];
+  if (!isNew && !(context.isTarget(processIndex) && context.hasBudget("restarts"))) return [];
   const { restartTicks, electionTick } = rulesForMember(context.memberRules, processIndex);
   const advance = restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
-  const owedTicks = restartTicks === "electionTickLess2OncePeersConnect" ? electionTick - 2 : 0;
-  const up = { ...member, up: true, panic: null, owedTicks };
+  const pendingAdvanceTicks =
+    restartTicks === "electionTickLess2OncePeersConnect" ? electionTick - 2 : 0;
+  const up = { ...member, up: true, panic: null, pendingAdvanceTicks };
   const spends = isNew ? null : ("restarts" as const);
   const effects = { ...noSideEffects, clock: "starts" as const, spends };
   const action = { kind: "restart", member: member.node.id, advance } as const;

@@ -47,7 +47,7 @@ export const etcd34Rules: VersionRules = {
 export const etcd35Rules: VersionRules = {
   ...etcd34Rules,
   preVote: true,
-  refusalHint: "byTerm",
+  rejectionHint: "byTerm",
   timeoutNow: "asTimeout",
   forwardsAs: "sender",
   wording: "3.5",
@@ -58,11 +58,11 @@ export const etcd36Rules: VersionRules = {
   ...etcd35Rules,
   newLeader: "3.6",
   ownVote: "afterRequests",
-  commitNews: "ifItMoves",
+  commitUpdate: "ifCommitAdvances",
   fullWindow: "emptyAppend",
   knownMatch: "replicates",
-  snapshotEnds: "onceLogGoesOn",
-  lateRefusal: "aboveMatch",
+  snapshotEnds: "onceLogConnects",
+  staleRejection: "aboveMatch",
 };
 
 /**
@@ -79,8 +79,8 @@ const hashicorp13: VersionRules = {
   repeatedVote: "granted",
   deposedTerm: "own",
   lostCampaign: "waits",
-  followersTimer: "runsOn",
-  changeCounts: "onceInLog",
+  followerTimer: "freeRunning",
+  changeTakesEffect: "onceInLog",
   changeNeeds: "ownTermCommitted",
 };
 

@@ -9,13 +9,13 @@ import type { LogIndex, NodeId } from "./ids.ts";
 import { entriesAfter, lastIndex, termAt } from "./log.ts";
 import type { RaftRules, ClusterSettings, VersionRules } from "./rules.ts";
 
-type Counting = ClusterSettings & Pick<VersionRules, "changeCounts">;
+type Counting = ClusterSettings & Pick<VersionRules, "changeTakesEffect">;
 
 export function membershipOf(
   { log, applied }: NodeState,
-  { members, changeCounts }: Counting,
+  { members, changeTakesEffect }: Counting,
 ): Membership {
-  const at = changeCounts === "onceInLog" ? lastIndex(log) : (applied ?? log.base.last);
+  const at = changeTakesEffect === "onceInLog" ? lastIndex(log) : (applied ?? log.base.last);
   return membershipAt(log, at) ?? { voters: members, learners: [] };
 }
 
@@ -39,13 +39,13 @@ export const isPromotable = (node: NodeState, settings: Counting): boolean =>
 
 interface ChangeAt {
   readonly change: ConfChange;
-  readonly at: LogIndex;
+  readonly index: LogIndex;
 }
 
 /** Returns the changes after one index, up to and including another. */
 const changesWithin = ({ runs }: RaftLog, after: LogIndex, to: LogIndex): readonly ChangeAt[] =>
   runs.flatMap(({ change, last }) =>
-    change !== undefined && last > after && last <= to ? [{ change, at: last }] : [],
+    change !== undefined && last > after && last <= to ? [{ change, index: last }] : [],
   );
 
 /** Returns the committed but unapplied changes, which block a campaign (raft.go `hup`). */

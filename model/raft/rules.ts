@@ -89,7 +89,7 @@ export const requiredRuleDefinitions = {
 
 /** What changed after 3.4. The first value of each rule is that of 3.4, and the default. */
 export const ruleDefinitionsAfterEtcd34 = {
-  refusalHint: rule(
+  rejectionHint: rule(
     "3.5: what a refused append hints at: the last index, or the last at which the logs may agree, a term at a time.",
     "lastIndex",
     "byTerm",
@@ -109,10 +109,10 @@ export const ruleDefinitionsAfterEtcd34 = {
     "first",
     "afterRequests",
   ),
-  commitNews: rule(
+  commitUpdate: rule(
     "Who gets another append after one that commits nothing: a member that was paused; 3.6: one whose commit can move.",
     "toPaused",
-    "ifItMoves",
+    "ifCommitAdvances",
   ),
   fullWindow: rule(
     "The effect of a heartbeat response on a full in-flight window; 3.6: the member gets an empty append.",
@@ -127,9 +127,9 @@ export const ruleDefinitionsAfterEtcd34 = {
   snapshotEnds: rule(
     "When appends follow a snapshot: once it is held; 3.6: as soon as the log goes on from what the member holds.",
     "onceHeld",
-    "onceLogGoesOn",
+    "onceLogConnects",
   ),
-  lateRefusal: rule(
+  staleRejection: rule(
     "3.6: a late refusal never moves `next` back to `match` or below.",
     "anyNext",
     "aboveMatch",
@@ -191,7 +191,7 @@ export const nonEtcdRuleDefinitions = {
   ),
   candidateOnTimeout: rule(
     "With pre-vote, what a candidate does at a timeout.",
-    "asksFirst",
+    "preCampaigns",
     "campaigns",
   ),
   lease: rule(
@@ -220,10 +220,10 @@ export const nonEtcdRuleDefinitions = {
    * A free-running timer restarts if it expires within an election timeout of a leader's message or
    * a granted vote. The follower therefore campaigns one to three timeouts after the last one.
    */
-  followersTimer: rule(
+  followerTimer: rule(
     "What a follower's timer does when it hears its leader, grants a vote, or enters a higher term.",
     "restarts",
-    "runsOn",
+    "freeRunning",
   ),
   timeoutDrawn: rule(
     "When the random election timeout is drawn: at every reset, or once in a process.",
@@ -233,15 +233,15 @@ export const nonEtcdRuleDefinitions = {
   idleFollower: rule(
     "Whether an idle follower's timer runs, or hibernates until a leader's message or a vote request.",
     "ticks",
-    "sleepsUntilLed",
-    "sleepsUntilAsked",
+    "hibernatesUntilLeaderMessage",
+    "hibernatesUntilVoteRequest",
   ),
-  refusedAppend: rule(
+  rejectedAppend: rule(
     "What an append that a follower refuses does to its timer.",
     "resetsTimer",
     "changesNothing",
   ),
-  changeCounts: rule("When a membership change takes effect.", "onceApplied", "onceInLog"),
+  changeTakesEffect: rule("When a membership change takes effect.", "onceApplied", "onceInLog"),
   changeNeeds: rule(
     "When a leader accepts a membership change: once all from before its term is applied; always; or once it has committed.",
     "allApplied",

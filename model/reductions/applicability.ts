@@ -8,11 +8,12 @@ import type { Scenario } from "../cluster/scenarios.ts";
 import type { RaftRules, VersionRules } from "../raft/rules.ts";
 
 /**
- * Where each soundness argument stands. "numbers": canonical.ts. "names": symmetry.ts.
- * "ample": partial-order.ts. "timers": stable-leader.ts and idle-members.ts.
- * "messages": dead-messages.ts.
+ * Where each soundness argument stands. "renumbering": canonical.ts. "symmetry": symmetry.ts.
+ * "partialOrder": partial-order.ts. "stableTimers": stable-leader.ts and idle-members.ts.
+ * "deadMessages": dead-messages.ts.
  */
-export type SoundnessArgumentName = "numbers" | "names" | "ample" | "timers" | "messages";
+export type SoundnessArgumentName =
+  "renumbering" | "symmetry" | "partialOrder" | "stableTimers" | "deadMessages";
 
 type Known<Of> = {
   readonly [Field in Exclude<keyof Of, "module">]: readonly Required<Of>[Field][];
@@ -35,15 +36,15 @@ const etcdRuleValues: Known<VersionRules> = {
   restartTicks: ["electionTickLess1AtOnce", "electionTickLess2OncePeersConnect", "none"],
   wording: ["3.1", "3.4", "3.5"],
   bug: [null],
-  refusalHint: ["lastIndex", "byTerm"],
+  rejectionHint: ["lastIndex", "byTerm"],
   timeoutNow: ["campaigns", "asTimeout"],
   forwardsAs: ["itself", "sender"],
   ownVote: ["first", "afterRequests"],
-  commitNews: ["toPaused", "ifItMoves"],
+  commitUpdate: ["toPaused", "ifCommitAdvances"],
   fullWindow: ["freesOne", "emptyAppend"],
   knownMatch: ["ignored", "replicates"],
-  snapshotEnds: ["onceHeld", "onceLogGoesOn"],
-  lateRefusal: ["anyNext", "aboveMatch"],
+  snapshotEnds: ["onceHeld", "onceLogConnects"],
+  staleRejection: ["anyNext", "aboveMatch"],
   // These rules matter only if there is a read budget.
   readOnly: ["safe", "leaseBased"],
   earlyRead: ["postponed", "dropped", "answered"],
@@ -54,17 +55,17 @@ const etcdRuleValues: Known<VersionRules> = {
   grantedPreVote: ["changesNothing"],
   preVoteTerm: ["next"],
   candidateOnPreVote: ["answers"],
-  candidateOnTimeout: ["asksFirst"],
+  candidateOnTimeout: ["preCampaigns"],
   lease: ["withCheckQuorum"],
   refusedVote: ["silent"],
   repeatedVote: ["comparesLogs"],
   deposedTerm: ["higher"],
   lostCampaign: ["follows"],
-  followersTimer: ["restarts"],
+  followerTimer: ["restarts"],
   timeoutDrawn: ["atReset"],
   idleFollower: ["ticks"],
-  refusedAppend: ["resetsTimer"],
-  changeCounts: ["onceApplied"],
+  rejectedAppend: ["resetsTimer"],
+  changeTakesEffect: ["onceApplied"],
   changeNeeds: ["allApplied"],
   learnerVotes: ["always"],
   snapshotKeeps: ["nothing"],
@@ -79,17 +80,17 @@ const allRuleValues: Known<VersionRules> = {
   grantedPreVote: ["changesNothing", "resetsTimer"],
   preVoteTerm: ["next", "present"],
   candidateOnPreVote: ["answers", "ignores"],
-  candidateOnTimeout: ["asksFirst", "campaigns"],
+  candidateOnTimeout: ["preCampaigns", "campaigns"],
   lease: ["withCheckQuorum", "always", "untilTimeout"],
   refusedVote: ["silent", "answered"],
   repeatedVote: ["comparesLogs", "granted"],
   deposedTerm: ["higher", "own"],
   lostCampaign: ["follows", "waits"],
-  followersTimer: ["restarts", "runsOn"],
+  followerTimer: ["restarts", "freeRunning"],
   timeoutDrawn: ["atReset", "once"],
-  idleFollower: ["ticks", "sleepsUntilLed", "sleepsUntilAsked"],
-  refusedAppend: ["resetsTimer", "changesNothing"],
-  changeCounts: ["onceApplied", "onceInLog"],
+  idleFollower: ["ticks", "hibernatesUntilLeaderMessage", "hibernatesUntilVoteRequest"],
+  rejectedAppend: ["resetsTimer", "changesNothing"],
+  changeTakesEffect: ["onceApplied", "onceInLog"],
   changeNeeds: ["allApplied", "nothing", "ownTermCommitted"],
   learnerVotes: ["always", "never"],
   snapshotKeeps: ["nothing", "conflictingEntries"],
@@ -114,11 +115,11 @@ const unnumbered = [
 ] as const;
 
 const rulesKnown: Readonly<Record<SoundnessArgumentName, Known<VersionRules>>> = {
-  numbers: allRuleValues,
-  names: { ...allRuleValues, bug: [...allRuleValues.bug, ...unnumbered] },
-  ample: { ...allRuleValues, bug: [...allRuleValues.bug, ...unnumbered] },
-  timers: etcdRuleValues,
-  messages: allRuleValues,
+  renumbering: allRuleValues,
+  symmetry: { ...allRuleValues, bug: [...allRuleValues.bug, ...unnumbered] },
+  partialOrder: { ...allRuleValues, bug: [...allRuleValues.bug, ...unnumbered] },
+  stableTimers: etcdRuleValues,
+  deadMessages: allRuleValues,
 };
 
 /** Maps each fault or option to the reductions that remain sound with it. */
@@ -140,29 +141,29 @@ type StartFields =
   | "cluster";
 
 const scenarioKnownBy: KnownBy<Exclude<keyof Scenario, StartFields>> = {
-  broken: ["numbers", "names", "ample", "messages"],
-  flappingLinks: ["numbers", "names", "ample", "messages"],
-  unlimitedFaults: ["numbers", "names", "ample", "messages"],
-  pauseTicks: ["numbers", "names", "ample", "messages"],
-  memberOverrides: ["numbers", "names", "ample", "messages"],
+  broken: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  flappingLinks: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  unlimitedFaults: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  pauseTicks: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  memberOverrides: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
   // Log entries then refer to members, which breaks symmetry.
-  steps: ["numbers", "ample", "messages"],
-  voters: ["numbers", "ample", "messages"],
+  steps: ["renumbering", "partialOrder", "deadMessages"],
+  voters: ["renumbering", "partialOrder", "deadMessages"],
 };
 
 /** The reductions that remain sound with each budget. */
 const budgetsKnownBy: KnownBy<keyof FaultBudgets> = {
-  crashes: ["numbers", "names", "ample", "messages"],
-  restarts: ["numbers", "names", "ample", "messages"],
-  partitions: ["numbers", "names", "ample", "messages"],
-  heals: ["numbers", "names", "ample", "messages"],
-  soloCampaigns: ["numbers", "names", "ample", "messages"],
-  proposals: ["numbers", "names", "ample", "messages"],
-  transfers: ["numbers", "names", "ample", "messages"],
-  reads: ["numbers", "names", "ample", "messages"],
-  readRetries: ["numbers", "names", "ample", "messages"],
-  expiries: ["numbers", "names", "ample", "messages"],
-  heartbeats: ["numbers", "names", "messages"],
+  crashes: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  restarts: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  partitions: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  heals: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  soloCampaigns: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  proposals: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  transfers: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  reads: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  readRetries: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  expiries: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
+  heartbeats: ["renumbering", "symmetry", "deadMessages"],
 };
 
 /** Every reduction either supports these fields or checks them itself. */
@@ -171,8 +172,8 @@ type NetworkFields = "delay" | "order" | "loss" | "dup" | "skew";
 const networkKnownBy: KnownBy<Exclude<keyof SearchConfig["network"], NetworkFields> | "lockStep"> =
   {
     // Members then tick in the order of their names.
-    lockStep: ["numbers"],
-    timers: ["numbers", "names", "messages"],
+    lockStep: ["renumbering"],
+    timers: ["renumbering", "symmetry", "deadMessages"],
   };
 
 /** Tests whether a reduction is sound for all members' rules, the scenario and the network. */
@@ -205,7 +206,7 @@ export function findUnsupportedRule(
   rules: VersionRules,
 ): string | null {
   // Only the assumptions of term normalization are checked on the transitions of a module.
-  if (rules.module !== undefined && reduction !== "numbers") return "module";
+  if (rules.module !== undefined && reduction !== "renumbering") return "module";
   const known: Readonly<Record<string, readonly unknown[]>> = rulesKnown[reduction];
   const isUnknown = ([name, value]: readonly [string, unknown]): boolean =>
     value !== undefined && known[name]?.includes(value) === false;

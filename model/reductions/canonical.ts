@@ -70,16 +70,16 @@ import type { StableLeaderReduction } from "./stable-leader.ts";
 
 /** Which reductions apply: to the numbers of terms and positions, and to the names of members. */
 export interface CanonicalizerOptions {
-  readonly numbers: boolean;
+  readonly normalizesTerms: boolean;
   /** The classes of interchangeable members. An empty list disables symmetry. */
   readonly classes: SymmetryClasses;
   readonly searchConfig: SearchConfig;
   /** Null disables the stable-leader reduction. */
-  readonly settling: StableLeaderReduction | null;
+  readonly stableLeader: StableLeaderReduction | null;
   /** Whether the members' terms can diverge without bound. */
-  readonly areTermsFar: boolean;
+  readonly termsMayDiverge: boolean;
   /** Whether crashed members never restart. A progress search then ignores their state. */
-  readonly isDownForGood: boolean;
+  readonly areCrashesPermanent: boolean;
   readonly hasClients: boolean;
   readonly rules: RaftRules;
 }
@@ -89,22 +89,30 @@ export function createCanonicalizer(
   members: number,
   reductions: CanonicalizerOptions,
 ): ClusterCanonicalizer | null {
-  const { numbers, classes, searchConfig, settling, areTermsFar, isDownForGood, hasClients } =
-    reductions;
-  const forgetsTerms = numbers && settling !== null;
+  const {
+    normalizesTerms,
+    classes,
+    searchConfig,
+    stableLeader,
+    termsMayDiverge,
+    areCrashesPermanent,
+    hasClients,
+  } = reductions;
+  const forgetsTerms = normalizesTerms && stableLeader !== null;
   if (forgetsTerms && searchConfig.reductions.abstraction === "progress")
-    return progressForm(settling, reductions);
+    return progressForm(stableLeader, reductions);
   const signatureOf = createNumberingSignatureFunction(
     forgetsTerms ? "terms" : "nothing",
     true,
-    areTermsFar,
+    termsMayDiverge,
   );
   const numbered = (_processIndex: number, member: Member): string => signatureOf(member);
-  if (classes.length > 0) return symmetricForm(members, numbers ? numbered : () => "", reductions);
-  if (!numbers) return null;
+  if (classes.length > 0)
+    return symmetricForm(members, normalizesTerms ? numbered : () => "", reductions);
+  if (!normalizesTerms) return null;
   // Nobody reads the state of a member that stays down, and its old term would keep all later terms live.
   // A member that has never run may still start.
-  const ignoresDown = isDownForGood && searchConfig.reductions.abstraction === "progress";
+  const ignoresDown = areCrashesPermanent && searchConfig.reductions.abstraction === "progress";
   const isIgnored = ({ up, node }: Member): boolean =>
     ignoresDown && !up && node.applied !== noIndex;
   return {
@@ -112,7 +120,7 @@ export function createCanonicalizer(
       isIgnored(member) ? emptyNumberingSignature : signatureOf(member),
     relabelling: (signatures) => {
       const found = relabellingOf(
-        computeTermIndexRenumbering(signatures, forgetsTerms, areTermsFar, false, hasClients),
+        computeTermIndexRenumbering(signatures, forgetsTerms, termsMayDiverge, false, hasClients),
         null,
         searchConfig,
       );
@@ -129,11 +137,11 @@ export function createCanonicalizer(
 
 /** Maps all stable states with the same leader to one, and keeps only what progress depends on. */
 function progressForm(
-  settling: StableLeaderReduction,
+  stableLeader: StableLeaderReduction,
   { searchConfig, rules }: CanonicalizerOptions,
 ): ClusterCanonicalizer {
   // A leader of 3.6 reads its followers' commit indexes to decide what to send.
-  const commitsAreRead = rules.commitNews === "ifItMoves";
+  const commitsAreRead = rules.commitUpdate === "ifCommitAdvances";
   const forgetsCommits =
     !commitsAreRead && searchConfig.network.order === "fifo" && searchConfig.network.loss === 0;
   const signatureOf = createNumberingSignatureFunction(
@@ -143,12 +151,13 @@ function progressForm(
   const known = new Map<string, MemberRelabelling | null>();
   return {
     signature: (_processIndex, member) =>
-      JSON.stringify([signatureOf(member), settling.localView(member)]),
+      JSON.stringify([signatureOf(member), stableLeader.localView(member)]),
     relabelling: (signatures) => {
       const found = signatures.map(read);
-      const leader = settling.leaderOf(found.map(([, localView]) => localView));
+      const leader = stableLeader.findStableLeader(found.map(([, localView]) => localView));
       if (leader !== null) {
-        const apply = (processIndex: number): Member => settling.memberOf(processIndex, leader);
+        const apply = (processIndex: number): Member =>
+          stableLeader.createRepresentativeMember(processIndex, leader);
         const applyShared = (environment: ClusterEnvironment) => ({ ...environment, inFlight: 0 });
         return { key: `settled ${leader}`, apply, applyShared, hit: null };
       }
@@ -181,28 +190,32 @@ function symmetricForm(
   members: number,
   numbered: ClusterCanonicalizer["signature"],
   {
-    numbers,
+    normalizesTerms,
     classes,
     searchConfig,
-    settling,
-    areTermsFar,
+    stableLeader,
+    termsMayDiverge,
     rules,
     hasClients,
   }: CanonicalizerOptions,
 ): ClusterCanonicalizer {
   const seeksOutdated =
-    settling !== null && deliversBeforeNextTick(searchConfig) && rejectsStalePreVotes(rules);
+    stableLeader !== null && deliversBeforeNextTick(searchConfig) && rejectsStalePreVotes(rules);
   const texts: string[] = [];
   const numberOf = memoizeByString((text) => texts.push(text) - 1);
   const read = memoizeByString((signature) => signatureRead(signature, numberOf));
   // In a stable cluster nobody appends a new entry, so distances between logs stay as they are.
   const settledSignature =
-    numbers && settling !== null ? createNumberingSignatureFunction("terms", false) : () => "";
+    normalizesTerms && stableLeader !== null
+      ? createNumberingSignatureFunction("terms", false)
+      : () => "";
   const known = new Map<string, MemberRelabelling | null>();
   return {
     signature: (processIndex, member) => {
-      const sortKey = JSON.stringify(computeMemberSortKey(member, settling !== null || hasClients));
-      const localView = settling?.localView(member) ?? "";
+      const sortKey = JSON.stringify(
+        computeMemberSortKey(member, stableLeader !== null || hasClients),
+      );
+      const localView = stableLeader?.localView(member) ?? "";
       const settled = localView === "" ? "" : settledSignature(member);
       const standing = seeksOutdated ? JSON.stringify(summarizeLogStaleness(member)) : "";
       return [numbered(processIndex, member), sortKey, localView, settled, standing].join(
@@ -211,8 +224,8 @@ function symmetricForm(
     },
     relabelling: (signatures) => {
       const found = signatures.map(read);
-      const leader = settling?.leaderOf(found.map((one) => one.localView)) ?? null;
-      const timers = settling === null || leader === null ? null : settling.withoutTimers;
+      const leader = stableLeader?.findStableLeader(found.map((one) => one.localView)) ?? null;
+      const timers = stableLeader === null || leader === null ? null : stableLeader.withoutTimers;
       const sortKeys = found.map((one) =>
         timers === null ? one.sortKey : sortKeyWithoutTimer(one.sortKey),
       );
@@ -227,11 +240,11 @@ function symmetricForm(
       const signatureTexts = ordered.map((number) => texts[number] ?? "");
       const relabelling = relabelForBothGaps(
         (isNear) =>
-          numbers
+          normalizesTerms
             ? computeTermIndexRenumbering(
                 signatureTexts,
-                settling !== null,
-                areTermsFar,
+                stableLeader !== null,
+                termsMayDiverge,
                 isNear,
                 hasClients,
               )
@@ -241,7 +254,7 @@ function symmetricForm(
           const timed = outdated.length === 0 ? plain : afterOutdated(plain, outdated, rules);
           return timers === null ? timed : followedBy(timed, timers, isLosslessFifo(searchConfig));
         },
-        settling !== null,
+        stableLeader !== null,
       );
       known.set(key, relabelling);
       return relabelling;

@@ -39,29 +39,29 @@ export function createReducedCluster(
   );
   const hasClients = plain.initial[0].shared.clients !== undefined;
   const { abstraction = "none" } = searchConfig.reductions;
-  const areTermsFar = mayTermsDiverge(rules, scenario);
-  const settling = selected.includes("stable leader")
+  const termsMayDiverge = mayTermsDiverge(rules, scenario);
+  const stableLeader = selected.includes("stable leader")
     ? createStableLeaderReduction(rules, searchConfig, scenario.budgets)
     : null;
   const whole: ClusterTransitionSystem = {
     ...plain,
     canonical: createCanonicalizer(rules.members.length, {
-      numbers: selected.includes("term normalization"),
+      normalizesTerms: selected.includes("term normalization"),
       classes: selected.includes("symmetry")
         ? computeSymmetryClasses(rules.members.length, scenario)
         : [],
       searchConfig,
-      settling,
-      areTermsFar,
+      stableLeader,
+      termsMayDiverge,
       rules,
-      isDownForGood: selected.includes("down members"),
+      areCrashesPermanent: selected.includes("down members"),
       hasClients,
     }),
-    abstraction: settling === null ? "none" : abstraction,
+    abstraction: stableLeader === null ? "none" : abstraction,
   };
   if (searchConfig.network.timers === "free")
     return withTimersFree(whole, scenario, searchConfig, selected.includes("dead messages"));
-  if (settling === null) return whole;
+  if (stableLeader === null) return whole;
   return (abstraction === "safety" ? withMembersAtRest : withDeliveriesMade)(whole, searchConfig);
 }
 

@@ -33,9 +33,9 @@ export function createDeadMessageFilter(
     scenario.budgets.proposals > 0 || network.dup > 0 || scenario.steps !== undefined;
   const reusesReadIds = memberRules.some(({ repeatedRead }) => repeatedRead === "sameId");
 
-  function isDead({ node, reading }: Member, message: Message): boolean {
+  function isDead({ node, serverReads }: Member, message: Message): boolean {
     const isReadResponse = message.type === "MsgReadIndexResp" && message.term <= node.term;
-    if (isReadResponse && reading?.waiting.includes(message.context) !== true) return true;
+    if (isReadResponse && serverReads?.waiting.includes(message.context) !== true) return true;
     const isOld = message.term !== noTerm && message.term < node.term;
     const isResponse = message.term === node.term && responseTypes.includes(message.type);
     const mayMatterLater =

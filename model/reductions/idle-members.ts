@@ -83,11 +83,11 @@ export function normalizeIdleTimer(
   rules: RaftRules,
   searchConfig: SearchConfig,
 ): Member {
-  const { node, up, owedTicks, advancing, inbox } = member;
+  const { node, up, pendingAdvanceTicks, advancing, inbox } = member;
   if (
     !up ||
     node.role === "leader" ||
-    owedTicks > 0 ||
+    pendingAdvanceTicks > 0 ||
     advancing ||
     isInStableCluster(member, rules)
   )
@@ -119,9 +119,10 @@ function resetsTimerOf({ type, term }: Message, own: number): boolean {
  * begin before.
  */
 export function clearIrrelevantTimer(member: Member, rules: RaftRules): Member {
-  const { node, up, owedTicks, advancing, inbox } = member;
+  const { node, up, pendingAdvanceTicks, advancing, inbox } = member;
   const isLeaseOver = node.lead !== noNode && node.electionElapsed >= rules.electionTick;
-  const isRead = !up || node.role === "leader" || owedTicks > 0 || advancing || isLeaseOver;
+  const isRead =
+    !up || node.role === "leader" || pendingAdvanceTicks > 0 || advancing || isLeaseOver;
   if (isRead || inbox.length === 0 || rules.timeoutDrawn === "once") return member;
   const isCampaigning = node.role !== "follower";
   const mayHaveLease = !isCampaigning || node.lead !== noNode;
@@ -185,16 +186,16 @@ export interface LogStalenessSummary {
   readonly log: RaftLog;
   readonly term: number;
   /** Whether the member knows no leader and has no pre-vote but its own. */
-  readonly isAlone: boolean;
+  readonly isUnsupported: boolean;
   /** The lowest previous index of an append in flight, or null if there is none. */
-  readonly appendsAfter: number | null;
+  readonly minAppendIndex: number | null;
 }
 
 export function summarizeLogStaleness({
   node,
   up,
-  cut,
-  owedTicks,
+  isolated,
+  pendingAdvanceTicks,
   inbox,
 }: Member): LogStalenessSummary {
   const isGranted =
@@ -207,8 +208,9 @@ export function summarizeLogStaleness({
   return {
     log: node.log,
     term: node.term,
-    isAlone: up && !cut && owedTicks === 0 && isIdle && node.lead === noNode && !isGranted,
-    appendsAfter: appends.length === 0 ? null : Math.min(...appends),
+    isUnsupported:
+      up && !isolated && pendingAdvanceTicks === 0 && isIdle && node.lead === noNode && !isGranted,
+    minAppendIndex: appends.length === 0 ? null : Math.min(...appends),
   };
 }
 
@@ -216,13 +218,13 @@ export function summarizeLogStaleness({
 export const findStaleMembers = (standings: readonly LogStalenessSummary[]): readonly number[] =>
   standings.flatMap((own, processIndex) => {
     const others = standings.filter((other) => other !== own);
-    return own.isAlone && others.every((other) => isBehind(own, other)) ? [processIndex] : [];
+    return own.isUnsupported && others.every((other) => isBehind(own, other)) ? [processIndex] : [];
   });
 
 function isBehind({ log, term }: LogStalenessSummary, other: LogStalenessSummary): boolean {
   const last = lastIndex(log);
   const isHeld = lastIndex(other.log) > last && termAt(other.log, last) === lastTerm(log);
-  const staysHeld = other.appendsAfter === null || other.appendsAfter >= last;
+  const staysHeld = other.minAppendIndex === null || other.minAppendIndex >= last;
   return isHeld && staysHeld && other.term <= term;
 }
 

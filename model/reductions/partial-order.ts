@@ -43,8 +43,8 @@ const answers: readonly MessageType[] = [
 
 /** The preconditions of cases 2 and 3 above. */
 export interface AmpleConditions {
-  readonly hasQuietAnswers: boolean;
-  readonly ticksWait: boolean;
+  readonly areResponsesIndependent: boolean;
+  readonly deliversBeforeTick: boolean;
   readonly mayLose: boolean;
 }
 
@@ -53,7 +53,7 @@ export function findAmpleTransition(
   processIndex: number,
   member: Member,
   transitions: readonly MemberTransition[],
-  { searchConfig, isPossible, isTarget, steps, changes, faultConfig }: TransitionContext,
+  { searchConfig, hasBudget, isTarget, steps, changes, faultConfig }: TransitionContext,
 ): number | null {
   // Nothing else can happen to a member during its tick advance, so a tick without effect is ample.
   if (member.advancing) {
@@ -63,15 +63,17 @@ export function findAmpleTransition(
     return transitions.length === 1 && isQuiet ? 0 : null;
   }
   // A pause disables the member's deliveries, so it commutes with none of them.
-  const mayPause = faultConfig.pauseTicks !== undefined && isPossible("partitions");
+  const mayPause = faultConfig.pauseTicks !== undefined && hasBudget("partitions");
   if (mayPause && isTarget(processIndex)) return null;
   const mayChangeMembers = changes.length > 0 && searchConfig.network.delay !== "sync";
   // A response to a heartbeat may confirm a read that comes later (etcd#20418).
   const mayBeAsked =
-    isPossible("proposals") || isPossible("transfers") || isPossible("reads") || mayChangeMembers;
-  const ticksWait = maxDelayTicks(searchConfig.network) === 0 && member.owedTicks === 0;
-  const mayLose = isPossible("losses") || (isTarget(processIndex) && isPossible("partitions"));
-  const hasQuietAnswers = searchConfig.network.order === "fifo" && ticksWait && !mayBeAsked;
+    hasBudget("proposals") || hasBudget("transfers") || hasBudget("reads") || mayChangeMembers;
+  const deliversBeforeTick =
+    maxDelayTicks(searchConfig.network) === 0 && member.pendingAdvanceTicks === 0;
+  const mayLose = hasBudget("losses") || (isTarget(processIndex) && hasBudget("partitions"));
+  const areResponsesIndependent =
+    searchConfig.network.order === "fifo" && deliversBeforeTick && !mayBeAsked;
   const found = transitions.findIndex(({ action }) => {
     if (action.kind !== "deliver") return false;
     const [outcome, ...others] = steps.outcomes(member.node, {
@@ -80,8 +82,8 @@ export function findAmpleTransition(
     });
     if (outcome === undefined || others.length > 0) return false;
     return isAmpleDelivery(member.node, action.message, outcome.step, {
-      hasQuietAnswers,
-      ticksWait,
+      areResponsesIndependent,
+      deliversBeforeTick,
       mayLose,
     });
   });
@@ -92,18 +94,18 @@ export function isAmpleDelivery(
   node: NodeState,
   message: Message,
   step: RaftStepResult,
-  { hasQuietAnswers, ticksWait, mayLose }: AmpleConditions,
+  { areResponsesIndependent, deliversBeforeTick, mayLose }: AmpleConditions,
 ): boolean {
   if (step.sent.length > 0 || step.panic !== null) return false;
   const isLocal = message.term === 0;
   if (!isLocal && message.term < node.term) return nodeStateKey(step.node) === nodeStateKey(node);
   const isGrantedPreVote = message.type === "MsgPreVoteResp" && !message.reject;
   if (message.term > node.term && isGrantedPreVote && node.role !== "preCandidate") {
-    return ticksWait && nodeStateKey(step.node) === nodeStateKey(node);
+    return deliversBeforeTick && nodeStateKey(step.node) === nodeStateKey(node);
   }
   const isOwnAnswer = message.term === node.term && answers.includes(message.type);
   const after = mayLose ? node : heardFrom(node, message);
-  return isOwnAnswer && hasQuietAnswers && nodeStateKey(step.node) === nodeStateKey(after);
+  return isOwnAnswer && areResponsesIndependent && nodeStateKey(step.node) === nodeStateKey(after);
 }
 
 /** Returns the node with the message's sender marked as recently active. */

@@ -37,13 +37,13 @@ const definitions = {
   "term normalization": {
     description: "Merges states that differ only in the numbering of terms and log indexes.",
     option: "termNormalization",
-    argument: "numbers",
+    argument: "renumbering",
     isEnabled: ({ reductions }) => reductions.termNormalization,
   },
   symmetry: {
     description: "Merges states that differ only by a permutation of members.",
     option: "symmetry",
-    argument: "names",
+    argument: "symmetry",
     isEnabled: ({ reductions, rules, scenario }) =>
       reductions.symmetry === true &&
       computeSymmetryClasses(rules.members.length, scenario).length > 0,
@@ -51,14 +51,14 @@ const definitions = {
   "partial order": {
     description: "Explores independent deliveries in one order only.",
     option: "por",
-    argument: "ample",
+    argument: "partialOrder",
     isEnabled: ({ reductions }) => reductions.por,
   },
   "stable leader": {
     description:
       "Merges clusters whose leader can no longer change, and forgets timers that cannot matter.",
     option: "abstraction",
-    argument: "timers",
+    argument: "stableTimers",
     isEnabled: (model) => {
       const {
         reductions: { abstraction },
@@ -76,7 +76,7 @@ const definitions = {
   "down members": {
     description: "Ignores the state of members that stay down.",
     option: "abstraction",
-    argument: "numbers",
+    argument: "renumbering",
     isEnabled: ({ reductions, scenario: { budgets, steps = [], cluster = [] } }) =>
       reductions.abstraction === "progress" &&
       reductions.termNormalization &&
@@ -91,7 +91,7 @@ const definitions = {
   "dead messages": {
     description: "Drops messages that can no longer have an effect, when timers are not counted.",
     option: "abstraction",
-    argument: "messages",
+    argument: "deadMessages",
     isEnabled: ({ reductions, network }) =>
       network.timers === "free" && reductions.abstraction !== "none",
   },

@@ -65,10 +65,10 @@ const nearTerms = 3;
 /** Serializes a signature. Members that affect the numbering alike get equal strings. */
 export function serializeNumberingSignature(
   signature: NumberingSignature,
-  areTermsFar = false,
+  termsMayDiverge = false,
 ): string {
   const { liveTerms, extents, boundaries, positions, commits, appends, appending } = signature;
-  const live = areTermsFar ? sortedDistinct(liveTerms) : [Math.min(...liveTerms)];
+  const live = termsMayDiverge ? sortedDistinct(liveTerms) : [Math.min(...liveTerms)];
   const byTerm = [...new Set(extents.map(({ term }) => term))].sort(ascending).map((term) => {
     const own = extents.filter((extent) => extent.term === term);
     const first = Math.min(...own.map((extent) => extent.first));
@@ -116,7 +116,7 @@ function signatureFrom(text: string): NumberingSignature {
 export function computeTermIndexRenumbering(
   signatures: readonly string[],
   forgets = false,
-  areTermsFar = false,
+  termsMayDiverge = false,
   isNear = false,
   hasClients = false,
 ): TermIndexRenumbering | null {
@@ -127,7 +127,7 @@ export function computeTermIndexRenumbering(
   );
   const extents = read.flatMap((signature) => signature.extents);
   const terms = termNumbers(liveTerms, extents, deadBelow);
-  const live = areTermsFar && !liveTerms.includes(0) ? liveNumbers(liveTerms, extents) : null;
+  const live = termsMayDiverge && !liveTerms.includes(0) ? liveNumbers(liveTerms, extents) : null;
   const termOf = (term: number): number =>
     term === 0 ? 0 : (live?.numbers.get(term) ?? term) + terms.shift;
   const entryTermOf = (term: number): number => terms.dead.get(term) ?? termOf(term);
@@ -243,12 +243,12 @@ const sortedDistinct = (values: readonly number[]): readonly number[] =>
  * Creates a memoized function from a member to its serialized signature.
  *
  * @param growsLogs - Whether elections or proposals can still add entries.
- * @param areTermsFar - Whether terms can diverge without bound.
+ * @param termsMayDiverge - Whether terms can diverge without bound.
  */
 export function createNumberingSignatureFunction(
   forgets: AbstractedLogDetail = "nothing",
   growsLogs = true,
-  areTermsFar = false,
+  termsMayDiverge = false,
 ): (member: Member) => string {
   const forgetsCommits = forgets === "termsAndCommits";
   const added: NumberingSignature[] = [];
@@ -275,7 +275,7 @@ export function createNumberingSignatureFunction(
         appends: signatures.flatMap(({ appends }) => appends),
         appending: forgets === "nothing" ? [] : signatures.flatMap(({ appending }) => appending),
       },
-      areTermsFar,
+      termsMayDiverge,
     );
   });
   return ({ node, inbox }) =>

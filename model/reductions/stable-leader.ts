@@ -38,9 +38,9 @@ export interface StableLeaderReduction {
   /** Summarizes one member. Returns "" if its state rules out a stable cluster. */
   readonly localView: (member: Member) => string;
   /** Returns the leader, if the members' views show that the cluster is stable; otherwise null. */
-  readonly leaderOf: (localViews: readonly string[]) => number | null;
+  readonly findStableLeader: (localViews: readonly string[]) => number | null;
   /** Returns a member of the representative stable state for a leader. */
-  readonly memberOf: (processIndex: number, leader: number) => Member;
+  readonly createRepresentativeMember: (processIndex: number, leader: number) => Member;
   /** Clears the timers of a stable cluster's member, for safety searches. */
   readonly withoutTimers: (member: Member) => Member;
 }
@@ -82,8 +82,9 @@ export function createStableLeaderReduction(
       const found = localViewOf(member, network, rules);
       return found === null ? "" : JSON.stringify(found);
     },
-    leaderOf: (texts) => (texts.includes("") ? null : leaderOf(texts.map(read))),
-    memberOf: (processIndex, leader) => settledMember(processIndex, leader, rules),
+    findStableLeader: (texts) => (texts.includes("") ? null : leaderOf(texts.map(read))),
+    createRepresentativeMember: (processIndex, leader) =>
+      settledMember(processIndex, leader, rules),
     withoutTimers: (member) => withoutTimers(member, rules),
   };
 }
@@ -104,8 +105,8 @@ function leaderOf(localViews: readonly LocalView[]): number | null {
 
 /** Summarizes one member, or returns null if its state rules out a stable cluster. */
 function localViewOf(member: Member, network: Network, rules: RaftRules): LocalView | null {
-  const { node, up, cut, owedTicks, advancing, inbox } = member;
-  if (!up || cut || owedTicks > 0 || advancing) return null;
+  const { node, up, isolated, pendingAdvanceTicks, advancing, inbox } = member;
+  if (!up || isolated || pendingAdvanceTicks > 0 || advancing) return null;
   const leaderMessage = node.role === "leader" ? null : leaderMessageTo(member);
   const { term: leaderTerm, from: lead } = leaderMessage?.message ?? {
     term: node.term,

@@ -71,15 +71,15 @@ export interface MemberSortKey {
  * Computes the sort key. `isFiner` adds log and messages, to break ties when timers are abstracted.
  */
 export function computeMemberSortKey(
-  { node, up, cut, inbox, reading }: Member,
+  { node, up, isolated, inbox, serverReads }: Member,
   isFiner: boolean,
 ): MemberSortKey {
   const kind = (id: NodeId): string => (id === noNode ? "-" : id === node.id ? "own" : "other");
   const { role, electionElapsed, vote, lead, term, log, commit } = node;
   const messages = isFiner ? inbox.map(({ message }) => message.type).sort() : [inbox.length];
-  const text = [role, up, cut, kind(vote), kind(lead), ...messages].join();
+  const text = [role, up, isolated, kind(vote), kind(lead), ...messages].join();
   const numbers = [electionElapsed, term];
-  const asked = reading === undefined ? [] : [reading.count, reading.waiting.length];
+  const asked = serverReads === undefined ? [] : [serverReads.count, serverReads.waiting.length];
   return { text, numbers: isFiner ? [...numbers, lastIndex(log), commit, ...asked] : numbers };
 }
 
@@ -169,17 +169,17 @@ export function createMemberPermuter(
     const renamed: Written<Member> = {
       node: nodeOf(member.node),
       up: member.up,
-      cut: member.cut,
+      isolated: member.isolated,
       broken: renamedLinks(member.broken, permutation),
       paused: member.paused,
-      owedTicks: member.owedTicks,
+      pendingAdvanceTicks: member.pendingAdvanceTicks,
       advancing: member.advancing,
-      waitedTicks: member.waitedTicks,
+      peerWaitTicks: member.peerWaitTicks,
       // No panic of the library names a member.
       panic: member.panic,
-      reading: member.reading && {
-        ...member.reading,
-        waiting: member.reading.waiting.map((id) => renamedContext(id, permutation)),
+      serverReads: member.serverReads && {
+        ...member.serverReads,
+        waiting: member.serverReads.waiting.map((id) => renamedContext(id, permutation)),
       },
       inbox: sortInbox(inbox, searchConfig),
     };

@@ -143,13 +143,13 @@ const member: Member = { ...createMember(node), inbox: [{ message, age: 0 }] };
 const otherMembers: readonly Member[] = [
   { node: { ...node, term: asTerm(9) } },
   { up: false },
-  { cut: true },
-  { owedTicks: 1 },
+  { isolated: true },
+  { pendingAdvanceTicks: 1 },
   { advancing: true },
-  { waitedTicks: 1 },
-  { reading: { count: 1, waiting: [] } },
-  { reading: { count: 2, waiting: [] } },
-  { reading: { count: 2, waiting: ["1.2"] } },
+  { peerWaitTicks: 1 },
+  { serverReads: { count: 1, waiting: [] } },
+  { serverReads: { count: 2, waiting: [] } },
+  { serverReads: { count: 2, waiting: ["1.2"] } },
   { panic: "" },
   { panic: "null" },
   { inbox: [] },
@@ -183,7 +183,9 @@ const otherEnvironments: readonly ClusterEnvironment[] = [
       clients: { ...noClients, ...change },
     }),
   ),
-  ...Object.keys(environment.left).map((name) => ({ left: { ...environment.left, [name]: 7 } })),
+  ...Object.keys(environment.remainingBudget).map((name) => ({
+    remainingBudget: { ...environment.remainingBudget, [name]: 7 },
+  })),
 ].map((change) => ({ ...environment, ...change }));
 
 const sharedEffect: SharedEffect = {
@@ -195,7 +197,12 @@ const sharedEffect: SharedEffect = {
   inFlight: 0,
 };
 
-const nothingRead = { committed: asIndex(0), isAsked: false, answer: null, isOver: false };
+const nothingRead = {
+  committed: asIndex(0),
+  isInvoked: false,
+  servedIndex: null,
+  isFinished: false,
+};
 
 const otherDemands: readonly SharedEffect[] = [
   { processIndex: 1 },
@@ -206,9 +213,9 @@ const otherDemands: readonly SharedEffect[] = [
   ...[
     {},
     { committed: asIndex(1) },
-    { isAsked: true },
-    { answer: asIndex(0) },
-    { isOver: true },
+    { isInvoked: true },
+    { servedIndex: asIndex(0) },
+    { isFinished: true },
   ].map((change) => ({ read: { ...nothingRead, ...change } })),
   ...(["ticks", "stops", "starts"] as const).map((clock) => ({ clock })),
   ...(["losses", "dups", "crashes", "restarts"] as const).map((spends) => ({ spends })),

@@ -51,7 +51,7 @@ test("a numbered heartbeat confirms its own read and earlier ones, but no later 
 /** The shortest execution that shows etcd#20418. Following it is much faster than finding it. */
 const staleReadSteps = [
   "1 read",
-  "1 readAgain",
+  "1 retryRead",
   "1->3 MsgReadIndex",
   "3->1 MsgHeartbeat",
   "1 tick",

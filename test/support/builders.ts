@@ -148,12 +148,12 @@ export const buildInFlightMessage = (
 
 const serverFields = [
   "up",
-  "cut",
+  "isolated",
   "broken",
-  "owedTicks",
+  "pendingAdvanceTicks",
   "advancing",
   "panic",
-  "reading",
+  "serverReads",
   "inbox",
 ] as const;
 export type MemberFieldOverrides = FieldOverrides<

@@ -36,7 +36,7 @@ export const toyMachine: StateMachine = {
     localStates: toyMembers.map(({ node }) => createMember(node)),
     shared: {
       clocks: [0, 0, 0],
-      left: {
+      remainingBudget: {
         losses: 1,
         dups: 0,
         crashes: 0,
@@ -92,10 +92,10 @@ function createMember(id: NodeId): Member {
   };
   const server = {
     up: true,
-    cut: false,
-    owedTicks: 0,
+    isolated: false,
+    pendingAdvanceTicks: 0,
     advancing: false,
-    waitedTicks: 0,
+    peerWaitTicks: 0,
     panic: null,
   };
   return { node, ...server, inbox: [] };
@@ -172,9 +172,12 @@ function listDeliveries(state: MachineState, processIndex: number): readonly Mac
     receive(localState.node, received),
     given,
   );
-  const { left } = state.shared;
-  if (left.losses === 0) return [delivered];
-  const shared = { ...state.shared, left: { ...left, losses: left.losses - 1 } };
+  const { remainingBudget } = state.shared;
+  if (remainingBudget.losses === 0) return [delivered];
+  const shared = {
+    ...state.shared,
+    remainingBudget: { ...remainingBudget, losses: remainingBudget.losses - 1 },
+  };
   const idle = { node: localState.node, events: [], sent: [] };
   return [
     delivered,

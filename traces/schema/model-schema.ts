@@ -281,4 +281,5 @@ export type TraceMemberState = Unbranded<
 > &
   DisplayFields;
 
-export type TraceEnvironmentState = Readonly<Omit<ClusterEnvironment, "left">> & RemainingBudget;
+export type TraceEnvironmentState = Readonly<Omit<ClusterEnvironment, "remainingBudget">> &
+  RemainingBudget;

@@ -1,5 +1,7 @@
 /** Converts hand-written variant and scenario files from format version 1 to version 2. */
 
+import { mapValues } from "es-toolkit";
+
 type JsonObject = Record<string, unknown>;
 
 const renamedFields = new Map([
@@ -10,6 +12,21 @@ const renamedFields = new Map([
   ["stallTicks", "pauseTicks"],
   ["cuts", "partitions"],
   ["repeats", "readRetries"],
+  ["changeCounts", "changeTakesEffect"],
+  ["commitNews", "commitUpdate"],
+  ["followersTimer", "followerTimer"],
+  ["lateRefusal", "staleRejection"],
+  ["refusalHint", "rejectionHint"],
+  ["refusedAppend", "rejectedAppend"],
+]);
+
+const renamedRuleValues = new Map<unknown, string>([
+  ["asksFirst", "preCampaigns"],
+  ["ifItMoves", "ifCommitAdvances"],
+  ["onceLogGoesOn", "onceLogConnects"],
+  ["runsOn", "freeRunning"],
+  ["sleepsUntilAsked", "hibernatesUntilVoteRequest"],
+  ["sleepsUntilLed", "hibernatesUntilLeaderMessage"],
 ]);
 
 /** Returns the current spelling of a variant name: "-prevote" became "+no-prevote". */
@@ -27,9 +44,11 @@ export function upgradeVersion1File(value: unknown): unknown {
   if (!isObject(value) || value["version"] !== 1) return value;
   if (value["format"] !== "quorate-variant" && value["format"] !== "quorate-scenario") return value;
   const file: JsonObject = { ...renameFields(value), version: 2 };
-  const { extends: base, budgets, cluster } = file;
+  const { extends: base, budgets, cluster, rules, memberOverrides } = file;
   if (typeof base === "string") file["extends"] = upgradeVariantName(base);
   if (isObject(budgets)) file["budgets"] = renameFields(budgets);
+  if (rules !== undefined) file["rules"] = upgradeRules(rules);
+  if (isObject(memberOverrides)) file["memberOverrides"] = mapValues(memberOverrides, upgradeRules);
   if (Array.isArray(cluster)) {
     file["cluster"] = cluster.map((member: unknown) =>
       isObject(member) && member["condition"] === "cut"
@@ -38,6 +57,11 @@ export function upgradeVersion1File(value: unknown): unknown {
     );
   }
   return file;
+}
+
+function upgradeRules(rules: unknown): unknown {
+  if (!isObject(rules)) return rules;
+  return mapValues(renameFields(rules), (value) => renamedRuleValues.get(value) ?? value);
 }
 
 /** A field given under both names keeps the old one too, so that the schema rejects the file. */

@@ -19,16 +19,16 @@ export function deriveClientReadEvent(
   requests: ReadRequestLabels,
   nameOf: (node: number) => string,
 ): TimelineEvent | null {
-  const wasWaiting = action.kind === "read" || (before.reading?.waiting.length ?? 0) > 0;
-  const isAnswered = wasWaiting && after.reading?.waiting.length === 0;
+  const wasWaiting = action.kind === "read" || (before.serverReads?.waiting.length ?? 0) > 0;
+  const isAnswered = wasWaiting && after.serverReads?.waiting.length === 0;
   const suffix =
     isAnswered && before.lead === after.lead
       ? `${describeSend(sent)}, and responds to the client`
       : describeSend(sent);
   const toEvent = (text: string): TimelineEvent => ({ kind: "read", member, text: text + suffix });
-  if (action.kind === "read" || action.kind === "readAgain") {
+  if (action.kind === "read" || action.kind === "retryRead") {
     const request = `request ${requests.get(action.context) ?? action.context}`;
-    const isResend = before.reading?.waiting.includes(action.context) === true;
+    const isResend = before.serverReads?.waiting.includes(action.context) === true;
     const retry = `times out waiting for a read index and ${isResend ? "resends" : "sends"} ${request}`;
     return toEvent(action.kind === "read" ? `receives a client read (${request})` : retry);
   }

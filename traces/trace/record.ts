@@ -197,9 +197,12 @@ export function toTraceMemberState(
   };
 }
 
-const toEnvironmentFields = ({ left, ...counts }: ClusterEnvironment): TraceEnvironmentState => ({
+const toEnvironmentFields = ({
+  remainingBudget,
+  ...counts
+}: ClusterEnvironment): TraceEnvironmentState => ({
   ...counts,
-  ...left,
+  ...remainingBudget,
 });
 
 /** Describes a Raft log, with its compacted prefix in parentheses. */

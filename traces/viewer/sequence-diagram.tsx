@@ -340,8 +340,13 @@ export const buildSequenceDiagramLanes = (
     };
   });
 
-function bandOf({ term, role, up = true, cut = false }: PartialMemberState): RoleBand {
-  return { term: term ?? null, role: role ?? null, isUp: up, isCut: cut };
+function bandOf({
+  term,
+  role,
+  up = true,
+  isolated: isolated = false,
+}: PartialMemberState): RoleBand {
+  return { term: term ?? null, role: role ?? null, isUp: up, isCut: isolated };
 }
 
 function leadOf(

@@ -145,8 +145,8 @@ const StepLink = ({ index }: { readonly index: number }) => (
 type FieldFormatter = (fields: PartialMemberState, timeline: ExecutionTimeline) => string;
 
 const mainFields: Readonly<Record<string, FieldFormatter>> = {
-  role: ({ role = "?", up, cut }) =>
-    up === false ? "down" : `${role}${cut === true ? ", partitioned" : ""}`,
+  role: ({ role = "?", up, isolated }) =>
+    up === false ? "down" : `${role}${isolated === true ? ", partitioned" : ""}`,
   term: ({ term }) => formatValue(term),
   leader: ({ lead }) => formatValue(lead),
   vote: ({ vote }) => formatValue(vote),

@@ -6,7 +6,7 @@ import { escapeInvisibleCharacters } from "./page-data.ts";
 /** Returns true if messages from `from` to `to` are dropped. Either end may record a two-way failure. */
 function isBlocked(members: MemberStatesByName, from: string, to: string): boolean {
   const [sender, receiver] = [members.get(from), members.get(to)];
-  if (sender?.cut === true || receiver?.cut === true) return true;
+  if (sender?.isolated === true || receiver?.isolated === true) return true;
   return (
     (sender?.broken ?? []).some((link) => link.to === to) ||
     (receiver?.broken ?? []).some((link) => link.to === from && !link.oneWay)

@@ -41,17 +41,17 @@ export function connectRestartedMembers(
 ): readonly TickOutcome[] {
   let outcomes: readonly TickOutcome[] = [createBranch(members)];
   for (const [processIndex, member] of members.entries()) {
-    const { owedTicks, up, cut } = member;
-    if (!up || cut || owedTicks === 0) continue;
+    const { pendingAdvanceTicks, up, isolated } = member;
+    if (!up || isolated || pendingAdvanceTicks === 0) continue;
     let branches = outcomes.map((outcome): Branch => {
       const node = outcome.members[processIndex]?.node ?? member.node;
       return {
         ...outcome,
         queue: [],
-        members: outcome.members.with(processIndex, { ...member, node, owedTicks: 0 }),
+        members: outcome.members.with(processIndex, { ...member, node, pendingAdvanceTicks: 0 }),
       };
     });
-    for (let tick = 0; tick < owedTicks; tick += 1) {
+    for (let tick = 0; tick < pendingAdvanceTicks; tick += 1) {
       branches = branches.flatMap((branch) => tickMember(cluster, branch, processIndex));
     }
     outcomes = branches.flatMap((branch) => deliverAll(cluster, branch));
@@ -77,9 +77,12 @@ function tickMember(
   const rules = cluster.memberRules[processIndex] ?? cluster.rules;
   const { node } = memberAt(branch, processIndex);
   const { role, electionElapsed, timeout, timeoutOpen } = node;
-  const runsOn = rules.followersTimer === "runsOn" && cluster.hasHeard(node);
+  const freeRunning =
+    rules.followerTimer === "freeRunning" && cluster.hasHeardLeaderOrCandidate(node);
   const isReached = role !== "leader" && timeoutOpen && electionElapsed + 1 >= timeout;
-  const chanceOf = runsOn ? computeFreeRunningExpiryProbability : computeTimeoutExpiryProbability;
+  const chanceOf = freeRunning
+    ? computeFreeRunningExpiryProbability
+    : computeTimeoutExpiryProbability;
   const chance =
     cluster.steps.expiryProbability(node) ??
     (isReached ? chanceOf(timeout, rules.electionTick) : 0);
@@ -108,7 +111,7 @@ export const computeTimeoutExpiryProbability = (timeout: number, electionTick: n
   1 / (2 * electionTick - timeout);
 
 /**
- * Returns the expiry probability of a free-running timer (`Rules.followersTimer`). When the last
+ * Returns the expiry probability of a free-running timer (`Rules.followerTimer`). When the last
  * message arrives, the timer has r ticks left with a probability proportional to that of a period
  * of at least r ticks. If r is too small, another period follows.
  */
@@ -146,7 +149,7 @@ function deliverAll(cluster: ClusterTransitionSystem, branch: Branch): readonly 
     }
     const processIndex = message.to - 1;
     const receiver = memberAt(next, processIndex);
-    const isReached = receiver.up && cluster.carries(receiver, message.from, message.to);
+    const isReached = receiver.up && cluster.isLinkUp(receiver, message.from, message.to);
     const rest = { ...next, queue };
     open.push(
       ...(isReached
@@ -162,7 +165,7 @@ const known = new WeakMap<object, Member>();
 
 /** Steps one member. If timeouts are drawn eagerly, each draw is an equally likely branch. */
 function stepMember(
-  { steps, carries }: ClusterTransitionSystem,
+  { steps, isLinkUp }: ClusterTransitionSystem,
   branch: Branch,
   processIndex: number,
   input: InputWithoutTimeoutDraws,
@@ -183,7 +186,7 @@ function stepMember(
       elections: branch.elections + (isElected ? 1 : 0),
       campaigns: branch.campaigns + campaigns,
       stepDowns: branch.stepDowns + (isDeposed ? 1 : 0),
-      queue: [...branch.queue, ...sent.filter(({ from, to }) => carries(member, from, to))],
+      queue: [...branch.queue, ...sent.filter(({ from, to }) => isLinkUp(member, from, to))],
     };
   });
 }

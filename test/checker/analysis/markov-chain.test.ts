@@ -111,7 +111,7 @@ test("a free-running timer has its own distribution once a leader has been heard
   const expiry = (lead: number) =>
     tickFirst([{ lead, electionElapsed: 1, timeout: 2 }, down, down], {
       electionTick: 2,
-      followersTimer: "runsOn",
+      followerTimer: "freeRunning",
     })[0]!.probability;
   assertApproximatelyEqual([expiry(2), expiry(0)], [0.4, 0.5]);
 });
@@ -119,10 +119,10 @@ test("a free-running timer has its own distribution once a leader has been heard
 test("restarted members make up their ticks as soon as they are connected", () => {
   const connect = (...members: MemberFieldOverrides[]) =>
     connectRestartedMembers(createCluster(members), buildMembers(members));
-  const owing = { owedTicks: 3, lead: 0 };
-  const waiting = { owedTicks: 3, node: { electionElapsed: 0 } };
-  assertFieldsEqual(connect(owing, { ...owing, ...down }, { ...owing, cut: true }), [
-    { members: [{ owedTicks: 0, node: { electionElapsed: 3 } }, waiting, waiting] },
+  const owing = { pendingAdvanceTicks: 3, lead: 0 };
+  const waiting = { pendingAdvanceTicks: 3, node: { electionElapsed: 0 } };
+  assertFieldsEqual(connect(owing, { ...owing, ...down }, { ...owing, isolated: true }), [
+    { members: [{ pendingAdvanceTicks: 0, node: { electionElapsed: 3 } }, waiting, waiting] },
   ]);
   assertFieldsEqual(connect({ ...owing, electionElapsed: 2, timeoutOpen: false }, owing, down), [
     { elections: 1, members: [{}, { node: { term: 6, electionElapsed: 3 } }, {}] },

@@ -159,7 +159,7 @@ test("a state that only a fault can leave is a dead end, not a livelock", () => 
 });
 
 test("a stable leader needs a quorum, but tolerates failed campaigns", () => {
-  const faulty = [{ up: false }, { cut: true }, buildBrokenLinkFields(1)];
+  const faulty = [{ up: false }, { isolated: true }, buildBrokenLinkFields(1)];
   assertAcceptsAndRejects(
     (state: MemberFieldOverrides[]) =>
       analyzeProgressProperties(buildSearch([state], [[0, 0, campaign]]), []).stableStates === 1,

@@ -51,6 +51,20 @@ test("version 1 variant and scenario files are upgraded", () => {
   );
 });
 
+test("version 1 rule names and values are upgraded", () => {
+  const [old, current] = [{ followersTimer: "runsOn" }, { followerTimer: "freeRunning" }];
+  for (const [format, before, after] of [
+    ["quorate-variant", { rules: old }, { rules: current }],
+    ["quorate-scenario", { ownRules: { "mn-0": old } }, { memberOverrides: { "mn-0": current } }],
+  ] as const) {
+    const file = { format, name: "mine", extends: "base" };
+    assert.deepEqual(parseDocument(format, JSON.stringify({ ...file, version: 1, ...before })), {
+      ok: true,
+      value: { ...file, version: 2, ...after },
+    });
+  }
+});
+
 test("other version 1 documents are rejected", () => {
   const result = parseDocument("quorate-trace", '{ "format": "quorate-trace", "version": 1 }');
   assert.match(result.ok ? "" : result.error, /version 1 is no longer supported/);

@@ -33,8 +33,8 @@ export function startEagerTimeoutCluster(
   draw: DrawTimeout,
 ): EagerTimeoutCluster {
   const drawn = localStates.map(({ node }) => ({ ...node, timeout: draw(), timeoutOpen: false }));
-  const owing = localStates.flatMap(({ owedTicks }, processIndex) =>
-    Array.from({ length: owedTicks }, () => processIndex),
+  const owing = localStates.flatMap(({ pendingAdvanceTicks }, processIndex) =>
+    Array.from({ length: pendingAdvanceTicks }, () => processIndex),
   );
   return owing.reduce<EagerTimeoutCluster>(
     (cluster, processIndex) => eagerTurn(cluster, processIndex, rules, draw),

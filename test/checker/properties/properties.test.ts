@@ -67,16 +67,16 @@ test("every listed property is described and can be found by its name", () => {
     });
     assert.notEqual(invariant?.source, "");
   }
-  for (const finding of [
+  for (const analysis of [
     ...worstCaseMetrics,
     ...livenessPropertyNames,
     ...livenessGroupPropertyNames,
   ])
-    assertFieldsEqual(findProgressProperty(finding), { finding, max: null });
+    assertFieldsEqual(findProgressProperty(analysis), { analysis, max: null });
   for (const metric of worstCaseMetrics) assert.match(metricUnitNames[metric], /^[a-z]/);
-  assertFieldsEqual(findProgressProperty("NoDisruption"), { finding: "Disruptions", max: 0 });
+  assertFieldsEqual(findProgressProperty("NoDisruption"), { analysis: "Disruptions", max: 0 });
   assertFieldsEqual(findProgressProperty("TimeToStableLeader:7"), {
-    finding: "TimeToStableLeader",
+    analysis: "TimeToStableLeader",
     max: 7,
   });
   assert.deepEqual(
@@ -242,7 +242,7 @@ test("a disruptive server is stale while a quorum of up-to-date members is in co
         [stale, {}, {}],
         [{}, {}, holding("6")],
         [{}, { up: false }, stale],
-        [{}, { cut: true }, stale],
+        [{}, { isolated: true }, stale],
       ],
     },
   );
@@ -267,12 +267,12 @@ test("a leader's quorum consists of linked voters in its term", () => {
         [leader, buildBrokenLinkFields(3)],
         [{ ...promoted, applied: 6 }, {}],
         [removed, {}],
-        [{ ...alone, cut: true }, {}],
+        [{ ...alone, isolated: true }, {}],
       ],
       no: [
         [{}, {}],
         [leader, down],
-        [leader, { cut: true }],
+        [leader, { isolated: true }],
         [leader, { term: 6 }],
         [leader, buildBrokenLinkFields(1, 3)],
         [{ ...leader, ...buildBrokenLinkFields(2) }, {}],

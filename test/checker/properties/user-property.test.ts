@@ -51,7 +51,7 @@ test("a user property sees a frozen state with names and without timeouts", () =
         },
         { lead: names[0] },
       ],
-      environment: { left: { crashes: 0 } },
+      environment: { remainingBudget: { crashes: 0 } },
     },
   ]);
   assert.ok(Object.isFrozen(views[0]!.members[0]!.progress[0]));

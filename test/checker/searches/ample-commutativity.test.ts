@@ -44,8 +44,16 @@ function ampleSteps(system: ClusterTransitionSystem, state: State): readonly Ste
 }
 
 const withoutBudgets = ({ localStates, shared }: State): State => {
-  const left = Object.fromEntries(Object.keys(shared.left).map((name) => [name, 0]));
-  return { localStates, shared: { ...shared, left: left as unknown as State["shared"]["left"] } };
+  const remainingBudget = Object.fromEntries(
+    Object.keys(shared.remainingBudget).map((name) => [name, 0]),
+  );
+  return {
+    localStates,
+    shared: {
+      ...shared,
+      remainingBudget: remainingBudget as unknown as State["shared"]["remainingBudget"],
+    },
+  };
 };
 
 /**

@@ -134,8 +134,16 @@ const knowing = (id: NodeState["id"], recentActive: boolean): NodeState => ({
   progress: leader.progress.map((peer) => (peer.id === id ? { ...peer, recentActive } : peer)),
 });
 
-const everywhere: AmpleConditions = { hasQuietAnswers: true, ticksWait: true, mayLose: false };
-const nowhere: AmpleConditions = { hasQuietAnswers: false, ticksWait: false, mayLose: true };
+const everywhere: AmpleConditions = {
+  areResponsesIndependent: true,
+  deliversBeforeTick: true,
+  mayLose: false,
+};
+const nowhere: AmpleConditions = {
+  areResponsesIndependent: false,
+  deliversBeforeTick: false,
+  mayLose: true,
+};
 
 interface Case {
   readonly says: string;
@@ -209,19 +217,19 @@ const cases: readonly Case[] = [
   {
     says: "a pre-vote of this term where answers are not quiet",
     message: answer("MsgPreVoteResp", 0),
-    where: { ...nowhere, ticksWait: true },
+    where: { ...nowhere, deliversBeforeTick: true },
     is: false,
   },
   {
     says: "a granted pre-vote",
     message: granted,
-    where: { ...nowhere, ticksWait: true },
+    where: { ...nowhere, deliversBeforeTick: true },
     is: true,
   },
   {
     says: "a granted pre-vote, with a tick first",
     message: granted,
-    where: { ticksWait: false },
+    where: { deliversBeforeTick: false },
     is: false,
   },
   { says: "a granted pre-vote that is counted", node: preCandidate, message: granted, is: false },
@@ -238,7 +246,7 @@ test("a delivery is ample only under the argument's preconditions", () => {
 
 test("a response is not ample if a partition or tick advance can precede it", () => {
   const message = answer("MsgHeartbeatResp", 0);
-  const isFirst = (partitions: number, owedTicks: number): boolean => {
+  const isFirst = (partitions: number, pendingAdvanceTicks: number): boolean => {
     const searchConfig = { delay: 0 } as const;
     const question = resolveSetup("etcd-3.4", {
       budgets: { ...zeroFaultBudgets, partitions },
@@ -250,7 +258,7 @@ test("a response is not ample if a partition or tick advance can precede it", ()
     const member = {
       ...initial[0].localStates[processIndex],
       node: knowing(follower.id, false),
-      owedTicks,
+      pendingAdvanceTicks,
     };
     return (
       transitions(processIndex, { ...member, inbox: [{ message, age: 0 }] } as Member).ample !==

@@ -92,7 +92,7 @@ function tellingSettled({
   const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
   const settling = createStableLeaderReduction(rules, searchConfig, scenario.budgets);
   return ({ localStates }) =>
-    settling !== null && settling.leaderOf(localStates.map(settling.localView)) !== null;
+    settling !== null && settling.findStableLeader(localStates.map(settling.localView)) !== null;
 }
 
 test("detects only stable clusters as stable, and a sufficient share of them", async () => {

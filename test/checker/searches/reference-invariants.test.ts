@@ -137,7 +137,7 @@ function isDisturbance({ localStates }: State, sender: number): boolean {
     ({ node }) =>
       localStates.filter((voter) => isAsGood(node.log, voter.node.log)).length >= majority,
   );
-  const inContact = electable.filter(({ up, cut }) => up && !cut);
+  const inContact = electable.filter(({ up, isolated }) => up && !isolated);
   const isElectable = electable.some(({ node }) => node.id === sender);
   return sender > 0 && !isElectable && inContact.length >= majority;
 }
@@ -214,7 +214,9 @@ test("a server of etcd 3.4 that restarts is given electionTick - 2 ticks once pe
   const system = createCluster(
     resolveSetup("etcd-3.4", { ...faults, electionTick: 10, searchConfig: {} }),
   );
-  const owed = after(system, "crash", "restart").localStates.map(({ owedTicks }) => owedTicks);
+  const owed = after(system, "crash", "restart").localStates.map(
+    ({ pendingAdvanceTicks }) => pendingAdvanceTicks,
+  );
   assert.equal(Math.max(...owed), 8);
 });
 

@@ -62,7 +62,7 @@ test("a rule that a reduction does not know switches it off", async () => {
     version: 2,
     name: "own",
     extends: "etcd-3.5",
-    rules: { refusedAppend: "changesNothing" },
+    rules: { rejectedAppend: "changesNothing" },
   } as const;
   const others = [member("mn-0", { term: 5, vote: "sn-2" }), member("mn-1", { term: 5 })];
   const cluster = [...others, { ...leader, term: 5 }];

@@ -99,11 +99,11 @@ function lastElection(
         take(to - 1, { kind: "deliver", message });
     }
   };
-  for (const [processIndex, { owedTicks, cut }] of members.entries()) {
-    if (cut) continue;
-    for (let tick = 0; tick < owedTicks; tick += 1)
+  for (const [processIndex, { pendingAdvanceTicks, isolated }] of members.entries()) {
+    if (isolated) continue;
+    for (let tick = 0; tick < pendingAdvanceTicks; tick += 1)
       take(processIndex, { kind: "tick", fires: false });
-    members[processIndex] = { ...(members[processIndex] as Member), owedTicks: 0 };
+    members[processIndex] = { ...(members[processIndex] as Member), pendingAdvanceTicks: 0 };
     deliverAll();
   }
   for (; now <= patiencesMax * quiet; now += 1) {

@@ -108,7 +108,8 @@ test("learners, sleeping followers and members with an unapplied change do not c
   assert.equal(tickOnce({}).node.electionElapsed, 1);
   assert.deepEqual(
     [{}, candidate, { electionElapsed: 1 }].map(
-      (node) => tickOnce(node, { idleFollower: "sleepsUntilLed" }).node.electionElapsed,
+      (node) =>
+        tickOnce(node, { idleFollower: "hibernatesUntilLeaderMessage" }).node.electionElapsed,
     ),
     [0, 1, 2],
   );
@@ -269,7 +270,7 @@ test("a rejected request wakes only a follower that sleeps until asked", () => {
   assert.deepEqual(
     [{}, expiring].map(
       (node) =>
-        deliverToNode(node, "MsgVote", {}, { idleFollower: "sleepsUntilAsked" }).node
+        deliverToNode(node, "MsgVote", {}, { idleFollower: "hibernatesUntilVoteRequest" }).node
           .electionElapsed,
     ),
     [1, 4],
@@ -382,7 +383,7 @@ test("responses of non-members are dropped", () => {
 });
 
 test("a free-running timer survives a new term and may last three timeouts", () => {
-  const rules = buildRules({ followersTimer: "runsOn" });
+  const rules = buildRules({ followerTimer: "freeRunning" });
   const timer = { electionElapsed: 3, timeout: 7, timeoutOpen: false };
   const fresh = { electionElapsed: 0, timeout: 5, timeoutOpen: true };
   assertFieldsEqual(deliverToNode(timer, "MsgAppResp", { term: 6 }, rules).node, timer);

@@ -84,8 +84,8 @@ test("a rejected append keeps the timer only by rule, until the log has the lead
       rules,
     ).node.electionElapsed;
   assert.equal(elapsedAfter("444", {}), 0);
-  assert.equal(elapsedAfter("444", { refusedAppend: "changesNothing" }), 2);
-  assert.equal(elapsedAfter("445", { refusedAppend: "changesNothing" }), 0);
+  assert.equal(elapsedAfter("444", { rejectedAppend: "changesNothing" }), 2);
+  assert.equal(elapsedAfter("445", { rejectedAppend: "changesNothing" }), 0);
 });
 
 test("a heartbeat raises the commit index, and panics beyond the log", () => {
@@ -204,7 +204,7 @@ test("a membership change counts once it is applied or, by rule, appended", () =
   for (const [kind, member, voters, learners] of cases) {
     const node = buildNode(buildMembershipFields([1, 3], [2], { kind, member }));
     assert.deepEqual(membershipOf(node, buildRules()), { voters: [1, 3], learners: [2] });
-    assert.deepEqual(membershipOf(node, buildRules({ changeCounts: "onceInLog" })), {
+    assert.deepEqual(membershipOf(node, buildRules({ changeTakesEffect: "onceInLog" })), {
       voters,
       learners,
     });

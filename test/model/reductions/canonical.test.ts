@@ -35,14 +35,14 @@ function setUp(overrides: SearchConfigOverrides = {}, options: Partial<Canonical
   const config = buildSearchConfig(overrides);
   const { rules = buildRules() } = options;
   const canonicalizer = createCanonicalizer(3, {
-    numbers: true,
+    normalizesTerms: true,
     classes: overrides.symmetry ? [[0, 1, 2]] : [],
     searchConfig: config,
-    settling: overrides.abstraction
+    stableLeader: overrides.abstraction
       ? createStableLeaderReduction(rules, config, zeroFaultBudgets)
       : null,
-    areTermsFar: false,
-    isDownForGood: false,
+    termsMayDiverge: false,
+    areCrashesPermanent: false,
     hasClients: false,
     rules,
     ...options,
@@ -131,10 +131,10 @@ test("rounds the indexes that clients know up to an index of the state", () => {
 test("a progress search ignores a member that has run and stays down", () => {
   const listTerms = (
     config: SearchConfigOverrides,
-    isDownForGood: boolean,
+    areCrashesPermanent: boolean,
     fields: MemberFieldOverrides = {},
   ) =>
-    setUp(config, { settling: null, isDownForGood })(
+    setUp(config, { stableLeader: null, areCrashesPermanent })(
       { up: false, ...fields },
       { term: 9 },
     ).nodes.map(({ term }) => term);
@@ -168,7 +168,8 @@ test("commit indexes are forgotten only for progress on lossless FIFO links befo
     },
   );
   assert.notEqual(
-    setUp(progress, { rules: buildRules({ commitNews: "ifItMoves" }) })({}).nodes[0]!.commit,
+    setUp(progress, { rules: buildRules({ commitUpdate: "ifCommitAdvances" }) })({}).nodes[0]!
+      .commit,
     0,
   );
   assert.notEqual(setUp(progress)(leader, { lead: 0 }).nodes[0]!.commit, 0);
@@ -185,7 +186,7 @@ test("an abstraction merges the terms of entries once nobody can append in them"
 
 test("symmetry sorts the members together with their clocks", () => {
   const members = [7, 5, 6].map((term) => ({ term, lead: 0 }));
-  const { relabelling, nodes } = setUp({ symmetry: true }, { numbers: false })(...members);
+  const { relabelling, nodes } = setUp({ symmetry: true }, { normalizesTerms: false })(...members);
   assertFieldsEqual(nodes, [
     { id: 3, term: 7 },
     { id: 1, term: 5 },
@@ -221,7 +222,7 @@ test("a safety search drops the timers of a stable cluster, and on FIFO links it
     setUp({ ...safety, order: "any" })(leader, {}, {}).relabelling!.applyShared!(skewed).clocks,
     [0, 0, 1],
   );
-  const sorted = setUp(safety, { numbers: false })(
+  const sorted = setUp(safety, { normalizesTerms: false })(
     { lead: 3 },
     { lead: 3 },
     { ...leader, lead: 3 },
@@ -236,7 +237,7 @@ test("a safety search without delay cancels the pre-vote of a stale member", () 
   const reduce = (...args: Parameters<typeof setUp>) =>
     setUp(...args)({ lead: 0 }, { lead: 0 }, stale).nodes[2]!;
   assertFieldsEqual(reduce(safety, withPreVote), { role: "follower", term: 2 });
-  assertFieldsEqual(reduce(safety, { ...withPreVote, numbers: false }), {
+  assertFieldsEqual(reduce(safety, { ...withPreVote, normalizesTerms: false }), {
     role: "follower",
     term: 5,
   });

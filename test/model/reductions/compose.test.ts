@@ -59,7 +59,7 @@ test("a delivery is ample if it sends nothing and at most marks its sender activ
       oldVote,
       acknowledgement,
       lateGrant,
-      { ...oldVote, owedTicks: 1 },
+      { ...oldVote, pendingAdvanceTicks: 1 },
       receiving(leader, "MsgAppResp", { index: 6 }),
       receiving(leader, "MsgVoteResp"),
       receiving(leader, "MsgPreVoteResp"),
@@ -74,13 +74,13 @@ test("a delivery is ample if it sends nothing and at most marks its sender activ
       receiving({}, "MsgPreVoteResp", { term: 6, reject: true }),
       receiving({}, "MsgVote", { term: 6 }),
       { ...lateGrant, role: "preCandidate", votes: [{ from: 2, granted: true }] },
-      { ...lateGrant, owedTicks: 1 },
+      { ...lateGrant, pendingAdvanceTicks: 1 },
     ],
   });
 });
 
 test("a delivery that panics or changes the member is never ample", () => {
-  const conditions = { hasQuietAnswers: true, ticksWait: true, mayLose: false };
+  const conditions = { areResponsesIndependent: true, deliversBeforeTick: true, mayLose: false };
   for (const { message } of [...oldVote.inbox, ...lateGrant.inbox]) {
     assertAcceptsAndRejects(
       (fields: Partial<RaftStepResult>) =>
@@ -124,7 +124,8 @@ test("a response is not ample if a tick, a loss or a request can come first", ()
 
 test("a tick that is made up after a restart is ample unless the timeout may expire", () => {
   assertAcceptsAndRejects(
-    (timer: MemberFieldOverrides) => hasAmple({ advancing: true, owedTicks: 2, ...timer }),
+    (timer: MemberFieldOverrides) =>
+      hasAmple({ advancing: true, pendingAdvanceTicks: 2, ...timer }),
     {
       yes: [{}],
       no: [{ electionElapsed: 4 }, { electionElapsed: 4, timeoutOpen: false }],
@@ -149,7 +150,7 @@ function isDead(
 const activeLeader = buildLeader({}, { recentActive: true });
 
 test("a message is dead if it can never have an effect", () => {
-  const reader = { reading: { count: 1, waiting: ["1.1"] } };
+  const reader = { serverReads: { count: 1, waiting: ["1.1"] } };
   assertAcceptsAndRejects(isDead, {
     yes: [
       oldVote,
@@ -248,6 +249,11 @@ test("each abstraction normalizes timers in its own way", () => {
 });
 
 test("a tick that is made up is not ample if it asks for pre-votes", () => {
-  const expiring = { advancing: true, owedTicks: 2, electionElapsed: 4, timeoutOpen: false };
+  const expiring = {
+    advancing: true,
+    pendingAdvanceTicks: 2,
+    electionElapsed: 4,
+    timeoutOpen: false,
+  };
   assert.ok(!hasAmple(expiring, createCluster({}, {}, { preVote: true })));
 });

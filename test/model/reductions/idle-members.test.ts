@@ -36,7 +36,7 @@ const heartbeat = buildInFlightMessage("MsgHeartbeat");
 const busyMembers: MemberFieldOverrides[] = [
   { up: false },
   { role: "leader" },
-  { owedTicks: 1 },
+  { pendingAdvanceTicks: 1 },
   { advancing: true },
 ];
 
@@ -212,8 +212,8 @@ test("a stale member is idle, leaderless and has no pre-vote but its own", () =>
       ],
       no: [
         { up: false },
-        { cut: true },
-        { owedTicks: 1 },
+        { isolated: true },
+        { pendingAdvanceTicks: 1 },
         { role: "candidate" },
         { lead: 2 },
         { votes: [{ from: 2, granted: true }] },

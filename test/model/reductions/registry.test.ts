@@ -26,7 +26,13 @@ import { assertAcceptsAndRejects } from "../../support/assertions.ts";
 import { buildSearchConfig, buildRules, buildScenario } from "../../support/builders.ts";
 import type { FieldOverrides, ScenarioFieldOverrides } from "../../support/builders.ts";
 
-const allArguments: SoundnessArgumentName[] = ["numbers", "names", "ample", "timers", "messages"];
+const allArguments: SoundnessArgumentName[] = [
+  "renumbering",
+  "symmetry",
+  "partialOrder",
+  "stableTimers",
+  "deadMessages",
+];
 const listExcluded = (
   rules: FieldOverrides<RaftRules>,
   scenario: ScenarioFieldOverrides = {},
@@ -63,13 +69,13 @@ test("every argument covers etcd's rules, and all but the timer argument cover o
       const isForeign = name in nonEtcdRuleDefinitions ? i > 0 : value === "never";
       assert.deepEqual(
         listExcluded({ [name]: value }),
-        isForeign ? ["timers"] : [],
+        isForeign ? ["stableTimers"] : [],
         `${name}: ${value}`,
       );
     }
     assert.deepEqual(listExcluded({ [name]: "new" }), allArguments);
     assert.deepEqual(listExcluded({ [name]: undefined }), []);
-    assert.equal(findUnsupportedRule("names", buildRules({ [name]: "new" })), name);
+    assert.equal(findUnsupportedRule("symmetry", buildRules({ [name]: "new" })), name);
   }
 });
 
@@ -82,7 +88,9 @@ test("bugs that lower a term or move an entry disable the arguments about number
   for (const bug of mutationNames) {
     assert.deepEqual(
       listExcluded({ bug }),
-      renumbering.includes(bug) ? ["numbers", "timers", "messages"] : ["timers"],
+      renumbering.includes(bug)
+        ? ["renumbering", "stableTimers", "deadMessages"]
+        : ["stableTimers"],
       bug,
     );
   }
@@ -90,23 +98,23 @@ test("bugs that lower a term or move an entry disable the arguments about number
 
 test("only term normalization covers a variant module", () => {
   assert.deepEqual(listExcluded({ module: "hash" }), allArguments.slice(1));
-  assert.equal(findUnsupportedRule("names", buildRules({ module: "hash" })), "module");
+  assert.equal(findUnsupportedRule("symmetry", buildRules({ module: "hash" })), "module");
 });
 
 test("faults, budgets and networks disable exactly the arguments that do not cover them", () => {
   for (const fault of [...lastingFaults, { unlimitedFaults: true } as const])
-    assert.deepEqual(listExcluded({}, fault), ["timers"]);
-  assert.deepEqual(listExcluded({}, { steps: ["add"] }), ["names", "timers"]);
-  assert.deepEqual(listExcluded({}, { voters: [1, 2] }), ["names", "timers"]);
+    assert.deepEqual(listExcluded({}, fault), ["stableTimers"]);
+  assert.deepEqual(listExcluded({}, { steps: ["add"] }), ["symmetry", "stableTimers"]);
+  assert.deepEqual(listExcluded({}, { voters: [1, 2] }), ["symmetry", "stableTimers"]);
   for (const name of Object.keys({ ...faultBudgetDescriptions, ...readBudgetDescriptions })) {
     assert.deepEqual(
       listExcluded({}, { budgets: { [name]: 1 } }),
-      name === "heartbeats" ? ["ample", "timers"] : ["timers"],
+      name === "heartbeats" ? ["partialOrder", "stableTimers"] : ["stableTimers"],
       name,
     );
   }
   assert.deepEqual(listExcluded({}, {}, { delay: "lockstep" }), allArguments.slice(1));
-  assert.deepEqual(listExcluded({}, {}, { timers: "free" }), ["ample", "timers"]);
+  assert.deepEqual(listExcluded({}, {}, { timers: "free" }), ["partialOrder", "stableTimers"]);
 });
 
 test("each reduction is described, can be selected, and is disabled by its option", () => {

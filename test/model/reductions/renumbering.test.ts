@@ -21,7 +21,7 @@ import type { MemberFieldOverrides } from "../../support/builders.ts";
 
 /** The length that every gap of two or more positions gets. */
 const far = 2 ** 20;
-const serialize = (fields: Partial<NumberingSignature>, areTermsFar = false) =>
+const serialize = (fields: Partial<NumberingSignature>, termsMayDiverge = false) =>
   serializeNumberingSignature(
     {
       liveTerms: [1],
@@ -33,16 +33,16 @@ const serialize = (fields: Partial<NumberingSignature>, areTermsFar = false) =>
       appending: [],
       ...fields,
     },
-    areTermsFar,
+    termsMayDiverge,
   );
 const renumber = (
   fields: Partial<NumberingSignature>,
-  { forgets = false, areTermsFar = false, isNear = false } = {},
+  { forgets = false, termsMayDiverge = false, isNear = false } = {},
 ) =>
   computeTermIndexRenumbering(
-    [serialize(fields, areTermsFar), emptyNumberingSignature],
+    [serialize(fields, termsMayDiverge), emptyNumberingSignature],
     forgets,
-    areTermsFar,
+    termsMayDiverge,
     isNear,
   )!;
 const extent = (term: number, first: number, last: number) => ({ term, first, last });
@@ -60,8 +60,8 @@ function readSignature(
 
 test("a canonical state needs no renumbering, unless clients hold indexes", () => {
   assert.equal(renumber({ positions: [0, 1, 2, far + 2], commits: [0] }), null);
-  assert.equal(renumber({ liveTerms: [0, 7] }, { areTermsFar: true }), null);
-  assert.equal(renumber({ liveTerms: [1, 3] }, { areTermsFar: true }), null);
+  assert.equal(renumber({ liveTerms: [0, 7] }, { termsMayDiverge: true }), null);
+  assert.equal(renumber({ liveTerms: [1, 3] }, { termsMayDiverge: true }), null);
   assert.equal(computeTermIndexRenumbering([serialize({ liveTerms: [1, 9] }, true)]), null);
   assert.notEqual(computeTermIndexRenumbering([serialize({})], false, false, false, true), null);
   assert.equal(serialize({ liveTerms: [] }, true), emptyNumberingSignature);
@@ -92,11 +92,11 @@ test("dead terms stay distinct if they overlap across members", () => {
 test("forgets gaps of three or more terms if terms may diverge", () => {
   const numbering = renumber(
     { liveTerms: [5, 7, 11], extents: [extent(2, 1, 1), extent(10, 2, 2)] },
-    { areTermsFar: true },
+    { termsMayDiverge: true },
   );
   assert.deepEqual([5, 7, 10, 11].map(numbering.termOf), [2, 4, far + 4, far + 5]);
   assert.equal(numbering.isWithinFarGap, false);
-  assert.equal(renumber({ liveTerms: [1, far] }, { areTermsFar: true }).isWithinFarGap, true);
+  assert.equal(renumber({ liveTerms: [1, far] }, { termsMayDiverge: true }).isWithinFarGap, true);
 });
 
 test("keeps adjacent indexes adjacent and forgets longer gaps", () => {
@@ -131,7 +131,7 @@ test("reports a far gap that a step has shortened", () => {
     assertFieldsEqual(renumber({ positions }), { isWithinFarGap: true, mayBeNear: false });
   for (const positions of [[far + 2], [far - 1024]])
     assertFieldsEqual(renumber({ positions }), { isWithinFarGap: false, mayBeNear: false });
-  assert.equal(renumber({ positions: [far] }, { areTermsFar: true }).mayBeNear, false);
+  assert.equal(renumber({ positions: [far] }, { termsMayDiverge: true }).mayBeNear, false);
   assert.equal(
     computeTermIndexRenumbering([serialize({ positions: [far] })])!.indexOf(far),
     far + 1,
@@ -163,7 +163,7 @@ test("different renumberings have different keys", () => {
     { extents: [extent(3, 1, 1)] },
   ];
   const keys = cases.map(
-    (fields) => renumber({ liveTerms: [5], ...fields }, { areTermsFar: true }).key,
+    (fields) => renumber({ liveTerms: [5], ...fields }, { termsMayDiverge: true }).key,
   );
   assert.equal(new Set(keys).size, cases.length);
 });

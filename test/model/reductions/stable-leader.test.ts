@@ -33,7 +33,7 @@ const delayed = createReduction({ delay: 1 })!;
 const mayBeStable = (fields: MemberFieldOverrides, reduction = delayed) =>
   reduction.localView(buildMember(fields)) !== "";
 const findLeader = (members: MemberFieldOverrides[], reduction = delayed) =>
-  reduction.leaderOf(buildMembers(members).map(reduction.localView));
+  reduction.findStableLeader(buildMembers(members).map(reduction.localView));
 const heartbeat = buildInFlightMessage("MsgHeartbeat");
 const leader = buildLeader();
 
@@ -58,8 +58,8 @@ test("a stable follower is healthy and can wait for the next heartbeat", () => {
     no: [
       { electionElapsed: 2 },
       { up: false },
-      { cut: true },
-      { owedTicks: 1 },
+      { isolated: true },
+      { pendingAdvanceTicks: 1 },
       { advancing: true },
       { lead: 0 },
       { lead: 1 },
@@ -198,8 +198,12 @@ test("a pre-candidate prevents stability only if it may still be granted a pre-v
 test("the representative of a stable cluster is fully replicated", () => {
   const common = { term: 1, lead: 2, commit: 1, log: buildLog("1") };
   const peer = { match: 1, recentActive: true };
-  assertFieldsEqual(delayed.memberOf(0, 2).node, { ...common, id: 1, role: "follower" });
-  assertFieldsEqual(delayed.memberOf(1, 2).node, {
+  assertFieldsEqual(delayed.createRepresentativeMember(0, 2).node, {
+    ...common,
+    id: 1,
+    role: "follower",
+  });
+  assertFieldsEqual(delayed.createRepresentativeMember(1, 2).node, {
     ...common,
     id: 2,
     role: "leader",

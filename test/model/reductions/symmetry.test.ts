@@ -48,7 +48,7 @@ test("sort keys distinguish states, but not names", () => {
     { vote: 2 },
     { lead: 0 },
     { up: false },
-    { cut: true },
+    { isolated: true },
     { term: 6 },
     { electionElapsed: 1 },
     { inbox: inbox.slice(1) },
@@ -57,7 +57,7 @@ test("sort keys distinguish states, but not names", () => {
     ...coarse,
     { commit: 4 },
     { log: buildLog("444") },
-    { reading: { count: 1, waiting: [] } },
+    { serverReads: { count: 1, waiting: [] } },
     { inbox: inbox.slice(0, 1) },
   ];
   assert.equal(countKeys(all, false), coarse.length);
@@ -102,7 +102,7 @@ test("renames every reference to a member and restores the order of lists", () =
       votes: peers.map((from) => ({ from, granted: from === a })),
       progress: peers.map((id) => buildProgress(id, { paused: id === a })),
       broken: peers.map((to) => ({ to, oneWay: to === a })),
-      reading: { count: 1, waiting: [`${self}.2`] },
+      serverReads: { count: 1, waiting: [`${self}.2`] },
       reads: {
         pending: [{ ...request, index: 3, acks: peers, number: 1 }],
         postponed: [request, { from: 0, context: "12" }],
