@@ -11,6 +11,7 @@ import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
 import { auditNormalization } from "./normalization-audit.ts";
 import { isPrintableEvent } from "./result-schema.ts";
+import type { ConstantsToProbe } from "./source-constants.ts";
 import { enumerateTimeouts, groupByBehavior, mergeIntoRanges } from "./timeouts.ts";
 import { ModuleError, describeDifference, resultKey } from "./transition.ts";
 import type { ConcreteInput, ConcreteStep, StepCall } from "./transition.ts";
@@ -22,6 +23,7 @@ const maxCachedTransitions = 50_000;
 export function createAuditedTransitions(
   file: string,
   moduleStep: ConcreteStep,
+  constants: ConstantsToProbe,
 ): ModuleTransitions {
   const step: ConcreteStep = (node, input, rules) =>
     reconcileEvents(node, input, moduleStep(node, input, rules));
@@ -55,7 +57,7 @@ export function createAuditedTransitions(
     assertRepeatable(earlierCalls[earlierCalls.length >> 1]!);
     if (normalizedFromTerm === null) return;
     try {
-      auditNormalization(file, step, call, normalizedFromTerm, seed);
+      auditNormalization(file, step, call, normalizedFromTerm, constants, seed);
     } catch (error) {
       // A probe also fails if the module is nondeterministic, which is the better diagnosis.
       for (let i = 0; i < 100; i++) assertRepeatable(call);

@@ -2,7 +2,8 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import { createRequire } from "node:module";
+import { SourceMap, createRequire } from "node:module";
+import type { SourceMapPayload } from "node:module";
 import { dirname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { compileFunction } from "node:vm";
@@ -10,6 +11,8 @@ import { compileFunction } from "node:vm";
 import type * as Esbuild from "esbuild";
 
 import { UsageError } from "../usage-error.ts";
+import { runWithoutClocksOrRandomness } from "./purity.ts";
+import type { ModuleVariables } from "./purity.ts";
 
 /** Returns 96 bits of the SHA-256 of source texts, in hex. Line endings do not matter. */
 export function hashSources(texts: readonly string[]): string {
@@ -38,6 +41,8 @@ export function compileModule(file: string): { readonly script: string; readonly
       bundle: true,
       write: false,
       metafile: true,
+      sourcemap: "inline",
+      sourcesContent: false,
       format: "cjs",
       platform: "node",
       target: "node20",
@@ -60,24 +65,75 @@ export function compileModule(file: string): { readonly script: string; readonly
   }
 }
 
+/** A variant module that has been run, but not yet validated. */
+export interface EvaluatedModule {
+  /** The value of its export `variant`. */
+  readonly exported: unknown;
+  /** Its code, as JavaScript. */
+  readonly code: string;
+  /** Returns the current values of its top-level variables. */
+  readonly readVariables: () => ModuleVariables;
+  /** Returns " at FILE:LINE" for an error that its code threw, or "" if the location is unknown. */
+  readonly locateError: (error: unknown) => string;
+}
+
+/** The file name of a compiled module in stack traces. */
+const scriptName = "variant-module";
+
 /**
- * Runs a compiled module and returns its export `variant`, not yet validated.
+ * Runs a script that `compileModule` returned.
  *
  * @throws UsageError if the module throws.
  */
-export function evaluateModule(file: string, script: string): unknown {
-  const module: { exports: { variant?: unknown } } = { exports: {} };
+export function evaluateModule(file: string, script: string): EvaluatedModule {
+  const [code, sourceMap] = script.split(/^\/\/# sourceMappingURL=.*base64,(?=.*\n$)/m) as [
+    string,
+    string,
+  ];
+  function locateError(error: unknown): string {
+    const stack = error instanceof Error ? String(error.stack) : "";
+    const position = new RegExp(`${scriptName}:(\\d+):(\\d+)`).exec(stack);
+    if (position === null) return "";
+    const payload = JSON.parse(Buffer.from(sourceMap, "base64").toString()) as SourceMapPayload;
+    const entry = new SourceMap(payload).findEntry(
+      Number(position[1]) - 1,
+      Number(position[2]) - 1,
+    );
+    return "originalSource" in entry ? ` at ${entry.originalSource}:${entry.originalLine + 1}` : "";
+  }
   function requireExternal(name: string): unknown {
     if (name === "quorate")
       throw new Error('a variant module can import only types from "quorate"');
     return createRequire(resolve(file))(name);
   }
+
+  const module: { exports: { variant?: unknown } } = { exports: {} };
+  // In strict mode a write to a frozen argument throws instead of being ignored.
+  const body = `"use strict";${code}\nreturn () => ({ ${listTopLevelVariables(code).join()} });`;
   try {
-    // In strict mode a write to a frozen argument throws instead of being ignored.
-    const run = compileFunction(`"use strict";${script}`, ["module", "exports", "require"]);
-    Reflect.apply(run, undefined, [module, module.exports, requireExternal]);
-    return module.exports.variant;
+    const run = compileFunction(body, ["module", "exports", "require"], { filename: scriptName });
+    const readVariables = runWithoutClocksOrRandomness(
+      () =>
+        Reflect.apply(run, undefined, [
+          module,
+          module.exports,
+          requireExternal,
+        ]) as () => ModuleVariables,
+    );
+    return { exported: module.exports.variant, code, readVariables, locateError };
   } catch (error) {
-    throw new UsageError(`${file}: threw while loading: ${String(error)}`);
+    throw new UsageError(`${file}: threw while loading${locateError(error)}: ${String(error)}`);
   }
+}
+
+/**
+ * Lists the top-level variables and functions of a bundle, except those of esbuild and of npm
+ * packages. esbuild begins each file with a comment that holds its path, and indents nested code.
+ */
+function listTopLevelVariables(code: string): string[] {
+  const files = code.replaceAll(/`(?:\\.|[^`\\])*`/g, "").split(/^(?=\/\/ )/m);
+  return files
+    .filter((text) => text.startsWith("// ") && !/^.*node_modules\//.test(text))
+    .flatMap((text) => text.match(/(?<=^(?:var|function) )[\w$]+/gm) ?? [])
+    .filter((name) => !/^import_|_exports$/.test(name));
 }

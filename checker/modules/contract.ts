@@ -2,10 +2,13 @@
 
 import { freeze } from "immer";
 
+import { noIndex } from "../../model/raft/ids.ts";
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import { mergeEntryRuns } from "../../model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "../../model/raft/node.ts";
-import { stepNode } from "../../model/raft/step.ts";
+import { stepNodeUnfrozen } from "../../model/raft/step.ts";
+import type { EvaluatedModule } from "./compile.ts";
+import { runWithoutClocksOrRandomness, watchModuleVariables } from "./purity.ts";
 import { findResultProblem } from "./result-schema.ts";
 import { ModuleError } from "./transition.ts";
 import type { ConcreteStep, StepCall } from "./transition.ts";
@@ -18,14 +21,19 @@ const frozenWrite = /read only property|not extensible|Cannot (delete|redefine) 
  * Wraps a module's step function. Its arguments are frozen, its result is validated, and `drawn`
  * is the number of random timeouts that it really read.
  *
- * The returned function throws a `ModuleError` if the module throws, writes to an argument or
- * returns a malformed result.
+ * The returned function throws a `ModuleError` if the module throws, reads a clock or a random
+ * number, writes to an argument or a top-level variable, or returns a malformed result.
  */
-export function enforceContract(file: string, variant: VariantModule<unknown>): ConcreteStep {
+export function enforceContract(
+  file: string,
+  variant: VariantModule<unknown>,
+  { readVariables, locateError }: EvaluatedModule,
+): ConcreteStep {
   const initialOwn = sortKeys((variant.own ?? {}) as VariantModuleState);
   const initialOwnKey = JSON.stringify(initialOwn);
   const moduleStep = variant.step.bind(variant) as (...args: unknown[]) => unknown;
   const base = createBaseStep();
+  const findChangedVariable = watchModuleVariables(readVariables);
 
   /** Gives equal states one representation. The initial own state is represented by its absence. */
   function canonicalize({ own = initialOwn, ...fields }: NodeState): NodeState {
@@ -37,8 +45,12 @@ export function enforceContract(file: string, variant: VariantModule<unknown>): 
   }
 
   return (before, input, rules) => {
-    const own = input.kind === "restart" ? initialOwn : (before.own ?? initialOwn);
-    const node = freeze({ ...before, own }, true);
+    // A crash clears all other volatile state.
+    const volatile =
+      input.kind === "restart"
+        ? { own: initialOwn, pendingConfIndex: noIndex }
+        : { own: before.own ?? initialOwn };
+    const node = freeze({ ...before, ...volatile }, true);
     const call = { node, input: freeze(input, true) };
     let drawn = 0;
     const draws = new Proxy(input.draws, {
@@ -48,22 +60,22 @@ export function enforceContract(file: string, variant: VariantModule<unknown>): 
       },
     });
 
-    // Repeating a call would miss a rare effect of these functions.
-    const { random } = Math;
-    const { now } = Date;
-    Math.random = Date.now = rejectNondeterminism;
     let returned: unknown;
     try {
-      returned = moduleStep(node, Object.freeze({ ...input, draws }), freeze(rules, true), base);
+      returned = runWithoutClocksOrRandomness(() =>
+        moduleStep(node, Object.freeze({ ...input, draws }), freeze(rules, true), base),
+      );
     } catch (error) {
       if (error instanceof TypeError && frozenWrite.test(error.message)) {
-        const problem = `step() mutates its input or a result of base(); change a copy instead (${error.message})`;
+        const problem = `step() mutates its input or a result of base()${locateError(error)}; change a copy instead (${error.message})`;
         throw new ModuleError(file, problem, call);
       }
-      throw new ModuleError(file, `step() threw ${String(error)}`, call);
-    } finally {
-      Math.random = random;
-      Date.now = now;
+      throw new ModuleError(file, `step() threw ${String(error)}${locateError(error)}`, call);
+    }
+    const variable = findChangedVariable();
+    if (variable !== null) {
+      const problem = `step() changes the top-level variable "${variable}"; keep state in node.own instead`;
+      throw new ModuleError(file, problem, call);
     }
     // A rejection that nobody handles would end the process before the error below is reported.
     if (returned instanceof Promise) returned.catch(() => undefined);
@@ -86,13 +98,13 @@ export function enforceContract(file: string, variant: VariantModule<unknown>): 
 function createBaseStep(): ConcreteStep {
   let last: StepCall | undefined;
   return (node, input, rules) => {
-    if (input.kind !== "deliver") return stepNode(node, input, rules);
+    if (input.kind !== "deliver") return freeze(stepNodeUnfrozen(node, input, rules), true);
     if (
       last?.rules !== rules ||
       !equalExcept("draws", last.input, input) ||
       !equalExcept("timeout", last.node, node)
     ) {
-      last = freeze({ node, input, rules, result: stepNode(node, input, rules) }, true);
+      last = freeze({ node, input, rules, result: stepNodeUnfrozen(node, input, rules) }, true);
     }
     const { result } = last;
     const timeout =
@@ -109,8 +121,4 @@ function equalExcept<T extends object>(ignored: keyof T, a: T, b: T): boolean {
 
 function sortKeys(own: VariantModuleState): VariantModuleState {
   return Object.fromEntries(Object.entries(own).sort(([a], [b]) => (a < b ? -1 : 1)));
-}
-
-function rejectNondeterminism(): never {
-  throw new Error("Math.random() and Date.now() are nondeterministic; use input.draws and ticks");
 }

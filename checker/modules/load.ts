@@ -15,11 +15,15 @@ import type { VersionRules } from "../../model/raft/rules.ts";
 import { UsageError } from "../usage-error.ts";
 import { createAuditedTransitions } from "./audited-transitions.ts";
 import { compileModule, evaluateModule, hashSources } from "./compile.ts";
+import type { EvaluatedModule } from "./compile.ts";
 import { enforceContract } from "./contract.ts";
 import { buildDriver } from "./etcd-library/build.ts";
 import { connectToDriver } from "./etcd-library/connection.ts";
 import { compareWithModel, createLibraryStep } from "./etcd-library/step.ts";
+import { listReachableValues } from "./purity.ts";
 import { findOwnStateProblem } from "./result-schema.ts";
+import { findConstantsToProbe } from "./source-constants.ts";
+import type { ConstantsToProbe } from "./source-constants.ts";
 import type { ConcreteStep } from "./transition.ts";
 import type { VariantModule } from "./types.ts";
 
@@ -30,7 +34,8 @@ type ModuleSource =
       readonly kind: "library";
       readonly file: string;
       readonly binary: string;
-      readonly isPatched: boolean;
+      /** The lines that a patch adds or changes, or null for the packaged library. */
+      readonly patchedLines: string | null;
     };
 
 /** Returns the rules of a built-in variant, or throws a `UsageError`. */
@@ -78,13 +83,15 @@ export function loadModuleObject(
   module: VariantModule<unknown>,
   resolveBase: ResolveBase,
 ): RaftVariant {
+  const code = String((module as { step: unknown }).step);
   let hash = objectHashes.get(module);
   if (hash === undefined) {
     // Closures with the same source text can behave differently, so no two objects share a hash.
-    hash = hashSources([String((module as { step: unknown }).step)]);
+    hash = hashSources([code]);
     while (loadedSteps.has(hash)) hash = hashSources([hash]);
   }
-  const variant = registerModule("variant", hash, module, resolveBase);
+  const evaluated = { exported: module, code, readVariables: () => ({}), locateError: () => "" };
+  const variant = registerModule("variant", hash, evaluated, resolveBase);
   objectHashes.set(module, hash);
   return variant;
 }
@@ -110,15 +117,17 @@ export function requireModule({
     );
   }
   const { file } = source;
-  if (source.kind === "script") {
-    return register(
-      file,
-      hash,
-      enforceContract(file, parseModule(file, evaluateModule(file, source.script))),
-    );
-  }
-  const step = createLibraryStep(file, connectToDriver(source.binary));
-  return register(file, hash, source.isPatched ? step : compareWithModel(file, step));
+  if (source.kind === "script")
+    return registerEvaluated(file, hash, evaluateModule(file, source.script));
+  const { binary, patchedLines } = source;
+  const step = createLibraryStep(file, connectToDriver(binary));
+  const constants = findConstantsToProbe(patchedLines ?? "");
+  return registerStep(
+    file,
+    hash,
+    patchedLines === null ? compareWithModel(file, step) : step,
+    constants,
+  );
 }
 
 /** @throws UsageError if `variant` is code, which `feature` cannot use. */
@@ -129,20 +138,31 @@ export function rejectModule(variant: RaftVariant, feature: string): RaftVariant
   );
 }
 
-function register(file: string, hash: string, step: ConcreteStep): ConcreteStep {
+function registerStep(
+  file: string,
+  hash: string,
+  step: ConcreteStep,
+  constants: ConstantsToProbe,
+): ConcreteStep {
   loadedSteps.set(hash, step);
-  registerModuleTransitions(hash, createAuditedTransitions(file, step));
+  registerModuleTransitions(hash, createAuditedTransitions(file, step, constants));
   return step;
 }
 
+function registerEvaluated(file: string, hash: string, evaluated: EvaluatedModule): ConcreteStep {
+  const step = enforceContract(file, parseModule(file, evaluated.exported), evaluated);
+  const values = listReachableValues(evaluated.readVariables());
+  return registerStep(file, hash, step, findConstantsToProbe(evaluated.code, values));
+}
+
 function loadLibrary(file: string, folder: string | undefined, preVote: boolean): RaftVariant {
-  const { binary, hash } = buildDriver(folder);
+  const { binary, hash, patchedLines } = buildDriver(folder);
   const isPatched = folder !== undefined;
   setEnvironmentData(sourceKey(hash), {
     kind: "library",
     file,
     binary,
-    isPatched,
+    patchedLines: isPatched ? patchedLines : null,
   } satisfies ModuleSource);
   const name = isPatched ? `etcd-library-${toVariantName(folder)}` : "etcd-library";
   const variant = {
@@ -160,10 +180,10 @@ function loadLibrary(file: string, folder: string | undefined, preVote: boolean)
 function registerModule(
   file: string,
   hash: string,
-  exported: unknown,
+  evaluated: EvaluatedModule,
   resolveBase: ResolveBase,
 ): RaftVariant {
-  const module = parseModule(file, exported);
+  const module = parseModule(file, evaluated.exported);
   let rules: VersionRules;
   try {
     rules = resolveBase(module.extends);
@@ -177,7 +197,7 @@ function registerModule(
       `${file}: variant.extends: ${module.extends} does not draw concrete timeouts; expected an etcd variant.`,
     );
   }
-  register(file, hash, enforceContract(file, module));
+  registerEvaluated(file, hash, evaluated);
   return {
     name: module.name ?? toVariantName(file),
     description: module.description ?? `a module that extends ${module.extends}`,

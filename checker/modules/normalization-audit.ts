@@ -7,9 +7,9 @@
  * commutes with each of those changes.
  *
  * The first two conditions are checked exactly. The third concerns infinitely many states, so it is
- * tested: the step is repeated with the lowest terms and shortest gaps, with very high and long ones,
- * and with slightly raised ones that vary by transition. That exposes thresholds, moduli, and terms
- * or indexes kept in `own`. It does not expose a rule about one value that no probe has.
+ * tested by repeating the step with the terms and indexes that probes.ts chooses. That exposes
+ * thresholds, remainders, comparisons with a constant, and terms or indexes kept in `own`. It can
+ * miss a rule about a value that the module computes, or about several values at once.
  */
 
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
@@ -17,14 +17,9 @@ import type { Message } from "../../model/raft/message.ts";
 import { asIndex, asTerm } from "../../model/raft/ids.ts";
 import type { LogEntryRun, NodeState } from "../../model/raft/node.ts";
 import type { Term } from "../../model/raft/ids.ts";
-import {
-  collectFields,
-  indexFields,
-  mapByNearest,
-  mapFields,
-  resizeGaps,
-  termFields,
-} from "./renumber.ts";
+import { chooseNormalizationProbes } from "./probes.ts";
+import { collectFields, indexFields, mapByNearest, mapFields, termFields } from "./renumber.ts";
+import type { ConstantsToProbe } from "./source-constants.ts";
 import { ModuleError, describeDifference, resultKey } from "./transition.ts";
 import type { ConcreteStep, StepCall } from "./transition.ts";
 
@@ -39,20 +34,6 @@ export class NormalizationError extends ModuleError {
   }
 }
 
-/** Each probe adds `termOffset` to the scenario's term, and gives every long gap the length `gap`. */
-function chooseProbes(seed: number) {
-  return [
-    { termOffset: 0, gap: 3 },
-    { termOffset: 1 + (seed % 11), gap: 4 + (seed % 29) },
-    { termOffset: 2 ** 33 + 1 + 2 * (seed % 1009), gap: 2 ** 33 },
-    // Equal gaps would hide a rule about their ratio, such as "has 90% of the log".
-    { termOffset: 0, gap: 3, firstIndexGap: 2 ** 33 },
-  ];
-}
-
-/** Shorter gaps keep their length. Normalization makes a long gap about 2^20. */
-const minLongGap = 1000;
-
 /**
  * Audits one call of `step`.
  *
@@ -64,6 +45,7 @@ export function auditNormalization(
   step: ConcreteStep,
   call: StepCall,
   initialTerm: number,
+  constants: ConstantsToProbe,
   seed: number,
 ): void {
   const { node, input, rules, result } = call;
@@ -88,22 +70,18 @@ export function auditNormalization(
   const terms = collectFields([node, input], termFields);
   const oldTerms = terms.filter((value) => value < minLiveTerm);
   const liveTerms = terms.filter((value) => value >= minLiveTerm);
-  for (const [i, { termOffset, gap, firstIndexGap = gap }] of chooseProbes(seed).entries()) {
-    const resize = (length: number) => (length < minLongGap ? length : gap);
-    let longGaps = 0;
-    const resizeIndexGap = (length: number) =>
-      length >= minLongGap && longGaps++ === 0 ? firstIndexGap : resize(length);
-    const mapIndex = mapByNearest(indexes, resizeGaps(indexes, 0, resizeIndexGap));
-    // Old terms get even numbers, which leaves room to split each. Term 0 is never renumbered.
-    const firstLive =
-      minLiveTerm === 0 ? 0 : Math.max(initialTerm, 2 * oldTerms.length - 1) + termOffset;
-    const mapLiveTerm = mapByNearest(liveTerms, resizeGaps(liveTerms, firstLive, resize));
+  // Old terms get even numbers, which leaves room to split each of them in two.
+  const minTerm = Math.max(initialTerm, 2 * oldTerms.length - 1);
+  const probes = chooseNormalizationProbes({ terms: liveTerms, indexes }, minTerm, constants, seed);
+  for (const [i, values] of probes.entries()) {
+    const mapIndex = mapByNearest(indexes, values.indexes);
+    const mapLiveTerm = mapByNearest(liveTerms, values.terms);
     const mapTerm = (value: number) =>
       value < minLiveTerm ? 2 * oldTerms.indexOf(value) : mapLiveTerm(value);
     const renumber = <T>(value: T) =>
       mapFields(mapFields(value, indexFields, mapIndex), termFields, mapTerm);
     const boundary = mapIndex(indexes[(seed + i) % indexes.length]!) - (i % 2);
-    const split = splitOldTerms(firstLive, boundary);
+    const split = splitOldTerms(values.terms[0]!, boundary);
 
     const probe = {
       node: split.node(renumber(node)),

@@ -191,7 +191,11 @@ function ascends(start: number, runs: readonly LogEntryRun[]): boolean {
 /** Rejects values that JSON would lose, such as a Set: different states would count as one. */
 export function findOwnStateProblem(own: unknown): string | null {
   if (own === undefined) return null;
-  if (own === null || Object.getPrototypeOf(own) !== Object.prototype) {
+  if (
+    own === null ||
+    Object.getPrototypeOf(own) !== Object.prototype ||
+    Reflect.ownKeys(own as object).length > Object.keys(own).length
+  ) {
     return "own: expected a plain object";
   }
   for (const [key, value] of Object.entries(own)) {

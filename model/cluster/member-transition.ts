@@ -150,13 +150,13 @@ const filterDeliverable = (
 /**
  * Differs from etcd: values that no rule reads any more are cleared, as they would tell apart states that
  * behave alike. They are the index of a membership change that is applied, and ticks beyond the timeout of
- * a member that may not campaign.
+ * a member that may not campaign. A variant module may read both, so its nodes are left unchanged.
  */
 function withoutUnread(node: NodeState, isModule: boolean): NodeState {
+  if (isModule) return node;
   const { applied = node.pendingConfIndex, pendingConfIndex, electionElapsed, timeout } = node;
   const isPending = pendingConfIndex > applied;
-  // A variant module may read those ticks.
-  const isLate = !isModule && electionElapsed > timeout;
+  const isLate = electionElapsed > timeout;
   if ((isPending || pendingConfIndex === noIndex) && !isLate) return node;
   return {
     ...node,

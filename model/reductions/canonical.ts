@@ -399,12 +399,8 @@ function renumberedNode(node: NodeState, numbering: TermIndexRenumbering): NodeS
     commit: committedEntryInCurrentTerm(node)
       ? mapIndex(numbering, node.commit)
       : mapCommit(numbering, node.commit),
-    ...(node.applied === undefined
-      ? {}
-      : {
-          applied: mapIndex(numbering, node.applied),
-          pendingConfIndex: mapIndex(numbering, node.pendingConfIndex),
-        }),
+    ...(node.applied !== undefined && { applied: mapIndex(numbering, node.applied) }),
+    pendingConfIndex: mapIndex(numbering, node.pendingConfIndex),
     log: renumberedLog(node.log, numbering),
     ...(node.reads && { reads: renumberedReads(node.reads, numbering) }),
     progress: node.progress.map((progress) => renumberedProgress(progress, numbering)),

@@ -354,9 +354,8 @@ function nodePositions(node: NodeState, growsLogs: boolean): readonly number[] {
         ...withNext(pendingSnapshot),
       ],
     ),
-    ...(applied === undefined
-      ? []
-      : [...withNext(applied), pendingConfIndex, ...listChangeIndexes(log.runs)]),
+    pendingConfIndex,
+    ...(applied === undefined ? [] : [...withNext(applied), ...listChangeIndexes(log.runs)]),
     ...(reads === undefined ? [] : reads.pending.map(({ index }) => index)),
   ];
 }

@@ -15,6 +15,8 @@ import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
+import { difference } from "es-toolkit";
+
 import { UsageError } from "../../usage-error.ts";
 import { hashSources } from "../compile.ts";
 
@@ -26,6 +28,8 @@ export interface BuiltDriver {
   readonly binary: string;
   /** The hash of the library's sources. */
   readonly hash: string;
+  /** The lines of those sources that the packaged library does not contain. */
+  readonly patchedLines: string;
 }
 
 /**
@@ -54,13 +58,15 @@ export function buildDriver(folder: string = packagedLibraryFolder): BuiltDriver
   const library = readSources(folder);
   const driver = readSources(fileURLToPath(new URL("driver", import.meta.url)));
   const hash = hashSources(library.flat());
+  const packaged = readSources(packagedLibraryFolder);
+  const patchedLines = difference(listLines(library), listLines(packaged)).join("\n");
   const cache = resolve(
     process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),
     "quorate",
     "drivers",
   );
   const binary = join(cache, hashSources([hash, goVersion.stdout, ...driver.flat()]));
-  if (existsSync(binary)) return { binary, hash };
+  if (existsSync(binary)) return { binary, hash, patchedLines };
 
   const buildFolder = createBuildFolder(cache);
   try {
@@ -70,8 +76,7 @@ export function buildDriver(folder: string = packagedLibraryFolder): BuiltDriver
     writeSources(driverCopy, driver);
     // An overlay puts the copy in the place of the package, so Go's build cache stays valid.
     const replacements: Record<string, string> = {};
-    for (const [path] of readSources(packagedLibraryFolder))
-      replacements[join(packagedLibraryFolder, path)] = "";
+    for (const [path] of packaged) replacements[join(packagedLibraryFolder, path)] = "";
     for (const [path] of library)
       replacements[join(packagedLibraryFolder, path)] = join(libraryCopy, path);
     replacements[join(packagedLibraryFolder, "quorate_probe.go")] = join(
@@ -111,7 +116,7 @@ export function buildDriver(folder: string = packagedLibraryFolder): BuiltDriver
     );
     run("the driver cannot save this library's state", built, "verify");
     renameSync(built, binary);
-    return { binary, hash };
+    return { binary, hash, patchedLines };
   } finally {
     rmSync(buildFolder, { recursive: true, force: true });
   }
@@ -137,6 +142,8 @@ function readSources(folder: string): Sources {
     .sort()
     .map((path) => [path, readFileSync(join(folder, path), "utf8")]);
 }
+
+const listLines = (sources: Sources): string[] => sources.flatMap(([, text]) => text.split("\n"));
 
 function writeSources(folder: string, sources: Sources): void {
   for (const [path, text] of sources) {

@@ -42,19 +42,31 @@ const unchanged: VariantModule = {
 };
 
 const contractViolations: readonly (readonly [string, string, RegExp])[] = [
-  ["throws", "throw new Error('boom')", /threw Error: boom/],
+  ["throws", "throw new Error('boom')", /threw Error: boom at m\d+\.variant\.mjs:9\n/],
   ["mutates the node", "node.term++", /mutates its input/],
   ["mutates the log", "node.log.runs.pop()", /mutates its input/],
   ["mutates a message", "if (input.message) input.message.term = 1", /mutates its input/],
   ["mutates the rules", "rules.preVote = true", /mutates its input/],
   ["is random", "return set({ own: { x: Math.random() } })", /nondeterministic/],
   [
-    "keeps state in a variable",
-    "if (++calls > 200) return set({ own: { late: true } })",
+    "keeps state in a closure",
+    "if (next() > 200) return set({ own: { late: true } })",
     /nondeterministic/,
   ],
-  ["is rarely random", "if (Math.random() < 1e-12) return", /nondeterministic/],
-  ["reads the clock", "if (Date.now() < 0) return", /nondeterministic/],
+  ["counts its calls", "if (++calls > 1e12) return", /top-level variable "calls"/],
+  ["adds to a top-level set", "seen.terms.add(node.term)", /top-level variable "seen"/],
+  ...[
+    "random()",
+    "Date.now()",
+    "new Date()",
+    "performance.now()",
+    "process.hrtime.bigint()",
+    "crypto.randomUUID()",
+    "randomInt(9)",
+  ].map(
+    (call) =>
+      [`calls ${call} without effect`, `if (${call} === null) return`, /nondeterministic/] as const,
+  ),
   ["commits beyond its log", "return set({ commit: 1e9 })", /malformed.*node\.commit/],
   ["returns nothing", "return", /malformed.*got undefined/],
   ["returns a promise", "return Promise.reject(new Error())", /malformed.*promise/],
@@ -73,9 +85,15 @@ const contractViolations: readonly (readonly [string, string, RegExp])[] = [
   ],
 ];
 
+const impurePreamble = `import { randomInt } from "node:crypto";
+  const { random } = Math;
+  const seen = { terms: new Set() };
+  const next = ((count) => () => count++)(0);
+  let calls = 0;`;
+
 for (const [name, body, message] of contractViolations) {
   test(`a module that ${name} exits with 2, its file and the input`, async () => {
-    const file = writeModule(body, "let calls = 0;");
+    const file = writeModule(body, impurePreamble);
     const { code, err } = await quorate(
       "check",
       file,
@@ -93,7 +111,8 @@ for (const [name, body, message] of contractViolations) {
 test("a file that is not a variant module is a usage error", () => {
   for (const [text, message] of [
     ["export const variant = {", /does not compile: .*:1:\d+/],
-    ["throw new Error('boom')", /threw while loading/],
+    ["throw new Error('boom')", /threw while loading at m\d+\.variant\.mjs:1: Error: boom/],
+    ["export const variant = Math.random()", /threw while loading.*nondeterministic/],
     ["export default {}", /expected "export const variant/],
     ["export const variant = { extends: 'etcd-3.4' }", /variant\.step: expected a function/],
     ["export const variant = { extends: 'etcd-9', step() {} }", /variant\.extends: .*etcd-9/],
@@ -158,6 +177,13 @@ test("the post-reboot state comes from the module's restart", () => {
 const valueDependencies = {
   "a threshold on the term": "if (node.term > 5000) return { ...r, sent: [] }",
   "the parity of the term": "if (node.term % 2 === 1) return { ...r, sent: [] }",
+  "one term": "if (node.term === 1000) return { ...r, sent: [] }",
+  "a range of terms": "if (node.term > 200 && node.term < 210) return { ...r, sent: [] }",
+  "a remainder of the term": "if (node.term % 1009 === 3) return { ...r, sent: [] }",
+  "a term that is computed while loading": "if (node.term === computed) return { ...r, sent: [] }",
+  "one commit index": "if (node.commit === 4096) return { ...r, sent: [] }",
+  "one distance between indexes":
+    "if (node.commit - node.log.base.last === 777) return { ...r, sent: [] }",
   "a term in its own state": "return set({ own: { term: node.term } })",
   "the length of the log": "if (node.commit < 10) return { ...r, sent: [] }",
   "the number of terms in the log": "return set({ own: { terms: node.log.runs.length } })",
@@ -171,13 +197,20 @@ const valueDependencies = {
 for (const [name, body] of Object.entries(valueDependencies)) {
   test(`term normalization is switched off for ${name}`, async () => {
     const { result } = await checkVariant(
-      writeModule(body),
+      writeModule(body, body.includes("computed") ? "const computed = 31 * 37;" : ""),
       `${small} --property NoPanic --max-states 30`,
     );
     assert.equal(result("NoPanic").reductions.termNormalization, false);
     assert.match(result("NoPanic").notes![0]!, /term normalization is off/);
   });
 }
+
+test("a module reads the pendingConfIndex that the built-in rules have set", async () => {
+  const file = writeModule("if (node.pendingConfIndex > 0) return { ...r, panic: 'pending' }");
+  const { result } = await checkVariant(file, `${small} --pre-vote --property NoPanic`);
+  assert.equal(result("NoPanic").verdict, "violated");
+  assert.equal(result("NoPanic").reductions.termNormalization, true);
+});
 
 test("the id of a job changes with the files that its module imports", () => {
   const file = writeModule(

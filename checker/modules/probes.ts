@@ -1,0 +1,106 @@
+/** Chooses the terms and log indexes with which the audit of term normalization repeats a step. */
+
+import { uniqBy } from "es-toolkit";
+
+import { resizeGaps } from "./renumber.ts";
+import type { ConstantsToProbe } from "./source-constants.ts";
+
+/** The distinct live terms and log indexes of a transition, each in ascending order. */
+export interface TermsAndIndexes {
+  readonly terms: readonly number[];
+  readonly indexes: readonly number[];
+}
+
+/** Shorter gaps keep their length. Normalization makes a long gap about 2^20. */
+const minLongGap = 1000;
+/** The shortest distance that normalization replaces by a long gap. */
+const shortestGap = 3;
+const hugeGap = 2 ** 33;
+/** If the constants of a module need more probes, each transition gets a different sample. */
+const maxConstantProbes = 32;
+
+/**
+ * Lists other values that the terms and indexes of a normalized transition may represent.
+ *
+ * @param minTerm - The least value of the first term. If that term is 0, it is never shifted.
+ * @param seed - Varies the probes from one transition to the next.
+ */
+export function chooseNormalizationProbes(
+  normalized: TermsAndIndexes,
+  minTerm: number,
+  constants: ConstantsToProbe,
+  seed: number,
+): TermsAndIndexes[] {
+  const isShiftable = normalized.terms[0] !== 0;
+  function resize(termOffset: number, gap: number, firstIndexGap = gap): TermsAndIndexes {
+    const resizeGap = (length: number) => (length < minLongGap ? length : gap);
+    let longGaps = 0;
+    return {
+      terms: resizeGaps(normalized.terms, isShiftable ? minTerm + termOffset : 0, resizeGap),
+      indexes: resizeGaps(normalized.indexes, 0, (length) =>
+        length >= minLongGap && longGaps++ === 0 ? firstIndexGap : resizeGap(length),
+      ),
+    };
+  }
+
+  const lowest = resize(0, shortestGap);
+  // The distance from term 0 to the first live term can grow like a long gap.
+  const termProbes = stretchToValues(
+    [isShiftable ? -Infinity : 0, ...normalized.terms],
+    [0, ...lowest.terms],
+    constants.terms,
+    constants.period,
+  ).map((terms) => ({ ...lowest, terms: terms.slice(1) }));
+  const indexProbes = stretchToValues(
+    normalized.indexes,
+    lowest.indexes,
+    constants.indexes,
+    constants.period,
+  ).map((indexes) => ({ ...lowest, indexes }));
+
+  return [
+    lowest,
+    resize(1 + (seed % 11), 4 + (seed % 29)),
+    resize(hugeGap + 1 + 2 * (seed % 1009), hugeGap),
+    // Equal gaps would hide a rule about their ratio, such as "has 90% of the log".
+    resize(0, shortestGap, hugeGap),
+    ...takeSample([...termProbes, ...indexProbes], seed),
+  ];
+}
+
+/**
+ * For each value and each pair of points, lengthens one long gap between the two points so that
+ * their distance equals the value. The first point is 0, so every point also takes each value.
+ *
+ * @param normalized - The points before resizing, which show the gaps that are long.
+ * @param shortest - The same points with the shortest possible gaps.
+ */
+function stretchToValues(
+  normalized: readonly number[],
+  shortest: readonly number[],
+  values: readonly number[],
+  period: number | null,
+): number[][] {
+  const stretches: { gapEnd: number; extra: number }[] = [];
+  for (const [i, from] of shortest.entries()) {
+    const gapEnd = normalized.findIndex(
+      (point, j) => j > i && point - normalized[j - 1]! >= minLongGap,
+    );
+    if (gapEnd === -1) break;
+    for (const to of shortest.slice(gapEnd)) {
+      for (const value of values) {
+        let extra = value - (to - from);
+        if (extra < 0 && period !== null) extra += period * Math.ceil(-extra / period);
+        if (extra > 0) stretches.push({ gapEnd, extra });
+      }
+    }
+  }
+  return uniqBy(stretches, ({ gapEnd, extra }) => `${gapEnd} ${extra}`).map(({ gapEnd, extra }) =>
+    shortest.map((point, i) => (i < gapEnd ? point : point + extra)),
+  );
+}
+
+function takeSample<T>(probes: readonly T[], seed: number): T[] {
+  const stride = Math.ceil(probes.length / maxConstantProbes);
+  return probes.filter((_, i) => i % stride === seed % stride);
+}

@@ -1,0 +1,85 @@
+/** Detects impurity that repeating a call would miss because its effect is rare. */
+
+import nodeCrypto from "node:crypto";
+
+/** The top-level variables of a module, by name. */
+export type ModuleVariables = Readonly<Record<string, unknown>>;
+
+type Replacement = readonly [owner: object, key: string, substitute: unknown];
+
+let replacements: readonly Replacement[] | undefined;
+
+function listReplacements(): Replacement[] {
+  const forbid = (name: string) =>
+    function (): never {
+      throw new Error(`${name} is nondeterministic; use input.draws and count ticks instead`);
+    };
+  const forbidAll = (owner: object, ownerName: string, ...keys: string[]) =>
+    keys.map((key): Replacement => [owner, key, forbid(`${ownerName}.${key}()`)]);
+  const dateWithoutClock = new Proxy(Date, {
+    apply: forbid("Date()"),
+    construct: (target, args) =>
+      args.length === 0 ? forbid("new Date()")() : (Reflect.construct(target, args) as Date),
+  });
+  const hrtime = forbid("process.hrtime()");
+  return [
+    ...forbidAll(Math, "Math", "random"),
+    ...forbidAll(Date, "Date", "now"),
+    ...forbidAll(performance, "performance", "now"),
+    ...forbidAll(process, "process", "uptime"),
+    ...forbidAll(crypto, "crypto", "getRandomValues", "randomUUID"),
+    ...forbidAll(nodeCrypto, "crypto", "randomBytes", "randomFillSync", "randomInt", "randomUUID"),
+    [globalThis, "Date", dateWithoutClock],
+    [process, "hrtime", Object.assign(hrtime, { bigint: hrtime })],
+  ];
+}
+
+/** Calls `run`. Until it returns, Node's clocks and random number generators throw when called. */
+export function runWithoutClocksOrRandomness<T>(run: () => T): T {
+  replacements ??= listReplacements();
+  const originals = replacements.map(([owner, key, substitute]): Replacement => {
+    const original: unknown = Reflect.get(owner, key);
+    Reflect.set(owner, key, substitute);
+    return [owner, key, original];
+  });
+  try {
+    return run();
+  } finally {
+    for (const [owner, key, original] of originals) Reflect.set(owner, key, original);
+  }
+}
+
+/** Lists a value and everything reachable from it through enumerable fields, maps and sets. */
+export function listReachableValues(root: unknown): unknown[] {
+  const values = [root];
+  const visited = new Set<unknown>([globalThis, process]);
+  // The loop also visits the values that it appends.
+  for (const value of values) {
+    if (Object(value) !== value || visited.has(value)) continue;
+    visited.add(value);
+    const children: unknown[] =
+      value instanceof Map || value instanceof Set ? [...value] : Object.values(value as object);
+    for (const child of value instanceof Map ? children.flat() : children) values.push(child);
+  }
+  return values;
+}
+
+/**
+ * Takes a snapshot of a module's variables.
+ *
+ * @returns A function that returns the name of a variable that has changed since, or null.
+ */
+export function watchModuleVariables(readVariables: () => ModuleVariables): () => string | null {
+  const snapshots = Object.entries(readVariables()).map(
+    ([name, value]) => [name, listReachableValues(value)] as const,
+  );
+  return () => {
+    const variables = readVariables();
+    for (const [name, before] of snapshots) {
+      const now = listReachableValues(variables[name]);
+      if (now.length !== before.length || now.some((value, i) => !Object.is(value, before[i])))
+        return name;
+    }
+    return null;
+  };
+}

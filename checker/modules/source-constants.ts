@@ -1,0 +1,54 @@
+/** Finds the numbers in a module's code with which it may compare a term or a log index. */
+
+/** The values that the audit of term normalization gives to terms, indexes and their distances. */
+export interface ConstantsToProbe {
+  readonly terms: readonly number[];
+  readonly indexes: readonly number[];
+  /**
+   * A common multiple of the constants if the code takes a remainder, and otherwise null. Adding it
+   * to a value that is too small to probe preserves the value's remainders.
+   */
+  readonly period: number | null;
+}
+
+const commentOrString = /\/\/.*|\/\*[\s\S]*?\*\/|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'/g;
+const numericLiteral = /(?<![\w$.])(?:0x[\da-f_]+|\d[\d_]*(?:\.\d+)?(?:e\d+)?)/gi;
+const indexName = /applied|commit|hint|index|inflights|last|match|next|snapshot/i;
+
+/** Probes add up several values, and the sum must remain a safe integer. */
+const maxConstant = 2 ** 45;
+
+/**
+ * Returns the integer constants of JavaScript or Go code, together with their neighbors.
+ *
+ * @param values - Values that the code has computed while loading. Only numbers are used.
+ */
+export function findConstantsToProbe(
+  source: string,
+  values: readonly unknown[] = [],
+): ConstantsToProbe {
+  const code = source.replaceAll(commentOrString, "");
+  const literals = (code.match(numericLiteral) ?? []).map((text) =>
+    Number(text.replaceAll("_", "")),
+  );
+  const takesRemainder = code.includes("%");
+  // Distances below 3 are never normalized, so smaller constants matter only as remainders.
+  const minConstant = takesRemainder ? 2 : 3;
+  const constants = [...new Set([...literals, ...values])].filter(
+    (value): value is number =>
+      Number.isInteger(value) && Number(value) >= minConstant && Number(value) <= maxConstant,
+  );
+  const withNeighbors = [...new Set(constants.flatMap((n) => [n, n - 1, n + 1]))];
+  return {
+    terms: /term/i.test(source) ? withNeighbors : [],
+    indexes: indexName.test(source) ? withNeighbors : [],
+    period: takesRemainder ? multiplyWithinLimit(constants) : null,
+  };
+}
+
+/** Multiplies the factors, starting with the smallest, for as long as the product can be probed. */
+function multiplyWithinLimit(factors: readonly number[]): number {
+  return factors
+    .toSorted((a, b) => a - b)
+    .reduce((product, factor) => (product * factor <= maxConstant ? product * factor : product), 1);
+}
