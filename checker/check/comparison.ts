@@ -18,6 +18,7 @@ import type {
   WorstCaseMetric,
   RequestedProperties,
 } from "../properties/properties.ts";
+import { EndlessDeliveryError } from "../analysis/markov/schedule.ts";
 import { describeAssumptions } from "../report/assumptions.ts";
 import { areOddsExact, computeOdds, listUnscheduledFaults } from "./odds.ts";
 import { evaluateProperties } from "./evaluate.ts";
@@ -143,8 +144,13 @@ const withSearches = (
 /** A table cannot qualify its figures, so it shows only exact odds. */
 function computeExactOdds(setup: ModelSetup): RecoveryTimeOdds | null {
   if (listUnscheduledFaults(setup.scenario).length > 0) return null;
-  const odds = computeOdds(setup);
-  return areOddsExact(odds) ? odds : null;
+  try {
+    const odds = computeOdds(setup);
+    return areOddsExact(odds) ? odds : null;
+  } catch (error) {
+    if (error instanceof EndlessDeliveryError) return null;
+    throw error;
+  }
 }
 
 const noOdds: Pick<RecoveryTimeOdds, "meanTicks" | "p99Ticks" | "atLeast"> = {

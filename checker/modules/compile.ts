@@ -6,6 +6,7 @@ import { SourceMap, createRequire } from "node:module";
 import type { SourceMapPayload } from "node:module";
 import { dirname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { inspect } from "node:util";
 import { compileFunction } from "node:vm";
 
 import type * as Esbuild from "esbuild";
@@ -77,6 +78,11 @@ export interface EvaluatedModule {
   readonly locateError: (error: unknown) => string;
 }
 
+/** Formats any value that a module throws, on one line. */
+export function formatThrownValue(thrown: unknown): string {
+  return thrown instanceof Error ? String(thrown) : inspect(thrown, { breakLength: Infinity });
+}
+
 /** The file name of a compiled module in stack traces. */
 const scriptName = "variant-module";
 
@@ -122,7 +128,9 @@ export function evaluateModule(file: string, script: string): EvaluatedModule {
     );
     return { exported: module.exports.variant, code, readVariables, locateError };
   } catch (error) {
-    throw new UsageError(`${file}: threw while loading${locateError(error)}: ${String(error)}`);
+    throw new UsageError(
+      `${file}: threw while loading${locateError(error)}: ${formatThrownValue(error)}`,
+    );
   }
 }
 

@@ -7,6 +7,7 @@ import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import { mergeEntryRuns } from "../../model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../model/raft/step.ts";
+import { formatThrownValue } from "./compile.ts";
 import type { EvaluatedModule } from "./compile.ts";
 import { runWithoutClocksOrRandomness, watchModuleVariables } from "./purity.ts";
 import { findResultProblem } from "./result-schema.ts";
@@ -56,6 +57,8 @@ export function enforceContract(
     const draws = new Proxy(input.draws, {
       get(target, key) {
         if (typeof key === "string" && Number(key) >= drawn) drawn = Number(key) + 1;
+        if (drawn > target.length)
+          throw new RangeError(`input.draws has only ${target.length} values`);
         return Reflect.get(target, key) as unknown;
       },
     });
@@ -66,11 +69,7 @@ export function enforceContract(
         moduleStep(node, Object.freeze({ ...input, draws }), freeze(rules, true), base),
       );
     } catch (error) {
-      if (error instanceof TypeError && frozenWrite.test(error.message)) {
-        const problem = `step() mutates its input or a result of base()${locateError(error)}; change a copy instead (${error.message})`;
-        throw new ModuleError(file, problem, call);
-      }
-      throw new ModuleError(file, `step() threw ${String(error)}${locateError(error)}`, call);
+      throw new ModuleError(file, describeStepFailure(error, locateError(error)), call);
     }
     const variable = findChangedVariable();
     if (variable !== null) {
@@ -91,6 +90,14 @@ export function enforceContract(
   };
 }
 
+function describeStepFailure(error: unknown, location: string): string {
+  if (error instanceof TypeError && frozenWrite.test(error.message))
+    return `step() mutates its input or a result of base()${location}; change a copy instead (${error.message})`;
+  if (error instanceof Error && error.name === "DataCloneError")
+    return `step() clones input.draws${location}; copy the input with { ...input } instead`;
+  return `step() threw ${formatThrownValue(error)}${location}`;
+}
+
 /**
  * Returns the built-in step with a cache of one delivery. A module is called for each timeout and
  * draw in turn, and when the built-in rules handle a message, they only copy one of those values.
@@ -98,6 +105,8 @@ export function enforceContract(
 function createBaseStep(): ConcreteStep {
   let last: StepCall | undefined;
   return (node, input, rules) => {
+    if (rules === undefined || !Array.isArray(input.draws))
+      throw new TypeError("base() expects (node, input, rules), and the input must keep its draws");
     if (input.kind !== "deliver") return freeze(stepNodeUnfrozen(node, input, rules), true);
     if (
       last?.rules !== rules ||

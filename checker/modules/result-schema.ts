@@ -1,7 +1,9 @@
 /** Validates what a module's `step` returns, before it becomes part of a state. */
 
+import { inspect } from "node:util";
+
 import { Ajv2020 } from "ajv/dist/2020.js";
-import type { ValidateFunction } from "ajv/dist/2020.js";
+import type { ErrorObject, ValidateFunction } from "ajv/dist/2020.js";
 
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { ReadIndexResult, RaftStepResult } from "../../model/raft/inputs.ts";
@@ -162,7 +164,7 @@ export function findResultProblem(
     meta: false,
     code: { optimize: false },
   }).compile<RaftStepResult>(resultSchema(rules.members.length)));
-  if (!validate(result)) return describeSchemaError(validate.errors![0]!, result);
+  if (!validate(result)) return describeInvalidField(validate.errors![0]!, result);
 
   const { node, sent } = result;
   if (node.id !== before.id) return `node.id: expected ${before.id}, got ${node.id}`;
@@ -184,6 +186,15 @@ export function findResultProblem(
   return ownProblem === null ? null : `node.${ownProblem}`;
 }
 
+function describeInvalidField(error: ErrorObject, result: object): string {
+  try {
+    return describeSchemaError(error, result);
+  } catch {
+    // The value cannot be printed as JSON, for example because it is a bigint or contains a cycle.
+    return `${error.instancePath.slice(1).replaceAll("/", ".")}: ${error.message}, got ${inspect(error.data, { depth: 0 })}`;
+  }
+}
+
 function ascends(start: number, runs: readonly LogEntryRun[]): boolean {
   return runs.every(({ last }, i) => last > (runs[i - 1]?.last ?? start));
 }
@@ -200,7 +211,7 @@ export function findOwnStateProblem(own: unknown): string | null {
   }
   for (const [key, value] of Object.entries(own)) {
     if (Array.isArray(value) ? value.every(isScalar) : isScalar(value)) continue;
-    return `own.${key}: expected a finite number, a boolean, a string or an array of them`;
+    return `own.${key}: expected a finite number, a boolean, a string or an array of them, got ${inspect(value, { depth: 0 })}`;
   }
   return null;
 }

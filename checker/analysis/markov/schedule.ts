@@ -8,6 +8,7 @@ import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
+import { UsageError } from "../../usage-error.ts";
 
 /** One outcome of a tick, with its probability and event counts. */
 export interface TickOutcome {
@@ -132,8 +133,12 @@ export function computeFreeRunningExpiryProbability(timeout: number, electionTic
   return (chances.get(timeout) ?? 0) / later;
 }
 
-/** More deliveries than this after one tick indicate a bug in the model. */
+/** The members of a variant module keep exchanging messages, so the next tick never comes. */
+export class EndlessDeliveryError extends UsageError {}
+
+/** A tick that causes more deliveries, or more queued messages, is taken to cause infinitely many. */
 const maxDeliveries = 100_000;
+const maxQueuedMessages = 1000;
 
 /** Delivers everything, including what the deliveries send. */
 function deliverAll(cluster: ClusterTransitionSystem, branch: Branch): readonly TickOutcome[] {
@@ -142,6 +147,7 @@ function deliverAll(cluster: ClusterTransitionSystem, branch: Branch): readonly 
   for (let count = 0; count < maxDeliveries; count += 1) {
     const next = open.pop();
     if (next === undefined) return done;
+    if (next.queue.length > maxQueuedMessages) break;
     const [message, ...queue] = next.queue;
     if (message === undefined) {
       done.push(next);
@@ -157,7 +163,9 @@ function deliverAll(cluster: ClusterTransitionSystem, branch: Branch): readonly 
         : [rest]),
     );
   }
-  throw new Error(`${cluster.name}: after a tick, ${maxDeliveries} deliveries have not ended`);
+  throw new EndlessDeliveryError(
+    `${cluster.name}: the members exchange messages without end after a tick, so time stops and there are no odds.`,
+  );
 }
 
 /** Interns members by step result. */

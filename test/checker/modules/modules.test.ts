@@ -8,6 +8,9 @@ import test, { after } from "node:test";
 
 import { check, odds, replay } from "../../../checker/api.ts";
 import type { VariantModule } from "../../../checker/api.ts";
+import { computeComparisonRow } from "../../../checker/check/comparison.ts";
+import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { createCluster, resolveSetup, resolveVariant } from "../../../checker/check/setup.ts";
 import { createJob } from "../../../checker/sweep/jobs.ts";
 import { createJobThread } from "../../../checker/sweep/threads.ts";
@@ -70,6 +73,11 @@ const contractViolations: readonly (readonly [string, string, RegExp])[] = [
   ["commits beyond its log", "return set({ commit: 1e9 })", /malformed.*node\.commit/],
   ["returns nothing", "return", /malformed.*got undefined/],
   ["returns a promise", "return Promise.reject(new Error())", /malformed.*promise/],
+  ["throws a value that is not an error", "throw Object.create(null)", /threw \[Object: null/],
+  ["returns a bigint", "return set({ term: 1n })", /malformed.*node\.term.*got 1n/],
+  ["reads a fifth draw", "if (input.draws[4] === 3) return", /input\.draws has only 4 values/],
+  ["clones its input", "structuredClone(input)", /copy the input with/],
+  ["omits an argument of base", "base(node, input)", /base\(\) expects \(node, input, rules\)/],
   ["returns NaN", "return set({ term: NaN })", /malformed.*node\.term/],
   ["adds a field to the node", "return set({ losses: 1 })", /malformed.*losses/],
   ["keeps a Set", "return set({ own: { seen: new Set() } })", /malformed.*own\.seen/],
@@ -351,6 +359,19 @@ test("liveness is unknown if an endless exchange of messages stops time", async 
     ["unknown", "unknown"],
   );
   assert.match(JSON.stringify(results), /time can stop forever/);
+});
+
+test("an endless exchange of messages has no odds, and compare leaves them out", async () => {
+  const variant = writeModule(`if (input.kind === "deliver") {
+      const reply = { ...input.message, from: input.message.to, to: input.message.from };
+      return { node, events: [], sent: [reply, reply] };
+    }`);
+  assert.throws(() => odds({ variant }), { name: "UsageError", message: /without end/ });
+  const row = await computeComparisonRow(
+    resolveSetup(variant),
+    createSilentContext({ ...noSearchLimits, maxStates: 10 }),
+  );
+  assert.equal(row.meanSeconds, null);
 });
 
 test("a restart that loses the vote never passes", async () => {
