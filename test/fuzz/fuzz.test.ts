@@ -9,7 +9,12 @@ import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { findUnsafeJson } from "../../traces/schema/parse-json.ts";
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
-import { follower, historyOf, id, json } from "../traces/logs/reading.ts";
+import {
+  becameFollowerLine,
+  readHistoryFromTexts,
+  sampleMemberId,
+  formatZapLine,
+} from "../traces/logs/fixtures.ts";
 import { createFuzzFolder, runFuzzCase } from "./run.ts";
 
 const [seed, cases] = [4711, 80];
@@ -24,19 +29,19 @@ test("malformed inputs cause no crash or injection", async () => {
 });
 
 test("ignores a Raft line whose term is not a safe integer", async () => {
-  const { members } = await historyOf({
-    "a.log": `${follower}\n${id} became leader at term ${"9".repeat(400)}\n${id} became follower at term 9007199254740993\n`,
+  const { members } = await readHistoryFromTexts({
+    "a.log": `${becameFollowerLine}\n${sampleMemberId} became leader at term ${"9".repeat(400)}\n${sampleMemberId} became follower at term 9007199254740993\n`,
   });
   assert.equal(members[0]?.raft.length, 1);
 });
 
 test("ignores implausible timestamps, pids and timeouts", async () => {
-  const history = await historyOf({
+  const history = await readHistoryFromTexts({
     "a.log": [
-      json("1e300", '"logger":"raft",', follower),
-      `{"MESSAGE":"${id} became candidate at term 8","_PID":"-1e308","__REALTIME_TIMESTAMP":"${"9".repeat(30)}"}`,
+      formatZapLine("1e300", '"logger":"raft",', becameFollowerLine),
+      `{"MESSAGE":"${sampleMemberId} became candidate at term 8","_PID":"-1e308","__REALTIME_TIMESTAMP":"${"9".repeat(30)}"}`,
       '{"level":"info","ts":1,"msg":"Running: ","args":["etcd","--heartbeat-interval=0","--election-timeout=99999999"]}',
-      json("2", '"forward-ticks":1e999,', "skipping initial election tick advance"),
+      formatZapLine("2", '"forward-ticks":1e999,', "skipping initial election tick advance"),
     ].join("\n"),
   });
   const [member] = history.members;

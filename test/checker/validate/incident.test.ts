@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
 import type { History, MemberHistory, RaftLine } from "../../../traces/logs/history/history.ts";
 import { parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
-import { historyOf } from "../../traces/logs/reading.ts";
+import { readHistoryFromTexts } from "../../traces/logs/fixtures.ts";
 import { validateAgainstVariant, loadHistory } from "./helpers.ts";
 
 const incident = await loadHistory(join(dirname(fileURLToPath(import.meta.url)), "incident.txt"));
@@ -143,8 +143,11 @@ test("allows a crashed leader to lose unpersisted entries but not committed ones
     const text = lines.map(
       (line, i) => `Mar 13 05:51:0${i % 10} host etcd[${i < 12 ? 10 : 11}]: ${line}`,
     );
-    return validateAgainstVariant(await historyOf({ "a.log": text.join("\n") }), "etcd-3.1.4", 10)
-      .verdict;
+    return validateAgainstVariant(
+      await readHistoryFromTexts({ "a.log": text.join("\n") }),
+      "etcd-3.1.4",
+      10,
+    ).verdict;
   };
   assert.equal(await verdictOf(11), "conforming");
   assert.equal(await verdictOf(7), "nonconforming");

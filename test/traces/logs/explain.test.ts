@@ -1,3 +1,5 @@
+/** Tests the `explain` command end to end, mostly on the log of the original incident. */
+
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,28 +15,28 @@ import { quorate } from "../../checker/commands/in-process.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "samples/incident.txt");
 
-interface Answer {
+interface CommandResult {
   readonly code: number;
   readonly text: string;
 }
 
-async function asked(
+async function runExplain(
   paths: readonly string[],
   options: Partial<ExplainCommandOptions> = {},
-): Promise<Answer> {
+): Promise<CommandResult> {
   const lines: string[] = [];
-  const all = {
+  const allOptions = {
     format: "json",
     member: [],
     model: false,
     quiet: true,
     ...options,
   } as const;
-  const code = await runExplainCommand(paths, all, (line) => lines.push(line));
+  const code = await runExplainCommand(paths, allOptions, (line) => lines.push(line));
   return { code, text: lines.join("\n") };
 }
 
-async function explanationOf(
+async function explainFiles(
   files: Readonly<Record<string, string>>,
 ): Promise<Explanation & { readonly code: number }> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-explain-"));
@@ -43,7 +45,7 @@ async function explanationOf(
       writeFileSync(join(folder, name), text);
       return join(folder, name);
     });
-    const { code, text } = await asked(paths);
+    const { code, text } = await runExplain(paths);
     return { ...(JSON.parse(text) as Explanation), code };
   } finally {
     rmSync(folder, { recursive: true });
@@ -53,7 +55,7 @@ async function explanationOf(
 const a = "a1b2c3d4e5f60718";
 const b = "b1b2c3d4e5f60718";
 const c = "c1b2c3d4e5f6071";
-const stamped = (lines: readonly (readonly [seconds: number, text: string])[]): string =>
+const formatCapnslog = (lines: readonly (readonly [seconds: number, text: string])[]): string =>
   lines
     .map(
       ([seconds, text]) =>
@@ -61,14 +63,14 @@ const stamped = (lines: readonly (readonly [seconds: number, text: string])[]): 
     )
     .join("");
 
-test("the incident's own lines give its nine campaigns, three elections and three step-downs", async () => {
-  const { code, text } = await asked([incident]);
+test("finds the incident's nine campaigns, three elections and three step-downs", async () => {
+  const { code, text } = await runExplain([incident]);
   const explanation = JSON.parse(text) as Explanation;
   assert.equal(code, 0);
-  const [alone, rejoin, ...more] = explanation.episodes;
+  const [partition, rejoin, ...more] = explanation.episodes;
   assert.equal(more.length, 0);
   assert.deepEqual(
-    alone?.campaigns.map(({ member, term }) => [member, term]),
+    partition?.campaigns.map(({ member, term }) => [member, term]),
     [["mn-1", 152]],
   );
   assert.equal(rejoin?.campaigns.length, 9);
@@ -96,8 +98,8 @@ test("the incident's own lines give its nine campaigns, three elections and thre
   );
 });
 
-test("the incident's false leads, ignored votes, time and causes are those of its analysis", async () => {
-  const { text } = await asked([incident]);
+test("finds the incident's false leaders, ignored votes, duration and causes", async () => {
+  const { text } = await runExplain([incident]);
   const [, rejoin] = (JSON.parse(text) as Explanation).episodes;
   assert.equal(rejoin?.votesIgnoredByLease, 6);
   assert.deepEqual(
@@ -118,8 +120,8 @@ test("the incident's false leads, ignored votes, time and causes are those of it
   );
 });
 
-test("the model says what the same start would have done under what helps", async () => {
-  const { text } = await asked([incident], { model: true });
+test("uses the model to estimate the effect of enabling PreVote", async () => {
+  const { text } = await runExplain([incident], { model: true });
   const { episodes, settings } = JSON.parse(text) as Explanation;
   assert.deepEqual(settings.estimated, { electionTick: 5, heartbeatMs: 300, electionMs: 1500 });
   const vote = episodes[1]?.remedies.find(({ action }) => action === "enablePreVote");
@@ -129,8 +131,8 @@ test("the model says what the same start would have done under what helps", asyn
   assert.equal(vote?.model?.then.expectedStepDowns?.toFixed(6), "1.000000");
 });
 
-test("an explanation fits its schema, and an edited one is refused with the place", async () => {
-  const { text } = await asked([incident]);
+test("the output matches its schema, and a schema error names the invalid field", async () => {
+  const { text } = await runExplain([incident]);
   assert.equal(parseDocument("quorate-explanation", text).ok, true);
   const edited = text.replace('"kind": "staleCandidate"', '"kind": "bad luck"');
   const read = parseDocument("quorate-explanation", edited);
@@ -138,42 +140,46 @@ test("an explanation fits its schema, and an edited one is refused with the plac
 });
 
 test("the full report lists findings before episodes, and cites lines", async () => {
-  const { text } = await asked([incident], { format: "text", full: true });
+  const { text } = await runExplain([incident], { format: "text", full: true });
   assert.ok(text.indexOf("Findings:") < text.indexOf("Causes:"));
   assert.match(text, /> raft.node: sn-2 changed leader from sn-2 to mn-1 at term 152 \(sn-2:59\)/);
-  assert.equal(text.split("samples/incident.txt").length, 2, "a file is named once");
+  assert.equal(
+    text.split("samples/incident.txt").length,
+    2,
+    "the file path should appear only once",
+  );
   assert.ok(
     text.split("\n").every((line) => line.length <= 80 || line.includes("samples/incident.txt")),
   );
 });
 
-test("two leaders in a term, a second vote and a term that goes back are breaches", async () => {
-  const two = await explanationOf({
+test("reports two leaders in a term, a double vote and a decreasing term as violations", async () => {
+  const twoLeaders = await explainFiles({
     "a.log": `${a} became leader at term 3\n`,
     "b.log": `${b} became leader at term 3\n`,
   });
-  assert.equal(two.code, 1);
+  assert.equal(twoLeaders.code, 1);
   assert.deepEqual(
-    two.checks.filter(({ holds }) => !holds).map(({ name }) => name),
+    twoLeaders.checks.filter(({ holds }) => !holds).map(({ name }) => name),
     ["ElectionSafety"],
   );
   const vote = (from: string): string =>
     `${a} [logterm: 2, index: 9, vote: 0] cast MsgVote for ${from} [logterm: 2, index: 9] at term 3\n`;
-  const votes = await explanationOf({ "a.log": vote(b) + vote(c) });
+  const votes = await explainFiles({ "a.log": vote(b) + vote(c) });
   assert.deepEqual(
     votes.checks.filter(({ holds }) => !holds).map(({ name }) => name),
     ["VoteOncePerTerm"],
   );
-  const back = await explanationOf({
+  const decreasing = await explainFiles({
     "a.log": `${a} became follower at term 5\n${a} became follower at term 4\n`,
   });
   assert.deepEqual(
-    back.checks.filter(({ holds }) => !holds).map(({ name }) => name),
+    decreasing.checks.filter(({ holds }) => !holds).map(({ name }) => name),
     ["TermMonotonic"],
   );
 });
 
-test("clocks that are apart change no order: messages decide, and the difference is told", async () => {
+test("orders events by messages despite clock skew, and reports the skew", async () => {
   const early = [
     [1, `${a} became candidate at term 3`],
     [1, `${a} [logterm: 2, index: 9] sent MsgVote request to ${b} at term 3`],
@@ -189,9 +195,9 @@ test("clocks that are apart change no order: messages decide, and the difference
     ],
     [41.2, `raft.node: ${b} elected leader ${a} at term 3`],
   ] as const;
-  const { clockDifferences, episodes } = await explanationOf({
-    "a.log": stamped(early),
-    "b.log": stamped(late),
+  const { clockDifferences, episodes } = await explainFiles({
+    "a.log": formatCapnslog(early),
+    "b.log": formatCapnslog(late),
   });
   const [difference] = clockDifferences;
   assert.equal(difference?.shown, "apart");
@@ -199,9 +205,9 @@ test("clocks that are apart change no order: messages decide, and the difference
   assert.deepEqual(episodes[0]?.stable, { leader: a, term: 3 });
 });
 
-test("where the logs do not tell, it says so and names the log that is missing", async () => {
-  const { code, episodes, missing } = await explanationOf({
-    "b.log": stamped([
+test("reports an unknown cause and names the member whose log is missing", async () => {
+  const { code, episodes, missing } = await explainFiles({
+    "b.log": formatCapnslog([
       [1, `${b} [term: 2] received a MsgVote message with higher term from ${a} [term: 3]`],
       [1, `${b} became follower at term 3`],
       [1.2, `raft.node: ${b} elected leader ${a} at term 3`],
@@ -215,9 +221,9 @@ test("where the logs do not tell, it says so and names the log that is missing",
   assert.match(missing.join(), new RegExp(a));
 });
 
-test("a hand-over is planned, and a lost quorum is not", async () => {
-  const { episodes } = await explanationOf({
-    "b.log": stamped([
+test("distinguishes a leadership transfer from a lost quorum", async () => {
+  const { episodes } = await explainFiles({
+    "b.log": formatCapnslog([
       [
         1,
         `${b} [term 2] received MsgTimeoutNow from ${a} and starts an election to get leadership.`,
@@ -235,42 +241,48 @@ test("a hand-over is planned, and a lost quorum is not", async () => {
   assert.equal(episodes[0]?.campaigns[0]?.why, "transfer");
 });
 
-test("look-alikes are a wrong usage, told with a reason", async () => {
+test("rejects the logs of another Raft implementation, and a malformed --member", async () => {
   await assert.rejects(
-    explanationOf({ "x.log": '[INFO] [raft.rs:894] ["became follower at term 12"]\n' }),
+    explainFiles({ "x.log": '[INFO] [raft.rs:894] ["became follower at term 12"]\n' }),
     /TiKV/,
   );
-  await assert.rejects(asked([incident], { member: ["mn-0"] }), /--member mn-0: expected NAME=ID/);
+  await assert.rejects(
+    runExplain([incident], { member: ["mn-0"] }),
+    /--member mn-0: expected NAME=ID/,
+  );
 });
 
-test("what PreVote gains is computed for the cluster's own timing, and can be left out", async () => {
+test("estimates the effect of PreVote with the cluster's own timing, unless --no-model is given", async () => {
   const slower = ["heartbeat = 500ms", "election = 2500ms"]
-    .map((set) => `sn-2 etcd[812]: ${set}`)
+    .map((setting) => `sn-2 etcd[812]: ${setting}`)
     .join("\n");
-  const folder = mkdtempSync(join(tmpdir(), "quorate-expectedEffect-"));
+  const folder = mkdtempSync(join(tmpdir(), "quorate-explain-"));
   writeFileSync(join(folder, "slower.log"), `${slower}\n${readFileSync(incident, "utf8")}`);
-  const gainIn = async (path: string, ...options: readonly string[]): Promise<string | undefined> =>
+  const findEstimate = async (
+    path: string,
+    ...options: readonly string[]
+  ): Promise<string | undefined> =>
     /recovery takes .*?worst case/.exec(
       (await quorate("explain", path, "--quiet", ...options)).out.replaceAll(/\s+/g, " "),
     )?.[0];
-  const message = (mean: string, most: string): string =>
-    `recovery takes ${mean} s (mean), ${most} s (worst case`;
+  const message = (mean: string, worst: string): string =>
+    `recovery takes ${mean} s (mean), ${worst} s (worst case`;
   try {
-    assert.equal(await gainIn(incident), message("2.4", "3.0"));
-    assert.equal(await gainIn(join(folder, "slower.log")), message("4.0", "5.0"));
-    assert.equal(await gainIn(incident, "--no-model"), undefined);
+    assert.equal(await findEstimate(incident), message("2.4", "3.0"));
+    assert.equal(await findEstimate(join(folder, "slower.log")), message("4.0", "5.0"));
+    assert.equal(await findEstimate(incident, "--no-model"), undefined);
   } finally {
     rmSync(folder, { recursive: true });
   }
 });
 
-test("a campaign that the others are seen to refuse is not called unanswered", async () => {
+test("does not describe a rejected campaign as unanswered", async () => {
   const { out } = await quorate("explain", incident, "--quiet", "--full", "--no-model");
   assert.match(out, /rejects mn-1's vote request for term 156/);
   assert.doesNotMatch(out, /got no answer/);
 });
 
-test("the short answer says that it leaves out the lines of another program", async (context) => {
+test("the summary mentions that the lines of another product were ignored", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-journal-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const lines = [
@@ -281,7 +293,7 @@ test("the short answer says that it leaves out the lines of another program", as
   assert.match((await quorate("explain", folder, "--quiet")).out, /^Scope: The logs of Consul/m);
 });
 
-test("logs of Nomad get no odds, as those are etcd's, and validate refuses them", async () => {
+test("explain omits etcd's estimates for Nomad logs, and validate rejects them", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-nomad-"));
   const log = join(folder, "mill-1.log");
   const lines = [

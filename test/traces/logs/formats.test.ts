@@ -1,7 +1,15 @@
+/** Tests the parsing of common log formats and their timestamps. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { elected, follower, historyOf, id, json } from "./reading.ts";
+import {
+  electedLeaderLine,
+  becameFollowerLine,
+  readHistoryFromTexts,
+  sampleMemberId,
+  formatZapLine,
+} from "./fixtures.ts";
 
 interface Sample {
   readonly format: string;
@@ -12,34 +20,34 @@ interface Sample {
   readonly version?: string;
 }
 
-const parsed = [follower, elected];
+const messages = [becameFollowerLine, electedLeaderLine];
 
 const samples: readonly Sample[] = [
-  { format: "bare messages", lines: parsed, basis: null },
+  { format: "bare messages", lines: messages, basis: null },
   {
     format: "journald, short",
-    lines: parsed.map((text) => `Mar 13 05:51:09 host-a etcd[846]: ${text}`),
+    lines: messages.map((text) => `Mar 13 05:51:09 host-a etcd[846]: ${text}`),
     basis: "localWithoutYear",
     resolutionMs: 1000,
     pid: 846,
   },
   {
     format: "journald in an editor",
-    lines: parsed.map((text, at) => `\tLine ${at + 90}: Mar 13 05:51:09 host-a etcd[846]: ${text}`),
+    lines: messages.map((text, i) => `\tLine ${i + 90}: Mar 13 05:51:09 host-a etcd[846]: ${text}`),
     basis: "localWithoutYear",
     resolutionMs: 1000,
     pid: 846,
   },
   {
-    format: "journald, ISO stamps",
-    lines: parsed.map((text) => `2026-03-13T05:51:09+0100 host-a etcd[846]: ${text}`),
+    format: "journald, ISO timestamps",
+    lines: messages.map((text) => `2026-03-13T05:51:09+0100 host-a etcd[846]: ${text}`),
     basis: "instant",
     resolutionMs: 1000,
     pid: 846,
   },
   {
-    format: "journald of podman around capnslog",
-    lines: parsed.map(
+    format: "capnslog in podman's journal",
+    lines: messages.map(
       (text) => `Jan 20 22:15:10 host-a podman[9]: 2026-01-20 22:15:10.486290 I | raft: ${text}`,
     ),
     basis: "local",
@@ -47,7 +55,7 @@ const samples: readonly Sample[] = [
   },
   {
     format: "journald, JSON",
-    lines: parsed.map(
+    lines: messages.map(
       (text) =>
         `{"MESSAGE":"${text}","_PID":"846","__REALTIME_TIMESTAMP":"1700000000000001","_HOSTNAME":"host-a"}`,
     ),
@@ -57,50 +65,50 @@ const samples: readonly Sample[] = [
   },
   {
     format: "capnslog",
-    lines: parsed.map((text) => `2026-03-13 05:51:09.123456 I | raft: ${text}`),
+    lines: messages.map((text) => `2026-03-13 05:51:09.123456 I | raft: ${text}`),
     basis: "local",
     resolutionMs: 0.001,
   },
   {
-    format: "capnslog, its date cut off",
-    lines: parsed.map((text) => `05:51:09.123456 I | raft: ${text}`),
+    format: "capnslog without a date",
+    lines: messages.map((text) => `05:51:09.123456 I | raft: ${text}`),
     basis: "timeOfDay",
     resolutionMs: 0.001,
   },
   {
-    format: "capnslog, its stamp cut off",
-    lines: parsed.map((text) => `I | raft: ${text}`),
+    format: "capnslog without a timestamp",
+    lines: messages.map((text) => `I | raft: ${text}`),
     basis: null,
   },
   {
-    format: "docker-compose around capnslog",
-    lines: parsed.map((text) => `etcd_1   | 2026-03-13 05:51:09.123456 I | raft: ${text}`),
+    format: "capnslog with a docker-compose prefix",
+    lines: messages.map((text) => `etcd_1   | 2026-03-13 05:51:09.123456 I | raft: ${text}`),
     basis: "local",
     resolutionMs: 0.001,
   },
   {
-    format: "docker logs -t around raft's own logger",
-    lines: parsed.map(
+    format: "the Raft library's logger with docker logs -t",
+    lines: messages.map(
       (text) => `2026-03-13T05:51:09.123456789Z raft2026/03/13 05:51:09 INFO: ${text}`,
     ),
     basis: "local",
     resolutionMs: 1000,
   },
   {
-    format: "kubectl --prefix around zap",
-    lines: parsed.map(
+    format: "zap with kubectl --prefix",
+    lines: messages.map(
       (text) =>
-        `[pod/etcd-a/etcd] ${json('"2026-03-13T05:51:09.1Z"', '"caller":"raft/raft.go:7",', text)}`,
+        `[pod/etcd-a/etcd] ${formatZapLine('"2026-03-13T05:51:09.1Z"', '"caller":"raft/raft.go:7",', text)}`,
     ),
     basis: "instant",
     resolutionMs: 1,
     version: "3.4",
   },
   {
-    format: "docker's own file around zap",
-    lines: parsed.map((text) =>
+    format: "zap in a Docker JSON log file",
+    lines: messages.map((text) =>
       JSON.stringify({
-        log: `${json('"2026-03-13T05:51:09.123Z"', "", text)}\n`,
+        log: `${formatZapLine('"2026-03-13T05:51:09.123Z"', "", text)}\n`,
         stream: "stderr",
         time: "2026-03-13T05:51:10.5Z",
       }),
@@ -109,28 +117,33 @@ const samples: readonly Sample[] = [
     resolutionMs: 1,
   },
   {
-    format: "raft's own logger",
-    lines: parsed.map((text) => `raft2026/03/13 05:51:09 INFO: ${text}`),
+    format: "the Raft library's logger",
+    lines: messages.map((text) => `raft2026/03/13 05:51:09 INFO: ${text}`),
     basis: "local",
     resolutionMs: 1000,
   },
   {
     format: "the standard logger of 2.x",
-    lines: [`2026/03/13 05:51:09 raft: ${follower}`, `2026/03/13 05:51:09 ${elected}`],
+    lines: [
+      `2026/03/13 05:51:09 raft: ${becameFollowerLine}`,
+      `2026/03/13 05:51:09 ${electedLeaderLine}`,
+    ],
     basis: "local",
     resolutionMs: 1000,
   },
   {
-    format: "zap, numeric stamps",
-    lines: parsed.map((text) => json("1526587299.0717514", '"caller":"raft/raft.go:7",', text)),
+    format: "zap, numeric timestamps",
+    lines: messages.map((text) =>
+      formatZapLine("1526587299.0717514", '"caller":"raft/raft.go:7",', text),
+    ),
     basis: "instant",
     resolutionMs: 0.001,
     version: "3.4",
   },
   {
     format: "zap of 3.5",
-    lines: parsed.map((text) =>
-      json(
+    lines: messages.map((text) =>
+      formatZapLine(
         '"2026-03-13T05:51:09.123456+0530"',
         '"logger":"raft","caller":"etcdserver/zap_raft.go:77",',
         text,
@@ -142,9 +155,9 @@ const samples: readonly Sample[] = [
   },
   {
     format: "zap of 3.6 after ^C",
-    lines: parsed.map(
+    lines: messages.map(
       (text) =>
-        `^C${json('"2026-03-13T05:51:09.123456Z"', '"logger":"raft","caller":"v3@v3.6.0/raft.go:970",', text)}`,
+        `^C${formatZapLine('"2026-03-13T05:51:09.123456Z"', '"logger":"raft","caller":"v3@v3.6.0/raft.go:970",', text)}`,
     ),
     basis: "instant",
     resolutionMs: 0.001,
@@ -152,9 +165,9 @@ const samples: readonly Sample[] = [
   },
   {
     format: "zap under k3s",
-    lines: parsed.map(
+    lines: messages.map(
       (text) =>
-        `Jan 20 22:15:10 host-a k3s[77]: ${json('"2026-01-20T22:15:10.486+0800"', '"caller":"raft/raft.go:7",', text)}`,
+        `Jan 20 22:15:10 host-a k3s[77]: ${formatZapLine('"2026-01-20T22:15:10.486+0800"', '"caller":"raft/raft.go:7",', text)}`,
     ),
     basis: "instant",
     resolutionMs: 1,
@@ -162,24 +175,30 @@ const samples: readonly Sample[] = [
   },
   {
     format: "logrus",
-    lines: parsed.map((text) => `time="2026-01-20T22:15:10Z" level=info msg="${text}"`),
+    lines: messages.map((text) => `time="2026-01-20T22:15:10Z" level=info msg="${text}"`),
     basis: "instant",
     resolutionMs: 1000,
   },
   {
     format: "grep -n",
-    lines: parsed.map((text) => `221:${json('"2026-03-13T05:51:09.1Z"', "", text)}`),
+    lines: messages.map((text) => `221:${formatZapLine('"2026-03-13T05:51:09.1Z"', "", text)}`),
     basis: "instant",
   },
-  { format: "raft's test runner", lines: parsed.map((text) => `  INFO ${text}`), basis: null },
+  {
+    format: "the Raft library's test logger",
+    lines: messages.map((text) => `  INFO ${text}`),
+    basis: null,
+  },
 ];
 
-test("a line of raft reads the same, whatever is around it", async () => {
+test("parses the same Raft lines in every format", async () => {
   for (const { format, lines, basis, resolutionMs, pid, version } of samples) {
-    const { members, sources } = await historyOf({ "mn-0.log": `${lines.join("\n")}\n` });
+    const { members, sources } = await readHistoryFromTexts({
+      "mn-0.log": `${lines.join("\n")}\n`,
+    });
     const [member] = members;
     assert.equal(members.length, 1, format);
-    assert.equal(member?.id, id, format);
+    assert.equal(member?.id, sampleMemberId, format);
     assert.deepEqual(
       member?.raft.map(({ parsed: { kind } }) => kind),
       ["becameFollower", "electedLeader"],
@@ -195,15 +214,17 @@ test("a line of raft reads the same, whatever is around it", async () => {
   }
 });
 
-test("zones and zap's layouts give the same instant", async () => {
-  const stamps = [
+test("parses equivalent zap timestamps to the same instant", async () => {
+  const timestamps = [
     '"2026-03-13T05:51:09.500Z"',
     '"2026-03-13T11:21:09.500000+0530"',
     '"2026-03-13T05:51:09.5Z"',
     "1773381069.5",
   ];
-  for (const timestamp of stamps) {
-    const { members } = await historyOf({ "a.log": json(timestamp, '"logger":"raft",', follower) });
+  for (const timestamp of timestamps) {
+    const { members } = await readHistoryFromTexts({
+      "a.log": formatZapLine(timestamp, '"logger":"raft",', becameFollowerLine),
+    });
     assert.equal(
       members[0]?.raft[0]?.timestamp?.ms,
       Date.UTC(2026, 2, 13, 5, 51, 9, 500),

@@ -1,4 +1,4 @@
-/** Logs that are read while they are written, and those that quorate finds by itself. */
+/** Tests live mode and the discovery of local logs. */
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -22,53 +22,55 @@ import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts
 import { discoverLocalLogs } from "../../../traces/logs/ingest/discover.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 import { bundledCliCommand, pollUntil } from "../../checker/sweep/processes.ts";
-import { historyOf, id, json } from "./reading.ts";
+import { readHistoryFromTexts, sampleMemberId, formatZapLine } from "./fixtures.ts";
 
 const other = "9c64fba479c5e94";
 
-/** A line of etcd 3.5, written now or earlier. */
-const line = (says: string, ageMs = 0): string =>
-  `${json(`"${new Date(Date.now() - ageMs).toISOString()}"`, '"logger":"raft",', says)}\n`;
+/** Formats a line of etcd 3.5 with a timestamp `ageMs` in the past. */
+const line = (message: string, ageMs = 0): string =>
+  `${formatZapLine(`"${new Date(Date.now() - ageMs).toISOString()}"`, '"logger":"raft",', message)}\n`;
 
-function explaining(...args: readonly string[]) {
+function spawnExplain(...args: readonly string[]) {
   const [node, program] = bundledCliCommand;
   const child = spawn(node, [program, "explain", ...args], { cwd: repositoryRoot, stdio: "pipe" });
-  const said = { out: "", err: "" };
-  child.stdout.on("data", (text: Buffer) => (said.out += text.toString()));
-  child.stderr.on("data", (text: Buffer) => (said.err += text.toString()));
-  const ended = new Promise<number | null>((resolve) => child.on("close", resolve));
-  return { child, said, ended };
+  const output = { out: "", err: "" };
+  child.stdout.on("data", (text: Buffer) => (output.out += text.toString()));
+  child.stderr.on("data", (text: Buffer) => (output.err += text.toString()));
+  const exitCode = new Promise<number | null>((resolve) => child.on("close", resolve));
+  return { child, said: output, ended: exitCode };
 }
 
-test("a pipe that ends is explained", async () => {
-  const { child, said, ended } = explaining();
+test("explains a complete log from standard input", async () => {
+  const { child, said: output, ended: exitCode } = spawnExplain();
   child.stdin.end(readFileSync(join(repositoryRoot, "test/traces/logs/samples/incident.txt")));
-  assert.equal(await ended, 0);
-  assert.match(said.out, /^No stable leader for 13\.0 s/);
+  assert.equal(await exitCode, 0);
+  assert.match(output.out, /^No stable leader for 13\.0 s/);
 });
 
 test("reports changes in a busy log as they happen, and prints one document on Ctrl-C", async (context) => {
-  const { child, said, ended } = explaining("--format", "json");
+  const { child, said: output, ended: exitCode } = spawnExplain("--format", "json");
   const waitFor = (status: RegExp): Promise<void> =>
-    pollUntil(String(status), 60, () => status.test(said.err));
+    pollUntil(String(status), 60, () => status.test(output.err));
   const noise = setInterval(() => child.stdin.write(line("apply request took too long")), 100);
   context.after(() => {
     clearInterval(noise);
     child.kill();
   });
-  child.stdin.write(line(`raft.node: ${id} elected leader ${other} at term 4`, 900_000));
+  child.stdin.write(
+    line(`raft.node: ${sampleMemberId} elected leader ${other} at term 4`, 900_000),
+  );
   await waitFor(/9c64fba479c5e94 leads \(term 4\)/);
-  child.stdin.write(line(`raft.node: ${id} lost leader ${other} at term 4`));
+  child.stdin.write(line(`raft.node: ${sampleMemberId} lost leader ${other} at term 4`));
   await waitFor(/a1b2c3d4e5f60718 has no leader/);
   clearInterval(noise);
-  const election = line(`raft.node: ${id} elected leader ${id} at term 5`);
+  const election = line(`raft.node: ${sampleMemberId} elected leader ${sampleMemberId} at term 5`);
   child.stdin.write(election.slice(0, 50));
   child.stdin.write(election.slice(50));
   await waitFor(/a1b2c3d4e5f60718 leads \(term 5\)/);
-  assert.equal(said.out, "");
+  assert.equal(output.out, "");
   child.kill("SIGINT");
-  await ended;
-  assert.equal((JSON.parse(said.out) as { format: string }).format, "quorate-explanation");
+  await exitCode;
+  assert.equal((JSON.parse(output.out) as { format: string }).format, "quorate-explanation");
 });
 
 /** Feeds lines one at a time, and checks the status after each. */
@@ -92,10 +94,13 @@ async function assertLiveStatuses(
 
 test("live mode reports an election although one clock is ahead", () =>
   assertLiveStatuses([
-    [line(`raft.node: ${id} elected leader ${other} at term 2`, 900_000), /leads \(term 2\)/],
+    [
+      line(`raft.node: ${sampleMemberId} elected leader ${other} at term 2`, 900_000),
+      /leads \(term 2\)/,
+    ],
     [line(`raft.node: c3 elected leader ${other} at term 2`, -5000), /unchanged/],
-    [line(`raft.node: ${id} lost leader ${other} at term 3`), /has no leader/],
-    [line(`raft.node: ${id} elected leader c3 at term 3`), /c3 leads \(term 3\)/],
+    [line(`raft.node: ${sampleMemberId} lost leader ${other} at term 3`), /has no leader/],
+    [line(`raft.node: ${sampleMemberId} elected leader c3 at term 3`), /c3 leads \(term 3\)/],
   ]));
 
 test("live mode reports an election in Nomad", () => {
@@ -108,13 +113,13 @@ test("live mode reports an election in Nomad", () => {
   ]);
 });
 
-test("of a log without end the latest lines are kept, and what a member said once", async () => {
+test("keeps the newest lines and the start-up information when the record limit is reached", async () => {
   const lines = Array.from(
     { length: 500 },
-    (_, at) => `raft: ${id} became follower at term ${at + 1}`,
+    (_, i) => `raft: ${sampleMemberId} became follower at term ${i + 1}`,
   );
   const text = ["etcdmain: etcd Version: 3.4.9", ...lines].join("\n");
-  const { members, sources } = await historyOf({ "x.log": text }, { maxRecords: 100 });
+  const { members, sources } = await readHistoryFromTexts({ "x.log": text }, { maxRecords: 100 });
   assert.equal(members[0]?.version, "3.4.9");
   const terms = members[0].raft.flatMap(({ parsed: { fields } }) =>
     "term" in fields ? [fields.term] : [],
@@ -122,38 +127,38 @@ test("of a log without end the latest lines are kept, and what a member said onc
   assert.ok(terms.length >= 50 && terms.length <= 100);
   assert.deepEqual(
     terms,
-    Array.from({ length: terms.length }, (_, at) => 501 - terms.length + at),
+    Array.from({ length: terms.length }, (_, i) => 501 - terms.length + i),
   );
   assert.match(sources[0]?.warnings.join() ?? "", /dropped \d+ older lines/);
 });
 
-/** A machine's root folder with these files; its journal has one unit of each name. */
-function machine(
+/** Creates a root folder with the given files, and a fake journalctl that lists `units`. */
+function createFakeRoot(
   context: TestContext,
   files: Readonly<Record<string, string>>,
   units: readonly string[],
 ): string {
-  const top = mkdtempSync(join(tmpdir(), "quorate-machine-"));
+  const root = mkdtempSync(join(tmpdir(), "quorate-machine-"));
   const path = process.env["PATH"];
   context.after(() => {
     process.env["PATH"] = path;
-    rmSync(top, { recursive: true });
+    rmSync(root, { recursive: true });
   });
-  const answers = `*--field*UNIT*) printf '%s\\n' ${units.join(" ")};; *--field*) ;; *) echo "of $*";;`;
-  const journal = `#!/bin/sh\ncase "$*" in ${answers} esac\n`;
+  const branches = `*--field*UNIT*) printf '%s\\n' ${units.join(" ")};; *--field*) ;; *) echo "of $*";;`;
+  const journal = `#!/bin/sh\ncase "$*" in ${branches} esac\n`;
   for (const [name, text] of Object.entries({ ...files, "bin/journalctl": journal })) {
-    mkdirSync(dirname(join(top, name)), { recursive: true });
-    writeFileSync(join(top, name), text);
+    mkdirSync(dirname(join(root, name)), { recursive: true });
+    writeFileSync(join(root, name), text);
   }
-  chmodSync(join(top, "bin/journalctl"), 0o755);
-  process.env["PATH"] = `${join(top, "bin")}:${path}`;
-  return top;
+  chmodSync(join(root, "bin/journalctl"), 0o755);
+  process.env["PATH"] = `${join(root, "bin")}:${path}`;
+  return root;
 }
 
-test("the logs of this machine are found: pods first, then Docker, then the journal", async (context) => {
+test("discovers local logs in pods, then in Docker, then in the journal", async (context) => {
   const pod = "var/log/pods/kube-system_etcd-cp-1_0a1b2c3d";
   const docker = "var/lib/docker/containers";
-  const top = machine(
+  const root = createFakeRoot(
     context,
     {
       [`${pod}/etcd/0.log`]: "x",
@@ -165,11 +170,11 @@ test("the logs of this machine are found: pods first, then Docker, then the jour
     },
     ["sshd.service", "k3s.service", "etcd.service", "k3s-agent.service"],
   );
-  mkdirSync(join(top, "var/log/containers"));
-  symlinkSync(join(top, pod, "etcd/0.log"), join(top, "var/log/containers/etcd-cp-1.log"));
-  const found = [...discoverLocalLogs(top)];
+  mkdirSync(join(root, "var/log/containers"));
+  symlinkSync(join(root, pod, "etcd/0.log"), join(root, "var/log/containers/etcd-cp-1.log"));
+  const locations = [...discoverLocalLogs(root)];
   assert.deepEqual(
-    found.map(({ place }) => place.replaceAll(`${top}/`, "/")),
+    locations.map(({ place }) => place.replaceAll(`${root}/`, "/")),
     [
       `/${pod}`,
       "/var/log/containers/etcd-cp-1.log",
@@ -178,11 +183,11 @@ test("the logs of this machine are found: pods first, then Docker, then the jour
       "the journal of k3s (last 24 hours)",
     ],
   );
-  const [journal] = found.at(-1)?.sources ?? [];
+  const [journal] = locations.at(-1)?.sources ?? [];
   assert.ok(typeof journal === "object" && "chunks" in journal);
   const text = [];
-  for await (const piece of journal.chunks) text.push(piece);
-  const asked = Buffer.concat(text as Uint8Array[]).toString();
-  assert.match(asked, /^of --since=-24h .* _SYSTEMD_UNIT=k3s\.service\n$/);
-  assert.deepEqual([...discoverLocalLogs(join(top, "bin"))].length, 2);
+  for await (const chunk of journal.chunks) text.push(chunk);
+  const invocation = Buffer.concat(text as Uint8Array[]).toString();
+  assert.match(invocation, /^of --since=-24h .* _SYSTEMD_UNIT=k3s\.service\n$/);
+  assert.deepEqual([...discoverLocalLogs(join(root, "bin"))].length, 2);
 });

@@ -1,3 +1,5 @@
+/** Tests the templates that format and parse the log lines of etcd's Raft library. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import test from "node:test";
@@ -15,7 +17,6 @@ import {
 } from "../../../traces/logs/etcd/raft-lines.ts";
 import type { LogWordingVersion } from "../../../traces/logs/etcd/raft-lines.ts";
 
-/** A field by its name: what any event may hold there. */
 const nodes = fc.integer({ min: 1, max: 5 }).map(asNodeId);
 const anyNode = fc.integer({ min: 0, max: 5 }).map(asNodeId);
 const indexes = fc.nat({ max: 2_700_000 }).map(asIndex);
@@ -23,6 +24,7 @@ const terms = fc.nat({ max: 100_000 }).map(asTerm);
 const members = fc.constantFrom([1, 2, 3], [1, 2, 3, 4, 5]).map((ids) => ids.map(asNodeId));
 const counts = fc.nat({ max: 300 });
 
+/** An arbitrary for each field that any Raft event can have. */
 const eventFields = {
   node: nodes,
   from: nodes,
@@ -66,10 +68,10 @@ const eventFields = {
   type: fc.constant("MsgVote"),
 };
 
-const typesOf = (kind: string): fc.Arbitrary<string> => {
+const messageTypesFor = (kind: string): fc.Arbitrary<string> => {
   if (/^(higher|lower)Term$/.test(kind)) return fc.constantFrom("MsgApp", "MsgAppResp", "MsgVote");
-  const isAnswer = /^(tally|receivedVote)/.test(kind);
-  return isAnswer
+  const isResponse = /^(tally|receivedVote)/.test(kind);
+  return isResponse
     ? fc.constantFrom("MsgVoteResp", "MsgPreVoteResp")
     : fc.constantFrom("MsgVote", "MsgPreVote");
 };
@@ -77,59 +79,69 @@ const typesOf = (kind: string): fc.Arbitrary<string> => {
 const kinds = Object.keys(raftLineTemplates);
 const events = fc
   .constantFrom(...kinds)
-  .chain((kind) => fc.record({ ...eventFields, kind: fc.constant(kind), type: typesOf(kind) }))
+  .chain((kind) =>
+    fc.record({ ...eventFields, kind: fc.constant(kind), type: messageTypesFor(kind) }),
+  )
   .map((fields) => fields as unknown as RaftEvent);
 
-/** Ids of every length, as real members have them. */
+/** Real member ids are not padded, so the generated ones have 1 to 16 digits. */
 const digit = fc.integer({ min: 0, max: 15 });
 const hexId = fc
   .tuple(fc.integer({ min: 1, max: 15 }), fc.array(digit, { maxLength: 15 }))
   .map(([first, rest]) => [first, ...rest].map((value) => value.toString(16)).join(""));
-const idSets = fc
+const idFormatters = fc
   .uniqueArray(hexId, { minLength: 5, maxLength: 5 })
   .map((ids) => (node: NodeId) => ids[node - 1] ?? "0");
 
 const wordings = fc.constantFrom<LogWordingVersion>("3.1", "3.4", "3.5");
 
-test("every line that is printed reads back, and is claimed by one template alone", () => {
+test("every formatted line matches exactly one template and parses back to its event", () => {
   const printed = new Set<string>();
-  const property = fc.property(events, wordings, idSets, (event, wording, idOf) => {
-    const line = formatRaftEvent(event, wording, idOf);
+  const property = fc.property(events, wordings, idFormatters, (event, wording, formatId) => {
+    const line = formatRaftEvent(event, wording, formatId);
     if (line === null) {
       assert.equal(`${event.kind} ${wording}`, "switchedConfiguration 3.1");
       return;
     }
     printed.add(`${event.kind} ${wording}`);
-    const claims = matchRaftLineTemplates(line.text);
-    assert.equal(claims.length, 1, line.text);
-    const [claim] = claims;
-    assert.equal(claim?.kind, event.kind);
-    assert.ok(claim?.wordings.includes(wording));
-    assert.equal(claim?.level, line.level);
-    assert.equal(claim?.source, line.source);
-    assertReadsBack(claim?.fields ?? {}, event, idOf);
+    const matches = matchRaftLineTemplates(line.text);
+    assert.equal(matches.length, 1, line.text);
+    const [match] = matches;
+    assert.equal(match?.kind, event.kind);
+    assert.ok(match?.wordings.includes(wording));
+    assert.equal(match?.level, line.level);
+    assert.equal(match?.source, line.source);
+    assertRoundTrip(match?.fields ?? {}, event, formatId);
   });
   fc.assert(property, { numRuns: 4000 });
-  assert.equal(printed.size, 3 * kinds.length - 1, "every kind was printed in each wording");
+  assert.equal(
+    printed.size,
+    3 * kinds.length - 1,
+    "every kind should be formatted in each wording",
+  );
 });
 
-/** Each field that was read is that of the event; ids are read as their hex. */
-function assertReadsBack(fields: object, event: RaftEvent, idOf: (node: NodeId) => string): void {
+/** Asserts that each parsed field equals the event's field. Ids are compared in hexadecimal. */
+function assertRoundTrip(
+  fields: object,
+  event: RaftEvent,
+  formatId: (node: NodeId) => string,
+): void {
   const values: Readonly<Record<string, unknown>> = { ...event };
   const ids = new Set(["node", "from", "to", "peer", "lead", "vote"]);
-  for (const [name, read] of Object.entries(fields)) {
+  for (const [name, parsed] of Object.entries(fields)) {
     const value = values[name];
-    if (ids.has(name)) assert.equal(read, value === 0 ? "0" : idOf(value as NodeId));
-    else if (name === "change") assert.match(String(read), /^\{ConfChange\w+Node \d+ /);
+    if (ids.has(name)) assert.equal(parsed, value === 0 ? "0" : formatId(value as NodeId));
+    else if (name === "change") assert.match(String(parsed), /^\{ConfChange\w+Node \d+ /);
     else if (Array.isArray(value)) {
-      const expected = value.map((node: NodeId) => idOf(node));
-      assert.deepEqual([...(read as string[])].sort(), expected.sort());
-    } else assert.equal(read, value, name);
+      const expected = value.map((node: NodeId) => formatId(node));
+      assert.deepEqual([...(parsed as string[])].sort(), expected.sort());
+    } else assert.equal(parsed, value, name);
   }
 }
 
-test("ids are printed in the order of their values, voters in decimal", () => {
-  const idOf = (node: NodeId): string => ["60d0", "4bc7", "ff"][node - 1] ?? "";
+test("formats voters in decimal and in ascending order", () => {
+  const formatId = (node: NodeId): string => ["60d0", "4bc7", "ff"][node - 1] ?? "";
   const voters = [1, 2, 3].map(asNodeId);
   const event: RaftEvent = {
     kind: "switchedConfiguration",
@@ -138,12 +150,12 @@ test("ids are printed in the order of their values, voters in decimal", () => {
     learners: [],
   };
   assert.equal(
-    formatRaftEvent(event, "3.4", idOf)?.text,
+    formatRaftEvent(event, "3.4", formatId)?.text,
     "4bc7 switched to configuration voters=(255 19399 24784)",
   );
 });
 
-test("what raft does not print is no line", () => {
+test("rejects text that is not exactly a Raft line", () => {
   const line = "4bc7 became leader at term 2";
   assert.notEqual(parseRaftLine(line), null);
   const others = ["", "peer 4bc7 became active", `${line} `, ` ${line}`, `G${line}`, `${line}x`];
@@ -154,7 +166,7 @@ test("what raft does not print is no line", () => {
 
 const [mn1, sn2] = ["8296553e8d2c027d", "60d080439b99d9ca"];
 
-test("lines of the incident read as what they say", () => {
+test("parses the fields of lines from the incident", () => {
   assert.deepEqual(parseRaftLine(`${mn1} is starting a new election at term 151`), {
     kind: "startingElection",
     wordings: ["3.1", "3.4", "3.5"],
@@ -176,10 +188,10 @@ test("lines of the incident read as what they say", () => {
 
 const incidentFile = new URL("./samples/incident.txt", import.meta.url);
 
-test("every raft line of the incident's analysis is read in 3.1's words", () => {
+test("parses every Raft line of the incident with the wording of etcd 3.1", () => {
   const text = readFileSync(incidentFile, "utf8");
   const lines = [...text.matchAll(/etcd\[\d+\]: (.*?)\s*$/gm)].map(([, line = ""]) => line);
-  const ofRaft = lines.filter((line) => /^(raft\.node: )?[0-9a-f]{16} /.test(line));
-  assert.ok(ofRaft.length > 50, `${ofRaft.length} lines`);
-  for (const line of ofRaft) assert.ok(parseRaftLine(line)?.wordings.includes("3.1"), line);
+  const raftLines = lines.filter((line) => /^(raft\.node: )?[0-9a-f]{16} /.test(line));
+  assert.ok(raftLines.length > 50, `${raftLines.length} lines`);
+  for (const line of raftLines) assert.ok(parseRaftLine(line)?.wordings.includes("3.1"), line);
 });

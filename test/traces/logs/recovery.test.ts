@@ -1,4 +1,6 @@
-/** Answers that would lose data or hide an outage if they were wrong. The logs are from real servers. */
+/**
+ * Tests diagnoses in which a mistake would lose data or hide an outage, on logs of real servers.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -17,7 +19,7 @@ async function explainSample(name: string, only?: readonly string[]) {
   return explain({ ...read.value, members }, { ask: null }).answer;
 }
 
-test("peers.json lists all five servers of a grown cluster, or is withheld, forevery subset of logs", async () => {
+test("for every subset of logs, peers.json lists all five servers or is withheld", async () => {
   // server-1 was down while the cluster grew from three servers, and it started last.
   const servers = [1, 2, 3, 4, 5].map((n) => `server-${n}`);
   for (let mask = 1; mask < 32; mask += 1) {
@@ -36,7 +38,7 @@ test("peers.json lists all five servers of a grown cluster, or is withheld, fore
   }
 });
 
-test("a killed leader does not lead", async () => {
+test("does not report a killed leader as the current leader", async () => {
   const { leader, cause, actions } = await explainSample("two-killed");
   assert.equal(leader.state, "none");
   assert.deepEqual(cause.members, ["a", "b"]);

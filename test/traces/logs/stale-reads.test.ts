@@ -1,4 +1,4 @@
-/** What `explain` says of reads that may have been stale. */
+/** Tests when `explain` warns that a linearizable read may have been stale. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -6,36 +6,39 @@ import test from "node:test";
 import { findStaleReadRisk } from "../../../traces/logs/diagnosis/stale-reads.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 
-const [own, old, next] = ["a71f09d3c5b7e246", "b87c41e8d05f9a13", "c9945be17a6d08f2"];
+const [member, oldLeader, newLeader] = ["a71f09d3c5b7e246", "b87c41e8d05f9a13", "c9945be17a6d08f2"];
 
-interface Told {
+interface LogOptions {
   readonly version?: string;
-  readonly first?: string;
-  readonly then?: string;
-  /** Seconds between the repeated request and the next leader. */
-  readonly later?: number;
-  readonly asks?: string;
+  readonly firstLeader?: string;
+  readonly secondLeader?: string;
+  /** The time between the ReadIndex retry and the leader change. */
+  readonly delaySeconds?: number;
+  readonly retryPrefix?: string;
 }
 
-/** A follower's log: it starts, follows a leader, asks it again for a read, and then another member leads. */
-async function saidOf({
+/** Analyzes a follower's log in which a ReadIndex retry is followed by a leader change. */
+async function analyzeFollowerLog({
   version = "3.5.9",
-  first = old,
-  then = next,
-  later = 1,
-  asks = "waiting for",
-}: Told) {
+  firstLeader = oldLeader,
+  secondLeader = newLeader,
+  delaySeconds = 1,
+  retryPrefix = "waiting for",
+}: LogOptions) {
   const lines = [
     [0, "starting etcd server", { "local-server-version": version }],
-    [1, `${own} became follower at term 4`],
-    [2, `raft.node: ${own} elected leader ${first} at term 4`],
+    [1, `${member} became follower at term 4`],
+    [2, `raft.node: ${member} elected leader ${firstLeader} at term 4`],
     [
       9,
-      `${asks} ReadIndex response took too long, retrying`,
+      `${retryPrefix} ReadIndex response took too long, retrying`,
       { "sent-request-id": 7, "retry-timeout": "500ms" },
     ],
-    [9 + later, `${own} became follower at term 5`],
-    [9 + later, `raft.node: ${own} changed leader from ${first} to ${then} at term 5`],
+    [9 + delaySeconds, `${member} became follower at term 5`],
+    [
+      9 + delaySeconds,
+      `raft.node: ${member} changed leader from ${firstLeader} to ${secondLeader} at term 5`,
+    ],
   ] as const;
   const text = lines.map(([second, msg, fields]) => {
     const ts = new Date(Date.UTC(2025, 5, 3, 4, 0, second)).toISOString();
@@ -46,28 +49,28 @@ async function saidOf({
   return findStaleReadRisk(read.value);
 }
 
-test("a read that was asked for again before another member led may have been stale", async () => {
-  const found = await saidOf({});
+test("warns if a ReadIndex request was retried shortly before a leader change", async () => {
+  const risk = await analyzeFollowerLog({});
   assert.equal(
-    found?.message,
+    risk?.message,
     "A linearizable read may have been stale at 04:00:10 (etcd 3.5.9; fixed in 3.5.28).",
   );
   assert.deepEqual(
-    found.evidence.map(({ line }) => line),
+    risk.evidence.map(({ line }) => line),
     [4, 6],
   );
 });
 
-const silent: Readonly<Record<string, Told>> = {
-  "the version is fixed": { version: "3.5.28" },
-  "the version asks only once": { version: "3.4.19" },
-  "no request was repeated": { asks: "no" },
-  "the leader stays the same": { then: old },
-  "the member itself led": { first: own },
-  "the next leader came long after": { later: 30 },
+const harmlessCases: Readonly<Record<string, LogOptions>> = {
+  "the version has the fix": { version: "3.5.28" },
+  "the version does not retry": { version: "3.4.19" },
+  "no request was retried": { retryPrefix: "no" },
+  "the leader stays the same": { secondLeader: oldLeader },
+  "the member itself was the leader": { firstLeader: member },
+  "the leader changed much later": { delaySeconds: 30 },
 };
-for (const [why, told] of Object.entries(silent)) {
-  test(`nothing is said of reads where ${why}`, async () => {
-    assert.equal(await saidOf(told), null);
+for (const [condition, options] of Object.entries(harmlessCases)) {
+  test(`does not warn if ${condition}`, async () => {
+    assert.equal(await analyzeFollowerLog(options), null);
   });
 }

@@ -1,4 +1,4 @@
-/** What etcd changed after 3.4 moves no worst case and no odds. */
+/** Tests that etcd's changes after 3.4 affect neither the worst cases nor the recovery times. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -6,7 +6,7 @@ import test from "node:test";
 import { check, odds } from "../../../checker/api.ts";
 
 const versions = ["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6"];
-const asked = [
+const properties = [
   "ElectionRounds",
   "Elections",
   "StepDowns",
@@ -16,15 +16,15 @@ const asked = [
 ];
 
 for (const scenario of ["rejoin", "rejoin-far-behind"]) {
-  test(`3.4 with PreVote, 3.5 and 3.6 give the same answers from ${scenario}`, async () => {
-    const answers = [];
+  test(`3.4 with PreVote, 3.5 and 3.6 give the same results in the ${scenario} scenario`, async () => {
+    const outcomes = [];
     for (const variant of versions) {
       const setup = { variant, scenario, electionTick: 3, delay: "sync" } as const;
-      const { results } = await check(setup, { properties: asked });
+      const { results } = await check(setup, { properties });
       const { distribution } = odds({ variant, scenario, electionTick: 3 });
-      answers.push([results.map(({ verdict, worst }) => [verdict, worst]), distribution]);
+      outcomes.push([results.map(({ verdict, worst }) => [verdict, worst]), distribution]);
     }
-    const [first, ...later] = answers;
-    for (const answer of later) assert.deepEqual(answer, first);
+    const [first, ...later] = outcomes;
+    for (const outcome of later) assert.deepEqual(outcome, first);
   });
 }

@@ -1,4 +1,4 @@
-/** The answer that a maintainer of etcd would sign, on small logs of members in trouble. */
+/** Tests the diagnosed leader, cause and action on small synthetic logs. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -17,22 +17,24 @@ const [e, f, g] = ["ebb6d71a9c8f2a14", "fcc7e82bad903b25", "9dd8f93cbea14c36"];
 
 type Line = readonly [seconds: number, text: string, fields?: Readonly<Record<string, unknown>>];
 
-const at = (seconds: number): string => `2025-06-03T04:${clock(seconds)}`;
-const clock = (seconds: number): string =>
+const formatTimestamp = (seconds: number): string =>
+  `2025-06-03T04:${formatMinutesAndSeconds(seconds)}`;
+const formatMinutesAndSeconds = (seconds: number): string =>
   `${String(Math.floor(seconds / 60)).padStart(2, "0")}:${(seconds % 60).toFixed(6).padStart(9, "0")}`;
 
-const isOfRaft = (text: string): boolean => /^(?:raft\.node: |newRaft |[0-9a-f]{16} )/.test(text);
+const isRaftMessage = (text: string): boolean =>
+  /^(?:raft\.node: |newRaft |[0-9a-f]{16} )/.test(text);
 
-/** As 3.5 and 3.6 write it. */
+/** Formats lines as etcd 3.5 and 3.6 log them. */
 const zap = (...lines: readonly Line[]): string =>
   lines
     .map(([seconds, msg, fields = {}]) => {
-      const isRaft = isOfRaft(msg);
+      const isRaft = isRaftMessage(msg);
       const caller = isRaft ? "etcdserver/zap_raft.go:77" : "embed/etcd.go:310";
       const logger = isRaft ? { logger: "raft" } : {};
       return JSON.stringify({
         level: "info",
-        ts: `${at(seconds)}Z`,
+        ts: `${formatTimestamp(seconds)}Z`,
         ...logger,
         caller,
         msg,
@@ -41,22 +43,22 @@ const zap = (...lines: readonly Line[]): string =>
     })
     .join("\n");
 
-/** As 3.3 writes it: the package stands before the message. */
+/** Formats lines as etcd 3.3 logs them, with the package before the message. */
 const capnslog = (...lines: readonly Line[]): string =>
   lines
     .map(([seconds, text]) => {
-      const time = at(seconds).replace("T", " ");
-      return `${time} I | ${isOfRaft(text) ? "raft: " : ""}${text}`;
+      const time = formatTimestamp(seconds).replace("T", " ");
+      return `${time} I | ${isRaftMessage(text) ? "raft: " : ""}${text}`;
     })
     .join("\n");
 
-const peerGone = (seconds: number, peer: string, error: string): Line => [
+const probeFailure = (seconds: number, peer: string, error: string): Line => [
   seconds,
   "prober detected unhealthy status",
   { level: "warn", "remote-peer-id": peer, error },
 ];
 
-const removed = (seconds: number, peer: string): readonly Line[] => [
+const peerRemoval = (seconds: number, peer: string): readonly Line[] => [
   [
     seconds,
     "lost TCP streaming connection with remote peer",
@@ -69,79 +71,84 @@ const removed = (seconds: number, peer: string): readonly Line[] => [
   ],
 ];
 
-/** A campaign with its requests, and with the answers of those that grant it. */
+/** Returns the lines of a campaign. The candidate wins if `granted` is not empty. */
 function campaign(
   seconds: number,
-  own: string,
+  member: string,
   term: number,
   peers: readonly string[],
   granted: readonly string[] = [],
 ): readonly Line[] {
-  const asked = peers.map((peer): Line => [
+  const requests = peers.map((peer): Line => [
     seconds,
-    `${own} [logterm: 4, index: 700] sent MsgVote request to ${peer} at term ${term}`,
+    `${member} [logterm: 4, index: 700] sent MsgVote request to ${peer} at term ${term}`,
   ]);
-  const answers = granted.map((peer): Line => [
+  const responses = granted.map((peer): Line => [
     seconds + 0.004,
-    `${own} received MsgVoteResp from ${peer} at term ${term}`,
+    `${member} received MsgVoteResp from ${peer} at term ${term}`,
   ]);
   const won: readonly Line[] = [
-    [seconds + 0.005, `${own} became leader at term ${term}`],
-    [seconds + 0.005, `raft.node: ${own} elected leader ${own} at term ${term}`],
+    [seconds + 0.005, `${member} became leader at term ${term}`],
+    [seconds + 0.005, `raft.node: ${member} elected leader ${member} at term ${term}`],
   ];
   return [
-    [seconds, `${own} is starting a new election at term ${term - 1}`],
-    [seconds, `${own} became candidate at term ${term}`],
-    ...asked,
-    ...answers,
+    [seconds, `${member} is starting a new election at term ${term - 1}`],
+    [seconds, `${member} became candidate at term ${term}`],
+    ...requests,
+    ...responses,
     ...(granted.length > 0 ? won : []),
   ];
 }
 
-const follows = (seconds: number, own: string, lead: string, term: number): Line => [
+const leaderElected = (seconds: number, member: string, lead: string, term: number): Line => [
   seconds,
-  `raft.node: ${own} elected leader ${lead} at term ${term}`,
+  `raft.node: ${member} elected leader ${lead} at term ${term}`,
 ];
-const loses = (seconds: number, own: string, lead: string, term: number): Line => [
+const leaderLost = (seconds: number, member: string, lead: string, term: number): Line => [
   seconds,
-  `raft.node: ${own} lost leader ${lead} at term ${term}`,
+  `raft.node: ${member} lost leader ${lead} at term ${term}`,
 ];
-const starts = (seconds: number, name: string, own: string, version: string): readonly Line[] => [
+const restart = (
+  seconds: number,
+  name: string,
+  member: string,
+  version: string,
+): readonly Line[] => [
   [seconds, "starting an etcd server", { "etcd-version": version, name }],
-  [seconds + 0.01, "restarting local member", { "local-member-id": own }],
-  [seconds + 0.02, `${own} became follower at term 4`],
-  [seconds + 0.02, `newRaft ${own} [peers: [], term: 4, ${ends}, lastterm: 4]`],
+  [seconds + 0.01, "restarting local member", { "local-member-id": member }],
+  [seconds + 0.02, `${member} became follower at term 4`],
+  [seconds + 0.02, `newRaft ${member} [peers: [], term: 4, ${logIndexes}, lastterm: 4]`],
 ];
 
-const ends = "commit: 700, applied: 700, lastindex: 700";
+const logIndexes = "commit: 700, applied: 700, lastindex: 700";
 
 interface Case {
   readonly title: string;
   readonly logs: Readonly<Record<string, string>>;
   readonly leader: string;
-  /** Kind, culprits and reason. */
+  /** The expected kind, members and reason, separated by spaces. */
   readonly cause: string;
-  readonly advises: Diagnosis["actions"][number]["kind"];
+  readonly action: Diagnosis["actions"][number]["kind"];
 }
 
 const cases: readonly Case[] = [
   {
-    title: "three of seven are gone with their switch, the leader among them",
+    title: "a failed switch disconnects three of seven members, including the leader",
     logs: {
       "a.log": zap(
-        follows(0, a, e, 4),
+        leaderElected(0, a, e, 4),
         ...[e, f, g].map((peer) =>
-          peerGone(5, peer, "dial tcp 192.0.2.9:2380: connect: no route to host"),
+          probeFailure(5, peer, "dial tcp 192.0.2.9:2380: connect: no route to host"),
         ),
         ...campaign(6, a, 5, [b, c, d, e, f, g], [b, c, d]),
       ),
     },
     leader: `leads ${a} 5`,
     cause: `peersUnreachable ${[g, e, f].join()} noRoute`,
-    advises: "fixNetwork",
+    action: "fixNetwork",
   },
   {
-    title: "the leader's disk is slow, in the words of 3.3",
+    title: "the leader's disk is slow (etcd 3.3)",
     logs: {
       "a.log": capnslog(
         [3, "wal: sync duration of 4.2s, expected less than 1s"],
@@ -151,18 +158,18 @@ const cases: readonly Case[] = [
         ],
         [3.1, `${a} stepped down to follower since quorum is not active`],
         [3.1, `${a} became follower at term 4`],
-        loses(3.1, a, a, 4),
+        leaderLost(3.1, a, a, 4),
         [4, `${a} [term: 4] received a MsgVote message with higher term from ${b} [term: 5]`],
         [4, `${a} became follower at term 5`],
-        follows(4.1, a, b, 5),
+        leaderElected(4.1, a, b, 5),
       ),
     },
     leader: `leads ${b} 5`,
     cause: `slowLeader ${a} disk`,
-    advises: "fasterDisk",
+    action: "fasterDisk",
   },
   {
-    title: "late heartbeats in the words of 3.0 do not tell of a disk",
+    title: "late heartbeats alone do not imply a slow disk (etcd 3.0)",
     logs: {
       "a.log": capnslog(
         [
@@ -177,10 +184,10 @@ const cases: readonly Case[] = [
     },
     leader: `leads ${c} 5`,
     cause: `slowLeader ${a} load`,
-    advises: "lessLoad",
+    action: "lessLoad",
   },
   {
-    title: "a leader that stood still without a word hears late of its successor",
+    title: "a paused leader learns of its successor late",
     logs: {
       "a.log": zap(
         [0, `${a} became leader at term 4`],
@@ -188,14 +195,18 @@ const cases: readonly Case[] = [
         [9, `${a} became follower at term 5`],
         [9, `raft.node: ${a} changed leader from ${a} to ${b} at term 5`],
       ),
-      "b.log": zap(follows(0, b, a, 4), loses(6, b, a, 4), ...campaign(6, b, 5, [a, c], [c])),
+      "b.log": zap(
+        leaderElected(0, b, a, 4),
+        leaderLost(6, b, a, 4),
+        ...campaign(6, b, 5, [a, c], [c]),
+      ),
     },
     leader: `leads ${b} 5`,
     cause: `processPaused ${a} -`,
-    advises: "lessLoad",
+    action: "lessLoad",
   },
   {
-    title: "an authority that nobody knows, in the words of 3.2",
+    title: "peer certificates are signed by an unknown authority (etcd 3.2)",
     logs: {
       "a.log": capnslog(
         ...campaign(1, a, 5, [b, c]),
@@ -212,19 +223,22 @@ const cases: readonly Case[] = [
     },
     leader: "unknown",
     cause: `peersUnreachable ${b},${c} certificate`,
-    advises: "renewCertificates",
+    action: "renewCertificates",
   },
   {
-    title: "the database is full, in the words of 3.3",
+    title: "the database quota is exceeded (etcd 3.3)",
     logs: {
-      "a.log": capnslog(follows(0, a, b, 4), [9, `etcdserver: alarm NOSPACE raised by peer ${b}`]),
+      "a.log": capnslog(leaderElected(0, a, b, 4), [
+        9,
+        `etcdserver: alarm NOSPACE raised by peer ${b}`,
+      ]),
     },
     leader: `leads ${b} 4`,
     cause: `outOfSpace ${b} -`,
-    advises: "compactAndDefragment",
+    action: "compactAndDefragment",
   },
   {
-    title: "a member that was removed says so in the words of 3.3",
+    title: "a member reports that it was removed (etcd 3.3)",
     logs: {
       "a.log": capnslog(
         [0, `etcdserver: restarting member ${a} in cluster 7d1ac83b9e05f426 at commit index 700`],
@@ -235,10 +249,10 @@ const cases: readonly Case[] = [
     },
     leader: "unknown",
     cause: `memberRemoved ${a} -`,
-    advises: "removeAndAddMember",
+    action: "removeAndAddMember",
   },
   {
-    title: "an emptied member under its old id has lost its log",
+    title: "a member that restarts with its old id and no data has lost its log",
     logs: {
       "a.log": zap(
         [0, "starting an etcd server", { "etcd-version": "3.5.21", name: "ann" }],
@@ -251,12 +265,12 @@ const cases: readonly Case[] = [
     },
     leader: "unknown",
     cause: "logLost ann -",
-    advises: "removeAndAddMember",
+    action: "removeAndAddMember",
   },
   {
-    title: "a write-ahead log with a wrong checksum is damage, not a crash to report",
+    title: "a WAL checksum mismatch is reported as corruption, not as a crash",
     logs: {
-      "a.log": zap(...starts(0, "ann", a, "3.4.30"), [
+      "a.log": zap(...restart(0, "ann", a, "3.4.30"), [
         0.4,
         "failed to read WAL, cannot be repaired",
         { level: "fatal", error: "walpb: crc mismatch" },
@@ -264,13 +278,13 @@ const cases: readonly Case[] = [
     },
     leader: "unknown",
     cause: "dataCorrupt ann -",
-    advises: "removeAndAddMember",
+    action: "removeAndAddMember",
   },
   {
-    title: "etcdctl move-leader, told by the one that takes over",
+    title: "the new leader's log shows a leadership transfer",
     logs: {
       "b.log": zap(
-        follows(0, b, a, 4),
+        leaderElected(0, b, a, 4),
         [
           9,
           `${b} [term 4] received MsgTimeoutNow from ${a} and starts an election to get leadership.`,
@@ -280,10 +294,10 @@ const cases: readonly Case[] = [
     },
     leader: `leads ${b} 5`,
     cause: `plannedTransfer ${a} -`,
-    advises: "none",
+    action: "none",
   },
   {
-    title: "two members whose link is dropped have no leader",
+    title: "a two-member cluster with a broken link has no leader",
     logs: {
       "a.log": capnslog(
         [
@@ -301,10 +315,10 @@ const cases: readonly Case[] = [
     leader: "none",
     // Either member may be the one that is cut off.
     cause: "peersUnreachable  timeout",
-    advises: "fixNetwork",
+    action: "fixNetwork",
   },
   {
-    title: "the leader's log alone shows who came back with a higher term",
+    title: "the leader's log alone identifies a member that rejoined with a higher term",
     logs: {
       "a.log": zap(
         [0, `${a} became leader at term 4`],
@@ -312,16 +326,16 @@ const cases: readonly Case[] = [
         [60, "peer became active", { "peer-id": c }],
         [60, `${a} [term: 4] received a MsgAppResp message with higher term from ${c} [term: 31]`],
         [60, `${a} became follower at term 31`],
-        loses(60, a, a, 31),
+        leaderLost(60, a, a, 31),
         ...campaign(61.2, a, 32, [b, c], [b]),
       ),
     },
     leader: `leads ${a} 32`,
     cause: `rejoinerWithHigherTerm ${c} -`,
-    advises: "enablePreVote",
+    action: "enablePreVote",
   },
   {
-    title: "four members share their votes once, then one wins",
+    title: "a split vote among four members precedes a successful election",
     logs: {
       "a.log": capnslog(
         ...campaign(1, a, 5, [b, c, d]),
@@ -334,119 +348,123 @@ const cases: readonly Case[] = [
     },
     leader: `leads ${a} 6`,
     cause: `splitVote ${a},${b} -`,
-    advises: "longerElectionTimeout",
+    action: "longerElectionTimeout",
   },
   {
-    title: "a leader that faults is a matter of its code; the others elect another",
+    title: "the leader panics because of a bug, and the others elect a new one",
     logs: {
       "a.log": [
         zap([0, `${a} became leader at term 4`]),
         "panic: runtime error: invalid memory address or nil pointer dereference",
       ].join("\n"),
       "b.log": zap(
-        follows(0, b, a, 4),
+        leaderElected(0, b, a, 4),
         [
           5,
           "lost TCP streaming connection with remote peer",
           { "local-member-id": b, "remote-peer-id": a, error: "EOF" },
         ],
-        peerGone(5.5, a, "dial tcp 192.0.2.1:2380: connect: connection refused"),
+        probeFailure(5.5, a, "dial tcp 192.0.2.1:2380: connect: connection refused"),
         ...campaign(6.3, b, 5, [a, c], [c]),
       ),
     },
     leader: `leads ${b} 5`,
     cause: `crashLoop ${a} -`,
-    advises: "upgrade",
+    action: "upgrade",
   },
   {
-    title: "the newest trouble does not hide that 3.5.1 can corrupt data",
+    title: "a recent fault does not suppress the advice to upgrade from 3.5.1",
     logs: {
       "a.log": zap(
-        ...starts(0, "ann", a, "3.5.1"),
-        follows(0.3, a, b, 4),
+        ...restart(0, "ann", a, "3.5.1"),
+        leaderElected(0.3, a, b, 4),
         [20, "slow fdatasync", { level: "warn", took: "3.1s", "expected-duration": "1s" }],
         ...campaign(20.1, a, 5, [b, c]).slice(0, 1),
-        loses(20.1, a, b, 4),
-        follows(20.3, a, b, 4),
+        leaderLost(20.1, a, b, 4),
+        leaderElected(20.3, a, b, 4),
       ),
     },
     leader: `leads ${b} 4`,
     cause: "slowFollower ann disk",
-    advises: "upgrade",
+    action: "upgrade",
   },
   {
-    title: "one member of three is without its peers: it does not speak for the cluster",
+    title: "one member that cannot reach its peers does not prove that the cluster has no leader",
     logs: {
       "a.log": zap(
         [0, `${a} stepped down to follower since quorum is not active`],
         [0, `${a} became follower at term 4`],
-        loses(0, a, a, 4),
+        leaderLost(0, a, a, 4),
         ...[b, c].map((peer) =>
-          peerGone(0.5, peer, "dial tcp 192.0.2.2:2380: connect: connection refused"),
+          probeFailure(0.5, peer, "dial tcp 192.0.2.2:2380: connect: connection refused"),
         ),
         ...campaign(1.4, a, 5, [b, c]),
       ),
     },
     leader: "unknown",
     cause: `memberDown ${b},${c} refused`,
-    advises: "startPeers",
+    action: "startPeers",
   },
   {
-    title: "an old leader that was cut off follows the one that the others elected",
+    title: "an isolated former leader rejoins and follows its successor",
     logs: {
       "a.log": zap(
         [0, `${a} became leader at term 4`],
-        ...[b, c].map((peer) => peerGone(9, peer, "dial tcp 192.0.2.2:2380: i/o timeout")),
+        ...[b, c].map((peer) => probeFailure(9, peer, "dial tcp 192.0.2.2:2380: i/o timeout")),
         [10, `${a} stepped down to follower since quorum is not active`],
         [10, `${a} became follower at term 4`],
-        loses(10, a, a, 4),
+        leaderLost(10, a, a, 4),
         [40, `${a} [term: 4] received a MsgHeartbeat message with higher term from ${b} [term: 5]`],
         [40, `${a} became follower at term 5`],
-        follows(40, a, b, 5),
+        leaderElected(40, a, b, 5),
       ),
-      "b.log": zap(follows(0, b, a, 4), loses(10.5, b, a, 4), ...campaign(10.5, b, 5, [a, c], [c])),
+      "b.log": zap(
+        leaderElected(0, b, a, 4),
+        leaderLost(10.5, b, a, 4),
+        ...campaign(10.5, b, 5, [a, c], [c]),
+      ),
     },
     leader: `leads ${b} 5`,
     cause: `peersUnreachable ${a} timeout`,
-    advises: "fixNetwork",
+    action: "fixNetwork",
   },
   {
-    title: "members that follow their leader all the time have no trouble",
+    title: "members that never lose their leader have no fault",
     logs: {
       "a.log": zap(
         [0, `${a} became leader at term 4`],
         [60, "peer became active", { "peer-id": c }],
       ),
-      "b.log": zap(follows(0, b, a, 4)),
+      "b.log": zap(leaderElected(0, b, a, 4)),
     },
     leader: `leads ${a} 4`,
     cause: "none  -",
-    advises: "none",
+    action: "none",
   },
   {
-    title: "one of the leader's followers is away when the logs end",
+    title: "a follower is still unreachable when the logs end",
     logs: {
       "a.log": zap(
         [0, `${a} became leader at term 4`],
-        peerGone(30, c, "dial tcp: lookup etcd-2.etcd on 192.0.2.53:53: no such host"),
-        peerGone(60, c, "dial tcp: lookup etcd-2.etcd on 192.0.2.53:53: no such host"),
+        probeFailure(30, c, "dial tcp: lookup etcd-2.etcd on 192.0.2.53:53: no such host"),
+        probeFailure(60, c, "dial tcp: lookup etcd-2.etcd on 192.0.2.53:53: no such host"),
       ),
     },
     leader: `leads ${a} 4`,
     cause: `peersUnreachable ${c} noSuchHost`,
-    advises: "fixNames",
+    action: "fixNames",
   },
   {
-    title: "a member of another cluster is the one that two others refuse",
+    title: "a member that two others reject belongs to another cluster",
     logs: Object.fromEntries(
-      [a, b].map((own, which) => [
-        `${which}.log`,
-        zap(follows(0, own, a, 4), [
+      [a, b].map((member, i) => [
+        `${i}.log`,
+        zap(leaderElected(0, member, a, 4), [
           5,
           "request cluster ID mismatch",
           {
             level: "warn",
-            "local-member-id": own,
+            "local-member-id": member,
             "local-member-cluster-id": "11aa",
             "remote-peer-server-name": c,
             "remote-peer-cluster-id": "22bb",
@@ -456,24 +474,24 @@ const cases: readonly Case[] = [
     ),
     leader: `leads ${a} 4`,
     cause: `clusterIdMismatch ${c} -`,
-    advises: "fixInitialCluster",
+    action: "fixInitialCluster",
   },
   {
     title: "the leader is removed, and then a follower",
     logs: {
       "a.log": zap(
-        follows(0, a, d, 4),
-        ...removed(5, d),
+        leaderElected(0, a, d, 4),
+        ...peerRemoval(5, d),
         ...campaign(6, a, 5, [b, c], [b]),
-        ...removed(8, c),
+        ...peerRemoval(8, c),
       ),
     },
     leader: `leads ${a} 5`,
     cause: `memberRemoved ${d} -`,
-    advises: "removeAndAddMember",
+    action: "removeAndAddMember",
   },
   {
-    title: "a candidate with an old log disturbs a cluster without pre-vote",
+    title: "a candidate with a stale log disrupts a cluster without PreVote",
     logs: {
       "b.log": zap(
         ...[5, 6, 7].flatMap((term): readonly Line[] => [
@@ -492,44 +510,44 @@ const cases: readonly Case[] = [
     },
     leader: `leads ${b} 8`,
     cause: `staleCandidate ${d} -`,
-    advises: "enablePreVote",
+    action: "enablePreVote",
   },
 ];
 
-for (const { title, logs, leader, cause, advises } of cases) {
+for (const { title, logs, leader, cause, action } of cases) {
   test(title, async () => {
-    const read = await readHistoryFromFiles(
-      Object.entries(logs).map(([name, text]) => ({ name, text })),
-    );
-    assert.ok(read.ok, read.ok ? "" : read.error);
-    const answer = explain(read.value, { ask: null }).answer;
+    const answer = await diagnose(logs);
     const { state, member, term } = answer.leader;
     assert.equal(state === "leads" ? `${state} ${member} ${term}` : state, leader);
     const { kind, members, reason } = answer.cause;
     assert.equal(`${kind} ${members.join()} ${reason ?? "-"}`, cause);
-    const kinds = answer.actions.map((action) => action.kind);
-    assert.ok(kinds.includes(advises), `advises ${kinds.join()}`);
+    const kinds = answer.actions.map(({ kind }) => kind);
+    assert.ok(kinds.includes(action), `actual actions: ${kinds.join()}`);
     assert.ok(!kinds.includes("shorterElectionTimeout"));
   });
 }
 
-const configured = (seconds: number, own: string, ...voters: readonly string[]): Line => [
+const configurationChange = (
+  seconds: number,
+  member: string,
+  ...voters: readonly string[]
+): Line => [
   seconds,
-  `${own} switched to configuration voters=(${voters.map((id) => BigInt(`0x${id}`)).join(" ")})`,
+  `${member} switched to configuration voters=(${voters.map((id) => BigInt(`0x${id}`)).join(" ")})`,
 ];
 
-test("a single server that adds a member which never comes up has no quorum", async () => {
+test("a single-member cluster loses its quorum when an added member never starts", async () => {
   const quorumLost: Line = [9, `${a} stepped down to follower since quorum is not active`];
-  const { cause, actions, summary } = await answered({
+  const { cause, actions, summary } = await diagnose({
     "a.log": zap(
-      configured(0, a, a),
-      ...starts(0.1, "cp1", a, "3.5.16"),
+      configurationChange(0, a, a),
+      ...restart(0.1, "cp1", a, "3.5.16"),
       [1, `${a} became leader at term 5`],
-      follows(1, a, a, 5),
-      configured(6, a, a, b),
-      peerGone(8, b, "dial tcp 192.0.2.2:2380: connect: connection refused"),
+      leaderElected(1, a, a, 5),
+      configurationChange(6, a, a, b),
+      probeFailure(8, b, "dial tcp 192.0.2.2:2380: connect: connection refused"),
       quorumLost,
-      loses(9, a, a, 5),
+      leaderLost(9, a, a, 5),
     ),
   });
   assert.deepEqual([cause.kind, cause.members], ["memberDown", [b]]);
@@ -537,29 +555,31 @@ test("a single server that adds a member which never comes up has no quorum", as
   assert.match(actions[0]?.message ?? "", /--initial-cluster that etcdctl member add/);
 });
 
-const answered = async (logs: Readonly<Record<string, string>>): Promise<Diagnosis> => {
+async function diagnose(logs: Readonly<Record<string, string>>): Promise<Diagnosis> {
   const read = await readHistoryFromFiles(
     Object.entries(logs).map(([name, text]) => ({ name, text })),
   );
   assert.ok(read.ok, read.ok ? "" : read.error);
   return explain(read.value, { ask: null }).answer;
-};
+}
 
-test("logs of two clusters in one folder are told apart", async () => {
+test("separates the logs of two clusters", async () => {
   const logs = {
-    "a.log": zap(follows(0, a, b, 4), ...campaign(9, a, 5, [b, c], [b])),
-    "b.log": zap(follows(0, b, b, 4), follows(9.1, b, a, 5)),
-    "e.log": zap(follows(0, e, f, 70)),
+    "a.log": zap(leaderElected(0, a, b, 4), ...campaign(9, a, 5, [b, c], [b])),
+    "b.log": zap(leaderElected(0, b, b, 4), leaderElected(9.1, b, a, 5)),
+    "e.log": zap(leaderElected(0, e, f, 70)),
   };
-  const { leader, summary } = await answered(logs);
+  const { leader, summary } = await diagnose(logs);
   assert.deepEqual([leader.member, leader.term], [a, 5]);
   assert.match(summary.scope ?? "", new RegExp(`${e} .* another`));
 });
 
-test("a member that reaches none of its peers may itself be the one that is cut off", async () => {
-  const lost = [b, c].map((peer) => peerGone(0.5, peer, "dial tcp 192.0.2.2:2380: i/o timeout"));
-  const { summary } = await answered({
-    "a.log": zap(follows(0, a, b, 4), ...lost, ...campaign(2, a, 5, [b, c])),
+test("a member that reaches none of its peers may itself be isolated", async () => {
+  const probeFailures = [b, c].map((peer) =>
+    probeFailure(0.5, peer, "dial tcp 192.0.2.2:2380: i/o timeout"),
+  );
+  const { summary } = await diagnose({
+    "a.log": zap(leaderElected(0, a, b, 4), ...probeFailures, ...campaign(2, a, 5, [b, c])),
   });
   assert.match(summary.cause, new RegExp(`${a} could not reach .* may be cut off itself`));
 });

@@ -1,7 +1,7 @@
 /**
- * Answers as text: under each log of field.txt, forum.txt and hashicorp.txt (Consul, Nomad, Vault) stands
- * what an operator reads. `UPDATE=1` writes the answers anew; commit what differs only if a maintainer would
- * sign it.
+ * Runs the golden cases in field.txt, forum.txt and hashicorp.txt. A case has a `# title`, one or
+ * more `==> file <==` sections, a `----` line and the expected diagnosis. `UPDATE=1` rewrites the
+ * expected output; review the diff before you commit it.
  */
 
 import assert from "node:assert/strict";
@@ -15,7 +15,7 @@ const files = ["field.txt", "forum.txt", "hashicorp.txt"].map(
   (name) => new URL(name, import.meta.url),
 );
 
-const casesIn = (file: URL) =>
+const readGoldenCases = (file: URL) =>
   readFileSync(file, "utf8")
     .split(/^# /m)
     .slice(1)
@@ -25,9 +25,9 @@ const casesIn = (file: URL) =>
       return { title: title.trim(), given, expected: expected.trim(), logs };
     });
 
-async function answerTo(logs: readonly string[]): Promise<string> {
-  const given = logs.flatMap((name, at) =>
-    at % 2 === 0 ? [{ name, chunks: [logs[at + 1] ?? ""] }] : [],
+async function formatDiagnosis(logs: readonly string[]): Promise<string> {
+  const given = logs.flatMap((name, i) =>
+    i % 2 === 0 ? [{ name, chunks: [logs[i + 1] ?? ""] }] : [],
   );
   const read = await readHistoryFromStreams(given);
   if (!read.ok) return read.error;
@@ -45,11 +45,11 @@ async function answerTo(logs: readonly string[]): Promise<string> {
 for (const file of files) {
   if (process.env["UPDATE"] === "1") {
     const texts = [];
-    for (const { given, logs } of casesIn(file))
-      texts.push(`# ${given}----\n${await answerTo(logs)}\n`);
+    for (const { given, logs } of readGoldenCases(file))
+      texts.push(`# ${given}----\n${await formatDiagnosis(logs)}\n`);
     writeFileSync(file, texts.join("\n"));
   } else {
-    for (const { title, expected, logs } of casesIn(file))
-      test(title, async () => assert.equal(await answerTo(logs), expected));
+    for (const { title, expected, logs } of readGoldenCases(file))
+      test(title, async () => assert.equal(await formatDiagnosis(logs), expected));
   }
 }

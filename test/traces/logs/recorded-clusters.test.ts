@@ -1,3 +1,5 @@
+/** Compares `explain` with the recorded outcomes of rejoins on real etcd clusters. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -7,19 +9,19 @@ import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts"
 import { readRecordedClusters } from "../../support/recorded-clusters.ts";
 import type { RecordedCluster } from "../../support/recorded-clusters.ts";
 
-/** The machine that ran the clusters was loaded: a process took up to 100 ms to its first line. */
-const startMs = 100;
+/** On the recording machine, a process took up to 100 ms to log its first line. */
+const startupToleranceMs = 100;
 
-test("what is found in the logs of real clusters is what was done to them", async () => {
+test("reports the recorded campaigns, elections and step-downs of real clusters", async () => {
   for (const { name, logs, outcome } of readRecordedClusters()) {
     for (const extension of [".log", ".journal"]) {
       const files = logs.filter((log) => log.name.endsWith(extension));
-      if (files.length === 3) await compare(`${name} ${extension}`, files, outcome);
+      if (files.length === 3) await assertMatchesOutcome(`${name} ${extension}`, files, outcome);
     }
   }
 });
 
-async function compare(
+async function assertMatchesOutcome(
   name: string,
   files: RecordedCluster["logs"],
   outcome: RecordedCluster["outcome"],
@@ -29,7 +31,7 @@ async function compare(
   const explanation = explain(read.value, { ask: null });
   const last = explanation.episodes.filter(({ kind }) => kind === "disturbance").at(-1);
   assert.ok(last, name);
-  assert.deepEqual(foundIn(last), toldBy(outcome), name);
+  assert.deepEqual(summarizeEpisode(last), summarizeOutcome(outcome), name);
   assert.equal(explanation.complete, true, `${name}: ${explanation.missing.join(" ")}`);
   assert.ok(
     last.causes.every(({ evidence }) => evidence.length > 0),
@@ -38,11 +40,14 @@ async function compare(
   if (outcome.final_term !== null) {
     assert.deepEqual(last.stable, { leader: outcome.final_leader, term: outcome.final_term }, name);
   }
-  const off = Math.abs((last.timeToStableMs ?? Infinity) - outcome.time_to_stable_s * 1000);
-  assert.ok(off <= (last.timeToStableUncertaintyMs ?? 0) + startMs, `${name}: ${off} ms off`);
+  const errorMs = Math.abs((last.timeToStableMs ?? Infinity) - outcome.time_to_stable_s * 1000);
+  assert.ok(
+    errorMs <= (last.timeToStableUncertaintyMs ?? 0) + startupToleranceMs,
+    `${name}: ${errorMs} ms off`,
+  );
 }
 
-const foundIn = (episode: ExplainedEpisode) => ({
+const summarizeEpisode = (episode: ExplainedEpisode) => ({
   campaigns: episode.campaigns.length,
   elections: episode.elections.map(({ member, term }) => `${member} ${term}`),
   stepDowns: episode.stepDowns.map(
@@ -53,7 +58,7 @@ const foundIn = (episode: ExplainedEpisode) => ({
   falseLeads: episode.falseLeads.length,
 });
 
-const toldBy = (outcome: RecordedCluster["outcome"]) => ({
+const summarizeOutcome = (outcome: RecordedCluster["outcome"]) => ({
   campaigns: outcome.campaigns,
   elections: outcome.leaders_elected.map(({ node, term }) => `${node} ${term}`),
   stepDowns: outcome.leaders_deposed.map(

@@ -1,4 +1,4 @@
-/** Texts as files, read into a history. */
+/** Sample log lines, and helpers that read log text into a history. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -9,25 +9,28 @@ import type { History } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import type { LogReadOptions } from "../../../traces/logs/ingest/read-files.ts";
 
-export const id = "a1b2c3d4e5f60718";
-export const follower = `${id} became follower at term 7`;
-export const elected = `raft.node: ${id} elected leader 9c64fba479c5e94 at term 7`;
+export const sampleMemberId = "a1b2c3d4e5f60718";
+export const becameFollowerLine = `${sampleMemberId} became follower at term 7`;
+export const electedLeaderLine = `raft.node: ${sampleMemberId} elected leader 9c64fba479c5e94 at term 7`;
 
-/** A line of zap, with what else it holds before its message. */
-export const json = (ts: string, extra: string, msg: string): string =>
+/**
+ * Formats a zap line. `ts` is a JSON value, and `extra` is zero or more comma-terminated fields.
+ */
+export const formatZapLine = (ts: string, extra: string, msg: string): string =>
   `{"level":"info","ts":${ts},${extra}"msg":"${msg}"}`;
 
-/** One history from texts, each a file. */
-export async function historyOf(
+/** Reads log texts, keyed by file name, and asserts that they yield a history. */
+export async function readHistoryFromTexts(
   files: Readonly<Record<string, string | Buffer>>,
   options: LogReadOptions = {},
 ): Promise<History> {
-  const read = await readFiles(files, options);
+  const read = await tryReadHistoryFromTexts(files, options);
   assert.ok(read.ok, read.ok ? "" : read.error);
   return read.value;
 }
 
-export async function readFiles(
+/** Writes log texts, keyed by file name, to a temporary folder and reads them. */
+export async function tryReadHistoryFromTexts(
   files: Readonly<Record<string, string | Buffer>>,
   options: LogReadOptions = {},
 ) {

@@ -1,4 +1,6 @@
-/** Whatever is missing from logs: no advice destroys data, and no comfort is false. */
+/**
+ * Tests that advice from incomplete logs never risks data, and never wrongly rules out data loss.
+ */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -10,7 +12,7 @@ import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 import { seededFastCheckOptions } from "../../support/seeded.ts";
 
-/** What stands above each answer: files with their lines. */
+/** The log files of each golden case, without the expected output. */
 const cases = ["field.txt", "forum.txt", "hashicorp.txt"]
   .map((name) => readFileSync(new URL(name, import.meta.url), "utf8"))
   .join("\n")
@@ -22,8 +24,8 @@ const cases = ["field.txt", "forum.txt", "hashicorp.txt"]
     files.map(([name = "", ...lines]) => ({ name: name.replace(" <==", ""), lines })),
   );
 
-/** Troubles of data, as single lines: one of them may stand anywhere in any log. */
-const ofData = [
+/** Lines that indicate lost or inconsistent data. One may be inserted anywhere in a log. */
+const dataErrorLines = [
   '{"level":"fatal","msg":"failed to open WAL","error":"walpb: crc mismatch"}',
   '{"level":"fatal","msg":"discovery failed","error":"member a1c74e5f60718293 has already been bootstrapped"}',
   '{"level":"fatal","msg":"failed to purge wal file","error":"open /data/member/wal: no such file or directory"}',
@@ -33,43 +35,47 @@ const ofData = [
   "etcdserver: a1c74e5f60718293 found data inconsistency with peers",
 ];
 
-/** Some lines of a log, and perhaps one of those. */
+/** Generates a subset of a log's lines, optionally with a data error inserted. */
 const log = fc.constantFrom(...cases.flat()).chain(({ name, lines }) =>
   fc
-    .tuple(fc.subarray(lines), fc.option(fc.constantFrom(...ofData)), fc.nat({ max: 20 }))
-    .map(([left, trouble, at]) => {
-      const text = left.toSpliced(at, 0, trouble ?? "").join("\n");
-      return { name, trouble, text };
+    .tuple(fc.subarray(lines), fc.option(fc.constantFrom(...dataErrorLines)), fc.nat({ max: 20 }))
+    .map(([kept, dataError, i]) => {
+      const text = kept.toSpliced(i, 0, dataError ?? "").join("\n");
+      return { name, trouble: dataError, text };
     }),
 );
 const logs = fc.array(log, { minLength: 1, maxLength: 4 });
 
-/** Words after which a directory, or a cluster, has other data than before. */
-const emptying = new RegExp(
+/** Matches advice that deletes or replaces data. */
+const destructivePattern = new RegExp(
   String.raw`empty|clear|delet|wipe|eras|purge|\brm\b|overwrit|snapshot restore|force-new-cluster|` +
     "remove .*(?:director|data|wal|file)",
   "i",
 );
-const guarded = /^Copy .*(?:the others have a leader and |Compare |A cluster of one has no other)/;
-/** How far a member's own log reaches. */
-const shownEntry = /(?:\b[0-9a-f]{16} \[logterm: |\[peers: )/;
+const safeguardPattern =
+  /^Copy .*(?:the others have a leader and |Compare |A cluster of one has no other)/;
+/** Matches a line that shows the last entry of a member's Raft log. */
+const lastEntryPattern = /(?:\b[0-9a-f]{16} \[logterm: |\[peers: )/;
 
-test("advice that empties a data directory begins with a copy and asks who has the data, whatever the logs lack", async (context) => {
+test("destructive advice always starts with a backup and a check of which member has the data", async (context) => {
   await fc.assert(
     fc.asyncProperty(logs, async (chosen) => {
-      const files = chosen.map(({ name, text }, at) => ({ name: `${at}-${name}`, chunks: [text] }));
+      const files = chosen.map(({ name, text }, i) => ({ name: `${i}-${name}`, chunks: [text] }));
       const read = await readHistoryFromStreams(files);
       if (!read.ok) return;
       const { answer, episodes } = explain(read.value, { ask: null });
-      const advised = [...answer.actions, ...episodes.flatMap(({ remedies }) => remedies)];
-      for (const { message } of advised) if (emptying.test(message)) assert.match(message, guarded);
+      const advice = [...answer.actions, ...episodes.flatMap(({ remedies }) => remedies)];
+      for (const { message } of advice)
+        if (destructivePattern.test(message)) assert.match(message, safeguardPattern);
       if (answer.actions.some(({ kind }) => kind === "recoverPeers"))
         assert.equal(answer.leader.state, "none");
-      const isComforted = /no sign of lost/i.test(answer.summary.dataSafety ?? "");
-      const telling = chosen.filter(({ text }) => shownEntry.test(text));
-      if (isComforted) assert.ok(telling.length > 1, "one log cannot conflict with another");
-      const hasTrouble = chosen.some(({ trouble }) => trouble !== null);
-      if (isComforted) assert.ok(!hasTrouble, "a line tells of lost data");
+      const rulesOutDataLoss = /no sign of lost/i.test(answer.summary.dataSafety ?? "");
+      const logsWithEntries = chosen.filter(({ text }) => lastEntryPattern.test(text));
+      if (rulesOutDataLoss)
+        assert.ok(logsWithEntries.length > 1, "ruling out data loss requires at least two logs");
+      const hasDataError = chosen.some(({ trouble: dataError }) => dataError !== null);
+      if (rulesOutDataLoss)
+        assert.ok(!hasDataError, "data loss was ruled out although a line reports it");
     }),
     seededFastCheckOptions(context, 300),
   );

@@ -1,4 +1,4 @@
-/** Labelled incidents: logs, with what a correct answer must and must not contain. */
+/** Reads labelled incidents, and compares a diagnosis with their expectations. */
 
 import { readFileSync } from "node:fs";
 import { brotliDecompressSync } from "node:zlib";
@@ -17,7 +17,7 @@ interface Expectation {
   readonly mustSayNothingLike?: readonly string[];
 }
 
-export interface LabelledCase {
+interface LabelledIncident {
   readonly name: string;
   /** What happened, and why the expected answer is right. */
   readonly why: string;
@@ -26,15 +26,15 @@ export interface LabelledCase {
 }
 
 /** Reads a Brotli-compressed JSON array of cases. */
-export function readCases(file: string | URL): LabelledCase[] {
-  return JSON.parse(brotliDecompressSync(readFileSync(file)).toString()) as LabelledCase[];
+export function readLabelledIncidents(file: string | URL): LabelledIncident[] {
+  return JSON.parse(brotliDecompressSync(readFileSync(file)).toString()) as LabelledIncident[];
 }
 
 const accepts = (wanted: unknown, actual: unknown): boolean =>
   String(wanted).toLowerCase().split("|").includes(String(actual).toLowerCase());
 
-/** Lists how an answer departs from the expectation. */
-export function findMismatches(
+/** Describes each difference between a diagnosis and the expectation. */
+export function listDiagnosisMismatches(
   { leader, cause, actions, summary }: Diagnosis,
   expected: Expectation,
 ): string[] {

@@ -1,4 +1,4 @@
-/** Forms that no list has: what shippers, mails, tables, terminals and other languages make of a log. */
+/** Tests logs that were exported, wrapped, localized or archived by other tools. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -11,23 +11,23 @@ import { slowTest } from "../../support/suite.ts";
 
 const id = "a1b2c3d4e5f60718";
 const peer = "9c64fba479c5e94";
-const parsed = [
+const raftMessages = [
   `${id} became follower at term 7`,
   `${id} [logterm: 7, index: 90, vote: 0] cast MsgVote for ${peer} [logterm: 7, index: 90] at term 8`,
   `raft.node: ${id} elected leader ${peer} at term 8`,
 ];
-const lost = "lost TCP streaming connection with remote peer";
+const streamLostMessage = "lost TCP streaming connection with remote peer";
 
-/** As etcd 3.5 writes them. */
+/** The structured log entries of etcd 3.5. */
 const objects: readonly Readonly<Record<string, string>>[] = [
   {
     level: "warn",
     ts: "2024-05-06T10:00:00.200Z",
     caller: "rafthttp/stream.go:421",
-    msg: lost,
+    msg: streamLostMessage,
     "remote-peer-id": peer,
   },
-  ...parsed.map((msg) => ({
+  ...raftMessages.map((msg) => ({
     level: "info",
     ts: "2024-05-06T10:00:01.600Z",
     logger: "raft",
@@ -38,38 +38,38 @@ const objects: readonly Readonly<Record<string, string>>[] = [
 const zap = objects.map((object) => JSON.stringify(object));
 const capnslog = [
   `2024-05-06 10:00:00.200000 W | rafthttp: lost the TCP streaming connection with peer ${peer} (stream Message reader)`,
-  ...parsed.map((text) => `2024-05-06 10:00:01.600000 I | raft: ${text}`),
+  ...raftMessages.map((text) => `2024-05-06 10:00:01.600000 I | raft: ${text}`),
 ];
-const quoted = (text: string): string => JSON.stringify(text);
+const quote = (text: string): string => JSON.stringify(text);
 
-async function historyOf(
-  pieces: readonly (string | Uint8Array)[],
+async function readChunks(
+  chunks: readonly (string | Uint8Array)[],
   name = "x.txt",
 ): Promise<History> {
-  const read = await readHistoryFromStreams([{ name, chunks: pieces }]);
+  const read = await readHistoryFromStreams([{ name, chunks }]);
   assert.ok(read.ok, read.ok ? "" : read.error);
   return read.value;
 }
 
-function assertSame(history: History, form: string): void {
+function assertExpectedHistory(history: History, format: string): void {
   const [member, ...others] = history.members;
-  assert.equal(others.length, 0, `${form}: ${others.map(({ name }) => name).join()}`);
-  assert.equal(member?.id, id, form);
+  assert.equal(others.length, 0, `${format}: ${others.map(({ name }) => name).join()}`);
+  assert.equal(member?.id, id, format);
   const kinds = member.raft.map((line) => line.parsed.kind);
-  assert.deepEqual(kinds, ["becameFollower", "castVote", "electedLeader"], form);
+  assert.deepEqual(kinds, ["becameFollower", "castVote", "electedLeader"], format);
   const events = member.server.map(({ event }) =>
     "peer" in event ? [event.kind, event.peer] : [event.kind],
   );
-  assert.deepEqual(events, [["streamLost", peer]], form);
+  assert.deepEqual(events, [["streamLost", peer]], format);
   const timestamp = member.raft[0]?.timestamp;
-  assert.equal(new Date(timestamp?.ms ?? 0).toISOString().slice(5, 19), "05-06T10:00:01", form);
+  assert.equal(new Date(timestamp?.ms ?? 0).toISOString().slice(5, 19), "05-06T10:00:01", format);
 }
 
-const forms: Readonly<Record<string, string>> = {
-  "Loki's command": zap
+const textByFormat: Readonly<Record<string, string>> = {
+  "Loki's logcli": zap
     .map((line) => `2024-05-06T10:00:02Z {namespace="kube-system", pod="etcd-m1"} ${line}`)
     .join("\n"),
-  "Loki's answer, one line": JSON.stringify({
+  "a single-line Loki API response": JSON.stringify({
     status: "success",
     data: {
       result: [
@@ -77,43 +77,43 @@ const forms: Readonly<Record<string, string>> = {
       ],
     },
   }),
-  "a table of a cloud's console": `timestamp,message\n${zap.map((line) => `1714989602600,"${line.replaceAll('"', '""')}"`).join("\n")}`,
-  "Splunk's export": zap
+  "a CSV export from a cloud console": `timestamp,message\n${zap.map((line) => `1714989602600,"${line.replaceAll('"', '""')}"`).join("\n")}`,
+  "a Splunk export": zap
     .map((_raw) => JSON.stringify({ preview: false, result: { host: "m1", _raw } }))
     .join("\n"),
-  "Fluent Bit's own output": zap
-    .map((line) => `[0] kube.x: [1714989602.6, {"log"=>${quoted(line)}, "stream"=>"stderr"}]`)
+  "Fluent Bit's stdout output": zap
+    .map((line) => `[0] kube.x: [1714989602.6, {"log"=>${quote(line)}, "stream"=>"stderr"}]`)
     .join("\n"),
-  "printed by jq": objects.map((object) => JSON.stringify(object, null, 2)).join("\n"),
-  "one array": JSON.stringify(objects, null, 4),
-  "copied out of a page": zap
-    .map((line) => `<td>${line.replaceAll('"', "&quot;")}</td>`)
-    .join("\n"),
-  "quotes of a word processor": zap.map((line) => line.replaceAll(/"([^"]*)"/g, "“$1”")).join("\n"),
-  "a Markdown table": zap.map((line, at) => `| ${at + 1} | m1 | ${line} |`).join("\n"),
-  "Ansible's list": `"stdout_lines": [\n${zap.map((line) => `        ${quoted(line)},`).join("\n")}\n]`,
-  "syslog as RFC 5424 has it": zap
+  "pretty-printed JSON": objects.map((object) => JSON.stringify(object, null, 2)).join("\n"),
+  "a JSON array": JSON.stringify(objects, null, 4),
+  "HTML table cells": zap.map((line) => `<td>${line.replaceAll('"', "&quot;")}</td>`).join("\n"),
+  "typographic quotes": zap.map((line) => line.replaceAll(/"([^"]*)"/g, "“$1”")).join("\n"),
+  "a Markdown table": zap.map((line, i) => `| ${i + 1} | m1 | ${line} |`).join("\n"),
+  "Ansible's stdout_lines": `"stdout_lines": [\n${zap.map((line) => `        ${quote(line)},`).join("\n")}\n]`,
+  "RFC 5424 syslog": zap
     .map((line) => `<14>1 2024-05-06T10:00:02Z m1 etcd 4711 - - ${line}`)
     .join("\n"),
-  "keys of an unknown shipper": objects
+  "JSON with an unknown message key": objects
     .map(({ msg, ts, ...rest }) => JSON.stringify({ ...rest, body_txt: msg, "@timestamp": ts }))
     .join("\n"),
-  "a narrow terminal": zap.map((line) => line.replaceAll(/(.{72})/g, "$1\n")).join("\n"),
-  "a mail's lines": capnslog.map((line) => `> ${line.replace(/(.{20,74}) /, "$1\n> ")}`).join("\n"),
+  "lines wrapped by a terminal": zap.map((line) => line.replaceAll(/(.{72})/g, "$1\n")).join("\n"),
+  "lines quoted and wrapped in an email": capnslog
+    .map((line) => `> ${line.replace(/(.{20,74}) /, "$1\n> ")}`)
+    .join("\n"),
   logfmt: objects
     .map((object) =>
       Object.entries(object)
-        .map(([key, value]) => `${key}=${quoted(value)}`)
+        .map(([key, value]) => `${key}=${quote(value)}`)
         .join(" "),
     )
     .join("\n"),
-  "a console of zap": objects
+  "zap's console format": objects
     .map(
       ({ level, ts, caller, msg, ...rest }) =>
         `${ts}\t${level}\t${caller}\t${msg}${rest["logger"] === undefined ? `\t${JSON.stringify(rest)}` : ""}`,
     )
     .join("\n"),
-  "a script's own prefix": capnslog.map((line, at) => `[node m1] #${at} >> ${line}`).join("\n"),
+  "a custom prefix": capnslog.map((line, i) => `[node m1] #${i} >> ${line}`).join("\n"),
 };
 for (const [language, month] of Object.entries({
   ja: "5月",
@@ -126,16 +126,16 @@ for (const [language, month] of Object.entries({
 })) {
   const journal = capnslog
     .map((line) => line.replace(/^.*? \| \w+: /, ""))
-    .map((text, at) => `${month} 06 10:00:0${at === 0 ? 0 : 1} m1 etcd[4711]: ${text}`);
-  Object.assign(forms, { [`the journal in ${language}`]: journal.join("\n") });
+    .map((text, i) => `${month} 06 10:00:0${i === 0 ? 0 : 1} m1 etcd[4711]: ${text}`);
+  Object.assign(textByFormat, { [`the journal in ${language}`]: journal.join("\n") });
 }
 
-test("etcd's words are found in forms that nobody listed", async () => {
-  for (const [form, text] of Object.entries(forms))
-    assertSame(await historyOf([`${text}\n`]), form);
+test("extracts etcd's messages from the output of other tools", async () => {
+  for (const [format, text] of Object.entries(textByFormat))
+    assertExpectedHistory(await readChunks([`${text}\n`]), format);
 });
 
-test("of many raft groups in one file one is told, and the others are named", async () => {
+test("analyzes the largest Raft group in a file, and names the others", async () => {
   const line = (channel: string, text: string): string =>
     `2024-05-06 10:00:01.600 UTC [orderer.consensus.etcdraft] Step -> INFO 02c ${text} channel=${channel} node=1`;
   const lines = [
@@ -143,7 +143,7 @@ test("of many raft groups in one file one is told, and the others are named", as
     line("system", "1 became follower at term 2"),
     line("system", "raft.node: 1 elected leader 2 at term 2"),
   ];
-  const { members, sources } = await historyOf([lines.join("\n")]);
+  const { members, sources } = await readChunks([lines.join("\n")]);
   assert.deepEqual(
     members[0]?.raft.map(({ parsed: { kind } }) => kind),
     ["becameFollower", "electedLeader"],
@@ -154,9 +154,9 @@ test("of many raft groups in one file one is told, and the others are named", as
   );
 });
 
-test("voters are read in decimal, and in hexadecimal as 3.7 writes them", async () => {
+test("parses voter ids in decimal, and in the hexadecimal format of etcd 3.7", async () => {
   for (const voters of ["11651590505119483672 704338053214002836", `${id} ${peer}`]) {
-    const { clusterSize, members } = await historyOf([
+    const { clusterSize, members } = await readChunks([
       `${id} switched to configuration voters=(${voters})\n${id} became candidate at term 7`,
     ]);
     assert.equal(clusterSize, 2);
@@ -168,15 +168,15 @@ test("voters are read in decimal, and in hexadecimal as 3.7 writes them", async 
   }
 });
 
-test("a file of Windows' shell is UTF-16, and may come in any pieces", async () => {
+test("decodes UTF-16 that is split in the middle of a code unit", async () => {
   const bytes = new Uint8Array(Buffer.from(`\uFEFF${zap.join("\r\n")}\r\n`, "utf16le"));
-  assertSame(await historyOf([bytes.subarray(0, 701), bytes.subarray(701)]), "UTF-16");
+  assertExpectedHistory(await readChunks([bytes.subarray(0, 701), bytes.subarray(701)]), "UTF-16");
 });
 
-/** A tar of one file: its head and its blocks. */
-function tarOf(name: string, text: Uint8Array): Uint8Array {
+/** Builds a tar archive that contains one file. */
+function createTar(name: string, text: Uint8Array): Uint8Array {
   const blocks = new Uint8Array(512 + Math.ceil(text.length / 512) * 512 + 1024);
-  const put = (at: number, field: string): void => blocks.set(strToU8(field), at);
+  const put = (i: number, field: string): void => blocks.set(strToU8(field), i);
   put(0, name);
   put(124, `${text.length.toString(8).padStart(11, "0")} `);
   put(156, "0");
@@ -185,26 +185,26 @@ function tarOf(name: string, text: Uint8Array): Uint8Array {
   return blocks;
 }
 
-test("a log is found in an archive in an archive, and its pod gives it a name", async () => {
-  const place = "pods/kube-system_etcd-m1_0f1e2d3c-0000-1111-2222-333344445555/etcd";
+test("finds logs in nested archives, and names the member after its pod", async () => {
+  const podFolder = "pods/kube-system_etcd-m1_0f1e2d3c-0000-1111-2222-333344445555/etcd";
   const [first = "", ...rest] = zap;
-  const inner = tarOf(`${place}/0.log`, strToU8(`${rest.join("\n")}\n`));
+  const inner = createTar(`${podFolder}/0.log`, strToU8(`${rest.join("\n")}\n`));
   const older = gzipSync(strToU8(`${first}\n`));
   const bundle = zipSync({
     "a/readme.txt": strToU8("Nothing of etcd.\n"),
     "a/logs.tgz": gzipSync(inner),
-    [`a/${place}/0.log.20240506-100000.gz`]: older,
+    [`a/${podFolder}/0.log.20240506-100000.gz`]: older,
     "a/db": new Uint8Array(4000),
   });
-  const history = await historyOf([bundle], "bundle.zip");
-  assertSame(history, "a bundle");
+  const history = await readChunks([bundle], "bundle.zip");
+  assertExpectedHistory(history, "a bundle");
   assert.equal(history.members[0]?.name, "etcd-m1");
   assert.equal(history.sources.length, 2);
 });
 
-slowTest("an archive that unpacks beyond all measure is left, and said to be", async () => {
-  const piece = gzipSync(strToU8(`${"x".repeat(1 << 20)}\n`));
-  const pieces = Array.from({ length: 70 }, () => piece);
-  const read = await readHistoryFromStreams([{ name: "bomb.gz", chunks: pieces }]);
+slowTest("rejects a decompression bomb", async () => {
+  const chunk = gzipSync(strToU8(`${"x".repeat(1 << 20)}\n`));
+  const chunks = Array.from({ length: 70 }, () => chunk);
+  const read = await readHistoryFromStreams([{ name: "bomb.gz", chunks }]);
   assert.match(read.ok ? "" : read.error, /compression ratio exceeds/);
 });

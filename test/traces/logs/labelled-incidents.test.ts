@@ -1,19 +1,22 @@
-/** Explains the labelled incidents. `field/` is hand-written; `everyday/` and `hashicorp/` are from real servers. */
+/**
+ * Tests `explain` on labelled incidents. The `field/` cases are hand-written, and the `everyday/`
+ * and `hashicorp/` cases were recorded on real servers.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import { findMismatches, readCases } from "./expectations.ts";
+import { listDiagnosisMismatches, readLabelledIncidents } from "./labelled-incidents.ts";
 
-for (const { name, why, expect, logs } of readCases(
+for (const { name, why, expect, logs } of readLabelledIncidents(
   new URL("samples/cases.json.br", import.meta.url),
 )) {
   test(`explains ${name}`, async () => {
     const read = await readHistoryFromFiles(logs);
     assert.ok(read.ok);
-    const mismatches = findMismatches(explain(read.value, { ask: null }).answer, expect);
+    const mismatches = listDiagnosisMismatches(explain(read.value, { ask: null }).answer, expect);
     assert.deepEqual(mismatches, [], `${mismatches.join("; ")}\n${why}`);
   });
 }
