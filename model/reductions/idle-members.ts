@@ -215,9 +215,10 @@ export function summarizeLogStaleness({
 }
 
 /** Returns the process indexes of all outdated members. */
-export const findStaleMembers = (standings: readonly LogStalenessSummary[]): readonly number[] =>
-  standings.flatMap((own, processIndex) => {
-    const others = standings.filter((other) => other !== own);
+export const findStaleMembers = (summaries: readonly LogStalenessSummary[]): readonly number[] =>
+  summaries.flatMap((own, processIndex) => {
+    // Members in equal states can share one summary object, so they are told apart by index.
+    const others = summaries.toSpliced(processIndex, 1);
     return own.isUnsupported && others.every((other) => isBehind(own, other)) ? [processIndex] : [];
   });
 

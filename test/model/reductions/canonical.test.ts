@@ -246,6 +246,11 @@ test("a safety search without delay cancels the pre-vote of a stale member", () 
   assert.equal(reduce({ symmetry: true }, withPreVote).role, "preCandidate");
 });
 
+test("a safety search keeps the pre-votes of two members whose logs are equally short", () => {
+  const { nodes } = setUp(safety, withPreVote)({ lead: 0 }, stale, stale);
+  assertFieldsEqual(nodes, [{}, { role: "preCandidate" }, { role: "preCandidate" }]);
+});
+
 test("relabellings are cached, and different ones have different keys", () => {
   const states = [
     [leader, {}, {}],
