@@ -228,6 +228,10 @@ export const clusterSettingsOf = (scenario: Scenario): ClusterSettings => ({
   oneEntryPerAppend: scenario.oneEntryPerAppend,
 });
 
+/** Tests whether an operator changes the membership, or an initial log contains such a change. */
+export const mayMembershipChange = ({ steps, cluster = [] }: Scenario): boolean =>
+  steps !== undefined || cluster.some(({ log }) => log.some(({ change }) => change !== undefined));
+
 export interface InitialClusterState {
   readonly localStates: readonly Member[];
   readonly shared: ClusterEnvironment;
@@ -274,9 +278,7 @@ function initialMembers(
   const { cluster, steps } = scenario;
   const { members } = rules;
   // If the membership can change, it is derived from the logs.
-  const mayChange =
-    steps !== undefined || cluster?.some(({ log }) => log.some(({ change }) => change));
-  const voters = scenario.voters ?? (mayChange === true ? members : undefined);
+  const voters = scenario.voters ?? (mayMembershipChange(scenario) ? members : undefined);
   if (cluster !== undefined) {
     const learners = members.filter((id) => voters?.includes(id) === false);
     return startingMembers(cluster, memberRules, voters && { voters, learners });

@@ -4,6 +4,7 @@
  */
 
 import type { FaultBudgets, SearchConfig } from "../cluster/config.ts";
+import { mayMembershipChange } from "../cluster/scenarios.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { RaftRules, VersionRules } from "../raft/rules.ts";
 
@@ -191,7 +192,8 @@ export function isReductionApplicable(
   const { budgets } = scenario;
   return (
     knowsRules &&
-    knows(scenario, scenarioKnownBy) &&
+    // A membership change in an initial log has the same effect as one that an operator makes.
+    knows({ ...scenario, steps: mayMembershipChange(scenario) }, scenarioKnownBy) &&
     knows(budgets, budgetsKnownBy) &&
     knows(
       { ...searchConfig.network, lockStep: searchConfig.network.delay === "lockstep" },

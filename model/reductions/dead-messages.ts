@@ -14,6 +14,7 @@
 import type { SearchConfig } from "../cluster/config.ts";
 import { nodeStateKey } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";
+import { mayMembershipChange } from "../cluster/scenarios.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "../cluster/system.ts";
 import type { Message } from "../raft/message.ts";
@@ -30,7 +31,7 @@ export function createDeadMessageFilter(
   normalizeTimers: (node: NodeState) => NodeState,
 ): (member: Member) => Member {
   const keepsAllResponses =
-    scenario.budgets.proposals > 0 || network.dup > 0 || scenario.steps !== undefined;
+    scenario.budgets.proposals > 0 || network.dup > 0 || mayMembershipChange(scenario);
   const reusesReadIds = memberRules.some(({ repeatedRead }) => repeatedRead === "sameId");
 
   function isDead({ node, serverReads }: Member, message: Message): boolean {

@@ -57,7 +57,10 @@ const lastingFaults: ScenarioFieldOverrides[] = [
   { memberOverrides: { 1: {} } },
 ];
 const withCondition = (condition: string) => ({
-  cluster: [{ condition: "up" }, { condition }] as InitialMemberSpec[],
+  cluster: ["up", condition].map((condition) => ({
+    condition,
+    log: [],
+  })) as unknown as InitialMemberSpec[],
 });
 
 test("every argument covers etcd's rules, and all but the timer argument cover other libraries", () => {
@@ -115,6 +118,13 @@ test("faults, budgets and networks disable exactly the arguments that do not cov
   }
   assert.deepEqual(listExcluded({}, {}, { delay: "lockstep" }), allArguments.slice(1));
   assert.deepEqual(listExcluded({}, {}, { timers: "free" }), ["partialOrder", "stableTimers"]);
+});
+
+test("a membership change in an initial log disables symmetry and the timer reductions", () => {
+  const log = [{ term: 5, last: 10, change: { kind: "remove", member: 3 } } as const];
+  const cluster = withCondition("up").cluster.map((member) => ({ ...member, log }));
+  assert.deepEqual(listExcluded({}, withCondition("up")), []);
+  assert.deepEqual(listExcluded({}, { cluster }), ["symmetry", "stableTimers"]);
 });
 
 test("each reduction is described, can be selected, and is disabled by its option", () => {
