@@ -103,7 +103,7 @@ export const logMatching: ClusterInvariant = {
       if (differing === undefined || same === undefined || same.last < differing.first) return null;
       return (
         `member ${a.id} and member ${b.id} hold the same entry at index ${same.last} ` +
-        `(term ${same.terms[0]}), but at index ${differing.first} entries of terms ` +
+        `(term ${same.terms[0]}), but at index ${differing.first} they hold entries of terms ` +
         `${differing.terms.join(" and ")}`
       );
     }),
@@ -133,7 +133,7 @@ export const leaderCompleteness: ClusterInvariant = {
       if (missed === null) return null;
       return (
         `member ${leader.id} leads in term ${leader.term}, but member ${member.id} of term ` +
-        `${member.term} knows entries up to index ${member.commit} as committed, and ${missed}`
+        `${member.term} has commit index ${member.commit}, and ${missed}`
       );
     }),
   checkTransition: null,
@@ -168,7 +168,7 @@ export const stateMachineSafety: ClusterInvariant = {
       const differs = findFirstLogConflict(a.log, b.log, Math.min(a.commit, b.commit));
       if (differs === undefined) return null;
       return (
-        `member ${a.id} and member ${b.id} both know index ${differs.first} as committed, ` +
+        `member ${a.id} and member ${b.id} have both committed index ${differs.first}, ` +
         `with entries of terms ${differs.terms.join(" and ")}`
       );
     }),
@@ -218,7 +218,7 @@ export const commitMonotonic: ClusterInvariant = {
   checkState: null,
   checkTransition: (before, after) =>
     after.commit < before.commit
-      ? `member ${before.id} knew index ${before.commit} as committed, and now only ${after.commit}`
+      ? `member ${before.id} lowered its commit index from ${before.commit} to ${after.commit}`
       : null,
   relevant: ({ localStates }) => localStates.some(({ commit }) => commit > 0),
 };
@@ -232,7 +232,7 @@ export const committedEntriesSurvive: ClusterInvariant = {
   checkTransition: (before, after) => {
     const lost = lostUpTo(before, after, before.commit);
     if (lost === null) return null;
-    return `member ${before.id} knew index ${before.commit} as committed, but ${lost}`;
+    return `member ${before.id} had committed index ${before.commit}, but ${lost}`;
   },
   relevant: ({ localStates }) => localStates.some(({ commit, log }) => commit > baseIndexOf(log)),
 };
@@ -257,15 +257,15 @@ export const noPanic: ClusterInvariant = {
 export const linearizableReads: ClusterInvariant = {
   kind: "reads",
   name: "LinearizableReads",
-  description: "A linearizable read sees at least what was committed when it was asked.",
+  description: "A linearizable read sees every entry that was committed before it was invoked.",
   source: "Raft dissertation §6.4",
   checkState: ({ shared }) => {
     const stale = shared.reads?.stale ?? null;
     if (stale === null) return null;
     const { processIndex, index, floor } = stale;
     return (
-      `member ${processIndex + 1} answers a read with what was written up to index ${index}, ` +
-      `but index ${floor} was committed before the read was asked`
+      `member ${processIndex + 1} serves a read at index ${index}, ` +
+      `but index ${floor} was committed before the read was invoked`
     );
   },
   checkTransition: null,

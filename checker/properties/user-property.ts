@@ -26,10 +26,10 @@ import type { ClusterInvariant } from "./invariants.ts";
  */
 export interface UserProperty {
   readonly name: string;
-  /** What it claims, in a sentence. */
+  /** One sentence that states the property. */
   readonly description: string;
   readonly checkState?: (state: StateView) => string | null;
-  /** Called for each member that a step changes. */
+  /** Checks one step. It is called for each member that the step changes. */
   readonly checkTransition?: (before: MemberView, after: MemberView) => string | null;
   /** Tests whether a state exercises the property. If none does, the result is vacuous. */
   readonly relevant?: (state: StateView) => boolean;
@@ -37,26 +37,34 @@ export interface UserProperty {
 
 /** A frozen view of a state, in which members are identified by name. */
 export interface StateView {
-  /** Sorted by member number. */
+  /** The members, sorted by member number. */
   readonly members: readonly MemberView[];
   readonly environment: EnvironmentView;
 }
 
-/** A timeout that is not drawn yet stands for every draw, so properties may not see it. */
-const hidden: readonly string[] = ["timeout", "timeoutOpen"] satisfies Hidden[];
-type Hidden = "timeout" | "timeoutOpen";
+/** An undrawn timeout represents every possible draw, so properties must not observe it. */
+const hiddenFields: readonly string[] = ["timeout", "timeoutOpen"] satisfies HiddenField[];
+type HiddenField = "timeout" | "timeoutOpen";
 
 /** One member's state. References to members are names or null, and times are in ticks. */
-export interface MemberView extends Omit<TraceMemberState, Hidden | "inbox" | "log" | "progress"> {
+export interface MemberView extends Omit<
+  TraceMemberState,
+  HiddenField | "inbox" | "log" | "progress"
+> {
   readonly name: string;
-  /** Messages in flight to it: by sender, then in the order sent (fifo). */
+  /**
+   * The messages in flight to this member, sorted by sender and, on a FIFO network, by send order.
+   */
   readonly inbox: readonly TraceMessage[];
-  /** Entries of one term each, up to and including `last`; nothing is known of entries below the base. */
+  /**
+   * The log as runs of entries of one term, each ending at index `last`. Entries up to `base` are
+   * compacted.
+   */
   readonly log: {
     readonly base: { readonly term: number; readonly last: number };
     readonly runs: readonly { readonly term: number; readonly last: number }[];
   };
-  /** What a leader knows of each member; empty for others. */
+  /** On a leader, the replication progress of each member. It is empty on other members. */
   readonly progress: readonly (Omit<PeerProgress, "id"> & { readonly member: string })[];
 }
 
@@ -68,15 +76,18 @@ export interface EnvironmentView {
 export function toMemberView(member: Member, members: readonly MemberIdentity[]): MemberView {
   const nameOf = createMemberNameLookup(members);
   const fields = Object.entries(toTraceMemberState(member, nameOf)).filter(
-    ([name]) => !hidden.includes(name),
+    ([name]) => !hiddenFields.includes(name),
   );
   const { id, log, progress } = member.node;
   return deepFreeze({
-    ...(Object.fromEntries(fields) as Omit<TraceMemberState, Hidden>),
+    ...(Object.fromEntries(fields) as Omit<TraceMemberState, HiddenField>),
     name: nameOf(id),
     inbox: member.inbox.map(({ message }) => toTraceMessage(message, nameOf)),
     log,
-    progress: progress.map(({ id: peer, ...known }) => ({ member: nameOf(peer), ...known })),
+    progress: progress.map(({ id: peer, ...progressFields }) => ({
+      member: nameOf(peer),
+      ...progressFields,
+    })),
   });
 }
 
@@ -90,8 +101,9 @@ function deepFreeze<Value>(value: Value): Value {
   return Object.freeze(value);
 }
 
-/** A user's property in the explorer's form. `from` names its origin in errors. */
+/** A user's property in the form that the explorer checks. */
 export interface AdaptedUserProperty extends ClusterInvariant {
+  /** The file or API option that defines the property. */
   readonly origin: string;
 }
 
@@ -99,65 +111,76 @@ export const isUserProperty = (property: ClusterInvariant): property is AdaptedU
   property.kind === "user";
 
 /**
- * Adapts a user's property. If a check throws or returns an invalid value, it raises a
- * `UsageError`.
+ * Adapts a user's property for the explorer. The resulting functions throw a `UsageError` if the
+ * user's function throws or returns an invalid value.
+ *
+ * @param origin - The file or API option that defines the property. Error messages begin with it.
  */
-export function adaptUserProperty(property: UserProperty, from: string): AdaptedUserProperty {
+export function adaptUserProperty(property: UserProperty, origin: string): AdaptedUserProperty {
   const { name, description, checkState, checkTransition, relevant } = property;
-  const ask = <Answer>(part: string, answer: () => Answer): Answer => {
+  const callGuarded = (functionName: string, call: () => unknown): unknown => {
     try {
-      return answer();
+      return call();
     } catch (error) {
       throw new UsageError(
-        `${from}: ${name}: ${part} threw ${formatUserError(error, from)}. Fix the property.`,
+        `${origin}: ${name}: ${functionName} threw ${formatUserError(error, origin)}.`,
       );
     }
   };
-  const reason = (part: string, answer: () => unknown): string | null => {
-    const found = ask(part, answer);
-    if (found === null || (typeof found === "string" && found.trim() !== "")) return found;
-    throw new UsageError(
-      `${from}: ${name}: ${part} returned ${shownAnswer(found)}; give a sentence, or null.`,
+  const createResultError = (functionName: string, result: unknown, expected: string) =>
+    new UsageError(
+      `${origin}: ${name}: ${functionName} returned ${describeValue(result)}; expected ${expected}.`,
     );
+  const runCheck = (functionName: string, call: () => unknown): string | null => {
+    const result = callGuarded(functionName, call);
+    if (result === null || (typeof result === "string" && result.trim() !== "")) return result;
+    throw createResultError(functionName, result, "a description of the violation, or null");
   };
   return {
     name,
     description,
     kind: "user",
-    source: from,
-    origin: from,
+    source: origin,
+    origin,
     checkState:
       checkState === undefined
         ? null
-        : (state) => reason("checkState", () => checkState(viewOf(state))),
+        : (state) => runCheck("checkState", () => checkState(toStateView(state))),
     checkTransition:
       checkTransition === undefined
         ? null
         : (before, after) =>
-            reason("checkTransition", () => checkTransition(getView(before), getView(after))),
-    relevant: (state) => relevant === undefined || ask("relevant", () => relevant(viewOf(state))),
+            runCheck("checkTransition", () => checkTransition(getView(before), getView(after))),
+    relevant: (state) => {
+      if (relevant === undefined) return true;
+      const result = callGuarded("relevant", () => relevant(toStateView(state)));
+      if (typeof result !== "boolean") throw createResultError("relevant", result, "a boolean");
+      return result;
+    },
   };
 }
 
-function shownAnswer(answer: unknown): string {
-  if (answer === undefined) return "nothing";
-  if (answer instanceof Promise) return "a promise";
-  if (typeof answer === "string") return "an empty text";
-  if (typeof answer === "number" || typeof answer === "boolean") return String(answer);
-  return typeof answer === "object" ? "an object" : `a ${typeof answer}`;
+function describeValue(value: unknown): string {
+  if (value === undefined) return "nothing";
+  if (value instanceof Promise) return "a promise";
+  if (typeof value === "string")
+    return value.trim() === "" ? "an empty string" : JSON.stringify(value);
+  if (value === null || typeof value === "number" || typeof value === "boolean")
+    return String(value);
+  return typeof value === "object" ? "an object" : `a ${typeof value}`;
 }
 
 /** Formats an error with its location in the user's file. */
-function formatUserError(error: unknown, from: string): string {
-  if (!(error instanceof Error)) return shownAnswer(error);
-  const file = from.replace(/^.*[\\/]/, "");
-  const line = (error.stack ?? "").split("\n").find((text) => text.includes(file));
-  const place = /:(\d+):\d+\)?$/.exec(line ?? "")?.[1];
-  return `${error.name}: ${error.message}${place === undefined ? "" : ` (line ${place})`}`;
+function formatUserError(error: unknown, origin: string): string {
+  if (!(error instanceof Error)) return describeValue(error);
+  const file = origin.replace(/^.*[\\/]/, "");
+  const frame = (error.stack ?? "").split("\n").find((text) => text.includes(file));
+  const lineNumber = /:(\d+):\d+\)?$/.exec(frame ?? "")?.[1];
+  return `${error.name}: ${error.message}${lineNumber === undefined ? "" : ` (line ${lineNumber})`}`;
 }
 
-/** Added by `withFullStateObservation` to what built-in properties see. */
-interface Viewed<View> {
+/** The field that `withFullStateObservation` adds to an observation. */
+interface WithView<View> {
   readonly view?: View;
 }
 
@@ -167,23 +190,24 @@ export const withFullStateObservation = (
   members: readonly MemberIdentity[] = defaultMemberIdentities(cluster.processCount),
 ): ClusterTransitionSystem => ({
   ...cluster,
-  observe: (processIndex, member): MemberObservation & Viewed<MemberView> => ({
+  observe: (processIndex, member): MemberObservation & WithView<MemberView> => ({
     ...cluster.observe(processIndex, member),
     view: toMemberView(member, members),
   }),
-  observeShared: (environment): EnvironmentObservation & Viewed<EnvironmentView> => ({
+  observeShared: (environment): EnvironmentObservation & WithView<EnvironmentView> => ({
     ...cluster.observeShared(environment),
     view: toEnvironmentView(environment),
   }),
 });
 
-function getView<View>(seen: object): View {
-  const { view } = seen as Viewed<View>;
-  if (view === undefined) throw new Error("a user's property needs the whole state");
+function getView<View>(observation: object): View {
+  const { view } = observation as WithView<View>;
+  if (view === undefined)
+    throw new Error("a user property needs a cluster that observes the full state");
   return view;
 }
 
-const viewOf = ({
+const toStateView = ({
   localStates,
   shared,
 }: ObservedState<MemberObservation, EnvironmentObservation>): StateView => ({

@@ -143,15 +143,18 @@ test("attributes an exception to the user's property", async () => {
     members.some(({ role }) => role === "preCandidate");
   const noMember = undefined as unknown as MemberView;
   const failing: readonly (readonly [RegExp, (members: readonly MemberView[]) => unknown])[] = [
-    [/checkState threw TypeError: .*term.*Fix the property/, () => noMember.term],
+    [/checkState threw TypeError: .*term/, () => noMember.term],
     [
       /checkState threw TypeError: .*read only/,
       (members) => Object.assign(members[0] ?? {}, { term: 1 }),
     ],
-    [/checkState returned nothing; give a sentence, or null/, () => undefined],
-    [/checkState returned true; give a sentence/, () => true],
+    [
+      /checkState returned nothing; expected a description of the violation, or null/,
+      () => undefined,
+    ],
+    [/checkState returned true; expected a description/, () => true],
     [/checkState returned a promise/, () => Promise.resolve(null)],
-    [/checkState returned an empty text/, () => " "],
+    [/checkState returned an empty string/, () => " "],
   ];
   for (const [expected, ask] of failing) {
     const checkState = (({ members }) => (candidate(members) ? ask(members) : null)) as NonNullable<

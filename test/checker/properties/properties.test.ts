@@ -222,7 +222,7 @@ test("a violated transition invariant names what was lost", () => {
   assert.match(check(voteOncePerTerm, { vote: 0 }), /forgot/);
   assert.match(check(voteOncePerTerm, { vote: 3 }), /member 3/);
   assert.match(check(termMonotonic, { term: 4 }), /term 5.*term 4/);
-  assert.match(check(commitMonotonic, { commit: 4 }), /index 6.*4/);
+  assert.match(check(commitMonotonic, { commit: 4 }), /from 6 to 4/);
 });
 
 test("a disruptive server is stale while a quorum of up-to-date members is in contact", () => {

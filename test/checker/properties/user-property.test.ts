@@ -21,8 +21,13 @@ import {
   buildInFlightMessage,
 } from "../../support/builders.ts";
 
-const plain = createUnreducedCluster("test", buildRules(), buildScenario(), buildSearchConfig());
-const cluster = withFullStateObservation(plain);
+const unreduced = createUnreducedCluster(
+  "test",
+  buildRules(),
+  buildScenario(),
+  buildSearchConfig(),
+);
+const cluster = withFullStateObservation(unreduced);
 const members = buildMembers([
   { ...buildLeader(), inbox: [buildInFlightMessage("MsgVote")] },
   { term: 6 },
@@ -58,7 +63,7 @@ test("a user property sees a frozen state with names and without timeouts", () =
   assertFieldsEqual(state, { localStates: members.map(observeMember), shared: { campaigns: 0 } });
 });
 
-test("results are passed on, and missing functions have neutral defaults", () => {
+test("returns the results of the user's functions, and uses neutral defaults for missing ones", () => {
   assertFieldsEqual(adapt({}), { name: "Mine", checkState: null, checkTransition: null });
   assertAcceptsAndRejects(isUserProperty, { yes: [adapt({})], no: [electionSafety] });
   assert.equal(adapt({}).relevant(state), true);
@@ -86,6 +91,13 @@ test("an invalid result is a usage error that describes it", () => {
   }
 });
 
+test("a relevance predicate that returns no boolean is a usage error", () => {
+  // A promise is truthy, so an async predicate would hide a vacuous result.
+  assert.throws(() => adapt({ relevant: () => Promise.resolve(false) }).relevant(state), {
+    message: /mine.ts: Mine: relevant returned a promise; expected a boolean/,
+  });
+});
+
 test("an exception is reported with the function and the line of the user's file", () => {
   const errorAt = (frame: string) =>
     Object.assign(new TypeError("bad"), {
@@ -96,6 +108,7 @@ test("an exception is reported with the function and the line of the user's file
     [errorAt("/a:1:2/mine.ts:7:1"), "TypeError: bad (line 7)."],
     [errorAt("native"), "TypeError: bad."],
     [42, "42."],
+    ["no leader", '"no leader".'],
   ];
   for (const [thrown, description] of cases) {
     const fail = () => {

@@ -100,7 +100,7 @@ test("LogMatching is violated by logs that differ below an entry that they share
   const property = invariants.logMatching;
   assert.equal(
     onState(property, { log: logOf([1, 1, 3]) }, { log: logOf([1, 2, 3]) }),
-    "member 1 and member 2 hold the same entry at index 3 (term 3), but at index 2 entries of " +
+    "member 1 and member 2 hold the same entry at index 3 (term 3), but at index 2 they hold entries of " +
       "terms 1 and 2",
   );
   assert.equal(onState(property, { log: logOf([1, 1, 3]) }, { log: logOf([1, 1, 3, 4]) }), null);
@@ -118,19 +118,19 @@ test("LeaderCompleteness is violated by a leader without what was committed befo
   const behind = { term: 2, commit: 2, log: logOf([1, 2, 2]) };
   assert.equal(
     onState(property, { ...leads, term: 3, log: logOf([1]) }, behind),
-    "member 1 leads in term 3, but member 2 of term 2 knows entries up to index 2 as committed, " +
+    "member 1 leads in term 3, but member 2 of term 2 has commit index 2, " +
       "and the leader's log ends at index 1",
   );
   assert.equal(
     onState(property, { ...leads, term: 3, log: logOf([1, 1, 3]) }, behind),
-    "member 1 leads in term 3, but member 2 of term 2 knows entries up to index 2 as committed, " +
+    "member 1 leads in term 3, but member 2 of term 2 has commit index 2, " +
       "and at index 2 the leader holds term 1 instead of term 2",
   );
   assert.equal(onState(property, { ...leads, term: 3, log: logOf([1, 2, 3]) }, behind), null);
   const sameTerm = { ...behind, term: 3 };
   assert.equal(
     onState(property, { ...leads, term: 3, log: logOf([1]) }, sameTerm),
-    "member 1 leads in term 3, but member 2 of term 3 knows entries up to index 2 as committed, " +
+    "member 1 leads in term 3, but member 2 of term 3 has commit index 2, " +
       "and the leader's log ends at index 1",
   );
   const ahead = { ...behind, term: 4 };
@@ -144,7 +144,7 @@ test("StateMachineSafety is violated by different entries that two members may a
   const [one, other] = [{ log: logOf([1, 1]) }, { log: logOf([1, 2]) }];
   assert.equal(
     onState(property, { ...one, commit: 2 }, { ...other, commit: 2 }),
-    "member 1 and member 2 both know index 2 as committed, with entries of terms 1 and 2",
+    "member 1 and member 2 have both committed index 2, with entries of terms 1 and 2",
   );
   assert.equal(onState(property, { ...one, commit: 2 }, { ...other, commit: 1 }), null);
 });
@@ -171,7 +171,7 @@ test("TermMonotonic and CommitMonotonic are broken by what falls", () => {
   assert.equal(onStep(invariants.termMonotonic, { term: 3 }, { term: 3 }), null);
   assert.equal(
     onStep(invariants.commitMonotonic, { commit: 3 }, { commit: 0 }),
-    "member 1 knew index 3 as committed, and now only 0",
+    "member 1 lowered its commit index from 3 to 0",
   );
   assert.equal(onStep(invariants.commitMonotonic, { commit: 3 }, { commit: 3 }), null);
   assert.equal(onStep(invariants.commitMonotonic, { commit: 3 }, { commit: 4 }), null);
@@ -182,11 +182,11 @@ test("CommittedEntriesSurvive is violated where a committed entry goes or change
   const before = { commit: 2, log: logOf([1, 1, 1]) };
   assert.equal(
     onStep(property, before, { commit: 2, log: logOf([1]) }),
-    "member 1 knew index 2 as committed, but its log, which held index 2, now ends at index 1",
+    "member 1 had committed index 2, but its log, which held index 2, now ends at index 1",
   );
   assert.equal(
     onStep(property, before, { commit: 2, log: logOf([1, 2]) }),
-    "member 1 knew index 2 as committed, but its entry at index 2 was of term 1 and is now " +
+    "member 1 had committed index 2, but its entry at index 2 was of term 1 and is now " +
       "of term 2",
   );
   assert.equal(onStep(property, before, { commit: 2, log: logOf([1, 1, 2]) }), null);
