@@ -210,7 +210,7 @@ test("a signature lists the terms and indexes of the log and the inbox", () => {
   });
   assertFieldsEqual(readSignature({ log: buildLog("444|"), role: "candidate" }, "terms"), {
     extents: [[4, 3, 3]],
-    positions: [3, 4, 5],
+    positions: [0, 3, 4, 5],
     appending: [5],
   });
 });
