@@ -88,7 +88,7 @@ export type {
   VariantResult,
   VariantRules,
 } from "./modules/types.ts";
-import { loadModuleObject } from "./modules/load.ts";
+import { loadVariantModuleObject } from "./modules/load.ts";
 import type { VariantModule } from "./modules/types.ts";
 export { UsageError } from "./usage-error.ts";
 
@@ -211,8 +211,9 @@ export async function check(config: ModelConfig, options: CheckOptions = {}): Pr
 /** Validates an inline variant like a file, even if it lacks the `format` field. */
 function toVariant(variant: ModelConfig["variant"]) {
   if (typeof variant === "string") return resolveVariant(variant);
-  if ("step" in Object(variant))
-    return loadModuleObject(variant as VariantModule, (base) => resolveVariant(base).rules);
+  // A bare step function or an imported namespace gets the error that describes a module.
+  if ("step" in Object(variant) || typeof variant === "function" || "variant" in Object(variant))
+    return loadVariantModuleObject(variant as VariantModule, (base) => resolveVariant(base).rules);
   return parseVariant(variant as VariantFile, "variant");
 }
 

@@ -45,14 +45,14 @@ import { startSearchClock, remainingLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { exploreStateSpace } from "../explore/explore.ts";
-import { ModuleError } from "../modules/transition.ts";
+import { VariantModuleError } from "../modules/step-call.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import { LimitMonitor } from "./limit-monitor.ts";
-import { TimingAutomaton, toTimingState } from "./timing-automaton.ts";
+import { SearchLimitMonitor } from "./limit-monitor.ts";
+import { MemberTimingAutomaton, eraseLogAndFlowControl } from "./timing-automaton.ts";
 
-export interface AbsentMemberProof {
+interface AbsentMemberProof {
   readonly memberName: string;
-  readonly automaton: TimingAutomaton;
+  readonly automaton: MemberTimingAutomaton;
   /** The timed search of the other members. */
   readonly explored: ClusterSearchResult;
 }
@@ -76,7 +76,7 @@ const noSuspiciousEdge: ClusterInvariant = {
  *
  * @returns Null if the argument does not apply, a disruption is suspected, or a limit was reached.
  */
-export async function verifyAbsentMember(
+export async function verifyAbsentMemberCannotDisrupt(
   setup: ModelSetup,
   context: SearchContext,
 ): Promise<AbsentMemberProof | null> {
@@ -93,14 +93,14 @@ export async function verifyAbsentMember(
 
   // A forwarded write that the network duplicates is appended twice.
   const { proposals } = scenario.budgets;
-  const automaton = new TimingAutomaton(
+  const automaton = new MemberTimingAutomaton(
     exact,
     absent,
     proposals > 0 ? proposals + searchConfig.network.dup : 0,
   );
   const run = startSearchClock(context);
   const label = `${variant.name}, absent member`;
-  const monitor = new LimitMonitor(run, label);
+  const monitor = new SearchLimitMonitor(run, label);
   try {
     for (const builder = automaton.build(); builder.next().done !== true;) {
       const { length } = automaton.nodes;
@@ -109,7 +109,7 @@ export async function verifyAbsentMember(
     }
   } catch (error) {
     // The input may be unreachable. If it is not, the exact search reports the error.
-    if (error instanceof ModuleError) return null;
+    if (error instanceof VariantModuleError) return null;
     throw error;
   }
 
@@ -158,7 +158,7 @@ function startsHealthy(members: readonly Member[], absent: number): boolean {
 /** Builds a cluster in which the absent member is down and the others follow the automaton. */
 function buildTimedCluster(
   { scenario, searchConfig }: ModelSetup,
-  automaton: TimingAutomaton,
+  automaton: MemberTimingAutomaton,
 ): ClusterTransitionSystem {
   const { cluster: exact, absent } = automaton;
   const outcomes: StepCache["outcomes"] = (node, input) =>
@@ -189,7 +189,7 @@ function buildTimedCluster(
   const members = localStates.map((member) =>
     member.node.id === absent
       ? crashMember(member)
-      : { ...member, node: toTimingState(member.node) },
+      : { ...member, node: eraseLogAndFlowControl(member.node) },
   );
   return {
     ...timed,

@@ -19,21 +19,21 @@ import { asIndex, nextIndex, nextTerm, noNode } from "../../model/raft/ids.ts";
 import type { NodeState, PeerProgress } from "../../model/raft/node.ts";
 import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
 import {
-  abstractNode,
-  blankFollower,
-  currentTerm,
-  deliverInput,
-  earlierTerm,
-  incomingMessage,
-  isAmbient,
-  isEqual,
-  peersOf,
-  restartInput,
-  timeoutInput,
+  eraseTimersAndFlowControl,
+  createAbstractFollower,
+  abstractCurrentTerm,
+  createDeliveryInput,
+  abstractEarlierTerm,
+  createIncomingMessage,
+  isAssumedInFlight,
+  isPlainDataEqual,
+  listPeerIds,
+  nodeRestartInput,
+  expiringTickInput,
 } from "./term-model.ts";
-import type { Protocol } from "./term-model.ts";
+import type { ProtocolUnderTest } from "./term-model.ts";
 
-export const assumptions = {
+export const termSearchAssumptions = {
   termOrder: "terms never decrease, and a message carries its sender's term",
   termEntry: "a member that enters a term keeps only its log and commit index",
   inertMessages: "stale messages, pre-votes and rejected votes can at most make a member step down",
@@ -42,30 +42,32 @@ export const assumptions = {
   finiteState: "a member has finitely many states within a term",
 } as const;
 
-export type Assumption = keyof typeof assumptions;
+export type TermSearchAssumption = keyof typeof termSearchAssumptions;
 
 /** Returns the assumption that a transition of an abstract node breaks, or null. */
-export function auditTransition(
-  protocol: Protocol,
+export function findAssumptionBrokenByTransition(
+  protocol: ProtocolUnderTest,
   before: NodeState,
   input: NodeInput,
   step: RaftStepResult,
-): Assumption | null {
+): TermSearchAssumption | null {
   const { node, sent } = step;
-  if (node.term < before.term || node.term > currentTerm) return "termOrder";
-  if (sent.some((message) => !isAmbient(message) && message.term !== node.term)) return "termOrder";
-  if (node.term < currentTerm) return isInert(protocol, before, step) ? null : "inertMessages";
+  if (node.term < before.term || node.term > abstractCurrentTerm) return "termOrder";
+  if (sent.some((message) => !isAssumedInFlight(message) && message.term !== node.term))
+    return "termOrder";
+  if (node.term < abstractCurrentTerm)
+    return isInert(protocol, before, step) ? null : "inertMessages";
   if (hasIrregularAppend(step)) return "appends";
   // Ticks depend on timers, so `auditTicks` checks them instead.
   if (input.kind === "tick") return null;
 
-  const opposite = protocol.step(withOppositeErasedState(before), input);
+  const opposite = protocol.step(withTimerResetAndLogInFlight(before), input);
   if (hasIrregularAppend(opposite)) return "appends";
   return isSameOutcome(protocol, opposite, step) ? null : "erasedState";
 }
 
 /** Sets timers and flow control to the other extreme: timer just reset, whole log in flight. */
-export function withOppositeErasedState(node: NodeState): NodeState {
+export function withTimerResetAndLogInFlight(node: NodeState): NodeState {
   const last = lastIndex(node.log);
   return {
     ...node,
@@ -80,12 +82,12 @@ export function withOppositeErasedState(node: NodeState): NodeState {
   };
 }
 
-const indexesOf = ({ log }: NodeState): LogIndex[] =>
+const listLogIndexes = ({ log }: NodeState): LogIndex[] =>
   Array.from({ length: lastIndex(log) + 1 }, (_, i) => asIndex(i));
 
 /** Lists copies of a leader that probes, waits or replicates at each position of its log. */
 function listFlowControlStates(leader: NodeState): NodeState[] {
-  return indexesOf(leader).flatMap((sent) => {
+  return listLogIndexes(leader).flatMap((sent) => {
     const modes: Partial<PeerProgress>[] = [{}, { paused: true }, { state: "replicate" }];
     return modes.map((mode) => ({
       ...leader,
@@ -100,8 +102,12 @@ function listFlowControlStates(leader: NodeState): NodeState[] {
 }
 
 /** Checks that a tick of `concrete`, at the start or end of its timer, does nothing or what that of `node` does. */
-function auditTicks(protocol: Protocol, node: NodeState, concrete: NodeState): Assumption | null {
-  const expected = protocol.step(node, timeoutInput);
+function auditTicks(
+  protocol: ProtocolUnderTest,
+  node: NodeState,
+  concrete: NodeState,
+): TermSearchAssumption | null {
+  const expected = protocol.step(node, expiringTickInput);
   for (const electionElapsed of [0, protocol.rules.electionTick - 1]) {
     for (const fires of node.role === "leader" ? [false] : [false, true]) {
       const actual = protocol.step(
@@ -117,21 +123,23 @@ function auditTicks(protocol: Protocol, node: NodeState, concrete: NodeState): A
 }
 
 /** Checks that flow control affects neither a leader's ticks nor what it concludes from any response. */
-function auditLeader(protocol: Protocol, leader: NodeState): Assumption | null {
+function auditLeader(protocol: ProtocolUnderTest, leader: NodeState): TermSearchAssumption | null {
   const { rules, step } = protocol;
-  const sender = peersOf(leader, rules)[0]!;
+  const sender = listPeerIds(leader, rules)[0]!;
   const unchanged = stepWithoutOutput(leader);
-  const outcomes = new Map([[incomingMessage(leader, sender, "MsgHeartbeatResp"), unchanged]]);
-  const indexes = indexesOf(leader);
+  const outcomes = new Map([
+    [createIncomingMessage(leader, sender, "MsgHeartbeatResp"), unchanged],
+  ]);
+  const indexes = listLogIndexes(leader);
   for (const index of indexes) {
-    const accepted = incomingMessage(leader, sender, "MsgAppResp", { index });
-    outcomes.set(accepted, step(leader, deliverInput(accepted)));
+    const accepted = createIncomingMessage(leader, sender, "MsgAppResp", { index });
+    outcomes.set(accepted, step(leader, createDeliveryInput(accepted)));
     for (const rejectHint of indexes)
       outcomes.set({ ...accepted, reject: true, rejectHint }, unchanged);
   }
   for (const concrete of listFlowControlStates(leader)) {
     for (const [response, expected] of outcomes) {
-      const actual = step(concrete, deliverInput(response));
+      const actual = step(concrete, createDeliveryInput(response));
       if (hasIrregularAppend(actual)) return "appends";
       if (!isSameOutcome(protocol, actual, expected)) return "erasedState";
     }
@@ -150,7 +158,7 @@ function hasIrregularAppend({ node: { role, log, commit }, sent }: RaftStepResul
       truncateLog(log, lastIndexOfEntries(message.entries, index)),
       index,
     );
-    return !isEqual(message, { ...message, entries, commit, logTerm: termAt(log, index) });
+    return !isPlainDataEqual(message, { ...message, entries, commit, logTerm: termAt(log, index) });
   });
 }
 
@@ -161,19 +169,23 @@ function hasIrregularAppend({ node: { role, log, commit }, sent }: RaftStepResul
  *
  * @returns The assumption that the node breaks, or null.
  */
-export function auditNode(protocol: Protocol, node: NodeState): Assumption | null {
+export function findAssumptionBrokenByNode(
+  protocol: ProtocolUnderTest,
+  node: NodeState,
+): TermSearchAssumption | null {
   const { rules, step } = protocol;
-  const peers = peersOf(node, rules);
+  const peers = listPeerIds(node, rules);
   // A vote from a peer that has not voted yet is the one that could be miscounted.
   const sender = peers.find((peer) => node.votes.every(({ from }) => from !== peer)) ?? peers[0]!;
 
-  const preVotes = listProbes(node, sender, currentTerm).filter(
+  const preVotes = listProbes(node, sender, abstractCurrentTerm).filter(
     ({ type }) => type === "MsgPreVote",
   );
-  const extremes = [node, withOppositeErasedState(node)];
-  for (const message of [...listProbes(node, sender, earlierTerm), ...preVotes]) {
+  const extremes = [node, withTimerResetAndLogInFlight(node)];
+  for (const message of [...listProbes(node, sender, abstractEarlierTerm), ...preVotes]) {
     for (const concrete of extremes) {
-      if (!isInert(protocol, node, step(concrete, deliverInput(message)))) return "inertMessages";
+      if (!isInert(protocol, node, step(concrete, createDeliveryInput(message))))
+        return "inertMessages";
     }
   }
 
@@ -183,34 +195,34 @@ export function auditNode(protocol: Protocol, node: NodeState): Assumption | nul
     for (const peer of peers) {
       const rejected = step(
         loser,
-        deliverInput(incomingMessage(node, peer, type, { reject: true })),
+        createDeliveryInput(createIncomingMessage(node, peer, type, { reject: true })),
       );
       if (!isInert(protocol, node, rejected)) return "inertMessages";
       loser = rejected.node;
       if (loser.role !== "candidate" || peer === peers.at(-1)) continue;
-      const grant = deliverInput(incomingMessage(node, peers.at(-1)!, type));
+      const grant = createDeliveryInput(createIncomingMessage(node, peers.at(-1)!, type));
       if (!isSameOutcome(protocol, step(loser, grant), step(node, grant))) return "inertMessages";
     }
   }
 
   // The search of the next term starts this member as `blank`, or as `entered`.
-  const blank = blankFollower(node.id, node, currentTerm, rules);
-  const entered = blankFollower(node.id, node, nextTerm(currentTerm), rules);
-  for (const message of listProbes(node, sender, nextTerm(currentTerm))) {
+  const blank = createAbstractFollower(node.id, node, abstractCurrentTerm, rules);
+  const entered = createAbstractFollower(node.id, node, nextTerm(abstractCurrentTerm), rules);
+  for (const message of listProbes(node, sender, nextTerm(abstractCurrentTerm))) {
     for (const concrete of extremes) {
-      const actual = step(concrete, deliverInput(message));
-      if (actual.node.term === currentTerm) {
+      const actual = step(concrete, createDeliveryInput(message));
+      if (actual.node.term === abstractCurrentTerm) {
         if (!isInert(protocol, node, actual)) return "inertMessages";
       } else if (!isInert(protocol, entered, actual)) {
-        const expected = step(blank, deliverInput(message));
+        const expected = step(blank, createDeliveryInput(message));
         if (!isSameOutcome(protocol, actual, expected)) return "termEntry";
       }
     }
   }
 
   if (node.role === "leader") return auditLeader(protocol, node);
-  const campaign = forceCampaign(protocol, node);
-  const isSameCampaign = isSameOutcome(protocol, campaign, forceCampaign(protocol, blank));
+  const campaign = forceNodeToCampaign(protocol, node);
+  const isSameCampaign = isSameOutcome(protocol, campaign, forceNodeToCampaign(protocol, blank));
   if (!isSameCampaign || campaign.node.term !== entered.term) return "termEntry";
   return auditTicks(protocol, node, node);
 }
@@ -221,58 +233,74 @@ function listProbes(node: NodeState, from: NodeId, term: Term): Message[] {
   const end = { term, index: last, logTerm: lastTerm(node.log) };
   const entries = [{ term, last: nextIndex(last) }];
   return [
-    incomingMessage(node, from, "MsgApp", { ...end, entries, commit: last }),
-    incomingMessage(node, from, "MsgAppResp", { term, index: last }),
-    incomingMessage(node, from, "MsgHeartbeat", { term, commit: last }),
-    incomingMessage(node, from, "MsgHeartbeatResp", { term }),
-    incomingMessage(node, from, "MsgVote", end),
-    incomingMessage(node, from, "MsgVote", { term }),
-    incomingMessage(node, from, "MsgVoteResp", { term }),
-    incomingMessage(node, from, "MsgVoteResp", { term, reject: true }),
-    incomingMessage(node, from, "MsgPreVote", end),
-    incomingMessage(node, from, "MsgPreVoteResp", { term }),
-    incomingMessage(node, from, "MsgPreVoteResp", { term, reject: true }),
+    createIncomingMessage(node, from, "MsgApp", { ...end, entries, commit: last }),
+    createIncomingMessage(node, from, "MsgAppResp", { term, index: last }),
+    createIncomingMessage(node, from, "MsgHeartbeat", { term, commit: last }),
+    createIncomingMessage(node, from, "MsgHeartbeatResp", { term }),
+    createIncomingMessage(node, from, "MsgVote", end),
+    createIncomingMessage(node, from, "MsgVote", { term }),
+    createIncomingMessage(node, from, "MsgVoteResp", { term }),
+    createIncomingMessage(node, from, "MsgVoteResp", { term, reject: true }),
+    createIncomingMessage(node, from, "MsgPreVote", end),
+    createIncomingMessage(node, from, "MsgPreVoteResp", { term }),
+    createIncomingMessage(node, from, "MsgPreVoteResp", { term, reject: true }),
   ];
 }
 
 /** Expires a node's election timer, grants every pre-vote that it asks for, and returns the last step. */
-export function forceCampaign({ rules, step }: Protocol, node: NodeState): RaftStepResult {
-  let last = step(node, timeoutInput);
-  for (const peer of peersOf(node, rules)) {
+export function forceNodeToCampaign(
+  { rules, step }: ProtocolUnderTest,
+  node: NodeState,
+): RaftStepResult {
+  let last = step(node, expiringTickInput);
+  for (const peer of listPeerIds(node, rules)) {
     if (last.node.term !== node.term) break;
-    const grant = incomingMessage(node, peer, "MsgPreVoteResp", { term: nextTerm(node.term) });
-    last = step(last.node, deliverInput(grant));
+    const grant = createIncomingMessage(node, peer, "MsgPreVoteResp", {
+      term: nextTerm(node.term),
+    });
+    last = step(last.node, createDeliveryInput(grant));
   }
   return last;
 }
 
 /** Tells whether a step sends only ambient messages, and ends in `node` or where its restart would. */
-function isInert(protocol: Protocol, node: NodeState, step: RaftStepResult): boolean {
-  if (step.panic !== null || !step.sent.every(isAmbient)) return false;
-  const after = abstractNode(step.node, protocol.rules);
+function isInert(protocol: ProtocolUnderTest, node: NodeState, step: RaftStepResult): boolean {
+  if (step.panic !== null || !step.sent.every(isAssumedInFlight)) return false;
+  const after = eraseTimersAndFlowControl(step.node, protocol.rules);
   return (
-    isEqual(after, node) ||
-    isEqual(after, abstractNode(protocol.step(node, restartInput).node, protocol.rules))
+    isPlainDataEqual(after, node) ||
+    isPlainDataEqual(
+      after,
+      eraseTimersAndFlowControl(protocol.step(node, nodeRestartInput).node, protocol.rules),
+    )
   );
 }
 
-/** Compares two steps in all that the search retains. Appends are covered by `listAppends`. */
-function isSameOutcome({ rules }: Protocol, a: RaftStepResult, b: RaftStepResult): boolean {
+/** Compares two steps in all that the search retains. Appends are covered by `listPossibleAppends`. */
+function isSameOutcome(
+  { rules }: ProtocolUnderTest,
+  a: RaftStepResult,
+  b: RaftStepResult,
+): boolean {
   return (
     a.panic === b.panic &&
-    isEqual(abstractNode(a.node, rules), abstractNode(b.node, rules)) &&
-    isEqual(a.sent.filter(isCompared), b.sent.filter(isCompared))
+    isPlainDataEqual(
+      eraseTimersAndFlowControl(a.node, rules),
+      eraseTimersAndFlowControl(b.node, rules),
+    ) &&
+    isPlainDataEqual(a.sent.filter(isCompared), b.sent.filter(isCompared))
   );
 }
 
-const isCompared = (message: Message): boolean => !isAmbient(message) && message.type !== "MsgApp";
+const isCompared = (message: Message): boolean =>
+  !isAssumedInFlight(message) && message.type !== "MsgApp";
 
 /**
  * Checks one transition against the three conditions that together imply at most one leader per
  * term: a vote never changes, only the recorded vote is granted, and a leader has counted a majority.
  */
 export function obeysVotingRules(
-  { rules }: Protocol,
+  { rules }: ProtocolUnderTest,
   before: NodeState,
   input: NodeInput,
   { node, sent }: RaftStepResult,

@@ -11,14 +11,14 @@ import type { ModelSetup } from "../check/setup.ts";
 import type { SearchStopReason } from "../explore/explore.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { safetyProperties } from "../properties/properties.ts";
-import type { Assumption } from "./assumptions.ts";
-import { CounterexampleSearch, planTerms } from "./counterexample.ts";
-import { LimitMonitor } from "./limit-monitor.ts";
-import { LocalClosures } from "./local-closure.ts";
-import { recordSchedule } from "./schedule-trace.ts";
-import type { Protocol } from "./term-model.ts";
-import { TermSearch } from "./term-search.ts";
-import type { Boundary } from "./term-search.ts";
+import type { TermSearchAssumption } from "./assumptions.ts";
+import { ConcreteCounterexampleSearch, planCounterexampleTerms } from "./counterexample.ts";
+import { SearchLimitMonitor } from "./limit-monitor.ts";
+import { MemberClosureCache } from "./local-closure.ts";
+import { recordScheduleAsTrace } from "./schedule-trace.ts";
+import type { ProtocolUnderTest } from "./term-model.ts";
+import { TermByTermSearch } from "./term-search.ts";
+import type { TermBoundaryState } from "./term-search.ts";
 
 export interface AsyncSafetyRequest {
   /** A cluster with empty logs on an asynchronous network that reorders. Traces start from it. */
@@ -37,7 +37,7 @@ export interface AsyncSafetyOutcome {
   readonly suspected: readonly ClusterInvariant[];
   /** The invariants that no abstract state exercises, for example because nobody is ever elected. */
   readonly vacuous: readonly ClusterInvariant[];
-  readonly brokenAssumption: Assumption | null;
+  readonly brokenAssumption: TermSearchAssumption | null;
   readonly stopReason: SearchStopReason | null;
   /** In terms. */
   readonly depth: number;
@@ -62,15 +62,15 @@ export async function checkAsyncSafety(
   isSingleLeader = true,
 ): Promise<AsyncSafetyOutcome> {
   const { setup, properties, maxEntries } = request;
-  const local = new LocalClosures(createProtocol(request, setup), maxEntries, isSingleLeader);
-  const search = new TermSearch(local);
+  const local = new MemberClosureCache(createProtocol(request, setup), maxEntries, isSingleLeader);
+  const search = new TermByTermSearch(local);
   const counterexamples = new Map<ClusterInvariant, Trace>();
-  const attempts = new Map<ClusterInvariant, Set<Boundary>>();
-  const monitor = new LimitMonitor(run, `${setup.variant.name}, any network`);
+  const attempts = new Map<ClusterInvariant, Set<TermBoundaryState>>();
+  const monitor = new SearchLimitMonitor(run, `${setup.variant.name}, any network`);
   let lastState = Infinity;
   let stopReason: SearchStopReason | null = null;
 
-  const examine = (property: ClusterInvariant, boundary: Boundary): void => {
+  const examine = (property: ClusterInvariant, boundary: TermBoundaryState): void => {
     const tried = attempts.get(property) ?? new Set();
     attempts.set(property, tried);
     if (!properties.includes(property) || counterexamples.has(property)) return;
@@ -117,7 +117,10 @@ export async function checkAsyncSafety(
   };
 }
 
-function createProtocol({ step }: AsyncSafetyRequest, { variant, scenario }: ModelSetup): Protocol {
+function createProtocol(
+  { step }: AsyncSafetyRequest,
+  { variant, scenario }: ModelSetup,
+): ProtocolUnderTest {
   const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
   return {
     rules,
@@ -129,23 +132,23 @@ function createProtocol({ step }: AsyncSafetyRequest, { variant, scenario }: Mod
 /** Tries appends of unlimited size first. Some violations, such as Figure 8, need one entry per append. */
 function findTrace(
   request: AsyncSafetyRequest,
-  local: LocalClosures,
-  boundary: Boundary,
+  local: MemberClosureCache,
+  boundary: TermBoundaryState,
   property: ClusterInvariant,
   maxStates: number,
 ): Trace | null {
-  const goals = planTerms(local, boundary, property);
+  const goals = planCounterexampleTerms(local, boundary, property);
   for (const oneEntryPerAppend of [false, true]) {
     const setup = { ...request.setup, scenario: { ...request.setup.scenario, oneEntryPerAppend } };
     const nodes = createCluster(setup).initial[0].localStates.map(({ node }) => node);
-    const schedule = new CounterexampleSearch(
+    const schedule = new ConcreteCounterexampleSearch(
       local,
       createProtocol(request, setup),
       property,
       nodes,
       maxStates,
     ).findSchedule(goals);
-    const trace = schedule === null ? null : recordSchedule(setup, schedule, property);
+    const trace = schedule === null ? null : recordScheduleAsTrace(setup, schedule, property);
     if (trace !== null) return trace;
   }
   return null;

@@ -10,31 +10,31 @@ import { noNode, asNodeId, previousIndex } from "../../model/raft/ids.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { LogIndex, NodeId } from "../../model/raft/ids.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import { selectInvariants, violatesInvariant } from "./local-closure.ts";
-import type { LocalClosures } from "./local-closure.ts";
+import { createInvariantBitmask, stepViolatesInvariant } from "./local-closure.ts";
+import type { MemberClosureCache } from "./local-closure.ts";
 import {
-  createTermRanker,
-  deliverInput,
-  isEqual,
-  proposeInput,
-  restartInput,
-  timeoutInput,
+  createLogTermRanker,
+  createDeliveryInput,
+  isPlainDataEqual,
+  clientProposalInput,
+  nodeRestartInput,
+  expiringTickInput,
 } from "./term-model.ts";
-import type { Protocol, Replica } from "./term-model.ts";
-import { exploreTerm } from "./term-search.ts";
-import type { Boundary, TermState } from "./term-search.ts";
+import type { ProtocolUnderTest, LogAndCommitIndex } from "./term-model.ts";
+import { exploreSingleTerm } from "./term-search.ts";
+import type { TermBoundaryState, AbstractStateInTerm } from "./term-search.ts";
 
 /**
  * One step of a schedule. On "timeout" the member ticks until it sends a message or changes its
  * role. On "restart" it crashes, which drops the messages in flight to it, and starts again.
  */
-export type ScheduleStep =
+export type CounterexampleStep =
   | { readonly kind: "timeout" | "restart" | "propose"; readonly member: NodeId }
   | { readonly kind: "deliver"; readonly member: NodeId; readonly message: Message };
 
 /** Where one term of the counterexample has to end. */
-export interface TermGoal {
-  readonly boundary: Boundary;
+interface CounterexampleTermGoal {
+  readonly boundary: TermBoundaryState;
   /** The positions of the members that may campaign. */
   readonly candidates: readonly number[];
   /** The number of abstract transitions to the goal, by state key. Other states cannot reach it. */
@@ -44,23 +44,23 @@ export interface TermGoal {
 }
 
 interface TermEnd {
-  readonly boundary: Boundary;
+  readonly boundary: TermBoundaryState;
   readonly stateKey?: string;
 }
 
 /** Works backwards from the term in which `property` is suspected, and returns each term's goal in order. */
-export function planTerms(
-  local: LocalClosures,
-  last: Boundary,
+export function planCounterexampleTerms(
+  local: MemberClosureCache,
+  last: TermBoundaryState,
   property: ClusterInvariant,
-): TermGoal[] {
-  const mask = selectInvariants((invariant) => invariant === property);
-  const goals: TermGoal[] = [];
+): CounterexampleTermGoal[] {
+  const mask = createInvariantBitmask((invariant) => invariant === property);
+  const goals: CounterexampleTermGoal[] = [];
   let minCommits: LogIndex[] | null = null;
   let end: TermEnd | null = { boundary: last };
   while (end !== null) {
     const { boundary, stateKey }: TermEnd = end;
-    const isGoal = ({ key, closures, suspected }: TermState): boolean => {
+    const isGoal = ({ key, closures, suspected }: AbstractStateInTerm): boolean => {
       if (minCommits === null) return (suspected & mask) !== 0;
       return (
         key === stateKey && minCommits.every((commit, i) => closures[i]!.replica.commit >= commit)
@@ -92,13 +92,13 @@ export function planTerms(
 const statesAfterGoal = 200;
 
 function findGoals(
-  local: LocalClosures,
-  start: readonly Replica[],
-  isGoal: (state: TermState) => boolean,
-): Set<TermState> {
-  const goals = new Set<TermState>();
+  local: MemberClosureCache,
+  start: readonly LogAndCommitIndex[],
+  isGoal: (state: AbstractStateInTerm) => boolean,
+): Set<AbstractStateInTerm> {
+  const goals = new Set<AbstractStateInTerm>();
   let statesLeft = statesAfterGoal;
-  for (const state of exploreTerm(local, start)) {
+  for (const state of exploreSingleTerm(local, start)) {
     if (isGoal(state)) goals.add(state);
     if (goals.size > 0) statesLeft -= 1;
     if (statesLeft === 0) break;
@@ -107,7 +107,7 @@ function findGoals(
 }
 
 /** Chooses the designated leader, or else the members that hold a vote in `goal`, and at least two. */
-function chooseCandidates(local: LocalClosures, goal: TermState): number[] {
+function chooseCandidates(local: MemberClosureCache, goal: AbstractStateInTerm): number[] {
   if (local.isSingleLeader) return [0];
   const votes = goal.nodes.map((set) => local.nodesIn(set)[0]!.vote);
   const candidates = new Set(votes.filter((vote) => vote !== noNode).map((vote) => vote - 1));
@@ -115,7 +115,7 @@ function chooseCandidates(local: LocalClosures, goal: TermState): number[] {
   return [...candidates];
 }
 
-function measureDistances(goals: ReadonlySet<TermState>): Map<string, number> {
+function measureDistances(goals: ReadonlySet<AbstractStateInTerm>): Map<string, number> {
   const distances = new Map([...goals].map((goal) => [goal, 0]));
   for (const [state, distance] of distances) {
     for (const predecessor of state.predecessors) {
@@ -129,21 +129,21 @@ interface Execution {
   readonly nodes: readonly NodeState[];
   /** Messages stay in flight after delivery, because the network may duplicate them. */
   readonly inFlight: readonly Message[];
-  readonly schedule: readonly ScheduleStep[];
+  readonly schedule: readonly CounterexampleStep[];
   readonly lastSent: readonly Message[];
   readonly isViolation: boolean;
 }
 
 /** A member that stays silent for this many election timeouts is taken to have no running timer. */
-export const maxSilentTimeouts = 4;
+export const maxTimeoutsWithoutOutput = 4;
 
-export class CounterexampleSearch {
+export class ConcreteCounterexampleSearch {
   readonly #initial: Execution;
   readonly #ids = createStateInterners();
 
   constructor(
-    readonly local: LocalClosures,
-    readonly protocol: Protocol,
+    readonly local: MemberClosureCache,
+    readonly protocol: ProtocolUnderTest,
     readonly property: ClusterInvariant,
     nodes: readonly NodeState[],
     readonly maxStatesPerTerm: number,
@@ -152,7 +152,7 @@ export class CounterexampleSearch {
   }
 
   /** Returns a schedule that violates the property and from which no step can be removed, or null. */
-  findSchedule(goals: readonly TermGoal[]): readonly ScheduleStep[] | null {
+  findSchedule(goals: readonly CounterexampleTermGoal[]): readonly CounterexampleStep[] | null {
     let execution = this.#initial;
     let members = this.protocol.rules.members;
     for (const [i, goal] of goals.entries()) {
@@ -173,10 +173,10 @@ export class CounterexampleSearch {
   #searchTerm(
     start: Execution,
     term: number,
-    goal: TermGoal,
+    goal: CounterexampleTermGoal,
     members: readonly NodeId[],
   ): Execution | null {
-    const rank = createTermRanker(start.nodes);
+    const rank = createLogTermRanker(start.nodes);
     const coreOf = (node: NodeState): number => {
       const vote = node.term === term ? asNodeId(members.indexOf(node.vote) + 1) : noNode;
       return this.local.coreOf({ log: rank(node.log), vote });
@@ -194,7 +194,7 @@ export class CounterexampleSearch {
         if (next.isViolation) return next;
         if (
           next.inFlight.length <= execution.inFlight.length &&
-          isEqual(next.nodes, execution.nodes)
+          isPlainDataEqual(next.nodes, execution.nodes)
         )
           continue;
         const nodes = members.map((id) => next.nodes[id - 1]!);
@@ -221,7 +221,7 @@ export class CounterexampleSearch {
 
   /** Brings every member into the term and restarts it, so that no lease blocks the next election. */
   #endTerm(execution: Execution, term: number): Execution {
-    const steps: ScheduleStep[] = [];
+    const steps: CounterexampleStep[] = [];
     for (const { id: member } of execution.nodes) {
       const message = execution.inFlight.find(
         (sent) => sent.to === member && sent.type === "MsgVote" && sent.term === term,
@@ -232,7 +232,7 @@ export class CounterexampleSearch {
     return this.#run(execution, steps);
   }
 
-  #shrink(schedule: readonly ScheduleStep[]): readonly ScheduleStep[] {
+  #shrink(schedule: readonly CounterexampleStep[]): readonly CounterexampleStep[] {
     for (let i = schedule.length - 1; i >= 0; i -= 1) {
       const shorter = this.#run(this.#initial, schedule.toSpliced(i, 1));
       if (shorter.isViolation) return this.#shrink(shorter.schedule);
@@ -241,7 +241,7 @@ export class CounterexampleSearch {
   }
 
   /** Applies steps up to the first violation, skipping those that are not enabled. */
-  #run(start: Execution, steps: readonly ScheduleStep[]): Execution {
+  #run(start: Execution, steps: readonly CounterexampleStep[]): Execution {
     let execution = start;
     for (const step of steps) {
       if (execution.isViolation) break;
@@ -251,7 +251,7 @@ export class CounterexampleSearch {
   }
 
   /** Returns null if the step is not enabled, or ends in a panic that does not violate the property. */
-  #apply({ nodes, inFlight, schedule }: Execution, step: ScheduleStep): Execution | null {
+  #apply({ nodes, inFlight, schedule }: Execution, step: CounterexampleStep): Execution | null {
     const { protocol } = this;
     const i = step.member - 1;
     const before = nodes[i]!;
@@ -262,14 +262,15 @@ export class CounterexampleSearch {
 
     let result = protocol.step(
       before,
-      step.kind === "deliver" ? deliverInput(step.message) : inputs[step.kind],
+      step.kind === "deliver" ? createDeliveryInput(step.message) : inputsByStepKind[step.kind],
     );
-    let ticksLeft = step.kind === "timeout" ? maxSilentTimeouts * protocol.rules.electionTick : 0;
+    let ticksLeft =
+      step.kind === "timeout" ? maxTimeoutsWithoutOutput * protocol.rules.electionTick : 0;
     while (ticksLeft > 1 && result.sent.length === 0 && result.node.role === before.role) {
-      result = protocol.step(result.node, timeoutInput);
+      result = protocol.step(result.node, expiringTickInput);
       ticksLeft -= 1;
     }
-    const isViolation = violatesInvariant(this.property, before, result, nodes.toSpliced(i, 1));
+    const isViolation = stepViolatesInvariant(this.property, before, result, nodes.toSpliced(i, 1));
     if (result.panic !== null && !isViolation) return null;
     const kept =
       step.kind === "restart" ? inFlight.filter(({ to }) => to !== step.member) : inFlight;
@@ -292,15 +293,19 @@ function estimateCost({ schedule }: Execution, distance: number): number {
   return schedule.length + 2 * restarts + 3 * distance;
 }
 
-const inputs = { timeout: timeoutInput, restart: restartInput, propose: proposeInput };
+const inputsByStepKind = {
+  timeout: expiringTickInput,
+  restart: nodeRestartInput,
+  propose: clientProposalInput,
+};
 
 /** Lists the steps to try in a term in which only `candidates` campaign. */
 function listSteps(
   { nodes, inFlight }: Execution,
   term: number,
   candidates: readonly NodeId[],
-): ScheduleStep[] {
-  const steps: ScheduleStep[] = inFlight.map((message) => ({
+): CounterexampleStep[] {
+  const steps: CounterexampleStep[] = inFlight.map((message) => ({
     kind: "deliver",
     member: message.to,
     message,

@@ -2,9 +2,9 @@
 
 import { Interner } from "../explore/interner.ts";
 
-export type SetId = number;
+export type InternedSetId = number;
 
-export class IdSets {
+export class IntegerSetInterner {
   readonly #elements: (readonly number[])[] = [];
   readonly #interner = new Interner<readonly number[]>(
     (ids) => ids.join(),
@@ -12,18 +12,18 @@ export class IdSets {
     this.#elements,
   );
 
-  readonly empty: SetId = this.of([]);
+  readonly empty: InternedSetId = this.of([]);
 
-  of(ids: Iterable<number>): SetId {
+  of(ids: Iterable<number>): InternedSetId {
     return this.#interner.idOf([...new Set(ids)].sort((a, b) => a - b));
   }
 
   /** Returns the elements in ascending order. */
-  elements(set: SetId): readonly number[] {
+  elements(set: InternedSetId): readonly number[] {
     return this.#elements[set]!;
   }
 
-  union(a: SetId, b: SetId): SetId {
+  union(a: InternedSetId, b: InternedSetId): InternedSetId {
     return a === b || b === this.empty ? a : this.#merge(a, b);
   }
 

@@ -6,7 +6,7 @@ import type { SearchStopReason, SearchLimits } from "../explore/explore.ts";
 
 const msBetweenYields = 60;
 
-export class LimitMonitor {
+export class SearchLimitMonitor {
   readonly #limits: SearchLimits;
   readonly #startMs: number;
   #yieldedMs: number;

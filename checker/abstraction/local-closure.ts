@@ -21,42 +21,42 @@ import { Interner } from "../explore/interner.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import {
-  auditNode,
-  auditTransition,
-  forceCampaign,
+  findAssumptionBrokenByNode,
+  findAssumptionBrokenByTransition,
+  forceNodeToCampaign,
   obeysVotingRules,
-  withOppositeErasedState,
+  withTimerResetAndLogInFlight,
 } from "./assumptions.ts";
-import type { Assumption } from "./assumptions.ts";
-import { IdSets, memoizeByIds } from "./id-sets.ts";
-import type { SetId } from "./id-sets.ts";
+import type { TermSearchAssumption } from "./assumptions.ts";
+import { IntegerSetInterner, memoizeByIds } from "./id-sets.ts";
+import type { InternedSetId } from "./id-sets.ts";
 import {
-  abstractNode,
-  blankFollower,
-  createTermRanker,
-  currentTerm,
-  deliverInput,
-  designatedLeader,
-  earlierTerm,
-  entriesKey,
-  isAmbient,
-  isEqual,
-  isRivalMessage,
-  listAmbientMessages,
-  listAppends,
-  listRivalMessages,
-  proposeInput,
-  restartInput,
-  timeoutInput,
+  eraseTimersAndFlowControl,
+  createAbstractFollower,
+  createLogTermRanker,
+  abstractCurrentTerm,
+  createDeliveryInput,
+  designatedLeaderId,
+  abstractEarlierTerm,
+  logEntriesKey,
+  isAssumedInFlight,
+  isPlainDataEqual,
+  isRivalCampaignMessage,
+  listMessagesAssumedInFlight,
+  listPossibleAppends,
+  listRivalCampaignMessages,
+  clientProposalInput,
+  nodeRestartInput,
+  expiringTickInput,
 } from "./term-model.ts";
-import type { Protocol, Replica } from "./term-model.ts";
+import type { ProtocolUnderTest, LogAndCommitIndex } from "./term-model.ts";
 
 /** A set of invariants: bit `i` stands for `safetyProperties[i]`. */
-export type InvariantMask = number;
+export type InvariantBitmask = number;
 
-export function selectInvariants(
+export function createInvariantBitmask(
   isSelected: (property: ClusterInvariant) => boolean,
-): InvariantMask {
+): InvariantBitmask {
   return safetyProperties.reduce(
     (mask, property, i) => (isSelected(property) ? mask | (1 << i) : mask),
     0,
@@ -64,21 +64,21 @@ export function selectInvariants(
 }
 
 /** Nodes of one member that share a core, and the messages sent on the way to them. */
-export interface NodeGroup {
+interface NodeGroup {
   readonly core: number;
-  readonly nodes: SetId;
-  readonly sent: SetId;
+  readonly nodes: InternedSetId;
+  readonly sent: InternedSetId;
 }
 
 /** Everything that a member can do with a given inbox while its core stays the same. */
-export interface Closure extends NodeGroup {
+export interface MemberStateClosure extends NodeGroup {
   /** The results of the transitions that change the core. */
   readonly exits: readonly NodeGroup[];
   /** The log, with the highest commit index of any node. */
-  readonly replica: Replica;
-  readonly observations: SetId;
+  readonly replica: LogAndCommitIndex;
+  readonly observations: InternedSetId;
   /** The invariants that a transition from one of the nodes violates. */
-  readonly violated: InvariantMask;
+  readonly violated: InvariantBitmask;
 }
 
 interface LocalTransition {
@@ -86,7 +86,7 @@ interface LocalTransition {
   readonly sent: readonly number[];
   /** The observation of a new leader whose first entry exceeds the bound. It is checked but not explored. */
   readonly overflow?: number;
-  readonly violated: InvariantMask;
+  readonly violated: InvariantBitmask;
 }
 
 /** Ends the search for a step function with an unbounded counter. */
@@ -96,7 +96,7 @@ const maxNodesPerClosure = 5000;
 const shared = { campaigns: 0, stepDowns: 0 };
 
 /** Tells whether an invariant is violated by a member's step, or by its new state beside `others`. */
-export function violatesInvariant(
+export function stepViolatesInvariant(
   property: ClusterInvariant,
   before: NodeState,
   { node, panic }: RaftStepResult,
@@ -112,15 +112,15 @@ export function violatesInvariant(
 
 const observe = (node: NodeState): MemberObservation => observeMember(createMember(node));
 
-export class LocalClosures {
-  readonly sets = new IdSets();
+export class MemberClosureCache {
+  readonly sets = new IntegerSetInterner();
   /** The number of distinct local transitions computed so far. */
   transitions = 0;
-  brokenAssumption: Assumption | null = null;
+  brokenAssumption: TermSearchAssumption | null = null;
   /** Whether some transition invalidates the single-leader search. */
   needsAllLeaders = false;
   /** The invariants that some state exercises. The others are vacuous. */
-  exercised: InvariantMask = 0;
+  exercised: InvariantBitmask = 0;
 
   readonly #nodes: NodeState[] = [];
   readonly #messages: Message[] = [];
@@ -141,24 +141,24 @@ export class LocalClosures {
   );
 
   constructor(
-    readonly protocol: Protocol,
+    readonly protocol: ProtocolUnderTest,
     readonly maxEntries: number,
     readonly isSingleLeader: boolean,
   ) {}
 
   /** Returns the id of the part of a node that the search branches on. */
   coreOf({ log, vote }: Pick<NodeState, "log" | "vote">): number {
-    return this.#coreIds.idOf(`${this.isSingleLeader ? noNode : vote} ${entriesKey(log)}`);
+    return this.#coreIds.idOf(`${this.isSingleLeader ? noNode : vote} ${logEntriesKey(log)}`);
   }
 
   /** Returns the nodes with which a member starts a term: one per commit index up to the replica's. */
-  startNodes(id: NodeId, { log, commit }: Replica): SetId {
+  startNodes(id: NodeId, { log, commit }: LogAndCommitIndex): InternedSetId {
     const nodes: number[] = [];
     for (let lower = 0; lower <= commit; lower += 1) {
-      const node = blankFollower(
+      const node = createAbstractFollower(
         this.#localId(id),
         { log, commit: asIndex(lower) },
-        earlierTerm,
+        abstractEarlierTerm,
         this.protocol.rules,
       );
       nodes.push(this.#nodeIds.idOf(node));
@@ -166,47 +166,49 @@ export class LocalClosures {
     return this.sets.of(nodes);
   }
 
-  nodesIn(set: SetId): readonly NodeState[] {
+  nodesIn(set: InternedSetId): readonly NodeState[] {
     return this.sets.elements(set).map((id) => this.#nodes[id]!);
   }
 
   /** Computes the closure of a non-empty set of nodes with one core, given a set of messages. */
-  readonly close = memoizeByIds((start: SetId, inbox: SetId): Closure => {
-    const { sets } = this;
-    const first = sets.elements(start)[0]!;
-    const own = { nodes: new Set(sets.elements(start)), sent: new Set<number>() };
-    const byCore = new Map([[this.#coreByNode[first]!, own]]);
-    const overflows: number[] = [];
-    let violated = 0;
-    const take = (transition: LocalTransition | null): void => {
-      if (transition === null) return;
-      const core = this.#coreByNode[transition.target]!;
-      let group = byCore.get(core);
-      if (group === undefined) byCore.set(core, (group = { nodes: new Set(), sent: new Set() }));
-      group.nodes.add(transition.target);
-      for (const message of transition.sent) group.sent.add(message);
-      violated |= transition.violated;
-      if (transition.overflow !== undefined) overflows.push(transition.overflow);
-    };
-    for (const node of own.nodes) {
-      if (own.nodes.size > maxNodesPerClosure) this.brokenAssumption = "finiteState";
-      if (this.brokenAssumption === "finiteState") break;
-      this.#spontaneous(node).forEach(take);
-      for (const message of sets.elements(inbox)) take(this.#deliver(message, node));
-    }
+  readonly close = memoizeByIds(
+    (start: InternedSetId, inbox: InternedSetId): MemberStateClosure => {
+      const { sets } = this;
+      const first = sets.elements(start)[0]!;
+      const own = { nodes: new Set(sets.elements(start)), sent: new Set<number>() };
+      const byCore = new Map([[this.#coreByNode[first]!, own]]);
+      const overflows: number[] = [];
+      let violated = 0;
+      const take = (transition: LocalTransition | null): void => {
+        if (transition === null) return;
+        const core = this.#coreByNode[transition.target]!;
+        let group = byCore.get(core);
+        if (group === undefined) byCore.set(core, (group = { nodes: new Set(), sent: new Set() }));
+        group.nodes.add(transition.target);
+        for (const message of transition.sent) group.sent.add(message);
+        violated |= transition.violated;
+        if (transition.overflow !== undefined) overflows.push(transition.overflow);
+      };
+      for (const node of own.nodes) {
+        if (own.nodes.size > maxNodesPerClosure) this.brokenAssumption = "finiteState";
+        if (this.brokenAssumption === "finiteState") break;
+        this.#spontaneous(node).forEach(take);
+        for (const message of sets.elements(inbox)) take(this.#deliver(message, node));
+      }
 
-    const [closed, ...exits] = [...byCore].map(([core, { nodes, sent }]) => ({
-      core,
-      nodes: sets.of(nodes),
-      sent: sets.of(sent),
-    }));
-    const summary = this.#summarize(closed!.nodes);
-    const observations = sets.union(summary.observations, sets.of(overflows));
-    return { ...closed!, ...summary, observations, exits, violated };
-  });
+      const [closed, ...exits] = [...byCore].map(([core, { nodes, sent }]) => ({
+        core,
+        nodes: sets.of(nodes),
+        sent: sets.of(sent),
+      }));
+      const summary = this.#summarize(closed!.nodes);
+      const observations = sets.union(summary.observations, sets.of(overflows));
+      return { ...closed!, ...summary, observations, exits, violated };
+    },
+  );
 
   /** Splits the messages sent by the member at a position into one set per receiver. */
-  readonly route = memoizeByIds((sent: SetId, position): readonly SetId[] => {
+  readonly route = memoizeByIds((sent: InternedSetId, position): readonly InternedSetId[] => {
     const { members } = this.protocol.rules;
     const messages = this.sets.elements(sent).map((id) => this.#messages[id]!);
     return members.map((receiver) => {
@@ -220,10 +222,10 @@ export class LocalClosures {
 
   /** The followers of a single leader all run as member 2, and so share their transitions. */
   #localId(member: NodeId): NodeId {
-    return this.isSingleLeader && member !== designatedLeader ? asNodeId(2) : member;
+    return this.isSingleLeader && member !== designatedLeaderId ? asNodeId(2) : member;
   }
 
-  readonly #summarize = memoizeByIds((set: SetId) => {
+  readonly #summarize = memoizeByIds((set: InternedSetId) => {
     const { log, commit } = this.nodesIn(set).reduce((a, b) => (b.commit > a.commit ? b : a));
     const observations = this.sets.of(this.sets.elements(set).map((id) => this.#observe(id)));
     return { replica: { log, commit }, observations };
@@ -238,18 +240,22 @@ export class LocalClosures {
   });
 
   /** Returns the state invariants that two members violate, given the observations of each. */
-  readonly checkPairs = memoizeByIds((first: SetId, second: SetId): InvariantMask => {
-    let violated = 0;
-    for (const a of this.sets.elements(first)) {
-      for (const b of this.sets.elements(second)) violated |= this.#checkPair(a, b);
-    }
-    return violated;
-  });
+  readonly checkPairs = memoizeByIds(
+    (first: InternedSetId, second: InternedSetId): InvariantBitmask => {
+      let violated = 0;
+      for (const a of this.sets.elements(first)) {
+        for (const b of this.sets.elements(second)) violated |= this.#checkPair(a, b);
+      }
+      return violated;
+    },
+  );
 
   readonly #checkPair = memoizeByIds((a, b) => {
     const localStates = [this.#observations[a]!, { ...this.#observations[b]!, id: asNodeId(2) }];
     this.#markExercised(localStates);
-    return selectInvariants((property) => Boolean(property.checkState?.({ localStates, shared })));
+    return createInvariantBitmask((property) =>
+      Boolean(property.checkState?.({ localStates, shared })),
+    );
   });
 
   #markExercised(localStates: readonly MemberObservation[]): void {
@@ -260,7 +266,7 @@ export class LocalClosures {
   }
 
   readonly #deliver = memoizeByIds((message, node) =>
-    this.#apply(node, deliverInput(this.#messages[message]!)),
+    this.#apply(node, createDeliveryInput(this.#messages[message]!)),
   );
 
   /** Lists the transitions of a node that need no message from its inbox. */
@@ -268,32 +274,36 @@ export class LocalClosures {
     const { protocol } = this;
     const { rules } = protocol;
     const node = this.#nodes[id]!;
-    const messages = listAmbientMessages(node, rules);
-    if (this.isSingleLeader) messages.push(...listRivalMessages(node, rules));
-    const transitions = messages.map((message) => this.#apply(id, deliverInput(message)));
+    const messages = listMessagesAssumedInFlight(node, rules);
+    if (this.isSingleLeader) messages.push(...listRivalCampaignMessages(node, rules));
+    const transitions = messages.map((message) => this.#apply(id, createDeliveryInput(message)));
 
-    if (node.term === earlierTerm) {
-      const target = this.#nodeIds.idOf(blankFollower(node.id, node, currentTerm, rules));
+    if (node.term === abstractEarlierTerm) {
+      const target = this.#nodeIds.idOf(
+        createAbstractFollower(node.id, node, abstractCurrentTerm, rules),
+      );
       transitions.push({ target, sent: [], violated: 0 });
-      transitions.push(this.#record(id, timeoutInput, forceCampaign(protocol, node)));
+      transitions.push(this.#record(id, expiringTickInput, forceNodeToCampaign(protocol, node)));
     } else {
-      transitions.push(this.#apply(id, restartInput), this.#apply(id, proposeInput));
+      transitions.push(this.#apply(id, nodeRestartInput), this.#apply(id, clientProposalInput));
       for (const { member } of listTimerExpiries(createMember(node), rules)) {
-        const step = protocol.step(member.node, timeoutInput);
-        // A campaign belongs to the next term; `auditNode` checks that it is searched there.
-        const isCampaign = node.role !== "leader" && step.node.term > currentTerm;
-        if (!isCampaign) transitions.push(this.#record(id, timeoutInput, step));
+        const step = protocol.step(member.node, expiringTickInput);
+        // A campaign belongs to the next term; `findAssumptionBrokenByNode` checks that it is searched there.
+        const isCampaign = node.role !== "leader" && step.node.term > abstractCurrentTerm;
+        if (!isCampaign) transitions.push(this.#record(id, expiringTickInput, step));
       }
       if (protocol.isBuiltIn) this.#audit(node);
     }
     if (node.role === "leader") {
-      const sent = listAppends(node, rules).map((message) => this.#messageIds.idOf(message));
+      const sent = listPossibleAppends(node, rules).map((message) =>
+        this.#messageIds.idOf(message),
+      );
       transitions.push({ target: id, sent, violated: 0 });
     }
     if (node.role === "leader" && protocol.isBuiltIn) {
       // If heartbeats depend on flow control, this finds a counterexample and not just a failed audit.
-      const tick = protocol.step(withOppositeErasedState(node), timeoutInput);
-      transitions.push(this.#record(id, timeoutInput, tick));
+      const tick = protocol.step(withTimerResetAndLogInFlight(node), expiringTickInput);
+      transitions.push(this.#record(id, expiringTickInput, tick));
     }
     return transitions.filter((transition) => transition !== null);
   });
@@ -309,30 +319,31 @@ export class LocalClosures {
     const { node, panic } = step;
     this.transitions += 1;
     if (lastIndex(node.log) > this.maxEntries) {
-      const mayLead = !isSingleLeader || node.id === designatedLeader;
+      const mayLead = !isSingleLeader || node.id === designatedLeaderId;
       if (!mayLead || node.role !== "leader" || before.role === "leader") return null;
       const overflow = this.#observe(this.#nodeIds.idOf(node));
       return { target: source, sent: [], violated: 0, overflow };
     }
     if (protocol.isBuiltIn)
-      this.brokenAssumption ??= auditTransition(protocol, before, input, step);
+      this.brokenAssumption ??= findAssumptionBrokenByTransition(protocol, before, input, step);
     const recorded = step.sent.filter(
-      (message) => !isAmbient(message) && !(isSingleLeader && isRivalMessage(message)),
+      (message) =>
+        !isAssumedInFlight(message) && !(isSingleLeader && isRivalCampaignMessage(message)),
     );
     this.needsAllLeaders ||= !obeysVotingRules(protocol, before, input, step);
 
-    const isUnchanged = panic === null && isEqual(node, before);
+    const isUnchanged = panic === null && isPlainDataEqual(node, before);
     const violated = isUnchanged
       ? 0
-      : selectInvariants((property) => violatesInvariant(property, before, step));
-    if (isSingleLeader && node.id !== designatedLeader) {
+      : createInvariantBitmask((property) => stepViolatesInvariant(property, before, step));
+    if (isSingleLeader && node.id !== designatedLeaderId) {
       if (node.role === "leader") return null;
-      this.needsAllLeaders ||= recorded.some(({ to }) => to !== designatedLeader);
+      this.needsAllLeaders ||= recorded.some(({ to }) => to !== designatedLeaderId);
     }
-    if (node.term !== currentTerm) return { target: source, sent: [], violated };
+    if (node.term !== abstractCurrentTerm) return { target: source, sent: [], violated };
 
-    const after = isUnchanged ? before : abstractNode(node, protocol.rules);
-    const target = isEqual(after, before) ? source : this.#nodeIds.idOf(after);
+    const after = isUnchanged ? before : eraseTimersAndFlowControl(node, protocol.rules);
+    const target = isPlainDataEqual(after, before) ? source : this.#nodeIds.idOf(after);
     const sent = recorded.map((message) => this.#messageIds.idOf(message));
     return target === source && sent.length === 0 && violated === 0
       ? null
@@ -341,11 +352,11 @@ export class LocalClosures {
 
   /** Audits a node, unless one that differs only in the numbering of earlier terms was audited. */
   #audit(node: NodeState): void {
-    const runs = node.log.runs.filter((run) => run.term < currentTerm);
-    const rank = createTermRanker([{ ...node, log: { ...node.log, runs } }]);
+    const runs = node.log.runs.filter((run) => run.term < abstractCurrentTerm);
+    const rank = createLogTermRanker([{ ...node, log: { ...node.log, runs } }]);
     const key = nodeStateKey({ ...node, log: rank(node.log) });
     if (this.#audited.has(key)) return;
     this.#audited.add(key);
-    this.brokenAssumption ??= auditNode(this.protocol, node);
+    this.brokenAssumption ??= findAssumptionBrokenByNode(this.protocol, node);
   }
 }

@@ -14,20 +14,20 @@ import {
 import { createCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import { maxSilentTimeouts } from "./counterexample.ts";
-import type { ScheduleStep } from "./counterexample.ts";
+import { maxTimeoutsWithoutOutput } from "./counterexample.ts";
+import type { CounterexampleStep } from "./counterexample.ts";
 
 /**
  * Runs a schedule in the exact model, with the fault budgets that it needs.
  *
  * @returns The trace up to the first violation, or null if the model does not reach one.
  */
-export function recordSchedule(
+export function recordScheduleAsTrace(
   base: ModelSetup,
-  schedule: readonly ScheduleStep[],
+  schedule: readonly CounterexampleStep[],
   property: ClusterInvariant,
 ): Trace | null {
-  const count = (kind: ScheduleStep["kind"]): number =>
+  const count = (kind: CounterexampleStep["kind"]): number =>
     schedule.filter((step) => step.kind === kind).length;
   const budgets = {
     ...zeroFaultBudgets,
@@ -45,7 +45,11 @@ export function recordSchedule(
   };
   const cluster = createCluster(setup);
   const machine = createStateMachine(cluster);
-  const path = expandSchedule(machine, schedule, maxSilentTimeouts * setup.scenario.electionTick);
+  const path = expandSchedule(
+    machine,
+    schedule,
+    maxTimeoutsWithoutOutput * setup.scenario.electionTick,
+  );
   for (const [i, { after }] of path.entries()) {
     const violation = checkStepViolation(
       cluster,
@@ -64,7 +68,7 @@ export function recordSchedule(
   return null;
 }
 
-function isDeliveredAgain(schedule: readonly ScheduleStep[], position: number): boolean {
+function isDeliveredAgain(schedule: readonly CounterexampleStep[], position: number): boolean {
   const [key, ...later] = schedule
     .slice(position)
     .map((step) => (step.kind === "deliver" ? messageKey(step.message) : null));
@@ -74,7 +78,7 @@ function isDeliveredAgain(schedule: readonly ScheduleStep[], position: number): 
 /** Translates a schedule into steps of the model. A step that is not enabled is skipped. */
 function expandSchedule(
   machine: StateMachine,
-  schedule: readonly ScheduleStep[],
+  schedule: readonly CounterexampleStep[],
   maxTicks: number,
 ): MachineStep[] {
   const path: MachineStep[] = [];

@@ -12,7 +12,7 @@ import { createNode } from "../../model/raft/restart.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 
 /** The protocol under test. All members are voters and run the same rules. */
-export interface Protocol {
+export interface ProtocolUnderTest {
   readonly rules: RaftRules;
   /** False for a variant module, which is searched for violations but neither audited nor verified. */
   readonly isBuiltIn: boolean;
@@ -20,31 +20,31 @@ export interface Protocol {
 }
 
 /** What a member carries from one term into the next. */
-export type Replica = Pick<NodeState, "log" | "commit">;
+export type LogAndCommitIndex = Pick<NodeState, "log" | "commit">;
 
 /** The number of the term being searched. Entries of earlier terms are numbered 1, 2, … by rank. */
-export const currentTerm = asTerm(1000);
+export const abstractCurrentTerm = asTerm(1000);
 
 /** Stands for every term before the current one. */
-export const earlierTerm = asTerm(currentTerm - 1);
+export const abstractEarlierTerm = asTerm(abstractCurrentTerm - 1);
 
 /** The only member that becomes leader in a single-leader search. */
-export const designatedLeader = asNodeId(1);
+export const designatedLeaderId = asNodeId(1);
 
-export const timeoutInput: NodeInput = { kind: "tick", fires: true, draws: "open" };
-export const restartInput: NodeInput = { kind: "restart", advance: 0, draws: "open" };
-export const proposeInput: NodeInput = { kind: "propose", draws: "open" };
-export const deliverInput = (message: Message): NodeInput => ({
+export const expiringTickInput: NodeInput = { kind: "tick", fires: true, draws: "open" };
+export const nodeRestartInput: NodeInput = { kind: "restart", advance: 0, draws: "open" };
+export const clientProposalInput: NodeInput = { kind: "propose", draws: "open" };
+export const createDeliveryInput = (message: Message): NodeInput => ({
   kind: "deliver",
   message,
   draws: "open",
 });
 
-export const peersOf = ({ id }: NodeState, { members }: RaftRules): readonly NodeId[] =>
+export const listPeerIds = ({ id }: NodeState, { members }: RaftRules): readonly NodeId[] =>
   members.filter((member) => member !== id);
 
 /** Builds a message to `node`, by default of the node's own term. */
-export function incomingMessage(
+export function createIncomingMessage(
   node: NodeState,
   from: NodeId,
   type: MessageType,
@@ -57,7 +57,7 @@ export function incomingMessage(
  * Erases timers, flow control, pre-votes and rejected votes. In the result, the election timer and
  * the lease of a member that does not lead have expired.
  */
-export function abstractNode(node: NodeState, rules: RaftRules): NodeState {
+export function eraseTimersAndFlowControl(node: NodeState, rules: RaftRules): NodeState {
   // This is the hottest function of the search, and V8 copies faster if the literal overrides nothing.
   const copy = { ...node };
   copy.timeout = rules.electionTick;
@@ -71,20 +71,20 @@ export function abstractNode(node: NodeState, rules: RaftRules): NodeState {
 }
 
 /** Builds an abstract follower that has not voted and knows no leader. */
-export function blankFollower(
+export function createAbstractFollower(
   id: NodeId,
-  { log, commit }: Replica,
+  { log, commit }: LogAndCommitIndex,
   inTerm: Term,
   rules: RaftRules,
 ): NodeState {
-  return abstractNode(
+  return eraseTimersAndFlowControl(
     createNode(id, { term: inTerm, vote: noNode, log, commit }, rules, "open"),
     rules,
   );
 }
 
 /** Lists every append that flow control could choose: each slice of the log, to each peer. */
-export function listAppends(leader: NodeState, rules: RaftRules): Message[] {
+export function listPossibleAppends(leader: NodeState, rules: RaftRules): Message[] {
   const { log, commit } = leader;
   const appends: Message[] = [];
   for (let start = 0; start <= lastIndex(log); start += 1) {
@@ -96,7 +96,7 @@ export function listAppends(leader: NodeState, rules: RaftRules): Message[] {
         commit,
         entries,
       };
-      for (const peer of peersOf(leader, rules))
+      for (const peer of listPeerIds(leader, rules))
         appends.push(createMessage(peer, "MsgApp", leader, fields));
     }
   }
@@ -107,7 +107,7 @@ export function listAppends(leader: NodeState, rules: RaftRules): Message[] {
  * Tells whether the search assumes that a message is always in flight, and so need not record that
  * it was sent. Such a message vouches for no vote and no entry.
  */
-export function isAmbient(message: Message): boolean {
+export function isAssumedInFlight(message: Message): boolean {
   switch (message.type) {
     case "MsgProp":
     case "MsgPreVote":
@@ -124,67 +124,75 @@ export function isAmbient(message: Message): boolean {
 }
 
 /** Lists the ambient messages of the current term for a node. Pre-vote requests are probed separately. */
-export function listAmbientMessages(node: NodeState, rules: RaftRules): Message[] {
-  const refusal = { term: currentTerm, reject: true };
-  const peers = peersOf(node, rules);
+export function listMessagesAssumedInFlight(node: NodeState, rules: RaftRules): Message[] {
+  const refusal = { term: abstractCurrentTerm, reject: true };
+  const peers = listPeerIds(node, rules);
   const sender = peers[0]!;
   return [
     // In etcd 3.1, a member that enters a term takes the sender for the leader.
-    ...peers.map((peer) => incomingMessage(node, peer, "MsgAppResp", { term: currentTerm })),
-    incomingMessage(node, sender, "MsgProp", { term: noTerm }),
-    incomingMessage(node, sender, "MsgHeartbeatResp", { term: currentTerm }),
-    incomingMessage(node, sender, "MsgAppResp", { ...refusal, index: lastIndex(node.log) }),
-    incomingMessage(node, sender, "MsgVoteResp", refusal),
-    incomingMessage(node, sender, "MsgPreVoteResp", refusal),
+    ...peers.map((peer) =>
+      createIncomingMessage(node, peer, "MsgAppResp", { term: abstractCurrentTerm }),
+    ),
+    createIncomingMessage(node, sender, "MsgProp", { term: noTerm }),
+    createIncomingMessage(node, sender, "MsgHeartbeatResp", { term: abstractCurrentTerm }),
+    createIncomingMessage(node, sender, "MsgAppResp", { ...refusal, index: lastIndex(node.log) }),
+    createIncomingMessage(node, sender, "MsgVoteResp", refusal),
+    createIncomingMessage(node, sender, "MsgPreVoteResp", refusal),
     // A granted pre-vote may arrive after its receiver has entered the term.
-    incomingMessage(node, sender, "MsgPreVoteResp", { term: currentTerm }),
+    createIncomingMessage(node, sender, "MsgPreVoteResp", { term: abstractCurrentTerm }),
   ];
 }
 
 /** Tells whether a message belongs to the campaign of a member other than the designated leader. */
-export const isRivalMessage = ({ type, from, to }: Message): boolean =>
-  (type === "MsgVote" && from !== designatedLeader) ||
-  (type === "MsgVoteResp" && to !== designatedLeader);
+export const isRivalCampaignMessage = ({ type, from, to }: Message): boolean =>
+  (type === "MsgVote" && from !== designatedLeaderId) ||
+  (type === "MsgVoteResp" && to !== designatedLeaderId);
 
 /** Lists rivals' vote requests, with the oldest and the newest possible log, and votes for a rival. */
-export function listRivalMessages(node: NodeState, rules: RaftRules): Message[] {
-  const newestLog = { logTerm: currentTerm, index: lastIndex(node.log) };
-  return peersOf(node, rules)
+export function listRivalCampaignMessages(node: NodeState, rules: RaftRules): Message[] {
+  const newestLog = { logTerm: abstractCurrentTerm, index: lastIndex(node.log) };
+  return listPeerIds(node, rules)
     .flatMap((peer) => [
-      incomingMessage(node, peer, "MsgVote", { term: currentTerm }),
-      incomingMessage(node, peer, "MsgVote", { term: currentTerm, ...newestLog }),
-      incomingMessage(node, peer, "MsgVoteResp", { term: currentTerm }),
+      createIncomingMessage(node, peer, "MsgVote", { term: abstractCurrentTerm }),
+      createIncomingMessage(node, peer, "MsgVote", { term: abstractCurrentTerm, ...newestLog }),
+      createIncomingMessage(node, peer, "MsgVoteResp", { term: abstractCurrentTerm }),
     ])
-    .filter(isRivalMessage);
+    .filter(isRivalCampaignMessage);
 }
 
 /**
  * Returns a function that numbers the terms in a log by their rank among the entries of `replicas`.
  * Any other term becomes the current term.
  */
-export function createTermRanker(replicas: readonly Replica[]): (log: RaftLog) => RaftLog {
+export function createLogTermRanker(
+  replicas: readonly LogAndCommitIndex[],
+): (log: RaftLog) => RaftLog {
   const terms = [...new Set(replicas.flatMap(({ log }) => log.runs.map((run) => run.term)))];
   const ranks = new Map(terms.sort((a, b) => a - b).map((value, i) => [value, asTerm(i + 1)]));
   return ({ base, runs }) => ({
     base,
-    runs: runs.map((run) => ({ term: ranks.get(run.term) ?? currentTerm, last: run.last })),
+    runs: runs.map((run) => ({ term: ranks.get(run.term) ?? abstractCurrentTerm, last: run.last })),
   });
 }
 
 /** Returns a key for a log that has no snapshot and no membership change. */
-export const entriesKey = ({ runs }: RaftLog): string =>
+export const logEntriesKey = ({ runs }: RaftLog): string =>
   runs.map((run) => `${run.term}.${run.last}`).join();
 
 /** Compares plain data. This is much faster than comparing keys when most fields are shared. */
-export function isEqual(a: unknown, b: unknown): boolean {
+export function isPlainDataEqual(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
   if (Array.isArray(a))
-    return Array.isArray(b) && a.length === b.length && a.every((item, i) => isEqual(item, b[i]));
+    return (
+      Array.isArray(b) &&
+      a.length === b.length &&
+      a.every((item, i) => isPlainDataEqual(item, b[i]))
+    );
   const [left, right] = [a as Record<string, unknown>, b as Record<string, unknown>];
   let fields = 0;
   for (const field in left) {
-    if (!isEqual(left[field], right[field])) return false;
+    if (!isPlainDataEqual(left[field], right[field])) return false;
     fields += 1;
   }
   return fields === Object.keys(right).length;

@@ -45,41 +45,41 @@
  */
 
 import { noIndex, noNode, noTerm } from "../../model/raft/ids.ts";
-import type { SetId } from "./id-sets.ts";
-import type { Closure, InvariantMask, LocalClosures } from "./local-closure.ts";
-import { createTermRanker, entriesKey } from "./term-model.ts";
-import type { Replica } from "./term-model.ts";
+import type { InternedSetId } from "./id-sets.ts";
+import type { MemberStateClosure, InvariantBitmask, MemberClosureCache } from "./local-closure.ts";
+import { createLogTermRanker, logEntriesKey } from "./term-model.ts";
+import type { LogAndCommitIndex } from "./term-model.ts";
 
 /** An abstract state within a term. Each array has one element per member. */
-export interface TermState {
+export interface AbstractStateInTerm {
   /** The cores, joined by commas. */
   readonly key: string;
   readonly cores: readonly number[];
-  readonly nodes: SetId[];
-  readonly inboxes: SetId[];
-  readonly closures: Closure[];
-  readonly predecessors: TermState[];
-  suspected: InvariantMask;
+  readonly nodes: InternedSetId[];
+  readonly inboxes: InternedSetId[];
+  readonly closures: MemberStateClosure[];
+  readonly predecessors: AbstractStateInTerm[];
+  suspected: InvariantBitmask;
 }
 
 /** The replicas at the start of a term, and how they were reached. */
-export interface Boundary {
+export interface TermBoundaryState {
   /** `source` is the member's position in the previous term. */
-  readonly replicas: readonly (Replica & { readonly source: number })[];
+  readonly replicas: readonly (LogAndCommitIndex & { readonly source: number })[];
   /** The start of the previous term and the key of its last state; null for the empty logs. */
-  readonly previous: { readonly boundary: Boundary; readonly stateKey: string } | null;
+  readonly previous: { readonly boundary: TermBoundaryState; readonly stateKey: string } | null;
 }
 
 /** Explores one term. A state is yielded again, as the same object, whenever its sets have grown. */
-export function* exploreTerm(
-  local: LocalClosures,
-  replicas: readonly Replica[],
-): Generator<TermState> {
+export function* exploreSingleTerm(
+  local: MemberClosureCache,
+  replicas: readonly LogAndCommitIndex[],
+): Generator<AbstractStateInTerm> {
   const { sets } = local;
-  const states = new Map<string, TermState>();
-  const queue = new Set<TermState>();
+  const states = new Map<string, AbstractStateInTerm>();
+  const queue = new Set<AbstractStateInTerm>();
 
-  const mergeInto = (target: SetId[], source: readonly SetId[]): boolean => {
+  const mergeInto = (target: InternedSetId[], source: readonly InternedSetId[]): boolean => {
     let hasGrown = false;
     for (let i = 0; i < target.length; i += 1) {
       const merged = sets.union(target[i]!, source[i]!);
@@ -88,7 +88,11 @@ export function* exploreTerm(
     }
     return hasGrown;
   };
-  const reach = (cores: readonly number[], nodes: SetId[], inboxes: SetId[]): TermState => {
+  const reach = (
+    cores: readonly number[],
+    nodes: InternedSetId[],
+    inboxes: InternedSetId[],
+  ): AbstractStateInTerm => {
     const key = cores.join();
     let state = states.get(key);
     if (state === undefined) {
@@ -136,16 +140,16 @@ export function* exploreTerm(
 }
 
 /** A breadth-first search over boundaries. */
-export class TermSearch {
+export class TermByTermSearch {
   /** The number of distinct states in each term searched so far, summed. */
   states = 0;
   /** The largest number of terms on the path to a state. */
   depth = 0;
-  readonly #queue = new Set<Boundary>();
+  readonly #queue = new Set<TermBoundaryState>();
   /** For each combination of logs, the boundaries with maximal commit indexes. */
-  readonly #boundaries = new Map<string, readonly Boundary[]>();
+  readonly #boundaries = new Map<string, readonly TermBoundaryState[]>();
 
-  constructor(readonly local: LocalClosures) {
+  constructor(readonly local: MemberClosureCache) {
     const empty = { log: { base: { term: noTerm, last: noIndex }, runs: [] }, commit: noIndex };
     this.#add(
       local.protocol.rules.members.map(() => empty),
@@ -159,12 +163,12 @@ export class TermSearch {
   }
 
   /** Yields every abstract state, with the boundary at which its term starts. */
-  *run(): Generator<{ readonly boundary: Boundary; readonly state: TermState }> {
+  *run(): Generator<{ readonly boundary: TermBoundaryState; readonly state: AbstractStateInTerm }> {
     for (const sorted of this.#queue) {
       this.depth = Math.max(this.depth, countTerms(sorted));
       for (const boundary of this.local.isSingleLeader ? rotateLeader(sorted) : [sorted]) {
-        const states = new Set<TermState>();
-        for (const state of exploreTerm(this.local, boundary.replicas)) {
+        const states = new Set<AbstractStateInTerm>();
+        for (const state of exploreSingleTerm(this.local, boundary.replicas)) {
           if (!states.has(state)) this.states += 1;
           states.add(state);
           yield { boundary, state };
@@ -180,8 +184,8 @@ export class TermSearch {
     }
   }
 
-  #add(ends: readonly Replica[], previous: Boundary["previous"]): void {
-    const rank = createTermRanker(ends);
+  #add(ends: readonly LogAndCommitIndex[], previous: TermBoundaryState["previous"]): void {
+    const rank = createLogTermRanker(ends);
     const replicas = ends.map(({ log, commit }, source) => {
       const ranked = rank(log);
       return {
@@ -197,7 +201,7 @@ export class TermSearch {
     const known = this.#boundaries.get(key) ?? [];
     if (known.some((boundary) => subsumes(boundary, added))) return;
 
-    const kept: Boundary[] = [added];
+    const kept: TermBoundaryState[] = [added];
     for (const boundary of known) {
       if (subsumes(added, boundary)) this.#queue.delete(boundary);
       else kept.push(boundary);
@@ -207,16 +211,16 @@ export class TermSearch {
   }
 }
 
-const countTerms = ({ previous }: Boundary): number =>
+const countTerms = ({ previous }: TermBoundaryState): number =>
   previous === null ? 1 : 1 + countTerms(previous.boundary);
 
-const subsumes = (a: Boundary, b: Boundary): boolean =>
+const subsumes = (a: TermBoundaryState, b: TermBoundaryState): boolean =>
   a.replicas.every(({ commit }, i) => commit >= b.replicas[i]!.commit);
 
 /** Returns a copy of a boundary for each distinct replica, with that replica as the designated leader. */
-function rotateLeader({ replicas, previous }: Boundary): Boundary[] {
+function rotateLeader({ replicas, previous }: TermBoundaryState): TermBoundaryState[] {
   const distinct = new Map(
-    replicas.map(({ log, commit }, i) => [`${entriesKey(log)} ${commit}`, i]),
+    replicas.map(({ log, commit }, i) => [`${logEntriesKey(log)} ${commit}`, i]),
   );
   return [...distinct.values()].map((i) => ({
     replicas: [replicas[i]!, ...replicas.toSpliced(i, 1)],

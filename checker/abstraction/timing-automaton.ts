@@ -12,10 +12,10 @@ import type { NodeId } from "../../model/raft/ids.ts";
 import { createPeerProgress } from "../../model/raft/progress.ts";
 import { Interner } from "../explore/interner.ts";
 import { memoizeByIds } from "./id-sets.ts";
-import { entriesKey } from "./term-model.ts";
+import { logEntriesKey } from "./term-model.ts";
 
 /** A transition between timing states, with the heartbeats and heartbeat responses that it sends. */
-export interface TimingEdge {
+interface TimingAutomatonEdge {
   /** Null if the transition is suspicious. */
   readonly target: NodeState | null;
   readonly sent: readonly Message[];
@@ -38,7 +38,7 @@ interface LocalTransition {
 }
 
 /** Erases the log, the commit index and flow control. */
-export const toTimingState = (node: NodeState): NodeState => ({
+export const eraseLogAndFlowControl = (node: NodeState): NodeState => ({
   ...node,
   log: { base: { term: noTerm, last: noIndex }, runs: [] },
   commit: noIndex,
@@ -53,12 +53,12 @@ const isProposal = (input: InputWithoutTimeoutDraws): boolean =>
 
 const eraseCommit = (message: Message): Message => ({ ...message, commit: noIndex });
 
-export class TimingAutomaton {
+export class MemberTimingAutomaton {
   /** The absent member may campaign or change its term, although no other member acts suspiciously. */
   mayDisrupt = false;
 
   /** Edges by source and label, then by their own key. */
-  readonly #edges = new Map<string, Map<string, TimingEdge>>();
+  readonly #edges = new Map<string, Map<string, TimingAutomatonEdge>>();
   readonly #nodes: NodeState[] = [];
   readonly #inputs: InputWithoutTimeoutDraws[] = [];
   readonly #nodeIds = new Interner(nodeStateKey, undefined, this.#nodes);
@@ -78,7 +78,7 @@ export class TimingAutomaton {
     const nodes = cluster.initial[0].localStates.map(({ node }) => node);
     this.#merge({
       writes: 0,
-      logs: nodes.map(({ log }) => entriesKey(log)),
+      logs: nodes.map(({ log }) => logEntriesKey(log)),
       nodes: nodes.map((node) => new Set([this.#nodeIds.idOf(node)])),
       inputs: nodes.map(
         ({ id }) => new Set(this.#listLocalInputs(id).map((input) => this.#inputIds.idOf(input))),
@@ -92,7 +92,7 @@ export class TimingAutomaton {
   }
 
   /** Lists the edges from a timing state. All inputs that are not timed share the same edges. */
-  edgesFrom(state: NodeState, input: InputWithoutTimeoutDraws): readonly TimingEdge[] {
+  edgesFrom(state: NodeState, input: InputWithoutTimeoutDraws): readonly TimingAutomatonEdge[] {
     return [...(this.#edges.get(nodeStateKey(state) + this.#labelOf(input))?.values() ?? [])];
   }
 
@@ -132,8 +132,8 @@ export class TimingAutomaton {
       }
     };
     const inputsTaken = new Map<number, number>();
-    for (let size = 0; size < sizeOf(stage);) {
-      size = sizeOf(stage);
+    for (let size = 0; size < countNodesAndInputs(stage);) {
+      size = countNodesAndInputs(stage);
       for (const [member, nodes] of stage.nodes.entries()) {
         const inputs = [...stage.inputs[member]!];
         for (const node of nodes) {
@@ -156,12 +156,12 @@ export class TimingAutomaton {
       this.#queue.add(added);
       return;
     }
-    const size = sizeOf(known);
+    const size = countNodesAndInputs(known);
     for (const [member, nodes] of added.nodes.entries()) {
       for (const node of nodes) known.nodes[member]!.add(node);
       for (const input of added.inputs[member]!) known.inputs[member]!.add(input);
     }
-    if (sizeOf(known) > size) this.#queue.add(known);
+    if (countNodesAndInputs(known) > size) this.#queue.add(known);
   }
 
   #listLocalInputs(id: NodeId): InputWithoutTimeoutDraws[] {
@@ -200,7 +200,7 @@ export class TimingAutomaton {
         receiver: message.to - 1,
         input: this.#inputIds.idOf({ kind: "deliver", message }),
       }));
-      const log = entriesKey(this.#nodes[target]!.log);
+      const log = logEntriesKey(this.#nodes[target]!.log);
       transitions.push({
         member: node.id - 1,
         target,
@@ -244,7 +244,7 @@ export class TimingAutomaton {
       .set([target && nodeStateKey(target), ...sent.map(messageKey)].join("|"), { target, sent });
   }
 
-  readonly #timingState = memoizeByIds((node) => toTimingState(this.#nodes[node]!));
+  readonly #timingState = memoizeByIds((node) => eraseLogAndFlowControl(this.#nodes[node]!));
 
   #labelOf(input: InputWithoutTimeoutDraws): string {
     if (input.kind === "tick") return `tick ${input.fires}`;
@@ -262,5 +262,5 @@ export class TimingAutomaton {
   }
 }
 
-const sizeOf = ({ nodes, inputs }: Stage): number =>
+const countNodesAndInputs = ({ nodes, inputs }: Stage): number =>
   [...nodes, ...inputs].reduce((sum, { size }) => sum + size, 0);

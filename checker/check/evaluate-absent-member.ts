@@ -2,7 +2,7 @@
 
 import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { PropertyResult } from "../../traces/schema/documents.ts";
-import { verifyAbsentMember } from "../abstraction/absent-member.ts";
+import { verifyAbsentMemberCannotDisrupt } from "../abstraction/absent-member.ts";
 import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";
 import { buildCheckSummary, describeAssumptions } from "../report/assumptions.ts";
 import type { CheckSection } from "../report/check.ts";
@@ -43,7 +43,7 @@ export async function evaluateAbsentMember(
     abstraction: "none",
   });
   const setup = { ...requested, searchConfig };
-  const proof = await verifyAbsentMember(setup, context);
+  const proof = await verifyAbsentMemberCannotDisrupt(setup, context);
   if (proof === null) return null;
 
   const { variant, scenario } = setup;

@@ -7,10 +7,10 @@ import type {
   PropertyResult,
   SearchStatistics,
 } from "../../traces/schema/documents.ts";
-import { assumptions } from "../abstraction/assumptions.ts";
+import { termSearchAssumptions } from "../abstraction/assumptions.ts";
 import { checkAsyncSafety } from "../abstraction/async-safety.ts";
 import type { AsyncSafetyOutcome, AsyncSafetyRequest } from "../abstraction/async-safety.ts";
-import { requireModule } from "../modules/load.ts";
+import { ensureVariantModuleLoaded } from "../modules/load.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { buildCheckSummary } from "../report/assumptions.ts";
 import type { CheckSection } from "../report/check.ts";
@@ -98,7 +98,7 @@ export async function evaluateAsyncSafety(
 
 /** A module needs concrete election timeouts. It gets the shortest, as clocks drift freely anyway. */
 function selectStep(variant: RaftVariant): AsyncSafetyRequest["step"] {
-  const moduleStep = requireModule(variant);
+  const moduleStep = ensureVariantModuleLoaded(variant);
   if (moduleStep === null) return stepNodeUnfrozen;
   return (node, input, rules) =>
     moduleStep(
@@ -113,7 +113,7 @@ function describeObstacle(variant: RaftVariant, outcome: AsyncSafetyOutcome): st
   const { suspected, brokenAssumption, stopReason, states } = outcome;
   if (suspected.length > 0) return null;
   if (brokenAssumption !== null)
-    return `Its rules break the assumption that ${assumptions[brokenAssumption]}.`;
+    return `Its rules break the assumption that ${termSearchAssumptions[brokenAssumption]}.`;
   if (variant.rules.module === undefined || stopReason !== null) return null;
   return (
     `No violation was found in ${states.toLocaleString("en")} abstract states, but that is a proof ` +

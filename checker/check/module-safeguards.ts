@@ -1,6 +1,6 @@
 /** Keeps the searches of a variant module sound and finite. */
 
-import { NormalizationError } from "../modules/normalization-audit.ts";
+import { TermNormalizationError } from "../modules/normalization-audit.ts";
 import { withConcreteTerms } from "./plan.ts";
 import { startSearchClock } from "./search-context.ts";
 import type { SearchContext } from "./search-context.ts";
@@ -28,7 +28,7 @@ export async function withModuleSafeguards<T>(
   try {
     return await search(setup, context);
   } catch (error) {
-    if (!(error instanceof NormalizationError)) throw error;
+    if (!(error instanceof TermNormalizationError)) throw error;
     const concrete = { ...setup, searchConfig: withConcreteTerms(setup.searchConfig) };
     return await search(concrete, context, `term normalization is off, because ${error.reason}`);
   }

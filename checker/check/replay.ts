@@ -33,7 +33,7 @@ import {
 import { describeUnbounded } from "./progress.ts";
 import { variantsAndMutants } from "./setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
-import { requireModule } from "../modules/load.ts";
+import { ensureVariantModuleLoaded } from "../modules/load.ts";
 import { UsageError } from "../usage-error.ts";
 
 /**
@@ -43,7 +43,7 @@ import { UsageError } from "../usage-error.ts";
  *   null is passed, the claim is not checked.
  */
 export function verifyTrace(trace: Trace, property: ClusterInvariant | null): StepReplayResult {
-  requireModule({ name: trace.variant, rules: trace.rules });
+  ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
   const known = variantsAndMutants.find(({ name }) => name === trace.variant);
   if (
     known !== undefined &&

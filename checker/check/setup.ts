@@ -44,7 +44,7 @@ import {
   parseVariant,
   findBuiltInVariant,
 } from "./user-files.ts";
-import { isCodeVariantName, loadCodeVariant, requireModule } from "../modules/load.ts";
+import { isCodeVariantName, loadCodeVariant, ensureVariantModuleLoaded } from "../modules/load.ts";
 
 export interface ModelSetup {
   readonly variant: RaftVariant;
@@ -112,6 +112,13 @@ export function resolveSetup(
     (budgets.reads ?? 0) > 0
   )
     throw new UsageError(`${variant.name}: the model has only the reads of etcd.`);
+  if (
+    variant.rules.module !== undefined &&
+    allRules.some(({ followerTimer }) => followerTimer === "freeRunning")
+  )
+    throw new UsageError(
+      `${scenario.name}: memberOverrides: a variant module cannot use followerTimer "freeRunning", which draws no concrete timeouts.`,
+    );
   return {
     variant,
     scenario: {
@@ -148,7 +155,7 @@ export function createCluster({
   scenario,
   searchConfig,
 }: ModelSetup): ClusterTransitionSystem {
-  requireModule(variant);
+  ensureVariantModuleLoaded(variant);
   return createReducedCluster(
     variant.name,
     { ...variant.rules, ...clusterSettingsOf(scenario) },
@@ -173,6 +180,10 @@ export function resolveVariant(name: string): RaftVariant {
   if (found !== null) return found;
   if (isCodeVariantName(name)) return loadCodeVariant(name, (base) => resolveVariant(base).rules);
   if (isJsonFile(name)) return readVariantFile(name);
+  if (isCodeVariantName(name.replace(/\+[\w-]+$/, "")))
+    throw new UsageError(
+      `${name}: unknown suffix for a module; use --pre-vote, --no-pre-vote or variant.extends.`,
+    );
   const current = upgradeVariantName(name);
   if (current !== name) {
     throw new UsageError(

@@ -12,6 +12,7 @@ import { pickModelOptions } from "../check/resolve.ts";
 import { loadProperties } from "../check/user-files.ts";
 import { mapWithTimeShares, runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions, SearchContext, TraceWriter } from "../check/search-context.ts";
+import { assertDistinctModuleNames } from "../modules/load.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { formatCheckReport } from "../report/check.ts";
 import type { CheckSection } from "../report/check.ts";
@@ -42,6 +43,7 @@ export async function runCheckCommand(
   const questions = names.flatMap((name) =>
     planCheck(name, { ...pickModelOptions(options), maxEntries: options.maxEntries }, properties),
   );
+  assertDistinctModuleNames(questions.map(({ setup }) => setup.variant));
   const asked = questions.flatMap((question) => [
     ...question.asked.properties,
     ...question.asked.progress,

@@ -8,6 +8,7 @@ import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { withSafetyVerdict } from "../check/comparison.ts";
 import { runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions } from "../check/search-context.ts";
+import { assertDistinctModuleNames } from "../modules/load.ts";
 import { describeAssumptions, formatField } from "../report/assumptions.ts";
 import { isInconclusive } from "../report/expectations.ts";
 import { cartesianProduct, createJob } from "../sweep/jobs.ts";
@@ -56,7 +57,9 @@ export async function runCompareCommand(
 ): Promise<number> {
   const { property } = options;
   if (property !== undefined) return compareReads(names, { ...options, property }, out);
-  const { rows } = await runComparison(createComparisonJobs(names, options), options, out);
+  const jobs = createComparisonJobs(names, options);
+  assertDistinctModuleNames(jobs.map(({ setup }) => setup.variant));
+  const { rows } = await runComparison(jobs, options, out);
   if (rows.some(({ safety }) => safety === "violated")) return 1;
   return rows.some(({ stopReason, safety }) => stopReason !== null || isInconclusive(safety))
     ? 3

@@ -8,7 +8,7 @@ import {
 import type {
   RecordedAction,
   RecordingHeader,
-  Json,
+  JsonValue,
   JsonObject,
 } from "../conformance/recording.ts";
 import { createRecordingReplayer } from "../conformance/replay.ts";
@@ -56,7 +56,7 @@ async function conformFile(file: string, out: (line: string) => void): Promise<C
       trace = { header: read.header, replay: createRecordingReplayer(read.header) };
       traces += 1;
       differs = false;
-      tell(trace.header, "at the start", trace.replay.initial);
+      tell(trace.header, "at the start", trace.replay.initialMismatch);
       continue;
     }
     if (trace === null) {
@@ -83,7 +83,7 @@ function placeOf({ step, action }: RecordedAction): string {
 const describe = ({ field, recorded, computed }: RecordingMismatch): string =>
   `${field} recorded ${textOf(recorded)}, computed ${textOf(computed)}`;
 
-function textOf(value: Json | undefined): string {
+function textOf(value: JsonValue | undefined): string {
   if (value === undefined) return "nothing";
   const isWord = typeof value === "string" && /^\w+$/.test(value);
   return isWord ? value : JSON.stringify(value);

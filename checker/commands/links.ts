@@ -24,7 +24,7 @@ import { parseLink } from "../check/user-files.ts";
 import { UsageError, formatCommandHint } from "../usage-error.ts";
 import { formatTerminalTable } from "../report/table.ts";
 import { formatMarkdownTable } from "../../traces/util/format.ts";
-import { rejectModule } from "../modules/load.ts";
+import { assertNotVariantModule } from "../modules/load.ts";
 
 export interface LinksOptions {
   readonly members: number;
@@ -97,7 +97,7 @@ export async function runLinksCommand(
  * abstraction assumes.
  */
 function resolveSupportedVariant(name: string, broken: string, electionTick: number): RaftVariant {
-  const variant = rejectModule(resolveVariant(name), "links");
+  const variant = assertNotVariantModule(resolveVariant(name), "links");
   if (!variant.rules.checkQuorum) {
     throw new UsageError(
       `${variant.name} has no check-quorum. Give variants that have it, as etcd does.`,

@@ -22,7 +22,7 @@ import {
 } from "../validate/report.ts";
 import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../validate/reproduce.ts";
 import type { TimerSettings } from "../validate/reproduce.ts";
-import { rejectModule } from "../modules/load.ts";
+import { assertNotVariantModule } from "../modules/load.ts";
 
 export interface ValidateCommandOptions {
   readonly variant: string;
@@ -209,7 +209,7 @@ export function validateAgainstVariants(
   const ask = (name: string): Answer =>
     validateHistory(
       history,
-      { variant: rejectModule(resolveVariant(name), "validate"), electionTick: ticks },
+      { variant: assertNotVariantModule(resolveVariant(name), "validate"), electionTick: ticks },
       isTimeUp,
     );
   const asked = (variant === "auto" ? rankLikelyVariants(history) : [variant]).map(ask);

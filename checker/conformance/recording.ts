@@ -27,9 +27,9 @@ import { stringEnum } from "../../traces/schema/shared-types.ts";
 import type { InferReadonly } from "../../traces/schema/shared-types.ts";
 import { UsageError } from "../usage-error.ts";
 
-export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
+export type JsonValue = null | boolean | number | string | readonly JsonValue[] | JsonObject;
 export interface JsonObject {
-  readonly [field: string]: Json;
+  readonly [field: string]: JsonValue;
 }
 
 const nonNegative = Type.Integer({ minimum: 0, description: "a whole number from 0" });
@@ -38,10 +38,10 @@ const term = Type.Unsafe<Term>(nonNegative);
 const index = Type.Unsafe<LogIndex>(nonNegative);
 const node = Type.Unsafe<NodeId>(positive);
 const nodeOrNone = Type.Unsafe<NodeId>(nonNegative);
-const flag = Type.Boolean();
+const boolean = Type.Boolean();
 const text = Type.String();
 /** Fields that are only compared need no schema. */
-const compared = Type.Unsafe<unknown>({ type: "object" });
+const unvalidatedObject = Type.Unsafe<unknown>({ type: "object" });
 
 const changeTypes = [
   "ConfChangeAddNode",
@@ -49,11 +49,11 @@ const changeTypes = [
   "ConfChangeRemoveNode",
 ] as const;
 const change = Type.Object({ type: stringEnum(...changeTypes), node });
-export type RecordedChange = InferReadonly<typeof change>;
+export type RecordedConfChange = InferReadonly<typeof change>;
 
 /** A log entry: its term, its index and, if it has one, its configuration change. */
-export type RecordedEntry = readonly [Term, LogIndex, RecordedChange?];
-const entry = Type.Unsafe<RecordedEntry>({
+export type RecordedLogEntry = readonly [Term, LogIndex, RecordedConfChange?];
+const entry = Type.Unsafe<RecordedLogEntry>({
   type: "array",
   prefixItems: [term, index, change],
   minItems: 2,
@@ -66,14 +66,14 @@ const progress = Type.Object({
   match: index,
   next: index,
   state: text,
-  paused: flag,
-  recentActive: flag,
+  paused: boolean,
+  recentActive: boolean,
   inflights: Type.Array(index),
   /** Present in 3.6 and later. */
   sentCommit: Type.Optional(index),
   pendingSnapshot: Type.Optional(index),
 });
-export type RecordedProgress = InferReadonly<typeof progress>;
+export type RecordedPeerProgress = InferReadonly<typeof progress>;
 
 /** The fields of a ReadIndex request. */
 const request = { context: text, from: nodeOrNone };
@@ -92,7 +92,7 @@ const stateFields = {
   electionElapsed: nonNegative,
   heartbeatElapsed: nonNegative,
   randomizedElectionTimeout: nonNegative,
-  votes: Type.Record(Type.String(), flag),
+  votes: Type.Record(Type.String(), boolean),
   leadTransferee: nodeOrNone,
   base: entry,
   log: Type.Array(entry),
@@ -107,7 +107,7 @@ const stateFields = {
   reads: Type.Optional(reads),
 };
 const state = Type.Object(stateFields);
-export type RecordedState = InferReadonly<typeof state>;
+export type RecordedNodeState = InferReadonly<typeof state>;
 
 const initial = Type.Object({ id: node, ...stateFields });
 export type RecordedInitialState = InferReadonly<typeof initial>;
@@ -121,7 +121,7 @@ const message = Type.Object({
   logTerm: term,
   index,
   commit: index,
-  reject: flag,
+  reject: boolean,
   rejectHint: index,
   entries: Type.Array(entry),
   /** For ReadIndex messages this is the request id, which the library stores as an entry. */
@@ -139,8 +139,8 @@ const header = Type.Object({
     ids: Type.Array(node, { minItems: 1, uniqueItems: true }),
     electionTick: positive,
     heartbeatTick: positive,
-    checkQuorum: flag,
-    preVote: flag,
+    checkQuorum: boolean,
+    preVote: boolean,
     maxInflight: positive,
     /** Null means unlimited, and 0 means at most one entry per MsgApp. */
     maxSizePerMsg: Type.Unsafe<0 | null>({ type: ["integer", "null"] }),
@@ -159,8 +159,8 @@ const outcome = {
   step: positive,
   node: positive,
   after: Type.Optional(state),
-  sent: Type.Optional(Type.Array(compared)),
-  readStates: Type.Optional(Type.Array(compared)),
+  sent: Type.Optional(Type.Array(unvalidatedObject)),
+  readStates: Type.Optional(Type.Array(unvalidatedObject)),
   log: Type.Optional(Type.Array(Type.Array(text))),
   nodeLog: Type.Optional(Type.Array(text)),
   err: Type.Optional(text),
@@ -178,7 +178,7 @@ const nodeActionSchema = <const Name extends string, Fields extends TProperties>
       node: positive,
       draws: Type.Optional(Type.Array(nonNegative)),
       /** If set, committed entries are not applied in this step. */
-      hold: Type.Optional(flag),
+      hold: Type.Optional(boolean),
       ...fields,
     }),
   });
@@ -189,9 +189,9 @@ const networkActionSchema = <const Name extends string, Fields extends TProperti
   fields: Fields,
 ) => Type.Object({ step: positive, action: Type.Object({ type: Type.Literal(type), ...fields }) });
 
-const nodeLines = {
+const nodeActionSchemas = {
   tick: nodeActionSchema("tick", {}),
-  deliver: nodeActionSchema("deliver", { msgId: positive, msg: compared }),
+  deliver: nodeActionSchema("deliver", { msgId: positive, msg: unvalidatedObject }),
   propose: nodeActionSchema("propose", {}),
   transferLeader: nodeActionSchema("transferLeader", { to: positive }),
   restart: nodeActionSchema("restart", { advance: nonNegative }),
@@ -200,27 +200,38 @@ const nodeLines = {
   /** Compacts the log up to this index. */
   compact: nodeActionSchema("compact", { index: positive }),
   /** Reports the outcome of a snapshot transfer to the leader. */
-  reportSnapshot: nodeActionSchema("reportSnapshot", { of: positive, reject: Type.Optional(flag) }),
+  reportSnapshot: nodeActionSchema("reportSnapshot", {
+    of: positive,
+    reject: Type.Optional(boolean),
+  }),
 };
-const networkLines = {
+const networkActionSchemas = {
   drop: networkActionSchema("drop", { msgIds: Type.Array(positive) }),
   duplicate: networkActionSchema("duplicate", { msgId: positive, newId: positive }),
   partition: networkActionSchema("partition", { node: positive }),
   heal: networkActionSchema("heal", { node: positive }),
 };
 
-export type RecordedNodeAction = InferReadonly<(typeof nodeLines)[keyof typeof nodeLines]>;
-export type RecordedNetworkAction = InferReadonly<(typeof networkLines)[keyof typeof networkLines]>;
+export type RecordedNodeAction = InferReadonly<
+  (typeof nodeActionSchemas)[keyof typeof nodeActionSchemas]
+>;
+export type RecordedNetworkAction = InferReadonly<
+  (typeof networkActionSchemas)[keyof typeof networkActionSchemas]
+>;
 export type RecordedAction = RecordedNodeAction | RecordedNetworkAction;
 
-export const isNodeAction = (line: RecordedAction): line is RecordedNodeAction =>
-  line.action.type in nodeLines;
+export const isRecordedNodeAction = (line: RecordedAction): line is RecordedNodeAction =>
+  line.action.type in nodeActionSchemas;
 
-export type RecordingLine =
+type RecordingLine =
   | { readonly kind: "header"; readonly header: RecordingHeader }
   | { readonly kind: "action"; readonly line: RecordedAction };
 
-const schemas: Readonly<Record<string, TSchema>> = { header, ...nodeLines, ...networkLines };
+const schemas: Readonly<Record<string, TSchema>> = {
+  header,
+  ...nodeActionSchemas,
+  ...networkActionSchemas,
+};
 let ajv: Ajv2020 | undefined;
 
 /** Compiles a schema on first use; ajv caches the result. */
@@ -251,7 +262,7 @@ export function parseRecordingLine(line: string, where: string): RecordingLine {
   }
   const validate = typeof kind === "string" ? findValidator(kind) : undefined;
   if (validate === undefined) {
-    const known = Object.keys({ ...nodeLines, ...networkLines }).join(", ");
+    const known = Object.keys({ ...nodeActionSchemas, ...networkActionSchemas }).join(", ");
     throw createError(`action type ${formatValueForError(kind)} is not known. Known: ${known}.`);
   }
   if (!validate(value)) {
@@ -268,7 +279,8 @@ function validateAction(
   line: RecordedAction,
   createError: (why: string) => UsageError,
 ): RecordedAction {
-  const hasOutcome = !isNodeAction(line) || line.after !== undefined || line.panic !== undefined;
+  const hasOutcome =
+    !isRecordedNodeAction(line) || line.after !== undefined || line.panic !== undefined;
   if (!hasOutcome)
     throw createError(
       "the field after (the member's state) is missing. Restore the line, or record again.",
@@ -277,7 +289,7 @@ function validateAction(
 }
 
 /** Returns the rules of a library version, or null if it is not modelled. */
-export function rulesForLibraryVersion(version: string): VersionRules | null {
+export function findRulesForLibraryVersion(version: string): VersionRules | null {
   const known = [
     [/^3\.1\.4$/, etcd314Rules],
     [/^3\.4\.\d+$/, etcd34Rules],
@@ -293,7 +305,7 @@ function validateHeader(
   createError: (why: string) => UsageError,
 ): RecordingHeader {
   const { raft, config, initial: members } = given;
-  if (rulesForLibraryVersion(raft) === null) {
+  if (findRulesForLibraryVersion(raft) === null) {
     throw createError(
       `raft version ${formatValueForError(raft)} is not modelled. Known: 3.1.4, and every 3.4, 3.5 and 3.6.`,
     );
@@ -324,7 +336,7 @@ function validateHeader(
   return given;
 }
 
-const endings = [".jsonl", ".jsonl.gz"] as const;
+const recordingExtensions = [".jsonl", ".jsonl.gz"] as const;
 
 /**
  * Lists the recordings at the given paths. Folders are searched recursively, in name order.
@@ -336,15 +348,17 @@ export function findRecordingFiles(paths: readonly string[]): readonly string[] 
   if (files.length > 0) return files;
   throw new UsageError(
     `${paths.join(", ")}: no recordings. ` +
-      `Give files that end in ${endings.join(" or ")}, or a folder of them.`,
+      `Give files that end in ${recordingExtensions.join(" or ")}, or a folder of them.`,
   );
 }
 
 function listRecordings(path: string): readonly string[] {
-  const found = listFiles(path).filter((file) => endings.some((ending) => file.endsWith(ending)));
+  const found = listFiles(path).filter((file) =>
+    recordingExtensions.some((ending) => file.endsWith(ending)),
+  );
   if (found.length > 0 || path.endsWith(".txt")) return found;
   throw new UsageError(
-    `${path}: not a recording, nor a folder of them. Give one that ends in ${endings.join(" or ")}.`,
+    `${path}: not a recording, nor a folder of them. Give one that ends in ${recordingExtensions.join(" or ")}.`,
   );
 }
 
@@ -356,7 +370,7 @@ function listFiles(path: string): readonly string[] {
   }
 }
 
-export interface NumberedLine {
+interface NumberedLine {
   readonly text: string;
   /** The location, as `FILE:LINE`. */
   readonly where: string;

@@ -18,20 +18,20 @@ import type { RaftRules, ClusterSettings, VersionRules } from "../../model/raft/
 import { createSnapshotStatusMessage, stepNode } from "../../model/raft/step.ts";
 import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
 import { findJsonDifference } from "../../traces/util/json-diff.ts";
-import { isNodeAction, rulesForLibraryVersion } from "./recording.ts";
+import { isRecordedNodeAction, findRulesForLibraryVersion } from "./recording.ts";
 import type {
   RecordedAction,
   RecordedNetworkAction,
   RecordingHeader,
-  Json,
+  JsonValue,
   JsonObject,
   RecordedNodeAction,
-  RecordedChange,
-  RecordedEntry,
+  RecordedConfChange,
+  RecordedLogEntry,
   RecordedInitialState,
   RecordedMessage,
-  RecordedProgress,
-  RecordedState,
+  RecordedPeerProgress,
+  RecordedNodeState,
 } from "./recording.ts";
 import { createNode } from "../../model/raft/restart.ts";
 import { mergeEntryRuns, expandEntryTerms } from "../../model/raft/log.ts";
@@ -41,29 +41,29 @@ export interface RecordingMismatch {
   /** The path of the field, such as `after.prs["2"].next`. */
   readonly field: string;
   /** Undefined if the field is absent. */
-  readonly recorded: Json | undefined;
-  readonly computed: Json | undefined;
+  readonly recorded: JsonValue | undefined;
+  readonly computed: JsonValue | undefined;
 }
 
 export interface RecordingReplayer {
   /** Replays one action. Returns the first mismatch, or null if the model agrees. */
   readonly replay: (line: RecordedAction) => RecordingMismatch | null;
   /** The first mismatch in the initial states, or null. */
-  readonly initial: RecordingMismatch | null;
+  readonly initialMismatch: RecordingMismatch | null;
 }
 
 /** The state of the replayed cluster. Message ids count from 1. */
 interface ReplayState {
   readonly nodes: Map<number, NodeState>;
   readonly inFlight: Map<number, Message>;
-  lastMessage: number;
+  lastMessageId: number;
 }
 
 /** Puts a message in flight and returns its id. */
 function addMessage(world: ReplayState, message: Message): number {
-  world.lastMessage += 1;
-  world.inFlight.set(world.lastMessage, message);
-  return world.lastMessage;
+  world.lastMessageId += 1;
+  world.inFlight.set(world.lastMessageId, message);
+  return world.lastMessageId;
 }
 
 /**
@@ -73,29 +73,29 @@ function addMessage(world: ReplayState, message: Message): number {
  */
 export function createRecordingReplayer(
   header: RecordingHeader,
-  rules: RaftRules = rulesForRecording(header),
+  rules: RaftRules = deriveRulesFromRecordingHeader(header),
 ): RecordingReplayer {
-  const nodes = header.initial.map((recorded) => fromRecordedInitialState(recorded, rules));
+  const nodes = header.initial.map((recorded) => fromRecordedNodeState(recorded, rules));
   const world: ReplayState = {
     nodes: new Map(nodes.map((node) => [node.id, node])),
     inFlight: new Map(),
-    lastMessage: 0,
+    lastMessageId: 0,
   };
   for (const message of header.inFlight ?? []) addMessage(world, fromRecordedMessage(message));
   const states = nodes.map((node) => ({
     id: node.id,
-    ...toRecordedState(node, header.raft, rules),
+    ...toRecordedNodeState(node, header.raft, rules),
   }));
   const byId = (all: readonly { readonly id: number }[]): JsonObject =>
     Object.fromEntries(all.map((one) => [one.id, one as unknown as JsonObject]));
   let steps = 0;
   return {
-    initial: findFirstMismatch(byId(header.initial), byId(states), "initial"),
+    initialMismatch: findFirstMismatch(byId(header.initial), byId(states), "initial"),
     replay: (line) => {
       steps += 1;
       const misplaced = findFirstMismatch(line.step, steps, "step");
       if (misplaced !== null) return misplaced;
-      return isNodeAction(line)
+      return isRecordedNodeAction(line)
         ? replayOnNode(line, world, rules, header.raft)
         : replayOnNetwork(line.action, world);
     },
@@ -109,11 +109,11 @@ function replayOnNetwork(
   switch (action.type) {
     case "drop": {
       const missing = action.msgIds.find((id) => !world.inFlight.delete(id));
-      return missing === undefined ? null : notInFlight("action.msgIds", missing);
+      return missing === undefined ? null : createNotInFlightMismatch("action.msgIds", missing);
     }
     case "duplicate": {
       const message = world.inFlight.get(action.msgId);
-      if (message === undefined) return notInFlight("action.msgId", action.msgId);
+      if (message === undefined) return createNotInFlightMismatch("action.msgId", action.msgId);
       return findFirstMismatch(action.newId, addMessage(world, message), "action.newId");
     }
     case "partition":
@@ -122,7 +122,7 @@ function replayOnNetwork(
   }
 }
 
-const notInFlight = (field: string, id: number): RecordingMismatch => ({
+const createNotInFlightMismatch = (field: string, id: number): RecordingMismatch => ({
   field,
   recorded: id,
   computed: "not in flight",
@@ -146,11 +146,12 @@ function replayOnNode(
     return compareOutcome(line, stepWithoutOutput(after), [], rules, version);
   }
   const input = toInput(action, node, world);
-  if (input === null) return notInFlight("action.msgId", "msgId" in action ? action.msgId : 0);
+  if (input === null)
+    return createNotInFlightMismatch("action.msgId", "msgId" in action ? action.msgId : 0);
   if (input.kind === "deliver" && action.type === "deliver") {
     const { message } = input;
     const computed = { node: message.to, msg: toRecordedMessage(message, action.msgId, rules) };
-    const recorded = { node: action.node, msg: action.msg as Json };
+    const recorded = { node: action.node, msg: action.msg as JsonValue };
     const found = findFirstMismatch(recorded, computed, "action");
     if (found !== null) return found;
   }
@@ -175,7 +176,7 @@ function toInput(
     case "propose":
       return { kind: "propose", draws };
     case "proposeChange":
-      return { kind: "propose", change: fromRecordedChange(action.change), draws };
+      return { kind: "propose", change: fromRecordedConfChange(action.change), draws };
     case "reportSnapshot": {
       const message = createSnapshotStatusMessage(
         node,
@@ -212,12 +213,12 @@ function compareOutcome(
   );
   const ofRaft = printed.filter(({ source }) => source === "raft");
   const ofNode = printed.filter(({ source }) => source === "node" && panic === null);
-  const compared: readonly (readonly [string, unknown, Json | undefined])[] = [
+  const compared: readonly (readonly [string, unknown, JsonValue | undefined])[] = [
     ["node", line.node, line.action.node],
     ["panic", line.panic ?? null, panic],
     ["err", line.err ?? null, error],
     ["log", line.log ?? [], ofRaft.map(({ level, text }) => [level, text])],
-    ["after", line.after, panic === null ? toRecordedState(node, version, rules) : undefined],
+    ["after", line.after, panic === null ? toRecordedNodeState(node, version, rules) : undefined],
     ["sent", line.sent ?? [], sent],
     ["readStates", line.readStates ?? [], readStates.map((state) => ({ ...state }))],
     ["nodeLog", line.nodeLog ?? [], ofNode.map(({ text }) => text)],
@@ -225,7 +226,7 @@ function compareOutcome(
     ["draws", panic === null ? (line.action.draws?.length ?? 0) : drawn, drawn],
   ];
   for (const [field, recorded, computed] of compared) {
-    const found = findFirstMismatch(recorded as Json | undefined, computed, field);
+    const found = findFirstMismatch(recorded as JsonValue | undefined, computed, field);
     if (found !== null) return found;
   }
   return null;
@@ -233,32 +234,29 @@ function compareOutcome(
 
 /** Returns the first difference, with its path prefixed by `field`, or null if there is none. */
 function findFirstMismatch(
-  recorded: Json | undefined,
-  computed: Json | undefined,
+  recorded: JsonValue | undefined,
+  computed: JsonValue | undefined,
   field: string,
 ): RecordingMismatch | null {
   const found = findJsonDifference(recorded, computed);
   if (found === null) return null;
-  const [left, right] = [found.left, found.right] as (Json | undefined)[];
+  const [left, right] = [found.left, found.right] as (JsonValue | undefined)[];
   return { field: `${field}${found.path}`, recorded: left, computed: right };
 }
 
 /* Conversions between the model's types and the recording format. */
 
-export function rulesForRecording({
+export function deriveRulesFromRecordingHeader({
   raft,
   config: { ids, maxSizePerMsg, ...settings },
 }: RecordingHeader): RaftRules {
-  const version = rulesForLibraryVersion(raft);
+  const version = findRulesForLibraryVersion(raft);
   if (version === null) throw new Error(`no rules of ${raft}`);
   return { ...version, ...settings, members: ids, oneEntryPerAppend: maxSizePerMsg === 0 };
 }
 
 /** Converts a recorded initial state to a node of the model. */
-export function fromRecordedInitialState(
-  recorded: RecordedInitialState,
-  rules: RaftRules,
-): NodeState {
+export function fromRecordedNodeState(recorded: RecordedInitialState, rules: RaftRules): NodeState {
   const { id, term, vote, commit, lead, electionElapsed, heartbeatElapsed, leadTransferee } =
     recorded;
   const disk = { term, vote, commit, log: fromRecordedLog(recorded) };
@@ -285,7 +283,7 @@ export function fromRecordedInitialState(
 const fromRecordedReads = ({
   pending,
   postponed,
-}: NonNullable<RecordedState["reads"]>): ReadIndexQueue => ({
+}: NonNullable<RecordedNodeState["reads"]>): ReadIndexQueue => ({
   pending: pending.map((read) => ({ ...read, number: 0 })),
   postponed,
   count: 0,
@@ -301,28 +299,28 @@ const toRecordedReads = ({ pending, postponed }: ReadIndexQueue): JsonObject => 
   postponed: postponed.map((read) => ({ ...read })),
 });
 
-const fromRecordedLog = ({ base: [term, last], baseConf, log }: RecordedState): RaftLog => ({
+const fromRecordedLog = ({ base: [term, last], baseConf, log }: RecordedNodeState): RaftLog => ({
   base: { term, last, ...(baseConf === undefined ? {} : { membership: baseConf }) },
   runs: toEntryRuns(log),
 });
 
-const toEntryRuns = (entries: readonly RecordedEntry[]): readonly LogEntryRun[] =>
+const toEntryRuns = (entries: readonly RecordedLogEntry[]): readonly LogEntryRun[] =>
   mergeEntryRuns(
     entries.map(([term, last, change]) => ({
       term,
       last,
-      ...(change === undefined ? {} : { change: fromRecordedChange(change) }),
+      ...(change === undefined ? {} : { change: fromRecordedConfChange(change) }),
     })),
   );
 
-const changeNames: { readonly [Kind in ConfChange["kind"]]: RecordedChange["type"] } = {
+const changeNames: { readonly [Kind in ConfChange["kind"]]: RecordedConfChange["type"] } = {
   addVoter: "ConfChangeAddNode",
   addLearner: "ConfChangeAddLearnerNode",
   remove: "ConfChangeRemoveNode",
 };
 const changeKinds = Object.keys(changeNames) as readonly ConfChange["kind"][];
 
-function fromRecordedChange({ type, node }: RecordedChange): ConfChange {
+function fromRecordedConfChange({ type, node }: RecordedConfChange): ConfChange {
   const kind = changeKinds.find((kind) => changeNames[kind] === type);
   if (kind === undefined) throw new Error(`no change ${type}`);
   return { kind, member: node };
@@ -330,7 +328,7 @@ function fromRecordedChange({ type, node }: RecordedChange): ConfChange {
 
 const fromRecordedProgress = (
   id: string,
-  { state, pendingSnapshot, ...peer }: RecordedProgress,
+  { state, pendingSnapshot, ...peer }: RecordedPeerProgress,
 ): PeerProgress => ({
   ...peer,
   id: asNodeId(Number(id)),
@@ -367,7 +365,7 @@ const progressNames = {
 const progressStates = Object.keys(progressNames) as readonly PeerProgress["state"][];
 
 /** Converts a node to the recording format of the given library version. */
-export function toRecordedState(
+export function toRecordedNodeState(
   node: NodeState,
   version: string,
   settings: ClusterSettings,
@@ -385,7 +383,7 @@ export function toRecordedState(
     ...fields
   } = node;
   const { term, last, membership } = log.base;
-  const rules = rulesForLibraryVersion(version);
+  const rules = findRulesForLibraryVersion(version);
   return {
     ...fields,
     applied: node.applied ?? node.commit,
@@ -395,7 +393,7 @@ export function toRecordedState(
     ...(rules === etcd314Rules ? { pendingConf: false } : { pendingConfIndex }),
     ...(membership && { conf: { ...membershipOf(node, settings) }, baseConf: { ...membership } }),
     base: [term, last],
-    log: entriesAsPairs(log.runs, last),
+    log: toRecordedEntries(log.runs, last),
     ...(role === "leader"
       ? {
           prs: Object.fromEntries(
@@ -417,18 +415,18 @@ function toRecordedProgress(peer: PeerProgress, version: VersionRules | null): J
   };
 }
 
-function entriesAsPairs(
+function toRecordedEntries(
   entries: readonly LogEntryRun[],
   after: LogEntryRun["last"],
 ): JsonObject[string] {
   return expandEntryTerms(entries, after).map((at, offset) => {
     const place = addToIndex(after, offset + 1);
     const change = entries.find(({ last }) => last === place)?.change;
-    return [at, place, ...(change === undefined ? [] : [toRecordedChange(change)])];
+    return [at, place, ...(change === undefined ? [] : [toRecordedConfChange(change)])];
   });
 }
 
-export const toRecordedChange = ({ kind, member }: ConfChange): RecordedChange => ({
+export const toRecordedConfChange = ({ kind, member }: ConfChange): RecordedConfChange => ({
   type: changeNames[kind],
   node: member,
 });
@@ -442,13 +440,13 @@ export function toRecordedMessage(
   const { entries, membership, ...fields } = message;
   const { type, logTerm, index } = fields;
   const proposed = entries.flatMap(({ change }) =>
-    change === undefined ? [] : [toRecordedChange(change)],
+    change === undefined ? [] : [toRecordedConfChange(change)],
   );
   const conf = { voters: settings.members, learners: [], ...membership };
   return {
     id,
     ...fields,
-    entries: type === "MsgProp" ? [[0, 0, ...proposed]] : entriesAsPairs(entries, index),
+    entries: type === "MsgProp" ? [[0, 0, ...proposed]] : toRecordedEntries(entries, index),
     ...(type === "MsgSnap"
       ? { logTerm: 0, index: 0, snapshot: { term: logTerm, index, conf } }
       : {}),

@@ -9,43 +9,51 @@ import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
-import { auditNormalization } from "./normalization-audit.ts";
+import { auditTermNormalization } from "./normalization-audit.ts";
 import { isPrintableEvent } from "./result-schema.ts";
 import type { ConstantsToProbe } from "./source-constants.ts";
-import { enumerateTimeouts, groupByBehavior, mergeIntoRanges } from "./timeouts.ts";
-import { ModuleError, describeDifference, resultKey } from "./transition.ts";
-import type { ConcreteInput, ConcreteStep, StepCall } from "./transition.ts";
+import {
+  callStepForAllTimeouts,
+  groupCallsIgnoringTimeout,
+  mergeIntoTimeoutRanges,
+} from "./timeouts.ts";
+import { VariantModuleError, describeFirstDifference, stepResultKey } from "./step-call.ts";
+import type {
+  InputWithChosenTimeouts,
+  ConcreteStepFunction,
+  StepFunctionCall,
+} from "./step-call.ts";
 
 /** The searches of one command share most transitions. The cache is emptied at this size. */
 const maxCachedTransitions = 50_000;
 
 /** @param file - Names the module in error messages. */
-export function createAuditedTransitions(
+export function createAuditedModuleTransitions(
   file: string,
-  moduleStep: ConcreteStep,
+  moduleStep: ConcreteStepFunction,
   constants: ConstantsToProbe,
 ): ModuleTransitions {
-  const step: ConcreteStep = (node, input, rules) =>
+  const step: ConcreteStepFunction = (node, input, rules) =>
     reconcileEvents(node, input, moduleStep(node, input, rules));
   const cache = new Map<string, readonly TimeoutBranch[]>();
   const contextIds = new Map<string, number>();
-  let earlierCalls: StepCall[] = [];
+  let earlierCalls: StepFunctionCall[] = [];
 
-  function assertRepeatable(call: StepCall): void {
+  function assertRepeatable(call: StepFunctionCall): void {
     const again = step(call.node, call.input, call.rules);
-    if (resultKey(again) === resultKey(call.result)) return;
-    const difference = describeDifference(again, call.result);
-    throw new ModuleError(
+    if (stepResultKey(again) === stepResultKey(call.result)) return;
+    const difference = describeFirstDifference(again, call.result);
+    throw new VariantModuleError(
       file,
       `step() is nondeterministic: on a second call with the same arguments, ${difference}`,
       call,
     );
   }
 
-  function audit(call: StepCall, normalizedFromTerm: number | null, seed: number): void {
+  function audit(call: StepFunctionCall, normalizedFromTerm: number | null, seed: number): void {
     const event = call.result.events.find((candidate) => !isPrintableEvent(candidate, call.rules));
     if (event !== undefined) {
-      throw new ModuleError(
+      throw new VariantModuleError(
         file,
         `step() returned a malformed result: its ${event.kind} event lacks a field`,
         call,
@@ -57,7 +65,7 @@ export function createAuditedTransitions(
     assertRepeatable(earlierCalls[earlierCalls.length >> 1]!);
     if (normalizedFromTerm === null) return;
     try {
-      auditNormalization(file, step, call, normalizedFromTerm, constants, seed);
+      auditTermNormalization(file, step, call, normalizedFromTerm, constants, seed);
     } catch (error) {
       // A probe also fails if the module is nondeterministic, which is the better diagnosis.
       for (let i = 0; i < 100; i++) assertRepeatable(call);
@@ -78,15 +86,15 @@ export function createAuditedTransitions(
       earlierCalls = [];
     }
 
-    const calls = enumerateTimeouts(step, node, input, rules);
-    const groups = groupByBehavior(calls);
+    const calls = callStepForAllTimeouts(step, node, input, rules);
+    const groups = groupCallsIgnoringTimeout(calls);
     // The audited call and its probes vary with the transition, but not with the order of a search.
     const seed = createHash("sha256").update(transition).digest().readUInt32BE();
     for (const group of groups)
       audit(group[seed % group.length]!, options.normalizedFromTerm, seed >>> 8);
     const found =
       options.timeouts === "lazy"
-        ? groups.flatMap(mergeIntoRanges)
+        ? groups.flatMap(mergeIntoTimeoutRanges)
         : calls.map(({ input: { draws }, result, probability }) => ({
             step: result,
             draws: draws.slice(0, result.drawn),
@@ -126,7 +134,7 @@ export function createAuditedTransitions(
  */
 function reconcileEvents(
   before: NodeState,
-  input: ConcreteInput,
+  input: InputWithChosenTimeouts,
   result: RaftStepResult,
 ): RaftStepResult {
   const { id, role, term } = result.node;

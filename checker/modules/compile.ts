@@ -16,7 +16,7 @@ import { runWithoutClocksOrRandomness } from "./purity.ts";
 import type { ModuleVariables } from "./purity.ts";
 
 /** Returns 96 bits of the SHA-256 of source texts, in hex. Line endings do not matter. */
-export function hashSources(texts: readonly string[]): string {
+export function hashSourceTexts(texts: readonly string[]): string {
   const normalized = JSON.stringify(texts.map((text) => text.replaceAll("\r\n", "\n")));
   return createHash("sha256").update(normalized).digest("hex").slice(0, 24);
 }
@@ -27,7 +27,10 @@ export function hashSources(texts: readonly string[]): string {
  *
  * @throws UsageError if the file is missing or does not compile.
  */
-export function compileModule(file: string): { readonly script: string; readonly hash: string } {
+export function compileVariantModule(file: string): {
+  readonly script: string;
+  readonly hash: string;
+} {
   const path = resolve(file);
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
     throw new UsageError(`${file}: no such file; expected a variant module.`);
@@ -55,7 +58,7 @@ export function compileModule(file: string): { readonly script: string; readonly
     const sources = Object.keys(metafile.inputs).map((input) =>
       readFileSync(resolve(folder, input), "utf8"),
     );
-    return { script: outputFiles[0]!.text, hash: hashSources(sources) };
+    return { script: outputFiles[0]!.text, hash: hashSourceTexts(sources) };
   } catch (error) {
     const [first] = (error as Partial<Esbuild.BuildFailure>).errors ?? [];
     if (first === undefined) throw error;
@@ -67,7 +70,7 @@ export function compileModule(file: string): { readonly script: string; readonly
 }
 
 /** A variant module that has been run, but not yet validated. */
-export interface EvaluatedModule {
+export interface EvaluatedVariantModule {
   /** The value of its export `variant`. */
   readonly exported: unknown;
   /** Its code, as JavaScript. */
@@ -87,11 +90,11 @@ export function formatThrownValue(thrown: unknown): string {
 const scriptName = "variant-module";
 
 /**
- * Runs a script that `compileModule` returned.
+ * Runs a script that `compileVariantModule` returned.
  *
  * @throws UsageError if the module throws.
  */
-export function evaluateModule(file: string, script: string): EvaluatedModule {
+export function evaluateVariantModule(file: string, script: string): EvaluatedVariantModule {
   const [code, sourceMap] = script.split(/^\/\/# sourceMappingURL=.*base64,(?=.*\n$)/m) as [
     string,
     string,

@@ -8,11 +8,11 @@ import { mergeEntryRuns } from "../../model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../model/raft/step.ts";
 import { formatThrownValue } from "./compile.ts";
-import type { EvaluatedModule } from "./compile.ts";
+import type { EvaluatedVariantModule } from "./compile.ts";
 import { runWithoutClocksOrRandomness, watchModuleVariables } from "./purity.ts";
-import { findResultProblem } from "./result-schema.ts";
-import { ModuleError } from "./transition.ts";
-import type { ConcreteStep, StepCall } from "./transition.ts";
+import { findStepResultProblem } from "./result-schema.ts";
+import { VariantModuleError } from "./step-call.ts";
+import type { ConcreteStepFunction, StepFunctionCall } from "./step-call.ts";
 import type { VariantModule } from "./types.ts";
 
 /** V8's messages for a write to a frozen object. */
@@ -22,14 +22,14 @@ const frozenWrite = /read only property|not extensible|Cannot (delete|redefine) 
  * Wraps a module's step function. Its arguments are frozen, its result is validated, and `drawn`
  * is the number of random timeouts that it really read.
  *
- * The returned function throws a `ModuleError` if the module throws, reads a clock or a random
+ * The returned function throws a `VariantModuleError` if the module throws, reads a clock or a random
  * number, writes to an argument or a top-level variable, or returns a malformed result.
  */
-export function enforceContract(
+export function createContractCheckedStep(
   file: string,
   variant: VariantModule<unknown>,
-  { readVariables, locateError }: EvaluatedModule,
-): ConcreteStep {
+  { readVariables, locateError }: EvaluatedVariantModule,
+): ConcreteStepFunction {
   const initialOwn = sortKeys((variant.own ?? {}) as VariantModuleState);
   const initialOwnKey = JSON.stringify(initialOwn);
   const moduleStep = variant.step.bind(variant) as (...args: unknown[]) => unknown;
@@ -69,18 +69,18 @@ export function enforceContract(
         moduleStep(node, Object.freeze({ ...input, draws }), freeze(rules, true), base),
       );
     } catch (error) {
-      throw new ModuleError(file, describeStepFailure(error, locateError(error)), call);
+      throw new VariantModuleError(file, describeStepFailure(error, locateError(error)), call);
     }
     const variable = findChangedVariable();
     if (variable !== null) {
       const problem = `step() changes the top-level variable "${variable}"; keep state in node.own instead`;
-      throw new ModuleError(file, problem, call);
+      throw new VariantModuleError(file, problem, call);
     }
     // A rejection that nobody handles would end the process before the error below is reported.
     if (returned instanceof Promise) returned.catch(() => undefined);
-    const problem = findResultProblem(returned, before, rules);
+    const problem = findStepResultProblem(returned, before, rules);
     if (problem !== null) {
-      throw new ModuleError(file, `step() returned a malformed result: ${problem}`, call);
+      throw new VariantModuleError(file, `step() returned a malformed result: ${problem}`, call);
     }
     const result = freeze(returned as RaftStepResult, true);
     const { error = null, panic = null } = result;
@@ -102,8 +102,8 @@ function describeStepFailure(error: unknown, location: string): string {
  * Returns the built-in step with a cache of one delivery. A module is called for each timeout and
  * draw in turn, and when the built-in rules handle a message, they only copy one of those values.
  */
-function createBaseStep(): ConcreteStep {
-  let last: StepCall | undefined;
+function createBaseStep(): ConcreteStepFunction {
+  let last: StepFunctionCall | undefined;
   return (node, input, rules) => {
     if (rules === undefined || !Array.isArray(input.draws))
       throw new TypeError("base() expects (node, input, rules), and the input must keep its draws");

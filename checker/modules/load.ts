@@ -2,7 +2,7 @@
  * Loads variants that are code: a module's file, an object given to the API, or etcd's library.
  *
  * Only names that the user gave may be passed to the functions that load. Traces and queued jobs
- * hold a hash, which `requireModule` looks up among the modules that are already loaded.
+ * hold a hash, which `ensureVariantModuleLoaded` looks up among the modules that are already loaded.
  */
 
 import { basename } from "node:path";
@@ -13,18 +13,18 @@ import { etcd34Rules } from "../../model/cluster/variants.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { UsageError } from "../usage-error.ts";
-import { createAuditedTransitions } from "./audited-transitions.ts";
-import { compileModule, evaluateModule, hashSources } from "./compile.ts";
-import type { EvaluatedModule } from "./compile.ts";
-import { enforceContract } from "./contract.ts";
-import { buildDriver } from "./etcd-library/build.ts";
-import { connectToDriver } from "./etcd-library/connection.ts";
-import { compareWithModel, createLibraryStep } from "./etcd-library/step.ts";
+import { createAuditedModuleTransitions } from "./audited-transitions.ts";
+import { compileVariantModule, evaluateVariantModule, hashSourceTexts } from "./compile.ts";
+import type { EvaluatedVariantModule } from "./compile.ts";
+import { createContractCheckedStep } from "./contract.ts";
+import { buildEtcdDriver } from "./etcd-library/build.ts";
+import { connectToEtcdDriver } from "./etcd-library/connection.ts";
+import { withModelConformanceCheck, createEtcdLibraryStep } from "./etcd-library/step.ts";
 import { listReachableValues } from "./purity.ts";
 import { findOwnStateProblem } from "./result-schema.ts";
 import { findConstantsToProbe } from "./source-constants.ts";
 import type { ConstantsToProbe } from "./source-constants.ts";
-import type { ConcreteStep } from "./transition.ts";
+import type { ConcreteStepFunction } from "./step-call.ts";
 import type { VariantModule } from "./types.ts";
 
 /** What a worker thread needs to instantiate a module without reading the user's files again. */
@@ -42,7 +42,7 @@ type ModuleSource =
 type ResolveBase = (name: string) => VersionRules;
 
 /** The step functions of this thread, by hash. */
-const loadedSteps = new Map<string, ConcreteStep>();
+const loadedSteps = new Map<string, ConcreteStepFunction>();
 const objectHashes = new WeakMap<object, string>();
 
 /** Node copies environment data to every worker thread that is started afterwards. */
@@ -50,13 +50,13 @@ const sourceKey = (hash: string) => `quorate module ${hash}`;
 
 const libraryName = /^etcd-library(?<preVote>\+prevote)?(?::(?<folder>.+))?$/;
 
-export function isModuleFile(name: string): boolean {
+export function isVariantModulePath(name: string): boolean {
   return /\.[cm]?[jt]s$/.test(name);
 }
 
 /** Tests whether a variant's name refers to code: a module's file or etcd's library. */
 export function isCodeVariantName(name: string): boolean {
-  return isModuleFile(name) || libraryName.test(name);
+  return isVariantModulePath(name) || libraryName.test(name);
 }
 
 /**
@@ -68,8 +68,8 @@ export function loadCodeVariant(name: string, resolveBase: ResolveBase): RaftVar
   const library = libraryName.exec(name)?.groups;
   if (library !== undefined)
     return loadLibrary(name, library["folder"], library["preVote"] !== undefined);
-  const { script, hash } = compileModule(name);
-  const variant = registerModule(name, hash, evaluateModule(name, script), resolveBase);
+  const { script, hash } = compileVariantModule(name);
+  const variant = registerModule(name, hash, evaluateVariantModule(name, script), resolveBase);
   setEnvironmentData(sourceKey(hash), {
     kind: "script",
     file: name,
@@ -79,7 +79,7 @@ export function loadCodeVariant(name: string, resolveBase: ResolveBase): RaftVar
 }
 
 /** Loads a module that was given as an object. It can run only on the calling thread. */
-export function loadModuleObject(
+export function loadVariantModuleObject(
   module: VariantModule<unknown>,
   resolveBase: ResolveBase,
 ): RaftVariant {
@@ -87,8 +87,8 @@ export function loadModuleObject(
   let hash = objectHashes.get(module);
   if (hash === undefined) {
     // Closures with the same source text can behave differently, so no two objects share a hash.
-    hash = hashSources([code]);
-    while (loadedSteps.has(hash)) hash = hashSources([hash]);
+    hash = hashSourceTexts([code]);
+    while (loadedSteps.has(hash)) hash = hashSourceTexts([hash]);
   }
   const evaluated = { exported: module, code, readVariables: () => ({}), locateError: () => "" };
   const variant = registerModule("variant", hash, evaluated, resolveBase);
@@ -102,10 +102,10 @@ export function loadModuleObject(
  * @returns Its step function, or null if the variant has built-in rules.
  * @throws UsageError if the user has not named a module with that hash.
  */
-export function requireModule({
+export function ensureVariantModuleLoaded({
   name,
   rules,
-}: Pick<RaftVariant, "name" | "rules">): ConcreteStep | null {
+}: Pick<RaftVariant, "name" | "rules">): ConcreteStepFunction | null {
   const hash = rules.module;
   if (hash === undefined) return null;
   const loaded = loadedSteps.get(hash);
@@ -118,45 +118,60 @@ export function requireModule({
   }
   const { file } = source;
   if (source.kind === "script")
-    return registerEvaluated(file, hash, evaluateModule(file, source.script));
+    return registerEvaluated(file, hash, evaluateVariantModule(file, source.script));
   const { binary, patchedLines } = source;
-  const step = createLibraryStep(file, connectToDriver(binary));
+  const step = createEtcdLibraryStep(file, connectToEtcdDriver(binary));
   const constants = findConstantsToProbe(patchedLines ?? "");
   return registerStep(
     file,
     hash,
-    patchedLines === null ? compareWithModel(file, step) : step,
+    patchedLines === null ? withModelConformanceCheck(file, step) : step,
     constants,
   );
 }
 
 /** @throws UsageError if `variant` is code, which `feature` cannot use. */
-export function rejectModule(variant: RaftVariant, feature: string): RaftVariant {
+export function assertNotVariantModule(variant: RaftVariant, feature: string): RaftVariant {
   if (variant.rules.module === undefined) return variant;
   throw new UsageError(
     `${variant.name}: ${feature} relies on the built-in rules and cannot run a variant module.`,
   );
 }
 
+/** @throws UsageError if a module shares its name with another variant, whose traces it would overwrite. */
+export function assertDistinctModuleNames(variants: readonly RaftVariant[]): void {
+  const clash = variants.find((a) =>
+    variants.some((b) => a.name === b.name && a.rules.module !== b.rules.module),
+  );
+  if (clash === undefined) return;
+  throw new UsageError(
+    `two different variants are named ${clash.name}; rename the module's file or set variant.name.`,
+  );
+}
+
 function registerStep(
   file: string,
   hash: string,
-  step: ConcreteStep,
+  step: ConcreteStepFunction,
   constants: ConstantsToProbe,
-): ConcreteStep {
+): ConcreteStepFunction {
   loadedSteps.set(hash, step);
-  registerModuleTransitions(hash, createAuditedTransitions(file, step, constants));
+  registerModuleTransitions(hash, createAuditedModuleTransitions(file, step, constants));
   return step;
 }
 
-function registerEvaluated(file: string, hash: string, evaluated: EvaluatedModule): ConcreteStep {
-  const step = enforceContract(file, parseModule(file, evaluated.exported), evaluated);
+function registerEvaluated(
+  file: string,
+  hash: string,
+  evaluated: EvaluatedVariantModule,
+): ConcreteStepFunction {
+  const step = createContractCheckedStep(file, parseModule(file, evaluated.exported), evaluated);
   const values = listReachableValues(evaluated.readVariables());
   return registerStep(file, hash, step, findConstantsToProbe(evaluated.code, values));
 }
 
 function loadLibrary(file: string, folder: string | undefined, preVote: boolean): RaftVariant {
-  const { binary, hash, patchedLines } = buildDriver(folder);
+  const { binary, hash, patchedLines } = buildEtcdDriver(folder);
   const isPatched = folder !== undefined;
   setEnvironmentData(sourceKey(hash), {
     kind: "library",
@@ -173,14 +188,14 @@ function loadLibrary(file: string, folder: string | undefined, preVote: boolean)
     rules: { ...etcd34Rules, preVote, module: hash },
     caughtBy: null,
   };
-  requireModule(variant);
+  ensureVariantModuleLoaded(variant);
   return variant;
 }
 
 function registerModule(
   file: string,
   hash: string,
-  evaluated: EvaluatedModule,
+  evaluated: EvaluatedVariantModule,
   resolveBase: ResolveBase,
 ): RaftVariant {
   const module = parseModule(file, evaluated.exported);

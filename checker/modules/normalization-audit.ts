@@ -18,17 +18,23 @@ import { asIndex, asTerm } from "../../model/raft/ids.ts";
 import type { LogEntryRun, NodeState } from "../../model/raft/node.ts";
 import type { Term } from "../../model/raft/ids.ts";
 import { chooseNormalizationProbes } from "./probes.ts";
-import { collectFields, indexFields, mapByNearest, mapFields, termFields } from "./renumber.ts";
+import {
+  collectNumericFieldValues,
+  logIndexFieldNames,
+  createNearestPointMapping,
+  mapNumericFields,
+  termFieldNames,
+} from "./renumber.ts";
 import type { ConstantsToProbe } from "./source-constants.ts";
-import { ModuleError, describeDifference, resultKey } from "./transition.ts";
-import type { ConcreteStep, StepCall } from "./transition.ts";
+import { VariantModuleError, describeFirstDifference, stepResultKey } from "./step-call.ts";
+import type { ConcreteStepFunction, StepFunctionCall } from "./step-call.ts";
 
 /** A module breaks an assumption of term normalization. A search can start again without it. */
-export class NormalizationError extends ModuleError {
+export class TermNormalizationError extends VariantModuleError {
   /** The broken assumption, as a clause. */
   readonly reason: string;
 
-  constructor(file: string, reason: string, call: StepCall) {
+  constructor(file: string, reason: string, call: StepFunctionCall) {
     super(file, `term normalization is needed here, but ${reason}`, call);
     this.reason = reason;
   }
@@ -38,12 +44,12 @@ export class NormalizationError extends ModuleError {
  * Audits one call of `step`.
  *
  * @param seed - Varies the probes from one transition to the next.
- * @throws NormalizationError if the call breaks an assumption.
+ * @throws TermNormalizationError if the call breaks an assumption.
  */
-export function auditNormalization(
+export function auditTermNormalization(
   file: string,
-  step: ConcreteStep,
-  call: StepCall,
+  step: ConcreteStepFunction,
+  call: StepFunctionCall,
   initialTerm: number,
   constants: ConstantsToProbe,
   seed: number,
@@ -56,30 +62,34 @@ export function auditNormalization(
     result.node.term < node.term ||
     result.sent.some((sent) => sent.term > 0 && sent.term < minLiveTerm)
   ) {
-    throw new NormalizationError(file, "the module goes back to an earlier term", call);
+    throw new TermNormalizationError(file, "the module goes back to an earlier term", call);
   }
   if (movesOldEntries(node, message, result)) {
-    throw new NormalizationError(
+    throw new TermNormalizationError(
       file,
       "the module moves entries of an earlier term to other indexes",
       call,
     );
   }
 
-  const indexes = collectFields([node, input], indexFields);
-  const terms = collectFields([node, input], termFields);
+  const indexes = collectNumericFieldValues([node, input], logIndexFieldNames);
+  const terms = collectNumericFieldValues([node, input], termFieldNames);
   const oldTerms = terms.filter((value) => value < minLiveTerm);
   const liveTerms = terms.filter((value) => value >= minLiveTerm);
   // Old terms get even numbers, which leaves room to split each of them in two.
   const minTerm = Math.max(initialTerm, 2 * oldTerms.length - 1);
   const probes = chooseNormalizationProbes({ terms: liveTerms, indexes }, minTerm, constants, seed);
   for (const [i, values] of probes.entries()) {
-    const mapIndex = mapByNearest(indexes, values.indexes);
-    const mapLiveTerm = mapByNearest(liveTerms, values.terms);
+    const mapIndex = createNearestPointMapping(indexes, values.indexes);
+    const mapLiveTerm = createNearestPointMapping(liveTerms, values.terms);
     const mapTerm = (value: number) =>
       value < minLiveTerm ? 2 * oldTerms.indexOf(value) : mapLiveTerm(value);
     const renumber = <T>(value: T) =>
-      mapFields(mapFields(value, indexFields, mapIndex), termFields, mapTerm);
+      mapNumericFields(
+        mapNumericFields(value, logIndexFieldNames, mapIndex),
+        termFieldNames,
+        mapTerm,
+      );
     const boundary = mapIndex(indexes[(seed + i) % indexes.length]!) - (i % 2);
     const split = splitOldTerms(values.terms[0]!, boundary);
 
@@ -94,12 +104,12 @@ export function auditNormalization(
       node: split.node(renumbered.node),
       sent: renumbered.sent.map(split.message),
     };
-    const isSame = resultKey(actual) === resultKey({ ...expected, events: result.events });
+    const isSame = stepResultKey(actual) === stepResultKey({ ...expected, events: result.events });
     // A draw that only the probe reads has values that the search never tries.
     if (isSame && actual.drawn <= result.drawn) continue;
-    const difference = describeDifference({ ...actual, events: [] }, expected);
+    const difference = describeFirstDifference({ ...actual, events: [] }, expected);
     const reason = `the module depends on the values of terms or indexes (at term ${probe.node.term}, ${difference})`;
-    throw new NormalizationError(file, reason, { ...probe, rules, result: actual });
+    throw new TermNormalizationError(file, reason, { ...probe, rules, result: actual });
   }
 }
 

@@ -2,11 +2,11 @@
 
 import { uniqBy } from "es-toolkit";
 
-import { resizeGaps } from "./renumber.ts";
+import { resizeGapsBetweenPoints } from "./renumber.ts";
 import type { ConstantsToProbe } from "./source-constants.ts";
 
 /** The distinct live terms and log indexes of a transition, each in ascending order. */
-export interface TermsAndIndexes {
+interface TermsAndIndexes {
   readonly terms: readonly number[];
   readonly indexes: readonly number[];
 }
@@ -36,8 +36,12 @@ export function chooseNormalizationProbes(
     const resizeGap = (length: number) => (length < minLongGap ? length : gap);
     let longGaps = 0;
     return {
-      terms: resizeGaps(normalized.terms, isShiftable ? minTerm + termOffset : 0, resizeGap),
-      indexes: resizeGaps(normalized.indexes, 0, (length) =>
+      terms: resizeGapsBetweenPoints(
+        normalized.terms,
+        isShiftable ? minTerm + termOffset : 0,
+        resizeGap,
+      ),
+      indexes: resizeGapsBetweenPoints(normalized.indexes, 0, (length) =>
         length >= minLongGap && longGaps++ === 0 ? firstIndexGap : resizeGap(length),
       ),
     };

@@ -1,7 +1,7 @@
 /** Changes the terms or log indexes in nodes, inputs, messages and events. */
 
 /** The fields that hold log indexes. */
-export const indexFields: ReadonlySet<string> = new Set([
+export const logIndexFieldNames: ReadonlySet<string> = new Set([
   "applied",
   "commit",
   "firstIndex",
@@ -20,10 +20,14 @@ export const indexFields: ReadonlySet<string> = new Set([
 ]);
 
 /** The fields of nodes and messages that hold terms. */
-export const termFields: ReadonlySet<string> = new Set(["term", "logTerm"]);
+export const termFieldNames: ReadonlySet<string> = new Set(["term", "logTerm"]);
 
 /** Copies `value`, applying `map` to the numbers in `fields`. A module's own state is kept. */
-export function mapFields<T>(value: T, fields: ReadonlySet<string>, map: (n: number) => number): T {
+export function mapNumericFields<T>(
+  value: T,
+  fields: ReadonlySet<string>,
+  map: (n: number) => number,
+): T {
   function visit(part: unknown, key: string): unknown {
     if (typeof part === "number") return fields.has(key) ? map(part) : part;
     if (typeof part !== "object" || part === null || key === "own") return part;
@@ -36,9 +40,9 @@ export function mapFields<T>(value: T, fields: ReadonlySet<string>, map: (n: num
 }
 
 /** Returns 0 and the distinct numbers in `fields` of `value`, in ascending order. */
-export function collectFields(value: unknown, fields: ReadonlySet<string>): number[] {
+export function collectNumericFieldValues(value: unknown, fields: ReadonlySet<string>): number[] {
   const numbers = new Set([0]);
-  mapFields(value, fields, (n) => {
+  mapNumericFields(value, fields, (n) => {
     numbers.add(n);
     return n;
   });
@@ -46,7 +50,7 @@ export function collectFields(value: unknown, fields: ReadonlySet<string>): numb
 }
 
 /** Moves ascending points so that the first is at `start` and each gap has a new length. */
-export function resizeGaps(
+export function resizeGapsBetweenPoints(
   points: readonly number[],
   start: number,
   resize: (gap: number) => number,
@@ -58,7 +62,7 @@ export function resizeGaps(
 }
 
 /** Maps `from[i]` to `to[i]`. Any other number keeps its distance from the nearest point. */
-export function mapByNearest(
+export function createNearestPointMapping(
   from: readonly number[],
   to: readonly number[],
 ): (n: number) => number {

@@ -28,12 +28,15 @@ import { describeSchemaError } from "../../traces/schema/read.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 
 /** Builds the schema of a closed object. A new field of `T` does not compile until it is listed. */
-function object<T>(properties: Record<keyof T, object>, ...optional: (keyof T)[]): object {
+function closedObjectSchema<T>(
+  properties: Record<keyof T, object>,
+  ...optional: (keyof T)[]
+): object {
   const required = Object.keys(properties).filter((key) => !optional.includes(key as keyof T));
   return { type: "object", properties, required, additionalProperties: false };
 }
 
-function resultSchema(members: number): object {
+function createResultSchema(members: number): object {
   const array = (items: object) => ({ type: "array", items });
   const integer = (minimum: number, maximum: number, description: string) => ({
     type: "integer",
@@ -48,14 +51,19 @@ function resultSchema(members: number): object {
   const string = { type: "string" };
   const stringOrNull = { type: ["string", "null"], description: "a string or null" };
 
-  const membership = object<Membership>({ voters: array(id), learners: array(id) });
-  const change = object<ConfChange>({
+  const membership = closedObjectSchema<Membership>({ voters: array(id), learners: array(id) });
+  const change = closedObjectSchema<ConfChange>({
     kind: { enum: ["addVoter", "addLearner", "remove"] },
     member: id,
   });
-  const runs = array(object<LogEntryRun>({ term: count, last: count, change }, "change"));
-  const base = object<CompactionPoint>({ term: count, last: count, membership }, "membership");
-  const progress = object<PeerProgress>(
+  const runs = array(
+    closedObjectSchema<LogEntryRun>({ term: count, last: count, change }, "change"),
+  );
+  const base = closedObjectSchema<CompactionPoint>(
+    { term: count, last: count, membership },
+    "membership",
+  );
+  const progress = closedObjectSchema<PeerProgress>(
     {
       id,
       match: count,
@@ -71,14 +79,14 @@ function resultSchema(members: number): object {
     "pendingSnapshot",
   );
   const request = { context: string, from: idOrNone };
-  const reads = object<ReadIndexQueue>({
+  const reads = closedObjectSchema<ReadIndexQueue>({
     pending: array(
-      object<PendingRead>({ ...request, index: count, acks: array(id), number: count }),
+      closedObjectSchema<PendingRead>({ ...request, index: count, acks: array(id), number: count }),
     ),
-    postponed: array(object<ReadRequest>(request)),
+    postponed: array(closedObjectSchema<ReadRequest>(request)),
     count,
   });
-  const node = object<Omit<NodeState, "maxTimeout">>(
+  const node = closedObjectSchema<Omit<NodeState, "maxTimeout">>(
     {
       id,
       term: count,
@@ -89,12 +97,12 @@ function resultSchema(members: number): object {
       heartbeatElapsed: count,
       timeout: count,
       timeoutOpen: { const: false },
-      votes: array(object<ReceivedVote>({ from: id, granted: boolean })),
+      votes: array(closedObjectSchema<ReceivedVote>({ from: id, granted: boolean })),
       leadTransferee: idOrNone,
       pendingConfIndex: count,
       commit: count,
       applied: count,
-      log: object<RaftLog>({ base, runs }),
+      log: closedObjectSchema<RaftLog>({ base, runs }),
       progress: array(progress),
       reads,
       own: {},
@@ -104,7 +112,7 @@ function resultSchema(members: number): object {
     "reads",
     "own",
   );
-  const message = object<Message>(
+  const message = closedObjectSchema<Message>(
     {
       type: { enum: messageTypes },
       from: id,
@@ -125,7 +133,7 @@ function resultSchema(members: number): object {
     enum: Object.keys(raftLineTemplates),
     description: "a kind of event that base() logs",
   };
-  return object<RaftStepResult>(
+  return closedObjectSchema<RaftStepResult>(
     {
       node,
       sent: array(message),
@@ -133,7 +141,7 @@ function resultSchema(members: number): object {
       drawn: count,
       error: stringOrNull,
       panic: stringOrNull,
-      readStates: array(object<ReadIndexResult>({ context: string, index: count })),
+      readStates: array(closedObjectSchema<ReadIndexResult>({ context: string, index: count })),
     },
     "drawn",
     "error",
@@ -148,7 +156,7 @@ const validatorsBySize: ValidateFunction<RaftStepResult>[] = [];
 const forwardedTypes: readonly MessageType[] = ["MsgProp", "MsgTransferLeader", "MsgReadIndex"];
 
 /** Returns what is malformed in the result of a step from `before`, or null if nothing is. */
-export function findResultProblem(
+export function findStepResultProblem(
   result: unknown,
   before: NodeState,
   rules: RaftRules,
@@ -163,12 +171,12 @@ export function findResultProblem(
     validateSchema: false,
     meta: false,
     code: { optimize: false },
-  }).compile<RaftStepResult>(resultSchema(rules.members.length)));
+  }).compile<RaftStepResult>(createResultSchema(rules.members.length)));
   if (!validate(result)) return describeInvalidField(validate.errors![0]!, result);
 
   const { node, sent } = result;
   if (node.id !== before.id) return `node.id: expected ${before.id}, got ${node.id}`;
-  if (!ascends(node.log.base.last, node.log.runs))
+  if (!hasAscendingIndexes(node.log.base.last, node.log.runs))
     return "node.log.runs: expected ascending indexes";
   if (node.commit > Math.max(before.commit, lastIndex(node.log))) {
     return `node.commit: expected at most the last index ${lastIndex(node.log)}, got ${node.commit}`;
@@ -179,7 +187,7 @@ export function findResultProblem(
   for (const [i, { type, from, index, entries }] of sent.entries()) {
     if (forwardedTypes.includes(type)) continue;
     if (from !== node.id) return `sent[${i}].from: expected ${node.id}, got ${from}`;
-    if (!ascends(index, entries))
+    if (!hasAscendingIndexes(index, entries))
       return `sent[${i}].entries: expected ascending indexes after ${index}`;
   }
   const ownProblem = findOwnStateProblem(node.own);
@@ -195,7 +203,7 @@ function describeInvalidField(error: ErrorObject, result: object): string {
   }
 }
 
-function ascends(start: number, runs: readonly LogEntryRun[]): boolean {
+function hasAscendingIndexes(start: number, runs: readonly LogEntryRun[]): boolean {
   return runs.every(({ last }, i) => last > (runs[i - 1]?.last ?? start));
 }
 

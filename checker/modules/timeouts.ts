@@ -11,33 +11,33 @@ import type { TimeoutBranch } from "../../model/cluster/variant-modules.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
-import { resultKey } from "./transition.ts";
-import type { ConcreteStep, StepCall } from "./transition.ts";
+import { stepResultKey } from "./step-call.ts";
+import type { ConcreteStepFunction, StepFunctionCall } from "./step-call.ts";
 
 /** The length of `input.draws`. No step of etcd draws more timeouts. */
 const maxDraws = 4;
 
-export interface WeightedCall extends StepCall {
+interface StepCallWithProbability extends StepFunctionCall {
   readonly probability: number;
 }
 
 /** Calls `step` for every value of the node's timeout and of each timeout that it draws. */
-export function enumerateTimeouts(
-  step: ConcreteStep,
+export function callStepForAllTimeouts(
+  step: ConcreteStepFunction,
   openNode: NodeState,
   openInput: InputWithoutTimeoutDraws,
   rules: RaftRules,
-): WeightedCall[] {
+): StepCallWithProbability[] {
   const { electionTick } = rules;
-  const calls: WeightedCall[] = [];
+  const calls: StepCallWithProbability[] = [];
 
-  function run(node: NodeState, draws: readonly number[]): StepCall {
+  function run(node: NodeState, draws: readonly number[]): StepFunctionCall {
     const input = { ...openInput, draws };
     return { node, input, rules, result: step(node, input, rules) };
   }
 
   /** The first `fixed` draws of `call` are chosen; the others still have their lowest value. */
-  function varyDraws(call: StepCall, fixed: number, probability: number): void {
+  function varyDraws(call: StepFunctionCall, fixed: number, probability: number): void {
     if (fixed >= Math.min(call.result.drawn, maxDraws)) {
       calls.push({ ...call, probability });
       return;
@@ -60,10 +60,12 @@ export function enumerateTimeouts(
 }
 
 /** Groups the calls whose results differ at most in the election timeout. No group is empty. */
-export function groupByBehavior(calls: readonly WeightedCall[]): WeightedCall[][] {
-  const groups = new Map<string, WeightedCall[]>();
+export function groupCallsIgnoringTimeout(
+  calls: readonly StepCallWithProbability[],
+): StepCallWithProbability[][] {
+  const groups = new Map<string, StepCallWithProbability[]>();
   for (const call of calls) {
-    const key = resultKey({ ...call.result, node: { ...call.result.node, timeout: 0 } });
+    const key = stepResultKey({ ...call.result, node: { ...call.result.node, timeout: 0 } });
     const group = groups.get(key) ?? [];
     group.push(call);
     groups.set(key, group);
@@ -72,7 +74,7 @@ export function groupByBehavior(calls: readonly WeightedCall[]): WeightedCall[][
 }
 
 /** Merges a group into one branch for each range of consecutive, equally likely timeouts. */
-export function mergeIntoRanges(group: readonly WeightedCall[]): TimeoutBranch[] {
+export function mergeIntoTimeoutRanges(group: readonly StepCallWithProbability[]): TimeoutBranch[] {
   const byTimeout = new Map<number, number>();
   for (const { result, probability } of group) {
     byTimeout.set(result.node.timeout, (byTimeout.get(result.node.timeout) ?? 0) + probability);

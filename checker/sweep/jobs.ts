@@ -28,7 +28,7 @@ import { summarizeNetwork } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import { canonicalJson, contentHash } from "./store.ts";
-import { isModuleFile, requireModule } from "../modules/load.ts";
+import { isVariantModulePath, ensureVariantModuleLoaded } from "../modules/load.ts";
 
 /** A serializable request. It contains the variant's rules, so any worker can run it. */
 export interface Job {
@@ -119,7 +119,7 @@ export async function runJob(
   run: SearchContext,
   { out, share = 1 }: RunJobOptions = {},
 ): Promise<SweepJobResult> {
-  requireModule(setup.variant);
+  ensureVariantModuleLoaded(setup.variant);
   if (analysis === "odds") return computeOdds(setup, { maxStates: limits.maxStates });
   const { maxBytes, ...others } = resolveLimits(limits);
   const own = { ...run, limits: { ...others, maxBytes: maxBytes * share } };
@@ -197,7 +197,9 @@ export function readSweepPlan(path: string): {
 export function expandSweepPlan(plan: SweepPlan, folder: string): readonly SweepJob[] {
   const { limits = {}, overrides = [] } = plan;
   const found = (name: string): string =>
-    (name.endsWith(".json") || isModuleFile(name)) && !isAbsolute(name) ? join(folder, name) : name;
+    (name.endsWith(".json") || isVariantModulePath(name)) && !isAbsolute(name)
+      ? join(folder, name)
+      : name;
   const cells = expandMatrix(plan).map((fields): SweepJob => {
     const { variant = "", analysis = "compare", scenario, ...others } = fields;
     const options = { ...others, ...(scenario === undefined ? {} : { scenario: found(scenario) }) };

@@ -18,13 +18,13 @@ import { fileURLToPath } from "node:url";
 import { difference } from "es-toolkit";
 
 import { UsageError } from "../../usage-error.ts";
-import { hashSources } from "../compile.ts";
+import { hashSourceTexts } from "../compile.ts";
 
 /** Debian installs the sources of Go libraries here. */
 const debianGoPath = "/usr/share/gocode";
-export const packagedLibraryFolder = `${debianGoPath}/src/go.etcd.io/etcd/raft`;
+export const debianEtcdRaftFolder = `${debianGoPath}/src/go.etcd.io/etcd/raft`;
 
-export interface BuiltDriver {
+interface BuiltDriver {
   readonly binary: string;
   /** The hash of the library's sources. */
   readonly hash: string;
@@ -39,33 +39,33 @@ export interface BuiltDriver {
  * @param folder - The `raft` folder of etcd 3.4. It is only read.
  * @throws UsageError if Go or the library is missing, or if building or verifying fails.
  */
-export function buildDriver(folder: string = packagedLibraryFolder): BuiltDriver {
+export function buildEtcdDriver(folder: string = debianEtcdRaftFolder): BuiltDriver {
   const install = "On Debian 12: apt-get install golang-go golang-etcd-server-dev";
   const goVersion = spawnSync("go", ["version"], { encoding: "utf8" });
   if (goVersion.status !== 0)
     throw new UsageError(`etcd-library needs Go, but "go" is not on the PATH. ${install}`);
-  if (!existsSync(packagedLibraryFolder)) {
+  if (!existsSync(debianEtcdRaftFolder)) {
     throw new UsageError(
-      `etcd-library needs the sources of etcd 3.4 in ${packagedLibraryFolder}. ${install}`,
+      `etcd-library needs the sources of etcd 3.4 in ${debianEtcdRaftFolder}. ${install}`,
     );
   }
   if (!existsSync(join(folder, "raft.go"))) {
     throw new UsageError(
-      `${folder}: raft.go not found; expected a copy of ${packagedLibraryFolder}.`,
+      `${folder}: raft.go not found; expected a copy of ${debianEtcdRaftFolder}.`,
     );
   }
 
   const library = readSources(folder);
   const driver = readSources(fileURLToPath(new URL("driver", import.meta.url)));
-  const hash = hashSources(library.flat());
-  const packaged = readSources(packagedLibraryFolder);
+  const hash = hashSourceTexts(library.flat());
+  const packaged = readSources(debianEtcdRaftFolder);
   const patchedLines = difference(listLines(library), listLines(packaged)).join("\n");
   const cache = resolve(
     process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),
     "quorate",
     "drivers",
   );
-  const binary = join(cache, hashSources([hash, goVersion.stdout, ...driver.flat()]));
+  const binary = join(cache, hashSourceTexts([hash, goVersion.stdout, ...driver.flat()]));
   if (existsSync(binary)) return { binary, hash, patchedLines };
 
   const buildFolder = createBuildFolder(cache);
@@ -76,10 +76,10 @@ export function buildDriver(folder: string = packagedLibraryFolder): BuiltDriver
     writeSources(driverCopy, driver);
     // An overlay puts the copy in the place of the package, so Go's build cache stays valid.
     const replacements: Record<string, string> = {};
-    for (const [path] of packaged) replacements[join(packagedLibraryFolder, path)] = "";
+    for (const [path] of packaged) replacements[join(debianEtcdRaftFolder, path)] = "";
     for (const [path] of library)
-      replacements[join(packagedLibraryFolder, path)] = join(libraryCopy, path);
-    replacements[join(packagedLibraryFolder, "quorate_probe.go")] = join(
+      replacements[join(debianEtcdRaftFolder, path)] = join(libraryCopy, path);
+    replacements[join(debianEtcdRaftFolder, "quorate_probe.go")] = join(
       driverCopy,
       "inside/probe.go",
     );

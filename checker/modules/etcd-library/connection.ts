@@ -8,17 +8,17 @@ import { join } from "node:path";
 import type { RecordedAction, RecordingHeader } from "../../conformance/recording.ts";
 
 /** A line of a recording, or the reason why the driver could not produce one. */
-export type DriverResponse = RecordingHeader | RecordedAction | { readonly refused: string };
+export type EtcdDriverResponse = RecordingHeader | RecordedAction | { readonly refused: string };
 
-export interface DriverConnection {
+export interface EtcdDriverConnection {
   /** Sends a header, an action, or both in one object. driver/main.go describes the protocol. */
-  readonly request: (request: object) => DriverResponse;
+  readonly request: (request: object) => EtcdDriverResponse;
   /** Stops the driver. It also stops when this thread ends. */
   readonly close: () => void;
 }
 
 /** Starts the driver. It is reached through named pipes, which Node can read with blocking calls. */
-export function connectToDriver(binary: string): DriverConnection {
+export function connectToEtcdDriver(binary: string): EtcdDriverConnection {
   const folder = mkdtempSync(join(tmpdir(), "quorate-pipes-"));
   const pipes = [join(folder, "requests"), join(folder, "responses")] as const;
   execFileSync("mkfifo", pipes);
@@ -49,7 +49,7 @@ export function connectToDriver(binary: string): DriverConnection {
         if (length === 0) return exited;
         line += buffer.toString("utf8", 0, length);
       }
-      return JSON.parse(line) as DriverResponse;
+      return JSON.parse(line) as EtcdDriverResponse;
     },
     close() {
       closeSync(requests);

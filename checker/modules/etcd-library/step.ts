@@ -20,17 +20,23 @@ import type {
   RecordedMessage,
 } from "../../conformance/recording.ts";
 import {
-  fromRecordedInitialState,
+  fromRecordedNodeState,
   fromRecordedMessage,
-  toRecordedChange,
+  toRecordedConfChange,
   toRecordedMessage,
-  toRecordedState,
+  toRecordedNodeState,
 } from "../../conformance/replay.ts";
-import { collectFields, indexFields, mapByNearest, mapFields, resizeGaps } from "../renumber.ts";
-import { findResultProblem } from "../result-schema.ts";
-import { ModuleError, describeDifference } from "../transition.ts";
-import type { ConcreteInput, ConcreteStep } from "../transition.ts";
-import type { DriverConnection } from "./connection.ts";
+import {
+  collectNumericFieldValues,
+  logIndexFieldNames,
+  createNearestPointMapping,
+  mapNumericFields,
+  resizeGapsBetweenPoints,
+} from "../renumber.ts";
+import { findStepResultProblem } from "../result-schema.ts";
+import { VariantModuleError, describeFirstDifference } from "../step-call.ts";
+import type { InputWithChosenTimeouts, ConcreteStepFunction } from "../step-call.ts";
+import type { EtcdDriverConnection } from "./connection.ts";
 import { UsageError } from "../../usage-error.ts";
 
 const libraryVersion = "3.4.23";
@@ -43,32 +49,41 @@ const maxExactGap = 32;
 const shortenedGap = 5;
 
 /** @param name - Names the library in error messages. */
-export function createLibraryStep(name: string, driver: DriverConnection): ConcreteStep {
+export function createEtcdLibraryStep(
+  name: string,
+  driver: EtcdDriverConnection,
+): ConcreteStepFunction {
   const checkedRules = new WeakSet<RaftRules>();
   return (node, input, rules) => {
     if (!checkedRules.has(rules)) rejectOtherRules(name, rules);
     checkedRules.add(rules);
     const call = { node, input };
-    const indexes = collectFields(call, indexFields);
-    const shortIndexes = resizeGaps(indexes, 0, (gap) => (gap > maxExactGap ? shortenedGap : gap));
-    const short = mapFields(call, indexFields, mapByNearest(indexes, shortIndexes));
+    const indexes = collectNumericFieldValues(call, logIndexFieldNames);
+    const shortIndexes = resizeGapsBetweenPoints(indexes, 0, (gap) =>
+      gap > maxExactGap ? shortenedGap : gap,
+    );
+    const short = mapNumericFields(
+      call,
+      logIndexFieldNames,
+      createNearestPointMapping(indexes, shortIndexes),
+    );
     const inFlight = short.input.kind === "deliver" ? [short.input.message] : [];
     const response = driver.request({
-      ...toDriverHeader([short.node], inFlight, rules),
+      ...createEtcdDriverHeader([short.node], inFlight, rules),
       action: { node: node.id, draws: input.draws, ...toDriverAction(short.input) },
     });
     if ("refused" in response)
-      throw new ModuleError(name, `the step failed: ${response.refused}`, call);
+      throw new VariantModuleError(name, `the step failed: ${response.refused}`, call);
 
-    const restoreIndex = mapByNearest(shortIndexes, indexes);
-    const result = mapFields(
+    const restoreIndex = createNearestPointMapping(shortIndexes, indexes);
+    const result = mapNumericFields(
       parseResult(response as RecordedNodeAction, short.node, rules),
-      indexFields,
+      logIndexFieldNames,
       restoreIndex,
     );
-    const problem = findResultProblem(result, node, rules);
+    const problem = findStepResultProblem(result, node, rules);
     if (problem !== null)
-      throw new ModuleError(name, `the model cannot represent the result: ${problem}`, call);
+      throw new VariantModuleError(name, `the model cannot represent the result: ${problem}`, call);
     const panic = result.panic?.replaceAll(indexInPanic, (digits) =>
       String(restoreIndex(Number(digits))),
     );
@@ -93,15 +108,18 @@ function rejectOtherRules(name: string, rules: RaftRules): void {
 /** Matches the indexes in the panics of log.go, such as "tocommit(9) is out of range". */
 const indexInPanic = /(?<=(?:commit|committed|Index|pplied|after)\(|entry )\d+/g;
 
-/** Wraps the library's step so that it throws a `ModuleError` where the model's step differs. */
-export function compareWithModel(name: string, libraryStep: ConcreteStep): ConcreteStep {
+/** Wraps the library's step so that it throws a `VariantModuleError` where the model's step differs. */
+export function withModelConformanceCheck(
+  name: string,
+  libraryStep: ConcreteStepFunction,
+): ConcreteStepFunction {
   return (node, input, rules) => {
     const result = libraryStep(node, input, rules);
     const actual = withLogLines(result, rules);
     const expected = withLogLines(modelStep(node, input, rules), rules);
     if (isJsonEqual(actual, expected)) return result;
-    const problem = `the library differs from the model: ${describeDifference(actual, expected)}`;
-    throw new ModuleError(name, problem, { node, input });
+    const problem = `the library differs from the model: ${describeFirstDifference(actual, expected)}`;
+    throw new VariantModuleError(name, problem, { node, input });
   };
 }
 
@@ -114,7 +132,7 @@ function withLogLines({ events, ...result }: RaftStepResult, { wording }: RaftRu
 }
 
 /** Builds the request that puts the driver's nodes and network into a given state. */
-export function toDriverHeader(
+export function createEtcdDriverHeader(
   nodes: readonly NodeState[],
   inFlight: readonly Message[],
   rules: RaftRules,
@@ -144,13 +162,13 @@ export function toDriverHeader(
     },
     initial: nodes.map((node) => ({
       id: node.id,
-      ...toRecordedState(node, libraryVersion, rules),
+      ...toRecordedNodeState(node, libraryVersion, rules),
     })),
     inFlight: inFlight.map((message, i) => toRecordedMessage(message, i + 1, rules)),
   } as unknown as RecordingHeader;
 }
 
-function toDriverAction(input: ConcreteInput): object {
+function toDriverAction(input: InputWithChosenTimeouts): object {
   switch (input.kind) {
     case "tick":
       return { type: "tick" };
@@ -158,7 +176,7 @@ function toDriverAction(input: ConcreteInput): object {
       return { type: "deliver", msgId: 1 };
     case "propose":
       if (input.change === undefined) return { type: "propose" };
-      return { type: "proposeChange", change: toRecordedChange(input.change) };
+      return { type: "proposeChange", change: toRecordedConfChange(input.change) };
     case "transferLeader":
       return { type: "transferLeader", to: input.to };
     case "readIndex":
@@ -177,7 +195,7 @@ function parseResult(
   const texts = [...log.map(([, text]) => text!), ...nodeLog];
   let node = before;
   if (after !== undefined) {
-    node = fromRecordedInitialState({ ...after, id: before.id }, rules);
+    node = fromRecordedNodeState({ ...after, id: before.id }, rules);
     const { own } = after as Pick<NodeState, "own">;
     if (own !== undefined) node = { ...node, own };
   }

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { verifyAbsentMember } from "../../../checker/abstraction/absent-member.ts";
-import { toTimingState } from "../../../checker/abstraction/timing-automaton.ts";
+import { verifyAbsentMemberCannotDisrupt } from "../../../checker/abstraction/absent-member.ts";
+import { eraseLogAndFlowControl } from "../../../checker/abstraction/timing-automaton.ts";
 import { check } from "../../../checker/api.ts";
 import type { ModelOptions } from "../../../checker/api.ts";
 import { resolveModel } from "../../../checker/check/resolve.ts";
@@ -28,7 +28,7 @@ const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>
   });
 
 const verify = (setup: ModelSetup, maxStates = Infinity) =>
-  verifyAbsentMember(setup, createSilentContext({ ...noSearchLimits, maxStates }));
+  verifyAbsentMemberCannotDisrupt(setup, createSilentContext({ ...noSearchLimits, maxStates }));
 
 test("check verifies PreVote with delayed messages", async () => {
   const { results } = await check(
@@ -98,7 +98,7 @@ slowTest("covers every state of an exact search with a write", async () => {
   const setup = partition("etcd-3.5", { proposals: 1, crashes: 0 });
   const { automaton, explored } = (await verify(setup))!;
   const nodes = new Set(automaton.nodes.map(nodeStateKey));
-  const project = memoizeByObject(toTimingState);
+  const project = memoizeByObject(eraseLogAndFlowControl);
   const timingKey = (members: readonly Member[]): string =>
     members
       .toSpliced(1, 1)

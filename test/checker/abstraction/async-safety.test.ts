@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import type { Assumption } from "../../../checker/abstraction/assumptions.ts";
+import type { TermSearchAssumption } from "../../../checker/abstraction/assumptions.ts";
 import { checkAsyncSafety } from "../../../checker/abstraction/async-safety.ts";
 import type { AsyncSafetyRequest } from "../../../checker/abstraction/async-safety.ts";
-import { LocalClosures } from "../../../checker/abstraction/local-closure.ts";
-import { currentTerm } from "../../../checker/abstraction/term-model.ts";
-import { TermSearch } from "../../../checker/abstraction/term-search.ts";
+import { MemberClosureCache } from "../../../checker/abstraction/local-closure.ts";
+import { abstractCurrentTerm } from "../../../checker/abstraction/term-model.ts";
+import { TermByTermSearch } from "../../../checker/abstraction/term-search.ts";
 import { check, replay } from "../../../checker/api.ts";
 import { createAsyncSetup } from "../../../checker/check/evaluate-async-safety.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
@@ -114,7 +114,7 @@ test("a suspicion without a real execution is neither verified nor a counterexam
       const result = stepNodeUnfrozen(node, input, rules);
       // Real executions start in term 0, and never leave it.
       if (node.term === noTerm) return { ...result, node, sent: [] };
-      const panics = node.term === currentTerm && input.kind === "propose";
+      const panics = node.term === abstractCurrentTerm && input.kind === "propose";
       return panics ? { ...result, node, sent: [], panic: "only in the abstraction" } : result;
     },
   });
@@ -126,7 +126,7 @@ test("a suspicion without a real execution is neither verified nor a counterexam
 });
 
 /** For each assumption, a change to the rules that breaks it. */
-const breakers: Record<Assumption, StepFunction> = {
+const breakers: Record<TermSearchAssumption, StepFunction> = {
   termOrder(node, input, rules) {
     const result = stepNodeUnfrozen(node, input, rules);
     return {
@@ -231,12 +231,12 @@ const hiddenBugs: Record<string, StepFunction> = {
 function findsProblem(buggyStep: StepFunction, maxEntries: number): boolean {
   const { variant, scenario } = createAsyncSetup("etcd-3.5");
   const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
-  const local = new LocalClosures(
+  const local = new MemberClosureCache(
     { rules, isBuiltIn: true, step: (node, input) => buggyStep(node, input, rules) },
     maxEntries,
     true,
   );
-  for (const { state } of new TermSearch(local).run()) {
+  for (const { state } of new TermByTermSearch(local).run()) {
     if (state.suspected !== 0 || local.brokenAssumption !== null) return true;
   }
   return false;

@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { LocalClosures } from "../../../checker/abstraction/local-closure.ts";
+import { MemberClosureCache } from "../../../checker/abstraction/local-closure.ts";
 import {
-  createTermRanker,
-  currentTerm,
-  entriesKey,
+  createLogTermRanker,
+  abstractCurrentTerm,
+  logEntriesKey,
 } from "../../../checker/abstraction/term-model.ts";
-import { TermSearch } from "../../../checker/abstraction/term-search.ts";
+import { TermByTermSearch } from "../../../checker/abstraction/term-search.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { SetupOptions } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
@@ -23,13 +23,13 @@ import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 type Coverage = Map<string, Set<string>[][]>;
 
 function describeLogs(nodes: readonly NodeState[], term: number): string {
-  const rank = createTermRanker(
+  const rank = createLogTermRanker(
     nodes.map(({ log, commit }) => ({
       commit,
       log: { ...log, runs: log.runs.filter((run) => run.term < term) },
     })),
   );
-  return nodes.map(({ log }) => entriesKey(rank(log))).join(" ");
+  return nodes.map(({ log }) => logEntriesKey(rank(log))).join(" ");
 }
 
 /** Describes all that the abstraction retains of a node. Members are named by their position in `order`. */
@@ -45,23 +45,23 @@ function describeNode(node: NodeState, term: number, order: readonly number[]): 
 
 function computeCoverage(variant: string, maxEntries: number, isSingleLeader = true): Coverage {
   const { rules } = createCluster(resolveSetup(variant, { scenario: "bootstrap" }));
-  const local = new LocalClosures(
+  const local = new MemberClosureCache(
     { rules, isBuiltIn: true, step: (node, input) => stepNodeUnfrozen(node, input, rules) },
     maxEntries,
     isSingleLeader,
   );
   const coverage: Coverage = new Map();
-  for (const { state } of new TermSearch(local).run()) {
+  for (const { state } of new TermByTermSearch(local).run()) {
     assert.equal(state.suspected, 0);
     const members = state.nodes.map((set) => local.nodesIn(set));
     const key = describeLogs(
       members.map((nodes) => nodes[0]!),
-      currentTerm,
+      abstractCurrentTerm,
     );
     const described = members.map((nodes, i) => {
       // With a single leader, the third member runs under the id of the second.
       const order = isSingleLeader && i === 2 ? [1, 3, 2] : [1, 2, 3];
-      return new Set(nodes.map((node) => describeNode(node, currentTerm, order)));
+      return new Set(nodes.map((node) => describeNode(node, abstractCurrentTerm, order)));
     });
     coverage.set(key, [...(coverage.get(key) ?? []), described]);
   }
@@ -110,7 +110,7 @@ async function searchExactly(
     const nodes = stateAt(i).localStates.map(({ node }) => node);
     distinct.set(
       nodes
-        .map((node) => [node.term, entriesKey(node.log), describeNode(node, 0, orders[0]!)])
+        .map((node) => [node.term, logEntriesKey(node.log), describeNode(node, 0, orders[0]!)])
         .join(" "),
       nodes,
     );

@@ -7,7 +7,10 @@ import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
-import { createRecordingReplayer, rulesForRecording } from "../../../checker/conformance/replay.ts";
+import {
+  createRecordingReplayer,
+  deriveRulesFromRecordingHeader,
+} from "../../../checker/conformance/replay.ts";
 import {
   readNonBlankLines,
   parseRecordingLine,
@@ -69,7 +72,7 @@ async function assertFirstTraces(recordings: string): Promise<void> {
       if (read.kind === "header") {
         if (replaying !== null) break;
         replaying = createRecordingReplayer(read.header);
-        assert.equal(replaying.initial, null, where);
+        assert.equal(replaying.initialMismatch, null, where);
       } else assert.equal(replaying?.replay(read.line), null, where);
     }
     assert.ok(replaying !== null, file);
@@ -131,7 +134,7 @@ slowTest("matches the recorded reads only under the right read rules", async () 
       const { header } = read;
       replays = others.map((rules) => [
         rules,
-        createRecordingReplayer(header, { ...rulesForRecording(header), ...rules }),
+        createRecordingReplayer(header, { ...deriveRulesFromRecordingHeader(header), ...rules }),
       ]);
     } else {
       const { line } = read;

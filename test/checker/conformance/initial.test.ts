@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import {
-  fromRecordedInitialState,
+  fromRecordedNodeState,
   fromRecordedMessage,
   toRecordedMessage,
-  toRecordedState,
+  toRecordedNodeState,
 } from "../../../checker/conformance/replay.ts";
 import type {
   RecordedInitialState,
@@ -33,11 +33,11 @@ test("round-trips the states and messages of random walks", () => {
       for (const { node } of after.localStates) {
         const whole = { ...node, timeoutOpen: false };
         const recorded = {
-          ...toRecordedState(whole, "3.4.23", rules),
+          ...toRecordedNodeState(whole, "3.4.23", rules),
           id: node.id,
         } as unknown as RecordedInitialState;
         assert.equal(
-          nodeStateKey(fromRecordedInitialState(recorded, rules)),
+          nodeStateKey(fromRecordedNodeState(recorded, rules)),
           nodeStateKey(whole),
           `seed ${seed}`,
         );

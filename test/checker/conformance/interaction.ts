@@ -34,9 +34,9 @@ import { formatRaftEvent } from "../../../traces/logs/etcd/raft-lines.ts";
 /** Output lines, keyed by member or by command. */
 type OutputLines = Map<string, string[]>;
 
-export interface InteractionTestResult {
+interface InteractionTestResult {
   /** The unsupported feature at which the run stopped, or null if it finished. */
-  readonly lacks: string | null;
+  readonly unsupportedFeature: string | null;
   /** The first differing line, or null if there is none. */
   readonly difference: string | null;
   readonly facts: number;
@@ -49,10 +49,10 @@ class UnsupportedFeatureError extends Error {}
 interface Command {
   readonly line: number;
   readonly name: string;
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   readonly options: Readonly<Record<string, readonly string[]>>;
   readonly input: readonly string[];
-  readonly printed: readonly string[];
+  readonly expectedOutput: readonly string[];
 }
 
 function parseCommands(text: string): readonly Command[] {
@@ -79,10 +79,10 @@ function parseCommands(text: string): readonly Command[] {
     found.push({
       line: at + 1,
       name,
-      words: rest.filter((word) => !word.includes("=")),
+      args: rest.filter((word) => !word.includes("=")),
       options: Object.fromEntries(options),
       input: lines.slice(at + 1, rule),
-      printed: onOneLine(lines.slice(rule + 1, end)),
+      expectedOutput: joinContinuationLines(lines.slice(rule + 1, end)),
     });
     at = end;
   }
@@ -90,7 +90,7 @@ function parseCommands(text: string): readonly Command[] {
 }
 
 /** From 3.6 on a message with a snapshot or several entries takes several lines. */
-const onOneLine = (lines: readonly string[]): readonly string[] =>
+const joinContinuationLines = (lines: readonly string[]): readonly string[] =>
   lines
     .join("\n")
     .replace(/\n\s*Snapshot: /g, " Snapshot: ")
@@ -100,8 +100,8 @@ const onOneLine = (lines: readonly string[]): readonly string[] =>
     )
     .split("\n");
 
-const levels = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"] as const;
-const levelOf = { D: 0, I: 1, W: 2, E: 3 } as const;
+const logLevels = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"] as const;
+const logLevelsByLetter = { D: 0, I: 1, W: 2, E: 3 } as const;
 
 const isLogLine = (text: string): boolean =>
   /^(DEBUG|INFO|WARN|ERROR) |^raft proposal dropped$/.test(text);
@@ -113,12 +113,15 @@ const normalizeLine = (text: string): string =>
     .replace(/(\d+\/\d+) Entry\w+[^,\]]*/g, "$1")
     .replace(/ applying=\d+,| unstable\.offsetInProgress=\d+,/g, "");
 
-const addFact = (facts: OutputLines, of: string, text: string): void =>
+const appendOutputLine = (facts: OutputLines, of: string, text: string): void =>
   void facts.set(of, [...(facts.get(of) ?? []), normalizeLine(text)]);
 
-const shownWhole = ["status", "raft-state", "raft-log", "compact"];
+const commandsComparedVerbatim = ["status", "raft-state", "raft-log", "compact"];
 
-function addPrinted(facts: OutputLines, { name, words, line, printed }: Command): void {
+function addExpectedOutput(
+  facts: OutputLines,
+  { name, args: words, line, expectedOutput: printed }: Command,
+): void {
   let member = words.find((word) => /^\d+$/.test(word)) ?? "";
   for (const text of printed.map((one) => one.trim())) {
     if (/^(ok( \(quiet\))?)?$/.test(text)) continue;
@@ -126,13 +129,13 @@ function addPrinted(facts: OutputLines, { name, words, line, printed }: Command)
     const taken = name === "deliver-msgs" ? /^(dropped: )?\d+->(\d+) / : /^()> (\d+) /;
     const [, isDropped, named] = taken.exec(text) ?? [];
     if (named !== undefined) member = isDropped ? "" : named;
-    if (shownWhole.includes(name)) {
+    if (commandsComparedVerbatim.includes(name)) {
       // The leader's own progress depends on its next Ready.
       if (name !== "status" || !text.startsWith(`${member}:`))
-        addFact(facts, `${name} in line ${line}`, text);
+        appendOutputLine(facts, `${name} in line ${line}`, text);
     } else if (isLogLine(text))
-      addFact(facts, `${name === "add-nodes" ? "new" : member} prints`, text);
-    else if (isMessage(text)) addFact(facts, `${member} sends and receives`, text);
+      appendOutputLine(facts, `${name === "add-nodes" ? "new" : member} prints`, text);
+    else if (isMessage(text)) appendOutputLine(facts, `${member} sends and receives`, text);
   }
 }
 
@@ -141,15 +144,15 @@ function addPrinted(facts: OutputLines, { name, words, line, printed }: Command)
 interface Server {
   node: NodeState;
   readonly rules: RaftRules;
-  readonly stepsDown: boolean;
-  readonly ignoresForgetting: boolean;
-  messages: readonly Message[];
+  readonly stepsDownOnRemoval: boolean;
+  readonly ignoresForgetLeader: boolean;
+  unsentMessages: readonly Message[];
   /** Events that 3.6 logs only after it has persisted its own vote. */
-  later: readonly RaftEvent[];
+  deferredEvents: readonly RaftEvent[];
 }
 
 const draws = [5, 5, 5, 5];
-const answers = ["MsgAppResp", "MsgVoteResp", "MsgPreVoteResp"];
+const responseTypes = ["MsgAppResp", "MsgVoteResp", "MsgPreVoteResp"];
 const roles = {
   follower: "StateFollower",
   candidate: "StateCandidate",
@@ -170,7 +173,7 @@ const changeKinds: Readonly<Record<string, ConfChange["kind"]>> = {
 /** Runs one test file under the given rules. */
 export function runInteractionTest(text: string, version: VersionRules): InteractionTestResult {
   const expected: OutputLines = new Map();
-  const cluster = new Cluster(version);
+  const cluster = new SimulatedCluster(version);
   let lacks: string | null = null;
   for (const command of parseCommands(text)) {
     try {
@@ -180,25 +183,29 @@ export function runInteractionTest(text: string, version: VersionRules): Interac
       lacks = `${error.message} (line ${command.line})`;
       break;
     }
-    addPrinted(expected, command);
+    addExpectedOutput(expected, command);
   }
   const all = [...expected.values()].reduce((sum, own) => sum + own.length, 0);
-  return { lacks, difference: findDifference(expected, cluster.facts), facts: all };
+  return {
+    unsupportedFeature: lacks,
+    difference: findDifference(expected, cluster.output),
+    facts: all,
+  };
 }
 
-class Cluster {
-  readonly facts: OutputLines = new Map();
+class SimulatedCluster {
+  readonly output: OutputLines = new Map();
   readonly #version: VersionRules;
   readonly #servers: Server[] = [];
   #inFlight: readonly Message[] = [];
-  #level = 0;
+  #logLevel = 0;
 
   constructor(version: VersionRules) {
     this.#version = version;
   }
 
   run(command: Command): void {
-    const { name, words } = command;
+    const { name, args: words } = command;
     const [one = 0, other = 0] = words.map(Number).filter((word) => !Number.isNaN(word));
     const act = this.#commands[name];
     if (act === undefined) throw new UnsupportedFeatureError(name);
@@ -209,129 +216,133 @@ class Cluster {
   readonly #commands: Readonly<
     Record<string, (command: Command, one: number, other: number) => void>
   > = {
-    "log-level": ({ words }) => void (this.#level = levelNamed(words[0])),
+    "log-level": ({ args: words }) => void (this.#logLevel = parseLogLevel(words[0])),
     "add-nodes": ({ options }, count) => {
       for (let made = 0; made < count; made += 1) {
-        const { server, events } = newServer(
+        const { server, events } = createServer(
           asNodeId(this.#servers.length + 1),
           options,
           this.#version,
         );
         this.#servers.push(server);
-        this.#tell("new", events);
+        this.#printEvents("new", events);
       }
     },
-    campaign: (_, one) => this.#act(this.#getServer(one), (raft) => startElection(raft, "timeout")),
-    propose: (_, one) => this.#give(one, { kind: "propose", draws }),
+    campaign: (_, one) =>
+      this.#runHandler(this.#getServer(one), (raft) => startElection(raft, "timeout")),
+    propose: (_, one) => this.#step(one, { kind: "propose", draws }),
     "propose-conf-change": ({ input, options }, one) =>
-      this.#give(one, { kind: "propose", change: parseConfChange(input, options), draws }),
+      this.#step(one, { kind: "propose", change: parseConfChange(input, options), draws }),
     "transfer-leadership": ({ options: { from = [], to = [] } }) =>
-      this.#give(Number(from[0]), { kind: "transferLeader", to: asNodeId(Number(to[0])), draws }),
-    "process-ready": ({ words }) => words.forEach((id) => this.#ready(Number(id))),
-    "deliver-msgs": ({ words, options: { drop = [], type = [] } }) => {
+      this.#step(Number(from[0]), { kind: "transferLeader", to: asNodeId(Number(to[0])), draws }),
+    "process-ready": ({ args: words }) => words.forEach((id) => this.#processReady(Number(id))),
+    "deliver-msgs": ({ args: words, options: { drop = [], type = [] } }) => {
       for (const id of words) this.#deliver(Number(id), false, type[0]);
       for (const id of drop) this.#deliver(Number(id), true);
     },
-    stabilize: ({ words, options }) => {
-      const before = this.#level;
+    stabilize: ({ args: words, options }) => {
+      const before = this.#logLevel;
       const [level] = options["log-level"] ?? [];
-      if (level !== undefined) this.#level = levelNamed(level);
+      if (level !== undefined) this.#logLevel = parseLogLevel(level);
       this.#stabilize(
         words.length > 0 ? words.map(Number) : this.#servers.map(({ node }) => node.id),
       );
-      this.#level = before;
+      this.#logLevel = before;
     },
     "tick-heartbeat": (_, one) => this.#tick(one, 1),
     "tick-election": (_, one) => this.#tick(one, 3),
     status: (command, one) => {
       const { node, rules } = this.#getServer(one);
       const others = node.progress.filter(({ id }) => id !== node.id);
-      this.#show(
+      this.#printCommandOutput(
         command,
-        others.map((peer) => `${peer.id}: ${progressText(peer, node, rules)}`),
+        others.map((peer) => `${peer.id}: ${formatProgress(peer, node, rules)}`),
       );
     },
-    "raft-state": (command) => this.#show(command, this.#servers.map(stateText)),
-    "raft-log": (command, one) => this.#show(command, logText(this.#getServer(one).node.log)),
+    "raft-state": (command) => this.#printCommandOutput(command, this.#servers.map(formatState)),
+    "raft-log": (command, one) =>
+      this.#printCommandOutput(command, formatLog(this.#getServer(one).node.log)),
     compact: (command, one, to) => {
       const server = this.#getServer(one);
       server.node = { ...server.node, log: compactLog(server.node.log, asIndex(to)) };
-      this.#show(command, logText(server.node.log));
+      this.#printCommandOutput(command, formatLog(server.node.log));
     },
     "send-snapshot": (_, one, to) => {
       const { node } = this.#getServer(one);
       const { base } = compactLog(node.log, node.applied ?? node.commit);
       const message = createMessage(asNodeId(to), "MsgSnap", node, snapshotMessageFields(base));
       this.#inFlight = [...this.#inFlight, message];
-      this.#say(`${one} sends and receives`, messageText(message));
+      this.#print(`${one} sends and receives`, formatMessage(message));
     },
     "set-randomized-election-timeout": ({ options: { timeout = [] } }, one) => {
       const server = this.#getServer(one);
       server.node = { ...server.node, timeout: Number(timeout[0]), timeoutOpen: false };
     },
     "report-unreachable": (_, one, of) =>
-      reportUnreachable(this.#getServer(one), of, (text) => this.#say(`${one} prints`, text, 0)),
+      reportUnreachable(this.#getServer(one), of, (text) => this.#print(`${one} prints`, text, 0)),
     "forget-leader": (_, one) =>
-      forgetLeader(this.#getServer(one), (text, level) => this.#say(`${one} prints`, text, level)),
+      forgetLeader(this.#getServer(one), (text, level) =>
+        this.#print(`${one} prints`, text, level),
+      ),
   };
 
   readonly #getServer = (id: number): Server => this.#servers[id - 1] ?? fail(`no member ${id}`);
 
   /** Records a line unless the current log level is above `level`. */
-  #say(of: string, text: string, level = 4): void {
-    if (this.#level <= level) addFact(this.facts, of, text);
+  #print(of: string, text: string, level = 4): void {
+    if (this.#logLevel <= level) appendOutputLine(this.output, of, text);
   }
 
-  #show({ name, line }: Command, lines: readonly string[]): void {
-    for (const text of lines) this.#say(`${name} in line ${line}`, text);
+  #printCommandOutput({ name, line }: Command, lines: readonly string[]): void {
+    for (const text of lines) this.#print(`${name} in line ${line}`, text);
   }
 
-  #tell(of: string, events: readonly RaftEvent[]): void {
+  #printEvents(of: string, events: readonly RaftEvent[]): void {
     for (const event of events) {
       const line = formatRaftEvent(event, this.#version.wording, (id) => id.toString(16));
       if (line?.source !== "raft") continue;
-      const level = levelOf[line.level as keyof typeof levelOf];
-      this.#say(`${of} prints`, `${levels[level]} ${line.text}`, level);
+      const level = logLevelsByLetter[line.level as keyof typeof logLevelsByLetter];
+      this.#print(`${of} prints`, `${logLevels[level]} ${line.text}`, level);
     }
   }
 
-  #take(server: Server, take: (node: NodeState, rules: RaftRules) => RaftStepResult): void {
+  #runOnServer(server: Server, take: (node: NodeState, rules: RaftRules) => RaftStepResult): void {
     const { node, sent, events, error, panic } = take(server.node, server.rules);
     if (panic !== null) throw new Error(panic);
     server.node = node.timeoutOpen ? { ...node, timeout: 5, timeoutOpen: false } : node;
     const isOwnVote = (event: RaftEvent): boolean =>
       event.kind === "receivedVote" && event.from === node.id;
     const own = this.#version.ownVote === "afterRequests" ? events.findIndex(isOwnVote) : -1;
-    this.#tell(String(node.id), own === -1 ? events : events.slice(0, own));
-    server.later = [...server.later, ...(own === -1 ? [] : events.slice(own))];
-    if (error !== null) this.#say(`${node.id} prints`, error);
-    server.messages = [...server.messages, ...sent];
+    this.#printEvents(String(node.id), own === -1 ? events : events.slice(0, own));
+    server.deferredEvents = [...server.deferredEvents, ...(own === -1 ? [] : events.slice(own))];
+    if (error !== null) this.#print(`${node.id} prints`, error);
+    server.unsentMessages = [...server.unsentMessages, ...sent];
   }
 
   /** Steps a member. Committed entries are applied later, in `#ready`. */
-  #give(id: number, input: NodeInput): void {
-    this.#take(this.#getServer(id), (node, rules) => stepNode(node, input, rules, true));
+  #step(id: number, input: NodeInput): void {
+    this.#runOnServer(this.#getServer(id), (node, rules) => stepNode(node, input, rules, true));
   }
 
-  #act(server: Server, act: (raft: RaftHandlerContext) => void): void {
-    this.#take(server, (node, rules) => runStep(node, rules, act));
+  #runHandler(server: Server, act: (raft: RaftHandlerContext) => void): void {
+    this.#runOnServer(server, (node, rules) => runStep(node, rules, act));
   }
 
   #tick(id: number, ticks: number): void {
     for (let tick = 0; tick < ticks; tick += 1)
-      this.#give(id, { kind: "tick", fires: false, draws });
+      this.#step(id, { kind: "tick", fires: false, draws });
   }
 
   /** Sends pending messages and applies committed entries. Returns whether there were any. */
-  #ready(id: number): boolean {
+  #processReady(id: number): boolean {
     const server = this.#getServer(id);
-    const { node, messages, later } = server;
+    const { node, unsentMessages: messages, deferredEvents: later } = server;
     // From 3.6 on, responses are sent after the disk write.
-    const waits = this.#version.ownVote === "afterRequests" ? answers : [];
+    const waits = this.#version.ownVote === "afterRequests" ? responseTypes : [];
     const isLate = ({ type }: Message): boolean => waits.includes(type);
     const sent = [...messages.filter((one) => !isLate(one)), ...messages.filter(isLate)];
-    [server.messages, server.later] = [[], []];
-    for (const message of sent) this.#say(`${id} sends and receives`, messageText(message));
+    [server.unsentMessages, server.deferredEvents] = [[], []];
+    for (const message of sent) this.#print(`${id} sends and receives`, formatMessage(message));
     const isBehind = (node.applied ?? node.commit) < node.commit;
     // A response from an unknown peer has no effect, but makes the model apply committed entries.
     const message = createMessage(node.id, "MsgAppResp", node, {
@@ -339,15 +350,15 @@ class Cluster {
       term: noTerm,
     });
     if (isBehind)
-      this.#take(server, (before, rules) =>
+      this.#runOnServer(server, (before, rules) =>
         stepNode(before, { kind: "deliver", message, draws }, rules),
       );
     const { voters } = membershipOf(server.node, server.rules);
     const isRemoved = server.node.role === "leader" && !voters.includes(node.id);
-    if (isRemoved && server.stepsDown) {
-      this.#act(server, (raft) => becomeFollower(raft, raft.node.term, noNode));
+    if (isRemoved && server.stepsDownOnRemoval) {
+      this.#runHandler(server, (raft) => becomeFollower(raft, raft.node.term, noNode));
     }
-    this.#tell(String(id), later);
+    this.#printEvents(String(id), later);
     this.#inFlight = [...this.#inFlight, ...sent];
     return isBehind || sent.length > 0;
   }
@@ -358,11 +369,11 @@ class Cluster {
     const taken = this.#inFlight.filter(isTaken);
     this.#inFlight = this.#inFlight.filter((one) => !isTaken(one));
     for (const message of taken) {
-      const text = messageText(message);
-      if (isDropped) this.#say(" sends and receives", `dropped: ${text}`);
+      const text = formatMessage(message);
+      if (isDropped) this.#print(" sends and receives", `dropped: ${text}`);
       else {
-        this.#say(`${to} sends and receives`, text);
-        this.#give(to, { kind: "deliver", message, draws });
+        this.#print(`${to} sends and receives`, text);
+        this.#step(to, { kind: "deliver", message, draws });
       }
     }
     return taken.length > 0;
@@ -371,7 +382,7 @@ class Cluster {
   #stabilize(ids: readonly number[]): void {
     for (let round = 0; round < 1000; round += 1) {
       const isBusy = [
-        ...ids.map((id) => this.#ready(id)),
+        ...ids.map((id) => this.#processReady(id)),
         ...ids.map((id) => this.#deliver(id, false)),
       ];
       if (!isBusy.includes(true)) return;
@@ -380,7 +391,8 @@ class Cluster {
   }
 }
 
-const levelNamed = (name = ""): number => levels.findIndex((level) => level === name.toUpperCase());
+const parseLogLevel = (name = ""): number =>
+  logLevels.findIndex((level) => level === name.toUpperCase());
 
 const fail = (what: string): never => {
   throw new Error(what);
@@ -401,7 +413,7 @@ function findDifference(expected: OutputLines, facts: OutputLines): string | nul
 
 /* Options and changes. */
 
-const known = [
+const supportedNodeOptions = [
   "voters",
   "learners",
   "index",
@@ -413,12 +425,12 @@ const known = [
   "content",
 ];
 
-function newServer(
+function createServer(
   id: NodeId,
   options: Command["options"],
   version: VersionRules,
 ): { readonly server: Server; readonly events: readonly RaftEvent[] } {
-  const unknown = Object.keys(options).find((key) => !known.includes(key));
+  const unknown = Object.keys(options).find((key) => !supportedNodeOptions.includes(key));
   if (unknown !== undefined) throw new UnsupportedFeatureError(`the option ${unknown}`);
   const list = (key: string): readonly NodeId[] =>
     (options[key] ?? []).map((one) => asNodeId(Number(one)));
@@ -452,10 +464,10 @@ function newServer(
     server: {
       node,
       rules,
-      stepsDown: isOn("step-down-on-removal"),
-      ignoresForgetting,
-      messages: [],
-      later: [],
+      stepsDownOnRemoval: isOn("step-down-on-removal"),
+      ignoresForgetLeader: ignoresForgetting,
+      unsentMessages: [],
+      deferredEvents: [],
     },
     events,
   };
@@ -483,13 +495,13 @@ function reportUnreachable(server: Server, of: number, print: (text: string) => 
   server.node = { ...node, progress };
   const peer = progress.find(({ id }) => id === of) ?? fail(`no progress of ${of}`);
   const why = `DEBUG ${node.id} failed to send message to ${of} because it is unreachable`;
-  print(`${why} [${progressText(peer, server.node, rules)}]`);
+  print(`${why} [${formatProgress(peer, server.node, rules)}]`);
 }
 
 function forgetLeader(server: Server, print: (text: string, level: number) => void): void {
   const { id, role, lead, term: at } = server.node;
   if (role !== "follower" || lead === noNode) return;
-  if (server.ignoresForgetting)
+  if (server.ignoresForgetLeader)
     return print("ERROR ignoring MsgForgetLeader due to ReadOnlyLeaseBased", 3);
   print(`INFO ${id} forgetting leader ${lead} at term ${at}`, 1);
   server.node = { ...server.node, lead: noNode };
@@ -497,46 +509,48 @@ function forgetLeader(server: Server, print: (text: string, level: number) => vo
 
 /* Formatting in the style of rafttest. */
 
-function messageText(message: Message): string {
+function formatMessage(message: Message): string {
   const { type, from, to, term: sentAt, logTerm, index: at } = message;
   const { reject, rejectHint, commit, entries, membership } = message;
   const isSnapshot = type === "MsgSnap";
   const log: RaftLog = { base: { term: logTerm, last: at }, runs: entries };
-  const sent = type === "MsgProp" ? ["0/0"] : type === "MsgApp" ? entriesText(log) : [];
+  const sent = type === "MsgProp" ? ["0/0"] : type === "MsgApp" ? formatEntries(log) : [];
   return [
     `${from}->${to} ${type} Term:${sentAt} Log:${isSnapshot ? "0/0" : `${logTerm}/${at}`}`,
     ...(reject ? [`Rejected (Hint: ${rejectHint})`] : []),
     ...(commit > 0 ? [`Commit:${commit}`] : []),
     ...(sent.length > 0 ? [`Entries:[${sent.join(", ")}]`] : []),
     ...(isSnapshot
-      ? [`Snapshot: Index:${at} Term:${logTerm} ConfState:${membershipText(membership)}`]
+      ? [`Snapshot: Index:${at} Term:${logTerm} ConfState:${formatMembership(membership)}`]
       : []),
   ].join(" ");
 }
 
-const membershipText = ({ voters, learners }: Membership = { voters: [], learners: [] }): string =>
+const formatMembership = (
+  { voters, learners }: Membership = { voters: [], learners: [] },
+): string =>
   `Voters:[${voters.join(" ")}] VotersOutgoing:[] Learners:[${learners.join(" ")}] LearnersNext:[] AutoLeave:false`;
 
-const entriesText = (log: RaftLog): readonly string[] =>
+const formatEntries = (log: RaftLog): readonly string[] =>
   Array.from({ length: lastIndex(log) - log.base.last }, (_, offset) => {
     const at = asIndex(log.base.last + 1 + offset);
     return `${termAt(log, at)}/${at}`;
   });
 
-function logText(log: RaftLog): readonly string[] {
+function formatLog(log: RaftLog): readonly string[] {
   const [first, last] = [log.base.last + 1, lastIndex(log)];
   return last < first
     ? [`log is empty: first index=${first}, last index=${last}`]
-    : entriesText(log);
+    : formatEntries(log);
 }
 
-function stateText({ node, rules }: Server): string {
+function formatState({ node, rules }: Server): string {
   const isVoter = membershipOf(node, rules).voters.includes(node.id);
   const { id, role, term: at, lead } = node;
   return `${id}: ${roles[role]} (${isVoter ? "Voter" : "Non-Voter"}) Term:${at} Lead:${lead}`;
 }
 
-function progressText(peer: PeerProgress, node: NodeState, rules: RaftRules): string {
+function formatProgress(peer: PeerProgress, node: NodeState, rules: RaftRules): string {
   const { state, match, next, pendingSnapshot = noIndex, recentActive, inflights } = peer;
   const full = isInflightWindowFull(peer, rules) ? "[full]" : "";
   return [

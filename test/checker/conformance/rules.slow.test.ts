@@ -6,7 +6,10 @@ import { fileURLToPath } from "node:url";
 
 import { readNonBlankLines, parseRecordingLine } from "../../../checker/conformance/recording.ts";
 import type { RecordedAction, RecordingHeader } from "../../../checker/conformance/recording.ts";
-import { createRecordingReplayer, rulesForRecording } from "../../../checker/conformance/replay.ts";
+import {
+  createRecordingReplayer,
+  deriveRulesFromRecordingHeader,
+} from "../../../checker/conformance/replay.ts";
 import type { RecordingReplayer } from "../../../checker/conformance/replay.ts";
 import {
   mutationNames,
@@ -47,7 +50,7 @@ function listRuleChanges(
   header: RecordingHeader,
   caught: ReadonlySet<string>,
 ): readonly RuleChange[] {
-  const rules: RaftRules = rulesForRecording(header);
+  const rules: RaftRules = deriveRulesFromRecordingHeader(header);
   return all.flatMap(([rule, values]) => {
     const own = rules[rule as keyof RaftRules] ?? (rule === "bug" ? null : values[0]);
     const others = values.filter((value) => value !== own && !caught.has(`${rule}=${value}`));

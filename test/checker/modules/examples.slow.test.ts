@@ -5,15 +5,15 @@ import test from "node:test";
 
 import type { VariantComparison } from "../../../traces/schema/documents.ts";
 import { quorate } from "../commands/in-process.ts";
-import { checkVariant, example } from "./support.ts";
+import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
 
-const oneDown = example("one-down.json");
-const twoEqual = example("two-equal.json");
-const module = (name: string): string => example(`${name}.variant.ts`);
+const oneDown = resolveExampleVariantPath("one-down.json");
+const twoEqual = resolveExampleVariantPath("two-equal.json");
+const module = (name: string): string => resolveExampleVariantPath(`${name}.variant.ts`);
 
 /** Returns the worst-case election rounds and ticks until a stable leader. */
 async function worstCase(variant: string, scenario: string, options = "--network sync") {
-  const { result } = await checkVariant(
+  const { result } = await runCheckAndParseReport(
     variant,
     `${options} --property ElectionRounds,TimeToStableLeader --scenario`,
     scenario,
@@ -69,8 +69,14 @@ test("a witness lets the other member win, unless only the witness has the last 
 
 test("eager-commit panics a follower, and guarded-commit is safe", async () => {
   const options = "--scenario rejoin --loss 1 --pre-vote --election-tick 3 --property";
-  assert.equal((await checkVariant(module("eager-commit"), `${options} NoPanic`)).code, 1);
-  assert.equal((await checkVariant(module("guarded-commit"), `${options} safety`)).code, 0);
+  assert.equal(
+    (await runCheckAndParseReport(module("eager-commit"), `${options} NoPanic`)).code,
+    1,
+  );
+  assert.equal(
+    (await runCheckAndParseReport(module("guarded-commit"), `${options} safety`)).code,
+    0,
+  );
 });
 
 test("backoff bounds the rejoin with a counter of its own", async () => {

@@ -16,7 +16,7 @@ import { createJob } from "../../../checker/sweep/jobs.ts";
 import { createJobThread } from "../../../checker/sweep/threads.ts";
 import { slowTest } from "../../support/suite.ts";
 import { quorate } from "../commands/in-process.ts";
-import { checkVariant, example } from "./support.ts";
+import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quorate-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -142,6 +142,32 @@ test("commands and options that rely on the built-in rules refuse a module", asy
   );
 });
 
+test("check and compare refuse two different variants with the same name", async () => {
+  const file = writeFile(readFileSync(writeModule(""), "utf8"), "etcd-3.4.mjs");
+  for (const command of ["check", "compare"])
+    assert.match(
+      (await quorate(command, file, "etcd-3.4")).err,
+      /two different variants are named/,
+    );
+});
+
+test("a suffix, a free-running timer and a wrapped module object are usage errors", () => {
+  const file = writeModule("");
+  assert.throws(() => resolveVariant(`${file}+prevote`), /use --pre-vote/);
+  const scenario = {
+    format: "quorate-scenario",
+    version: 2,
+    name: "mixed",
+    extends: "rejoin",
+    memberOverrides: { "mn-1": { followerTimer: "freeRunning" } },
+  } as const;
+  assert.throws(() => resolveSetup(file, { scenario }), /cannot use followerTimer/);
+  assert.throws(
+    () => odds({ variant: { variant: unchanged } as never }),
+    /variant\.variant: unknown field/,
+  );
+});
+
 test("etcd-library says what to install if Go is missing", (context) => {
   const path = process.env["PATH"];
   context.after(() => void (process.env["PATH"] = path));
@@ -204,7 +230,7 @@ const valueDependencies = {
 
 for (const [name, body] of Object.entries(valueDependencies)) {
   test(`term normalization is switched off for ${name}`, async () => {
-    const { result } = await checkVariant(
+    const { result } = await runCheckAndParseReport(
       writeModule(body, body.includes("computed") ? "const computed = 31 * 37;" : ""),
       `${small} --property NoPanic --max-states 30`,
     );
@@ -215,7 +241,7 @@ for (const [name, body] of Object.entries(valueDependencies)) {
 
 test("a module reads the pendingConfIndex that the built-in rules have set", async () => {
   const file = writeModule("if (node.pendingConfIndex > 0) return { ...r, panic: 'pending' }");
-  const { result } = await checkVariant(file, `${small} --pre-vote --property NoPanic`);
+  const { result } = await runCheckAndParseReport(file, `${small} --pre-vote --property NoPanic`);
   assert.equal(result("NoPanic").verdict, "violated");
   assert.equal(result("NoPanic").reductions.termNormalization, true);
 });
@@ -315,7 +341,7 @@ slowTest("finds a livelock that the stable-leader reduction would hide", async (
     "if (input.message?.type === 'MsgHeartbeatResp') return set({ progress: r.node.role === 'leader' ? node.progress : [] })",
   );
   const options = "--pre-vote --election-tick 3 --property EventuallyStableLeader";
-  assert.equal((await checkVariant(file, options)).code, 1);
+  assert.equal((await runCheckAndParseReport(file, options)).code, 1);
 });
 
 slowTest("a module that votes twice fails the default check", async () => {
@@ -323,7 +349,7 @@ slowTest("a module that votes twice fails the default check", async () => {
     const again = base({ ...node, vote: 0 }, input, rules);
     if (again.node.vote !== 0) return again;
   }`);
-  const { code, report } = await checkVariant(file, "--pre-vote");
+  const { code, report } = await runCheckAndParseReport(file, "--pre-vote");
   assert.equal(code, 1);
   assert.ok(
     report.results.some(
@@ -335,7 +361,7 @@ slowTest("a module that votes twice fails the default check", async () => {
 slowTest("simulate finds the bug of a module", async () => {
   const { code, out } = await quorate(
     "simulate",
-    example("eager-commit.variant.ts"),
+    resolveExampleVariantPath("eager-commit.variant.ts"),
     "--quiet",
     "--seed",
     "1",

@@ -5,12 +5,12 @@ import type { CheckReport, PropertyResult } from "../../../traces/schema/documen
 import { quorate } from "../commands/in-process.ts";
 
 /** Returns the path of a file among the example variants. */
-export function example(name: string): string {
+export function resolveExampleVariantPath(name: string): string {
   return fileURLToPath(new URL(`../../../checker/examples/variants/${name}`, import.meta.url));
 }
 
 /** Runs `quorate check`. `options` is split at spaces; `paths` follow it unchanged. */
-export async function checkVariant(variant: string, options: string, ...paths: string[]) {
+export async function runCheckAndParseReport(variant: string, options: string, ...paths: string[]) {
   const { code, out, err } = await quorate(
     "check",
     variant,

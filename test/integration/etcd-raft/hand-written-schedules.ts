@@ -6,18 +6,18 @@ import type { RaftLog } from "../../../model/raft/node.ts";
 import { createNode } from "../../../model/raft/restart.ts";
 import { mergeEntryRuns, lastTerm } from "../../../model/raft/log.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
-import type { MembershipSchedule } from "./random-schedules.ts";
-import type { ScheduleStep } from "./schedule.ts";
+import type { DriverSchedule } from "./random-schedules.ts";
+import type { DriverScheduleStep } from "./schedule.ts";
 
 const draws = [5, 5, 5];
-const ticks = (name: string, count: number): readonly ScheduleStep[] =>
+const ticks = (name: string, count: number): readonly DriverScheduleStep[] =>
   Array.from({ length: count }, (_, at) => ({
     name: `${name}${at + 1}`,
     type: "tick",
     node: asNodeId(1),
     draws,
   }));
-const deliver = (name: string, message: string): ScheduleStep => ({
+const deliver = (name: string, message: string): DriverScheduleStep => ({
   name,
   type: "deliver",
   message,
@@ -25,38 +25,41 @@ const deliver = (name: string, message: string): ScheduleStep => ({
 });
 
 /** Delivers the first two messages of a step, to members 2 and 3. */
-const both = (name: string, from: string): readonly ScheduleStep[] =>
+const deliverToBoth = (name: string, from: string): readonly DriverScheduleStep[] =>
   [2, 3].map((to) => deliver(`${name}${to}`, `${from}.${to - 2}`));
 /** Defers the application of committed entries. */
-const slowly = (transition: ScheduleStep): ScheduleStep => ({ ...transition, hold: true });
+const withoutApplying = (transition: DriverScheduleStep): DriverScheduleStep => ({
+  ...transition,
+  hold: true,
+});
 
 /** Member 1 campaigns and wins with the vote of member 2. */
-const elected: readonly ScheduleStep[] = [
+const firstElection: readonly DriverScheduleStep[] = [
   ...ticks("wait", 3),
   deliver("vote", "wait3.0"),
   deliver("won", "vote.0"),
 ];
 
 /** A snapshot position and the terms of the entries after it. */
-interface OwnLog {
+interface InitialLog {
   readonly base?: { readonly term: number; readonly last: number };
   readonly terms: readonly number[];
 }
 
-interface Own {
+interface ScheduleOptions {
   /** The log of each member. The default is empty. */
-  readonly logs?: readonly OwnLog[];
+  readonly logs?: readonly InitialLog[];
   readonly oneEntryPerAppend?: boolean;
 }
 
 /** The first members vote, and the others are learners. */
-function schedule(
+function createSchedule(
   name: string,
   members: number,
   voters: number,
-  transitions: readonly ScheduleStep[],
-  { logs = [], oneEntryPerAppend = false }: Own = {},
-): MembershipSchedule {
+  transitions: readonly DriverScheduleStep[],
+  { logs = [], oneEntryPerAppend = false }: ScheduleOptions = {},
+): DriverSchedule {
   const rules: RaftRules = {
     ...etcd34Rules,
     checkQuorum: true,
@@ -81,20 +84,20 @@ function schedule(
     const disk = { term: lastTerm(log), vote: noNode, commit: log.base.last, log };
     return createNode(id, disk, rules, id === 1 ? 3 : 5);
   });
-  return { start: { name, nodes, inFlight: [] }, transitions, rules };
+  return { start: { name, nodes, inFlight: [] }, steps: transitions, rules };
 }
 
-const short: OwnLog = { base: { term: 2, last: 3 }, terms: [2] };
+const shortLog: InitialLog = { base: { term: 2, last: 3 }, terms: [2] };
 
-export const handWrittenSchedules: readonly MembershipSchedule[] = [
-  schedule("a leader that only a learner answers steps down", 4, 3, [
-    ...elected,
+export const handWrittenDriverSchedules: readonly DriverSchedule[] = [
+  createSchedule("a leader that only a learner answers steps down", 4, 3, [
+    ...firstElection,
     deliver("learnt", "won.2"),
     deliver("heard", "learnt.0"),
     ...ticks("lead", 3),
   ]),
-  schedule("a transfer to a member that is removed meanwhile is given up", 3, 3, [
-    ...elected,
+  createSchedule("a transfer to a member that is removed meanwhile is given up", 3, 3, [
+    ...firstElection,
     deliver("first", "won.0"),
     deliver("committed", "first.0"),
     {
@@ -109,12 +112,12 @@ export const handWrittenSchedules: readonly MembershipSchedule[] = [
     deliver("removed", "second.0"),
     ...ticks("lead", 1),
   ]),
-  schedule("a vote does not count once its member is removed", 4, 4, [
+  createSchedule("a vote does not count once its member is removed", 4, 4, [
     ...ticks("wait", 3),
-    ...both("vote", "wait3"),
+    ...deliverToBoth("vote", "wait3"),
     deliver("seen", "vote2.0"),
     deliver("won", "vote3.0"),
-    ...both("take", "won"),
+    ...deliverToBoth("take", "won"),
     deliver("held", "take2.0"),
     deliver("first", "take3.0"),
     {
@@ -125,26 +128,32 @@ export const handWrittenSchedules: readonly MembershipSchedule[] = [
       draws,
     },
     // From here on the removal is committed, and not applied by the second member.
-    ...both("took", "remove").map(slowly),
+    ...deliverToBoth("took", "remove").map(withoutApplying),
     ...[
       deliver("second", "took2.0"),
       deliver("committed", "took3.0"),
       deliver("told", "committed.0"),
-    ].map(slowly),
-    slowly({ name: "transfer", type: "transferLeader", node: asNodeId(1), to: asNodeId(2), draws }),
-    slowly(deliver("ask", "transfer.0")),
+    ].map(withoutApplying),
+    withoutApplying({
+      name: "transfer",
+      type: "transferLeader",
+      node: asNodeId(1),
+      to: asNodeId(2),
+      draws,
+    }),
+    withoutApplying(deliver("ask", "transfer.0")),
     deliver("granted", "ask.1"),
-    slowly(deliver("counted", "granted.0")),
+    withoutApplying(deliver("counted", "granted.0")),
     { name: "apply", type: "tick", node: asNodeId(2), draws },
     deliver("agreed", "ask.0"),
     deliver("led", "agreed.0"),
   ]),
-  schedule(
+  createSchedule(
     "a snapshot replaces a longer log that differs",
     3,
     3,
     [
-      ...elected,
+      ...firstElection,
       deliver("refused", "won.1"),
       deliver("back", "refused.0"),
       deliver("again", "back.0"),
@@ -152,14 +161,14 @@ export const handWrittenSchedules: readonly MembershipSchedule[] = [
       deliver("restored", "beyond.0"),
     ],
     // The third member's entries were never committed.
-    { logs: [short, short, { terms: [1, 1, 1, 1, 1] }] },
+    { logs: [shortLog, shortLog, { terms: [1, 1, 1, 1, 1] }] },
   ),
-  schedule(
+  createSchedule(
     "a refusal that comes after the entries that it lacked",
     3,
     3,
     [
-      ...elected,
+      ...firstElection,
       { name: "again", type: "duplicate", message: "won.1" },
       deliver("refused", "won.1"),
       deliver("late", "again.copy"),

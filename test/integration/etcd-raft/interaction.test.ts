@@ -32,7 +32,7 @@ for (const one of [`3.4:${ofDebian}`, ...given]) {
     assert.ok(files.length > 0, `${folder} has no .txt files`);
     let whole = 0;
     for (const name of files) {
-      const { lacks, difference } = runInteractionTest(
+      const { unsupportedFeature: lacks, difference } = runInteractionTest(
         readFileSync(join(folder, name), "utf8"),
         versions[version],
       );

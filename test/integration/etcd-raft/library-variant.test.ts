@@ -7,9 +7,12 @@ import { join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-import { packagedLibraryFolder } from "../../../checker/modules/etcd-library/build.ts";
+import { debianEtcdRaftFolder } from "../../../checker/modules/etcd-library/build.ts";
 import { quorate } from "../../checker/commands/in-process.ts";
-import { checkVariant, example } from "../../checker/modules/support.ts";
+import {
+  runCheckAndParseReport,
+  resolveExampleVariantPath,
+} from "../../checker/modules/support.ts";
 
 type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
 
@@ -17,7 +20,7 @@ type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
 function patchLibrary(context: TestContext, ...edits: readonly Edit[]): string {
   const folder = mkdtempSync(join(tmpdir(), "raft-"));
   context.after(() => rmSync(folder, { recursive: true }));
-  cpSync(packagedLibraryFolder, folder, { recursive: true });
+  cpSync(debianEtcdRaftFolder, folder, { recursive: true });
   for (const [pattern, replacement, file = "raft.go"] of edits) {
     const source = readFileSync(join(folder, file), "utf8");
     assert.ok(pattern.test(source), `${file} does not contain ${String(pattern)}`);
@@ -31,7 +34,11 @@ function patchLibrary(context: TestContext, ...edits: readonly Edit[]): string {
 test("the library livelocks after the reboot without PreVote, and the trace replays", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(folder, { recursive: true }));
-  const { code, result } = await checkVariant("etcd-library", "--scenario rejoin --out", folder);
+  const { code, result } = await runCheckAndParseReport(
+    "etcd-library",
+    "--scenario rejoin --out",
+    folder,
+  );
   assert.equal(code, 1);
   assert.equal(result("ElectionSafety").verdict, "holds");
   assert.equal(result("ElectionRounds").worst, "unbounded");
@@ -44,7 +51,10 @@ for (const [scenario, rounds] of [
   ["partition", 0],
 ] as const) {
   test(`with PreVote the library is safe and live from ${scenario}; election rounds: ${rounds}`, async () => {
-    const { code, result } = await checkVariant("etcd-library+prevote", `--scenario ${scenario}`);
+    const { code, result } = await runCheckAndParseReport(
+      "etcd-library+prevote",
+      `--scenario ${scenario}`,
+    );
     assert.equal(code, 0);
     assert.equal(result("EventuallyStableLeader").verdict, "holds");
     assert.equal(result("ElectionRounds").worst, rounds);
@@ -60,7 +70,7 @@ for (const scenario of [
 ]) {
   test(`model and library agree on the first states of ${scenario}`, async () => {
     const options = `--scenario ${scenario} --network sync --property NoPanic --max-states 1500`;
-    const { result } = await checkVariant("etcd-library", options);
+    const { result } = await runCheckAndParseReport("etcd-library", options);
     assert.notEqual(result("NoPanic").verdict, "violated");
     assert.ok(result("NoPanic").reductions.termNormalization, result("NoPanic").notes?.join());
   });
@@ -109,10 +119,13 @@ for (const [name, edit, property, options] of bugs) {
   test(`finds a bug in the library: ${name}`, async (context) => {
     const library = patchLibrary(context, edit);
     const question = `${options} --election-tick 3 --property ${property}`;
-    assert.equal((await checkVariant(library, question)).result(property).verdict, "violated");
+    assert.equal(
+      (await runCheckAndParseReport(library, question)).result(property).verdict,
+      "violated",
+    );
     // A short election timeout alone could break liveness, so the model serves as a control.
     if (options.includes("--pre-vote"))
-      assert.equal((await checkVariant("etcd-3.4", question)).code, 0);
+      assert.equal((await runCheckAndParseReport("etcd-3.4", question)).code, 0);
   });
 }
 
@@ -129,7 +142,7 @@ test("a patch that adds a counter has the same odds as the equivalent module", a
     [/became candidate/, "campaigns"],
   );
   const summaries: string[][] = [];
-  for (const variant of [library, example("backoff.variant.ts")]) {
+  for (const variant of [library, resolveExampleVariantPath("backoff.variant.ts")]) {
     const { out } = await quorate("odds", variant, "--election-tick", "3", "--format", "json");
     const { meanTicks, expectedCampaigns } = JSON.parse(out) as Record<string, number>;
     summaries.push([meanTicks!.toFixed(9), expectedCampaigns!.toFixed(9)]);

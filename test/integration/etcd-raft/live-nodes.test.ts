@@ -10,18 +10,18 @@ import { gunzipSync, gzipSync } from "node:zlib";
 
 import type { RecordedAction, RecordingHeader } from "../../../checker/conformance/recording.ts";
 import { createRecordingReplayer } from "../../../checker/conformance/replay.ts";
-import { buildDriver } from "../../../checker/modules/etcd-library/build.ts";
-import { connectToDriver } from "../../../checker/modules/etcd-library/connection.ts";
-import type { DriverResponse } from "../../../checker/modules/etcd-library/connection.ts";
-import { handWrittenSchedules } from "./hand-written-schedules.ts";
-import { generateMembershipSchedule } from "./random-schedules.ts";
-import type { MembershipSchedule } from "./random-schedules.ts";
-import { toDriverInput } from "./schedule.ts";
+import { buildEtcdDriver } from "../../../checker/modules/etcd-library/build.ts";
+import { connectToEtcdDriver } from "../../../checker/modules/etcd-library/connection.ts";
+import type { EtcdDriverResponse } from "../../../checker/modules/etcd-library/connection.ts";
+import { handWrittenDriverSchedules } from "./hand-written-schedules.ts";
+import { generateRandomDriverSchedule } from "./random-schedules.ts";
+import type { DriverSchedule } from "./random-schedules.ts";
+import { convertScheduleToDriverRequests } from "./schedule.ts";
 
 const recordings = new URL("../../checker/conformance/", import.meta.url);
 
-function runOnLibrary(requests: readonly object[]): DriverResponse[] {
-  const driver = connectToDriver(buildDriver().binary);
+function runOnLibrary(requests: readonly object[]): EtcdDriverResponse[] {
+  const driver = connectToEtcdDriver(buildEtcdDriver().binary);
   try {
     return requests.map(driver.request);
   } finally {
@@ -30,9 +30,10 @@ function runOnLibrary(requests: readonly object[]): DriverResponse[] {
 }
 
 /** Asserts that model and library agree on every step, and returns the library's recording. */
-function assertAgreement(walks: readonly MembershipSchedule[]): DriverResponse[] {
+function assertAgreement(walks: readonly DriverSchedule[]): EtcdDriverResponse[] {
   const requests = walks.map(
-    ({ start, transitions, rules }) => toDriverInput(start, transitions, rules).lines,
+    ({ start, steps: transitions, rules }) =>
+      convertScheduleToDriverRequests(start, transitions, rules).lines,
   );
   const recording = runOnLibrary(requests.flat());
   assert.equal(
@@ -43,7 +44,7 @@ function assertAgreement(walks: readonly MembershipSchedule[]): DriverResponse[]
   for (const [i, { start, rules }] of walks.entries()) {
     const [header, ...actions] = remaining.splice(0, requests[i]!.length);
     const replayer = createRecordingReplayer(header as RecordingHeader, rules);
-    assert.equal(replayer.initial, null, start.name);
+    assert.equal(replayer.initialMismatch, null, start.name);
     for (const action of actions as RecordedAction[]) {
       const mismatch = replayer.replay(action);
       assert.equal(
@@ -73,7 +74,7 @@ test("the driver reproduces a recording that an independent program made", () =>
 });
 
 test("model and library agree on the hand-written schedules", () => {
-  const recording = assertAgreement(handWrittenSchedules);
+  const recording = assertAgreement(handWrittenDriverSchedules);
   if (process.env["UPDATE"] === undefined) return;
   const text = recording.map((line) => `${JSON.stringify(line)}\n`).join("");
   writeFileSync(new URL("chosen.jsonl.gz", recordings), gzipSync(text, { level: 9 }));
@@ -81,12 +82,14 @@ test("model and library agree on the hand-written schedules", () => {
 
 test("model and library agree on random walks with membership changes, snapshots and reads", () => {
   assertAgreement(
-    Array.from({ length: 60 }, (_, seed) => generateMembershipSchedule(seed, 150, seed % 2 === 0)),
+    Array.from({ length: 60 }, (_, seed) =>
+      generateRandomDriverSchedule(seed, 150, seed % 2 === 0),
+    ),
   );
 });
 
 test("the comparison fails if the model has another rule", () => {
-  const walks = handWrittenSchedules.map((walk) => ({
+  const walks = handWrittenDriverSchedules.map((walk) => ({
     ...walk,
     rules: { ...walk.rules, newLeader: "3.1" as const },
   }));

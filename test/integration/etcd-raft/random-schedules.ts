@@ -10,17 +10,17 @@ import type { NodeState } from "../../../model/raft/node.ts";
 import { createNode } from "../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import {
-  duplicateMessageName,
-  canCompactTo,
-  toDriverInput,
-  sentMessageName,
-  initialMessageName,
+  nameDuplicatedMessage,
+  canCompactLogTo,
+  convertScheduleToDriverRequests,
+  nameSentMessage,
+  nameInitialMessage,
 } from "./schedule.ts";
-import type { ScheduleStep, ScheduleStart } from "./schedule.ts";
+import type { DriverScheduleStep, ScheduleInitialState } from "./schedule.ts";
 
-export interface MembershipSchedule {
-  readonly start: ScheduleStart;
-  readonly transitions: readonly ScheduleStep[];
+export interface DriverSchedule {
+  readonly start: ScheduleInitialState;
+  readonly steps: readonly DriverScheduleStep[];
   readonly rules: RaftRules;
 }
 
@@ -29,11 +29,11 @@ export interface MembershipSchedule {
  *
  * @param hasReads - Adds ReadIndex requests, some of which reuse an id.
  */
-export function generateMembershipSchedule(
+export function generateRandomDriverSchedule(
   seed: number,
   steps: number,
   hasReads = false,
-): MembershipSchedule {
+): DriverSchedule {
   const random = createSeededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => {
     const found = items[random.below(items.length)];
@@ -60,8 +60,8 @@ export function generateMembershipSchedule(
   const timeout = (): number => rules.electionTick + random.below(rules.electionTick);
   const nodes = rules.members.map((id) => createNode(id, disk, rules, timeout()));
   const start = { name: `members, seed ${seed}`, nodes, inFlight: [] };
-  const transitions: ScheduleStep[] = [];
-  let state: Schedule = { nodes, flying: [] };
+  const transitions: DriverScheduleStep[] = [];
+  let state: ClusterState = { nodes, inFlight: [] };
   while (transitions.length < steps) {
     const name = String(transitions.length);
     const draws = [timeout(), timeout(), timeout()];
@@ -76,32 +76,32 @@ export function generateMembershipSchedule(
     transitions.push(transition);
     state = applyStep(state, transition, rules);
   }
-  return { start, transitions, rules };
+  return { start, steps: transitions, rules };
 }
 
 const pickRead = (
   { members }: RaftRules,
   common: { readonly name: string; readonly draws: readonly number[]; readonly hold?: boolean },
   random: SeededRandom,
-): ScheduleStep => ({
+): DriverScheduleStep => ({
   ...common,
   type: "readIndex",
   node: asNodeId(1 + random.below(members.length)),
   context: "abcdef".charAt(random.below(6)),
 });
 
-interface Schedule {
+interface ClusterState {
   readonly nodes: readonly NodeState[];
-  readonly flying: readonly { readonly name: string; readonly message: Message }[];
+  readonly inFlight: readonly { readonly name: string; readonly message: Message }[];
 }
 
 /** Picks a random step, mostly a tick or a delivery. Returns null if it is not enabled. */
 function pickStep(
-  { nodes, flying }: Schedule,
+  { nodes, inFlight: flying }: ClusterState,
   common: { readonly name: string; readonly draws: readonly number[]; readonly hold?: boolean },
   rules: RaftRules,
   random: SeededRandom,
-): ScheduleStep | null {
+): DriverScheduleStep | null {
   const node = nodes[random.below(nodes.length)];
   const leader = nodes.find(({ role }) => role === "leader") ?? node;
   const sent = flying[random.below(Math.min(flying.length, 4))];
@@ -129,7 +129,7 @@ function pickStep(
   }
   if (chance < 96) {
     const to = asIndex(node.log.base.last + 1 + random.below(4));
-    return canCompactTo(node, to) ? { name, type: "compact", node: node.id, to } : null;
+    return canCompactLogTo(node, to) ? { name, type: "compact", node: node.id, to } : null;
   }
   if (chance < 97)
     return sent === undefined ? null : { name, type: "duplicate", message: sent.name };
@@ -139,28 +139,28 @@ function pickStep(
 
 /** Returns the state after one step. */
 function applyStep(
-  { nodes, flying }: Schedule,
-  transition: ScheduleStep,
+  { nodes, inFlight: flying }: ClusterState,
+  transition: DriverScheduleStep,
   rules: RaftRules,
-): Schedule {
+): ClusterState {
   const inFlight = flying.map(({ message }) => message);
   const named =
     "message" in transition ? flying.findIndex(({ name }) => name === transition.message) : -1;
-  const own: ScheduleStep =
-    "message" in transition ? { ...transition, message: initialMessageName(named) } : transition;
-  const made = toDriverInput({ name: "", nodes, inFlight }, [own], rules);
+  const own: DriverScheduleStep =
+    "message" in transition ? { ...transition, message: nameInitialMessage(named) } : transition;
+  const made = convertScheduleToDriverRequests({ name: "", nodes, inFlight }, [own], rules);
   const next = made.after[0];
   if (transition.type === "duplicate") {
     const { message } = flying[named] ?? { message: null };
     const copies =
-      message === null ? [] : [{ name: duplicateMessageName(transition.name), message }];
-    return { nodes, flying: [...flying, ...copies] };
+      message === null ? [] : [{ name: nameDuplicatedMessage(transition.name), message }];
+    return { nodes, inFlight: [...flying, ...copies] };
   }
   return {
     nodes: nodes.map((node) => (next?.id === node.id ? next : node)),
-    flying: [
+    inFlight: [
       ...flying.filter((_, at) => at !== named),
-      ...made.sent.map((message, at) => ({ name: sentMessageName(transition.name, at), message })),
+      ...made.sent.map((message, at) => ({ name: nameSentMessage(transition.name, at), message })),
     ],
   };
 }

@@ -4,7 +4,7 @@
  */
 
 import type { RecordingHeader, JsonObject } from "../../../checker/conformance/recording.ts";
-import { toRecordedChange } from "../../../checker/conformance/replay.ts";
+import { toRecordedConfChange } from "../../../checker/conformance/replay.ts";
 import type { ConfChange, NodeState } from "../../../model/raft/node.ts";
 import type { LogIndex, NodeId } from "../../../model/raft/ids.ts";
 import type { NodeInput } from "../../../model/raft/inputs.ts";
@@ -12,10 +12,10 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { compactLog } from "../../../model/raft/membership.ts";
 import { createSnapshotStatusMessage, stepNode } from "../../../model/raft/step.ts";
-import { toDriverHeader } from "../../../checker/modules/etcd-library/step.ts";
+import { createEtcdDriverHeader } from "../../../checker/modules/etcd-library/step.ts";
 
 /** One step. `name` is unique in its schedule, and `draws` supplies its random timeouts. */
-export type ScheduleStep = { readonly name: string; readonly hold?: boolean } & (
+export type DriverScheduleStep = { readonly name: string; readonly hold?: boolean } & (
   | {
       readonly type: "proposeChange";
       readonly node: NodeId;
@@ -54,54 +54,54 @@ export type ScheduleStep = { readonly name: string; readonly hold?: boolean } & 
   | { readonly type: "drop" | "duplicate"; readonly message: string }
 );
 
-export const sentMessageName = (transition: string, position: number): string =>
+export const nameSentMessage = (transition: string, position: number): string =>
   `${transition}.${position}`;
 /** Names the message that a duplicate step creates. */
-export const duplicateMessageName = (transition: string): string => `${transition}.copy`;
+export const nameDuplicatedMessage = (transition: string): string => `${transition}.copy`;
 /** Names a message that is initially in flight. */
-export const initialMessageName = (position: number): string => sentMessageName("start", position);
+export const nameInitialMessage = (position: number): string => nameSentMessage("start", position);
 
-export interface ScheduleStart {
+export interface ScheduleInitialState {
   readonly name: string;
   readonly nodes: readonly NodeState[];
   readonly inFlight: readonly Message[];
 }
 
-export interface DriverInput {
+interface DriverRequests {
   /** The driver's input, starting with the header. */
   readonly lines: readonly [RecordingHeader, ...JsonObject[]];
   /** The steps that were not skipped. */
-  readonly transitions: readonly ScheduleStep[];
+  readonly transitions: readonly DriverScheduleStep[];
   /** The acting node after each step, or null after a panic or a network action. */
   readonly after: readonly (NodeState | null)[];
   /** The messages that the last step sent. */
   readonly sent: readonly Message[];
 }
 
-interface Sent {
+interface NumberedMessage {
   readonly id: number;
   readonly message: Message;
 }
 
 /** Converts a schedule to driver input, using the model to number messages and count draws. */
-export function toDriverInput(
-  start: ScheduleStart,
-  transitions: readonly ScheduleStep[],
+export function convertScheduleToDriverRequests(
+  start: ScheduleInitialState,
+  transitions: readonly DriverScheduleStep[],
   rules: RaftRules,
-): DriverInput {
+): DriverRequests {
   const nodes = new Map(start.nodes.map((node) => [node.id, node]));
-  const bag = new Map<string, Sent>();
+  const bag = new Map<string, NumberedMessage>();
   let last = 0;
   const put = (name: string, message: Message): number => {
     last += 1;
     bag.set(name, { id: last, message });
     return last;
   };
-  for (const [at, message] of start.inFlight.entries()) put(initialMessageName(at), message);
+  for (const [at, message] of start.inFlight.entries()) put(nameInitialMessage(at), message);
   const lines: [RecordingHeader, ...JsonObject[]] = [
-    { ...toDriverHeader(start.nodes, start.inFlight, rules), trace: start.name },
+    { ...createEtcdDriverHeader(start.nodes, start.inFlight, rules), trace: start.name },
   ];
-  const taken: ScheduleStep[] = [];
+  const taken: DriverScheduleStep[] = [];
   const after: (NodeState | null)[] = [];
   let sent: readonly Message[] = [];
   for (const transition of transitions) {
@@ -118,23 +118,23 @@ export function toDriverInput(
     }
     taken.push(transition);
     if ("message" in transition && transition.type !== "duplicate") bag.delete(transition.message);
-    if (isBagMove(transition)) {
-      lines.push({ action: bagAction(transition.type, found?.id ?? 0) });
+    if (isNetworkStep(transition)) {
+      lines.push({ action: toNetworkAction(transition.type, found?.id ?? 0) });
       if (transition.type === "duplicate" && found !== null)
-        put(duplicateMessageName(transition.name), found.message);
+        put(nameDuplicatedMessage(transition.name), found.message);
       after.push(null);
       continue;
     }
-    const { id, input } = inputOf(transition, found, nodes);
+    const { id, input } = toNodeInput(transition, found, nodes);
     const node = getNode(nodes, id);
     const { drawn } = stepNode(node, input, rules, transition.hold);
-    const draws = drawsOf(transition.draws, drawn, rules);
+    const draws = takeDraws(transition.draws, drawn, rules);
     const made = stepNode(node, { ...input, draws }, rules, transition.hold);
     nodes.set(id, made.node);
     sent = made.sent;
     for (const [at, message] of made.sent.entries())
-      put(sentMessageName(transition.name, at), message);
-    lines.push({ action: nodeAction(transition, found?.id ?? 0, id, draws) });
+      put(nameSentMessage(transition.name, at), message);
+    lines.push({ action: toNodeAction(transition, found?.id ?? 0, id, draws) });
     after.push(made.panic === null ? made.node : null);
     if (made.panic !== null) break;
   }
@@ -147,28 +147,32 @@ function getNode(nodes: ReadonlyMap<NodeId, NodeState>, id: NodeId): NodeState {
   return node;
 }
 
-const drawsOf = (
+const takeDraws = (
   given: readonly number[],
   count: number,
   { electionTick }: RaftRules,
 ): readonly number[] => Array.from({ length: count }, (_, at) => given[at] ?? electionTick);
 
-type BagMove = Extract<ScheduleStep, { readonly type: "drop" | "duplicate" }>;
-type NodeMove = Exclude<ScheduleStep, BagMove | { readonly type: "compact" }>;
+type NetworkStep = Extract<DriverScheduleStep, { readonly type: "drop" | "duplicate" }>;
+type NodeStep = Exclude<DriverScheduleStep, NetworkStep | { readonly type: "compact" }>;
 
 /** Tests whether an index is applied and still in the log. */
-export const canCompactTo = ({ log, commit, applied = commit }: NodeState, to: LogIndex): boolean =>
-  to > log.base.last && to <= applied;
+export const canCompactLogTo = (
+  { log, commit, applied = commit }: NodeState,
+  to: LogIndex,
+): boolean => to > log.base.last && to <= applied;
 
 const tryCompact = (node: NodeState | undefined, to: LogIndex): NodeState | null =>
-  node !== undefined && canCompactTo(node, to) ? { ...node, log: compactLog(node.log, to) } : null;
+  node !== undefined && canCompactLogTo(node, to)
+    ? { ...node, log: compactLog(node.log, to) }
+    : null;
 
-const isBagMove = (transition: ScheduleStep): transition is BagMove =>
+const isNetworkStep = (transition: DriverScheduleStep): transition is NetworkStep =>
   transition.type === "drop" || transition.type === "duplicate";
 
-function inputOf(
-  transition: NodeMove,
-  found: Sent | null,
+function toNodeInput(
+  transition: NodeStep,
+  found: NumberedMessage | null,
   nodes: ReadonlyMap<NodeId, NodeState>,
 ): { readonly id: NodeId; readonly input: NodeInput } {
   const { draws } = transition;
@@ -205,21 +209,21 @@ function inputOf(
   }
 }
 
-const bagAction = (type: "drop" | "duplicate", id: number): JsonObject =>
+const toNetworkAction = (type: "drop" | "duplicate", id: number): JsonObject =>
   type === "drop" ? { type, msgIds: [id] } : { type, msgId: id };
 
-function nodeAction(
-  transition: NodeMove,
+function toNodeAction(
+  transition: NodeStep,
   msgId: number,
   node: number,
   draws: readonly number[],
 ): JsonObject {
-  const action = heldAction(transition, msgId, node, draws);
+  const action = toNodeActionFields(transition, msgId, node, draws);
   return transition.hold === true ? { ...action, hold: true } : action;
 }
 
-function heldAction(
-  transition: NodeMove,
+function toNodeActionFields(
+  transition: NodeStep,
   msgId: number,
   node: number,
   draws: readonly number[],
@@ -227,7 +231,7 @@ function heldAction(
   const { type } = transition;
   switch (type) {
     case "proposeChange":
-      return { type, node, change: toRecordedChange(transition.change), draws };
+      return { type, node, change: toRecordedConfChange(transition.change), draws };
     case "reportSnapshot":
       return { type, node, of: transition.of, reject: transition.reject, draws };
     case "tick":

@@ -8,26 +8,32 @@ import { findJsonDifference } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
 
 /** An input whose random election timeouts have been chosen. */
-export type ConcreteInput = InputWithoutTimeoutDraws & { readonly draws: readonly number[] };
+export type InputWithChosenTimeouts = InputWithoutTimeoutDraws & {
+  readonly draws: readonly number[];
+};
 
 /** A step function that neither takes nor returns an open timeout. */
-export type ConcreteStep = (
+export type ConcreteStepFunction = (
   node: NodeState,
-  input: ConcreteInput,
+  input: InputWithChosenTimeouts,
   rules: RaftRules,
 ) => RaftStepResult;
 
-/** One call of a `ConcreteStep` and its result. */
-export interface StepCall {
+/** One call of a `ConcreteStepFunction` and its result. */
+export interface StepFunctionCall {
   readonly node: NodeState;
-  readonly input: ConcreteInput;
+  readonly input: InputWithChosenTimeouts;
   readonly rules: RaftRules;
   readonly result: RaftStepResult;
 }
 
 /** A module broke its contract. The message names its file, the input and the member's state. */
-export class ModuleError extends UsageError {
-  constructor(file: string, problem: string, { node, input }: Pick<StepCall, "node" | "input">) {
+export class VariantModuleError extends UsageError {
+  constructor(
+    file: string,
+    problem: string,
+    { node, input }: Pick<StepFunctionCall, "node" | "input">,
+  ) {
     super(`${file}: ${problem}`);
     this.message += `\n  input: ${JSON.stringify(input)}\n  node:  ${JSON.stringify(node)}`;
   }
@@ -37,14 +43,14 @@ export class ModuleError extends UsageError {
  * Returns a string that is equal for two results exactly if no search can tell them apart. The
  * texts of log lines and panics are left out.
  */
-export function resultKey({ node, sent, events, panic, readStates }: RaftStepResult): string {
+export function stepResultKey({ node, sent, events, panic, readStates }: RaftStepResult): string {
   if (panic !== null) return "panic";
   const kinds = events.map(({ kind }) => kind).join();
   return `${nodeStateKey(node)}|${sent.map(messageKey).join()}|${kinds}|${JSON.stringify(readStates)}`;
 }
 
 /** Names the first field in which two values differ, such as "node.term is 3 instead of 2". */
-export function describeDifference(actual: object, expected: object): string {
+export function describeFirstDifference(actual: object, expected: object): string {
   const difference = findJsonDifference(actual, expected);
   if (difference === null) return "the results differ";
   const [left, right] = [difference.left, difference.right].map(
