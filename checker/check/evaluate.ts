@@ -18,7 +18,7 @@ import { recordTrace } from "../../traces/trace/record.ts";
 import { searchBoundNames } from "../analysis/progress.ts";
 import type { ClusterSearchResult, SearchBoundName } from "../analysis/progress.ts";
 import { exploreStateSpace } from "../explore/explore.ts";
-import type { Violation } from "../explore/explore.ts";
+import type { InvariantViolation } from "../explore/explore.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { isUserProperty, withFullStateObservation } from "../properties/user-property.ts";
 import {
@@ -213,7 +213,7 @@ const mayBeLonger =
 
 /** A violation, and the search that found it. */
 interface Counterexample extends FinishedSearch {
-  readonly violation: Violation<Member, ClusterEnvironment>;
+  readonly violation: InvariantViolation<Member, ClusterEnvironment>;
   /** Whether the counterexample is known to be the shortest. */
   readonly isShortest: boolean;
 }

@@ -1,12 +1,12 @@
 /**
- * Breadth-first search of a transition system. States are numbered in order of discovery, so each has its
- * least depth, and the frontier is the end of the list.
+ * Implements breadth-first search of a transition system. States are numbered in order of
+ * discovery, so the numbers increase with depth and the frontier is a suffix of the state list.
  */
 
 import { ChunkedArray } from "./chunked-array.ts";
 import { StateGraphBuilder } from "./graph.ts";
 import { WasmKernelHost, IdOverflowError } from "./kernel-host.ts";
-import * as at from "./kernel/layout.ts";
+import * as layout from "./kernel/layout.ts";
 import { instantiateWasmKernel } from "./load-kernel.ts";
 import type { WasmKernelExports } from "./load-kernel.ts";
 import { chooseStateBitLayout, maxInternedIdBits } from "./packing.ts";
@@ -14,17 +14,21 @@ import type { StateBitLayout } from "./packing.ts";
 import type { InvariantProperty, TransitionSystem, GlobalState } from "./system.ts";
 
 /** The first step that violates a property, or leads to a state that does. */
-export interface FoundViolation<LocalState, Shared> {
-  /** The number of steps to `to`. */
+interface FoundViolation<LocalState, Shared> {
+  /** The length of a shortest path to `to`. */
   readonly depth: number;
-  /** The number of the preceding state, or -1 if `to` is an initial state. */
+  /** The id of the preceding state, or -1 if `to` is an initial state. */
   readonly from: number;
   readonly to: GlobalState<LocalState, Shared>;
 }
 
-/** While the model itself runs often, a full batch takes about a second, which would delay interrupts. */
-const smallBatch = 256;
+/**
+ * The batch size while most queries miss the kernel's cache. A full batch would then take about a
+ * second and delay interrupts.
+ */
+const smallBatchSize = 256;
 
+/** Drives the WebAssembly kernel one batch at a time, and stores the states that it finds. */
 export class BreadthFirstSearch<
   LocalState,
   Shared,
@@ -43,19 +47,24 @@ export class BreadthFirstSearch<
   /** The number of states whose successors are known. */
   expanded = 0;
   /** Whether a table has outgrown the kernel's 4 GiB address space. The search cannot continue then. */
-  isFull = false;
+  isOutOfMemory = false;
   readonly #system;
   readonly #maxCacheSlots: number | undefined;
   /** For each state, the state from which it was discovered, or -1. */
   readonly #parents = new ChunkedArray(1);
   #states: ChunkedArray;
-  #layout: StateBitLayout;
+  #bitLayout: StateBitLayout;
   #kernel: WasmKernelExports;
   #levelStart = 0;
   #levelEnd = 0;
   #hostCallsInBatch = 0;
 
-  /** @param maxCacheSlots - Limits the kernel's cache of model results; by default it fills its memory region. */
+  /**
+   * Creates a search whose frontier contains the initial states.
+   *
+   * @param maxCacheSlots - Limits the kernel's query cache, which by default may fill its memory
+   *   region.
+   */
   constructor(
     system: TransitionSystem<
       LocalState,
@@ -70,32 +79,32 @@ export class BreadthFirstSearch<
     keepsGraph: boolean,
     maxCacheSlots?: number,
   ) {
-    const layout = chooseStateBitLayout(system.processCount);
-    if (layout === null)
-      throw new Error(`more slots than a search has room for: ${system.processCount}`);
+    const bitLayout = chooseStateBitLayout(system.processCount);
+    if (bitLayout === null)
+      throw new Error(`a packed state cannot hold ${system.processCount} processes`);
     this.#system = system;
     this.#maxCacheSlots = maxCacheSlots;
-    this.host = new WasmKernelHost(system, properties, layout);
+    this.host = new WasmKernelHost(system, properties, bitLayout);
     this.edges = keepsGraph ? new StateGraphBuilder() : null;
     this.violations = properties.map(() => null);
-    this.#layout = layout;
-    this.#states = new ChunkedArray(2 * layout.words);
-    this.#kernel = this.#startKernel(layout);
+    this.#bitLayout = bitLayout;
+    this.#states = new ChunkedArray(2 * bitLayout.words);
+    this.#kernel = this.#startKernel(bitLayout);
     for (const state of system.initial) {
-      this.host.draft(state);
-      this.#kernel.emit(at.draftAddress, -1, 0, 0);
+      this.host.writeWorkingState(state);
+      this.#kernel.emitSuccessor(layout.workingStateAddress, -1, 0, 0);
     }
-    this.#kernel.settle();
+    this.#kernel.flushSuccessorBatch();
     this.#collectNewStates();
-    this.#levelEnd = this.count;
+    this.#levelEnd = this.stateCount;
   }
 
-  get count(): number {
+  get stateCount(): number {
     return this.#states.count;
   }
 
   get frontier(): number {
-    return this.count - this.expanded;
+    return this.stateCount - this.expanded;
   }
 
   /** Whether a level is complete and the next one has not begun. */
@@ -105,44 +114,51 @@ export class BreadthFirstSearch<
 
   get bytes(): number {
     return (
-      this.#kernel.bytes() + this.#states.bytes + this.#parents.bytes + (this.edges?.bytes ?? 0)
+      this.#kernel.countHashTableBytes() +
+      this.#states.bytes +
+      this.#parents.bytes +
+      (this.edges?.bytes ?? 0)
     );
   }
 
-  get isAllViolated(): boolean {
+  get areAllPropertiesViolated(): boolean {
     return this.violations.length > 0 && !this.violations.includes(null);
   }
 
-  /** Expands a batch of frontier states, all of one level, or else widens the packed states for that batch. */
+  /**
+   * Expands one batch of frontier states from the current level. If an id overflows, it widens the
+   * packed states instead, and the next call repeats the batch.
+   */
   advance(): void {
-    const batchSize = this.#hostCallsInBatch > smallBatch ? smallBatch : at.maxSources;
+    const batchSize =
+      this.#hostCallsInBatch > smallBatchSize ? smallBatchSize : layout.maxStatesPerExpansion;
     this.#hostCallsInBatch = 0;
-    const sources = this.#loadStates(
+    const sourceCount = this.#loadStates(
       this.expanded,
       Math.min(batchSize, this.#levelEnd - this.expanded),
     );
-    const expanded = this.#tryExpand(sources);
+    const expanded = this.#tryExpand(sourceCount);
     if (expanded instanceof IdOverflowError) {
-      this.#recoverFromOverflow(expanded, sources);
+      this.#recoverFromOverflow(expanded, sourceCount);
       return;
     }
-    this.isFull = this.#kernel.isFull.value !== 0;
-    if (this.isFull) return;
-    const emitted = this.#kernel.emitted.value;
-    this.transitions += emitted;
-    this.edges?.append(this.host.words, expanded, emitted);
+    this.isOutOfMemory = this.#kernel.isOutOfMemory.value !== 0;
+    if (this.isOutOfMemory) return;
+    const edgeCount = this.#kernel.emittedEdgeCount.value;
+    this.transitions += edgeCount;
+    this.edges?.append(this.host.words, expanded, edgeCount);
     this.#collectNewStates();
     this.expanded += expanded;
     if (this.expanded < this.#levelEnd) return;
     if (this.frontier > 0) this.depth += 1;
     this.#levelStart = this.expanded;
-    this.#levelEnd = this.count;
+    this.#levelEnd = this.stateCount;
   }
 
   stateAt(state: number): GlobalState<LocalState, Shared> {
     this.#loadStates(state, 1);
-    this.#kernel.unpack(at.sourcesAddress, at.draftAddress);
-    return this.host.stateAt(at.draftAddress);
+    this.#kernel.unpackState(layout.statesToExpandAddress, layout.workingStateAddress);
+    return this.host.stateAt(layout.workingStateAddress);
   }
 
   /** Returns a shortest path to a state, beginning with an initial state. The path to -1 is empty. */
@@ -154,14 +170,14 @@ export class BreadthFirstSearch<
     return path.reverse();
   }
 
-  /** Returns 1 for each state in which at least one process satisfies `isFlagged`. */
+  /** Returns a flag per state, which is 1 if at least one process satisfies `isFlagged`. */
   flagStates(isFlagged: (processIndex: number, localState: LocalState) => boolean): Uint8Array {
-    const localFlags = this.host.flagged(isFlagged);
-    const flags = new Uint8Array(this.count);
+    const localFlags = this.host.flagLocalStates(isFlagged);
+    const flags = new Uint8Array(this.stateCount);
     if (!localFlags.includes(1)) return flags;
     const ids = this.host.words.subarray(
-      at.draftAddress >>> 2,
-      (at.draftAddress >>> 2) + this.#system.processCount,
+      layout.workingStateAddress >>> 2,
+      (layout.workingStateAddress >>> 2) + this.#system.processCount,
     );
     this.#unpackEach((state) => {
       for (const id of ids) if (localFlags[id] === 1) flags[state] = 1;
@@ -170,69 +186,80 @@ export class BreadthFirstSearch<
   }
 
   /** Returns how many of the loaded states the kernel expanded. */
-  #tryExpand(sources: number): number | IdOverflowError {
+  #tryExpand(sourceCount: number): number | IdOverflowError {
     try {
-      return this.#kernel.expand(sources);
+      return this.#kernel.expandStates(sourceCount);
     } catch (error) {
       if (error instanceof IdOverflowError) return error;
       // V8 limits a Map to 2^24 entries, however large the heap is.
       if (error instanceof RangeError && error.message.startsWith("Map maximum size"))
-        return new IdOverflowError("rules");
+        return new IdOverflowError("transitions");
       throw error;
     }
   }
 
-  #recoverFromOverflow({ of }: IdOverflowError, sources: number): void {
-    const partBits = Math.min(this.#layout.partBits, maxInternedIdBits) + Number(of === "part");
-    const sharedBits = this.#layout.sharedBits + Number(of === "shared");
+  /** Switches to a bit layout with wider ids, or sets `isOutOfMemory` if there is none. */
+  #recoverFromOverflow({ table }: IdOverflowError, sourceCount: number): void {
+    const localStateBits =
+      Math.min(this.#bitLayout.localStateBits, maxInternedIdBits) + Number(table === "localStates");
+    const sharedBits = this.#bitLayout.sharedBits + Number(table === "sharedStates");
     const wider =
-      of === "rules" ? null : chooseStateBitLayout(this.#system.processCount, partBits, sharedBits);
+      table === "transitions"
+        ? null
+        : chooseStateBitLayout(this.#system.processCount, localStateBits, sharedBits);
     if (wider === null) {
-      this.isFull = true;
+      this.isOutOfMemory = true;
       return;
     }
-    this.#kernel.settle();
-    this.host.discountAbortedBatch(() => this.#tryExpand(sources));
+    this.#kernel.flushSuccessorBatch();
+    this.host.discountAbortedBatch(() => this.#tryExpand(sourceCount));
     this.#repack(wider);
   }
 
-  /** Moves all states to a kernel with wider ids. State numbers, edges and cached model results stay valid. */
-  #repack(layout: StateBitLayout): void {
-    this.#kernel.clearVisited();
-    const kernel = this.#startKernel(layout);
-    kernel.memoPlaces.value = this.#kernel.memoPlaces.value;
-    kernel.memoCount.value = this.#kernel.memoCount.value;
-    const states = new ChunkedArray(2 * layout.words);
+  /**
+   * Moves all states to a kernel with wider ids. State ids, edges and cached queries stay valid.
+   */
+  #repack(bitLayout: StateBitLayout): void {
+    this.#kernel.clearVisitedSet();
+    const kernel = this.#startKernel(bitLayout);
+    kernel.queryCacheSlotCount.value = this.#kernel.queryCacheSlotCount.value;
+    kernel.queryCacheEntryCount.value = this.#kernel.queryCacheEntryCount.value;
+    const states = new ChunkedArray(2 * bitLayout.words);
     const packed = this.host.words.subarray(
-      at.foundAddress >>> 2,
-      (at.foundAddress >>> 2) + 2 * layout.words,
+      layout.newStatesAddress >>> 2,
+      (layout.newStatesAddress >>> 2) + 2 * bitLayout.words,
     );
     this.#unpackEach(() => {
-      kernel.restore(at.draftAddress);
+      kernel.restoreVisitedState(layout.workingStateAddress);
       states.append(packed);
     });
     this.#kernel = kernel;
     this.#states = states;
-    this.#layout = layout;
-    this.host.layout = layout;
+    this.#bitLayout = bitLayout;
+    this.host.bitLayout = bitLayout;
   }
 
-  /** Copies up to `maxCount` packed states to the kernel's source area, and returns their number. */
+  /**
+   * Copies up to `maxCount` packed states to the kernel's input buffer, and returns the number
+   * copied.
+   */
   #loadStates(first: number, maxCount: number): number {
     const rows = this.#states.read(first, maxCount);
-    this.host.words.set(rows, at.sourcesAddress >>> 2);
-    return rows.length / (2 * this.#layout.words);
+    this.host.words.set(rows, layout.statesToExpandAddress >>> 2);
+    return rows.length / (2 * this.#bitLayout.words);
   }
 
-  /** Calls `visit` for every state in order, with the state unpacked in the kernel's draft area. */
+  /**
+   * Calls `visit` for every state in order, with the state unpacked in the kernel's working buffer.
+   */
   #unpackEach(visit: (state: number) => void): void {
-    const { unpack } = this.#kernel;
-    const { sourcesAddress, draftAddress } = at;
-    const stateBytes = 8 * this.#layout.words;
-    for (let first = 0; first < this.count;) {
-      const loaded = this.#loadStates(first, at.maxSources);
+    const { unpackState } = this.#kernel;
+    const { statesToExpandAddress, workingStateAddress } = layout;
+    const stateBytes = 8 * this.#bitLayout.words;
+    for (let first = 0; first < this.stateCount;) {
+      const loaded = this.#loadStates(first, layout.maxStatesPerExpansion);
       for (let i = 0; i < loaded; i += 1) {
-        unpack(sourcesAddress + i * stateBytes, draftAddress);
+        unpackState(statesToExpandAddress + i * stateBytes, workingStateAddress);
         visit(first + i);
       }
       first += loaded;
@@ -240,43 +267,53 @@ export class BreadthFirstSearch<
   }
 
   #collectNewStates(): void {
-    const found = this.#kernel.found.value;
+    const newStateCount = this.#kernel.newStateCount.value;
     const { words } = this.host;
-    const first = at.foundAddress >>> 2;
-    this.#states.append(words.subarray(first, first + 2 * this.#layout.words * found));
+    const first = layout.newStatesAddress >>> 2;
+    this.#states.append(words.subarray(first, first + 2 * this.#bitLayout.words * newStateCount));
     const parents = words.subarray(
-      at.originsOfFoundAddress >>> 2,
-      (at.originsOfFoundAddress >>> 2) + found,
+      layout.newStateParentsAddress >>> 2,
+      (layout.newStateParentsAddress >>> 2) + newStateCount,
     );
     // Initial states keep -1, because nothing has been expanded when they are collected.
-    for (let i = 0; i < found; i += 1) parents[i] = (parents[i] as number) + this.expanded;
+    for (let i = 0; i < newStateCount; i += 1) parents[i] = (parents[i] as number) + this.expanded;
     this.#parents.append(parents);
   }
 
-  #startKernel({ words, partBits, sharedShift, sharedBits }: StateBitLayout): WasmKernelExports {
+  #startKernel({
+    words,
+    localStateBits,
+    sharedShift,
+    sharedBits,
+  }: StateBitLayout): WasmKernelExports {
     const kernel = instantiateWasmKernel(words, this.host.memory, {
-      answer: (question, a, b) => {
+      answer: (queryCode, a, b) => {
         this.#hostCallsInBatch += 1;
-        return this.host.answer(question, a, b);
+        return this.host.answerQuery(queryCode, a, b);
       },
       violation: (properties, source, to) => this.#recordViolation(properties, source, to),
     });
     const { processCount, canonical } = this.#system;
-    if (this.#maxCacheSlots !== undefined) kernel.maxMemoPlaces.value = this.#maxCacheSlots;
-    kernel.packAs(partBits, sharedShift, sharedBits);
-    kernel.start(processCount, canonical !== null, this.violations.length, this.edges !== null);
+    if (this.#maxCacheSlots !== undefined) kernel.queryCacheSlotLimit.value = this.#maxCacheSlots;
+    kernel.setStateBitLayout(localStateBits, sharedShift, sharedBits);
+    kernel.initializeSearchKernel(
+      processCount,
+      canonical !== null,
+      this.violations.length,
+      this.edges !== null,
+    );
     return kernel;
   }
 
   #recordViolation(propertyBits: number, source: number, to: number): void {
-    this.#kernel.unpack(to, at.violatingAddress);
-    const found = {
+    this.#kernel.unpackState(to, layout.violatingStateAddress);
+    const violation = {
       depth: source === -1 ? 0 : this.depth + 1,
       from: source === -1 ? -1 : this.expanded + source,
-      to: this.host.stateAt(at.violatingAddress),
+      to: this.host.stateAt(layout.violatingStateAddress),
     };
     for (const property of this.violations.keys()) {
-      if ((propertyBits & (1 << property)) !== 0) this.violations[property] ??= found;
+      if ((propertyBits & (1 << property)) !== 0) this.violations[property] ??= violation;
     }
   }
 }

@@ -11,13 +11,13 @@ export class ChunkedArray {
     this.#width = width;
   }
 
-  /** Appends one or more whole rows. */
-  append(numbers: Int32Array): void {
+  /** Appends rows. The length of `values` must be a multiple of the row width. */
+  append(values: Int32Array): void {
     const width = this.#width;
-    for (let from = 0; from < numbers.length;) {
+    for (let from = 0; from < values.length;) {
       const start = width * (this.count % rowsPerChunk);
       if (start === 0) this.#chunks.push(new Int32Array(width * rowsPerChunk));
-      const piece = numbers.subarray(from, from + width * rowsPerChunk - start);
+      const piece = values.subarray(from, from + width * rowsPerChunk - start);
       this.#chunks.at(-1)?.set(piece, start);
       this.count += piece.length / width;
       from += piece.length;

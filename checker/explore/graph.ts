@@ -1,9 +1,13 @@
-/** The explored state graph, in compressed sparse row form. */
+/** Stores the explored state graph in compressed sparse row form. */
 
-import * as at from "./kernel/layout.ts";
+import * as layout from "./kernel/layout.ts";
 
-/** Edges of state s are at starts[s] up to, not including, starts[s + 1]. State 0 is initial. */
+/**
+ * A graph whose initial state is 0. The edges of state `s` have the indexes from `starts[s]` up to,
+ * but not including, `starts[s + 1]`.
+ */
 export interface StateGraph {
+  /** The number of expanded states. A target at or above it is an unexpanded frontier state. */
   readonly states: number;
   readonly starts: Int32Array;
   readonly targets: Int32Array;
@@ -12,54 +16,59 @@ export interface StateGraph {
   readonly throwIfAborted?: () => void;
 }
 
+/** Accumulates the edges that the kernel emits. */
 export class StateGraphBuilder {
-  #count = 0;
-  #sources = 0;
+  #edgeCount = 0;
+  #stateCount = 0;
   #starts = new Int32Array(2 ** 10);
   #targets = new Int32Array(2 ** 12);
-  #marks = new Uint8Array(2 ** 12);
+  #edgeLabels = new Uint8Array(2 ** 12);
 
-  /** Takes the edges of one expansion from the kernel's memory. */
-  append(words: Int32Array, sources: number, edges: number): void {
-    const first = this.#count;
-    this.#targets = ensureCapacity(this.#targets, first + edges);
-    this.#marks = ensureCapacity(this.#marks, first + edges);
-    this.#starts = ensureCapacity(this.#starts, this.#sources + sources + 1);
-    for (let edge = 0, from = at.edgesAddress >>> 2; edge < edges; edge += 1, from += 2) {
+  /** Copies the edges of one expansion from the kernel's memory. */
+  append(words: Int32Array, sourceCount: number, edgeCount: number): void {
+    const first = this.#edgeCount;
+    this.#targets = ensureCapacity(this.#targets, first + edgeCount);
+    this.#edgeLabels = ensureCapacity(this.#edgeLabels, first + edgeCount);
+    this.#starts = ensureCapacity(this.#starts, this.#stateCount + sourceCount + 1);
+    for (
+      let edge = 0, from = layout.emittedEdgesAddress >>> 2;
+      edge < edgeCount;
+      edge += 1, from += 2
+    ) {
       this.#targets[first + edge] = words[from] as number;
-      this.#marks[first + edge] = words[from + 1] as number;
+      this.#edgeLabels[first + edge] = words[from + 1] as number;
     }
     let start = first;
-    for (let source = 0; source < sources; source += 1) {
-      start += words[(at.degreesAddress >>> 2) + source] as number;
-      this.#starts[this.#sources + source + 1] = start;
+    for (let source = 0; source < sourceCount; source += 1) {
+      start += words[(layout.outDegreesAddress >>> 2) + source] as number;
+      this.#starts[this.#stateCount + source + 1] = start;
     }
-    this.#sources += sources;
-    this.#count += edges;
+    this.#stateCount += sourceCount;
+    this.#edgeCount += edgeCount;
   }
 
   get graph(): StateGraph {
     return {
-      states: this.#sources,
-      starts: this.#starts.subarray(0, this.#sources + 1),
-      targets: this.#targets.subarray(0, this.#count),
-      edgeLabels: this.#marks.subarray(0, this.#count),
+      states: this.#stateCount,
+      starts: this.#starts.subarray(0, this.#stateCount + 1),
+      targets: this.#targets.subarray(0, this.#edgeCount),
+      edgeLabels: this.#edgeLabels.subarray(0, this.#edgeCount),
     };
   }
 
   get bytes(): number {
-    return this.#targets.byteLength + this.#marks.byteLength + this.#starts.byteLength;
+    return this.#targets.byteLength + this.#edgeLabels.byteLength + this.#starts.byteLength;
   }
 }
 
-/** Returns the list itself, or a longer copy, with room for `count` numbers. */
-function ensureCapacity<Numbers extends Int32Array | Uint8Array>(
-  list: Numbers,
+/** Returns `array` if it has at least `count` elements, and otherwise a longer copy. */
+function ensureCapacity<TypedArray extends Int32Array | Uint8Array>(
+  array: TypedArray,
   count: number,
-): Numbers {
-  if (count <= list.length) return list;
-  const Kind = list.constructor as new (length: number) => Numbers;
-  const longer = new Kind(Math.max(count, Math.ceil(1.5 * list.length)));
-  longer.set(list);
+): TypedArray {
+  if (count <= array.length) return array;
+  const Constructor = array.constructor as new (length: number) => TypedArray;
+  const longer = new Constructor(Math.max(count, Math.ceil(1.5 * array.length)));
+  longer.set(array);
   return longer;
 }

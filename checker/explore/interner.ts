@@ -22,8 +22,8 @@ export class Interner<Value> {
 
   idOf(value: Value): number {
     const key = this.#keyOf(value);
-    const known = this.#ids.get(key);
-    if (known !== undefined) return known;
+    const existingId = this.#ids.get(key);
+    if (existingId !== undefined) return existingId;
     const id = this.#values.length;
     this.#onNew(id, value);
     this.#ids.set(key, id);

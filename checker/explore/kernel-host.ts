@@ -1,11 +1,11 @@
 /**
- * The host side of the WebAssembly kernel. It interns local states, messages, shared effects,
- * shared states and observations as integers, and evaluates the system for the kernel, which caches
- * each result.
+ * Implements the host side of the WebAssembly kernel. It interns local states, messages, shared
+ * effects, shared states and observations as integers, and evaluates the transition system for the
+ * kernel, which caches each result.
  */
 
 import { Interner } from "./interner.ts";
-import * as at from "./kernel/layout.ts";
+import * as layout from "./kernel/layout.ts";
 import type { StateBitLayout } from "./packing.ts";
 import type {
   InvariantProperty,
@@ -14,23 +14,25 @@ import type {
   GlobalState,
 } from "./system.ts";
 
-/** Thrown when there are more distinct values of a kind than the state layout has ids for. */
+/** Thrown when a table has more entries than the bit layout or the memory layout can address. */
 export class IdOverflowError extends Error {
-  readonly of: "part" | "shared" | "rules";
+  readonly table: "localStates" | "sharedStates" | "transitions";
 
-  constructor(of: IdOverflowError["of"]) {
-    super(`more ${of} than a search has room for`);
-    this.of = of;
+  constructor(table: IdOverflowError["table"]) {
+    super(`the search's ${table} table is full`);
+    this.table = table;
   }
 }
 
-/** Properties are stored as a bit set. */
-const propertiesMax = 30;
+/** Violated properties are reported as a bit set in a 32-bit integer. */
+const maxProperties = 30;
 
-interface Counted {
-  /** The address of a local state's transitions. */
-  readonly transitions: number;
-  readonly taken: readonly string[];
+/** Maps the counters of a transition list in the kernel's memory to their names. */
+interface TransitionListNames {
+  readonly address: number;
+  /** The action kind of each transition. */
+  readonly kinds: readonly string[];
+  /** One bound name for each transition that a bound prevented. */
   readonly refused: readonly string[];
 }
 
@@ -45,19 +47,19 @@ export class WasmKernelHost<
 > {
   /** No thread shares this memory. It is marked shared so that V8 does not count it as heap. */
   readonly memory = new WebAssembly.Memory({
-    initial: at.pagesAtStart,
+    initial: layout.initialWasmMemoryPages,
     maximum: 2 ** 16,
     shared: true,
   });
-  /** A view of all regions but the visited set. It survives growth, because the memory is shared. */
+  /** A view of all regions except the visited set. It stays valid when the shared memory grows. */
   readonly words = new Int32Array(this.memory.buffer);
-  /** One interner per process. They share one id space, starting at 1. */
+  /** Each process has its own interner. They share one id space, which starts at 1. */
   readonly localStates: readonly Interner<LocalState>[];
-  readonly shareds: Interner<Shared>;
-  /** Per property: how many distinct observations exercised it. */
+  readonly sharedStates: Interner<Shared>;
+  /** For each property, the number of distinct observations that exercised it. */
   readonly relevant: number[];
   /** Ids that do not fit this layout cause an `IdOverflowError`. */
-  layout: StateBitLayout;
+  bitLayout: StateBitLayout;
   readonly #system: TransitionSystem<
     LocalState,
     Shared,
@@ -68,18 +70,21 @@ export class WasmKernelHost<
     SharedObservation
   >;
   readonly #properties: readonly InvariantProperty<Observation, SharedObservation>[];
-  readonly #slotOf: number[] = [-1];
+  /** The process that owns each local state id. */
+  readonly #processOf: number[] = [-1];
   readonly #messages: Interner<Message>;
-  readonly #demands: Interner<SharedEffect>;
+  readonly #sharedEffects: Interner<SharedEffect>;
   readonly #signatures = new Interner<string>((signature) => signature);
-  readonly #seen = new Interner<Observation>((seen) => JSON.stringify(seen));
-  readonly #sharedSeen = new Interner<SharedObservation>((seen) => JSON.stringify(seen));
+  readonly #observations = new Interner<Observation>((observation) => JSON.stringify(observation));
+  readonly #sharedObservations = new Interner<SharedObservation>((observation) =>
+    JSON.stringify(observation),
+  );
   readonly #relabellings: Interner<StateRelabelling<LocalState, Shared>>;
   readonly #tuples = new TupleTable();
-  /** Corrections for batches that were counted but discarded. */
-  readonly #corrections: ActionCounts = { actions: {}, refusals: {} };
-  readonly #counted: Counted[] = [];
-  #rulesEnd = at.rulesAddress;
+  /** Corrections to the counters, for batches that were counted but then discarded. */
+  readonly #corrections: SearchCounters = { actions: {}, boundHits: {} };
+  readonly #transitionLists: TransitionListNames[] = [];
+  #arenaEnd = layout.transitionArenaAddress;
 
   constructor(
     system: TransitionSystem<
@@ -92,48 +97,54 @@ export class WasmKernelHost<
       SharedObservation
     >,
     properties: readonly InvariantProperty<Observation, SharedObservation>[],
-    layout: StateBitLayout,
+    bitLayout: StateBitLayout,
   ) {
-    if (system.processCount > at.maxProcesses)
-      throw new Error(`more than ${at.maxProcesses} slots`);
-    if (system.bounds.length > at.maxBounds) throw new Error("more bounds than can be counted");
-    if (properties.length > propertiesMax) throw new Error("too many properties for one search");
+    if (system.processCount > layout.maxProcessesPerState)
+      throw new Error(`a search supports at most ${layout.maxProcessesPerState} processes`);
+    if (system.bounds.length > layout.maxBoundHitCounters)
+      throw new Error(`a search supports at most ${layout.maxBoundHitCounters} bounds`);
+    if (properties.length > maxProperties)
+      throw new Error(`a search supports at most ${maxProperties} properties`);
     this.#system = system;
     this.#properties = properties;
     this.relevant = properties.map(() => 0);
-    this.layout = layout;
-    const numbered: (LocalState | undefined)[] = [undefined];
+    this.bitLayout = bitLayout;
+    const localStatesById: (LocalState | undefined)[] = [undefined];
     this.localStates = Array.from({ length: system.processCount }, (_, processIndex) => {
       const onNew = (id: number, localState: LocalState): void => {
-        if (id >= Math.min(2 ** this.layout.partBits, at.maxLocalStates))
-          throw new IdOverflowError("part");
-        this.#slotOf.push(processIndex);
-        this.#describe(processIndex, id, localState);
+        if (id >= Math.min(2 ** this.bitLayout.localStateBits, layout.maxLocalStateRecords))
+          throw new IdOverflowError("localStates");
+        this.#processOf.push(processIndex);
+        this.#writeLocalStateRecord(processIndex, id, localState);
       };
-      return new Interner(system.compactLocalStateKey ?? system.localStateKey, onNew, numbered);
+      return new Interner(
+        system.compactLocalStateKey ?? system.localStateKey,
+        onNew,
+        localStatesById,
+      );
     });
     const onShared = (id: number, shared: Shared): void => {
-      if (id >= Math.min(2 ** this.layout.sharedBits, at.maxSharedStates))
-        throw new IdOverflowError("shared");
-      this.#describeShared(id, shared);
+      if (id >= Math.min(2 ** this.bitLayout.sharedBits, layout.maxSharedStateRecords))
+        throw new IdOverflowError("sharedStates");
+      this.#writeSharedStateRecord(id, shared);
     };
-    this.shareds = new Interner(system.sharedKey, onShared, [undefined]);
+    this.sharedStates = new Interner(system.sharedKey, onShared, [undefined]);
     this.#messages = new Interner(system.messageKey);
-    this.#demands = new Interner(system.sharedEffectKey, undefined, [undefined]);
+    this.#sharedEffects = new Interner(system.sharedEffectKey, undefined, [undefined]);
     const onRelabelling = (id: number, relabelling: StateRelabelling<LocalState, Shared>): void =>
-      this.#record(id, relabelling);
+      this.#writeRelabellingRecord(id, relabelling);
     this.#relabellings = new Interner(({ key }) => key, onRelabelling, [undefined]);
   }
 
-  /** Writes a state's components where the kernel builds successors. */
-  draft({ localStates, shared }: GlobalState<LocalState, Shared>): void {
-    const numbers = localStates.map((localState, processIndex) =>
-      this.#interner(processIndex).idOf(localState),
+  /** Interns a state and writes its ids to the kernel's working buffer. */
+  writeWorkingState({ localStates, shared }: GlobalState<LocalState, Shared>): void {
+    const ids = localStates.map((localState, processIndex) =>
+      this.#internerOf(processIndex).idOf(localState),
     );
-    this.words.set([...numbers, this.shareds.idOf(shared)], at.draftAddress >>> 2);
+    this.words.set([...ids, this.sharedStates.idOf(shared)], layout.workingStateAddress >>> 2);
   }
 
-  /** Returns the state whose components the kernel has at `address`. */
+  /** Decodes the unpacked state at an address in the kernel's memory. */
   stateAt(address: number): GlobalState<LocalState, Shared> {
     const state = this.words.subarray(
       address >>> 2,
@@ -143,149 +154,174 @@ export class WasmKernelHost<
       localStates: this.localStates.map((interner, processIndex) =>
         interner.valueOf(state[processIndex] ?? 0),
       ),
-      shared: this.shareds.valueOf(state[this.#system.processCount] ?? 0),
+      shared: this.sharedStates.valueOf(state[this.#system.processCount] ?? 0),
     };
   }
 
   /** Returns a flag for each local state id. */
-  flagged(isFlagged: (processIndex: number, localState: LocalState) => boolean): Uint8Array {
-    return Uint8Array.from(this.#slotOf, (processIndex, id) =>
-      processIndex >= 0 && isFlagged(processIndex, this.#interner(processIndex).valueOf(id))
+  flagLocalStates(
+    isFlagged: (processIndex: number, localState: LocalState) => boolean,
+  ): Uint8Array {
+    return Uint8Array.from(this.#processOf, (processIndex, id) =>
+      processIndex >= 0 && isFlagged(processIndex, this.#internerOf(processIndex).valueOf(id))
         ? 1
         : 0,
     );
   }
 
-  answer(question: number, a: number, b: number): number {
-    switch (question) {
-      case at.queryTransitions:
-        return this.#movesOf(a);
-      case at.queryGuard:
-        return this.#passed(a, b);
-      case at.queryReceived:
-        return this.#received(a, this.#messages.valueOf(b >>> 8), b & 255);
-      case at.querySignature:
-      case at.queryObservation:
+  /**
+   * Evaluates one query of the kernel. The operands are ids, and the result is an id, the address of
+   * a record, or a bit set, depending on the query.
+   */
+  answerQuery(queryCode: number, a: number, b: number): number {
+    switch (queryCode) {
+      case layout.listTransitionsQueryCode:
+        return this.#writeTransitionList(a);
+      case layout.applyGuardQueryCode:
+        return this.#applyGuard(a, b);
+      case layout.receiveMessageQueryCode:
+        return this.#writeReceiveOutcomes(a, this.#messages.valueOf(b >>> 8), b & 255);
+      case layout.appendSignatureQueryCode:
+      case layout.appendObservationQueryCode:
         return this.#tuples.extend(a, b);
-      case at.queryRelabelling:
-        return this.#relabelling(this.#tuples.read(a, this.#signatures));
-      case at.queryRelabelled:
-        return this.#relabelled(a, this.#relabellings.valueOf(b));
-      case at.queryRelabelledShared: {
+      case layout.findRelabellingQueryCode:
+        return this.#findRelabelling(this.#tuples.read(a, this.#signatures));
+      case layout.relabelLocalStateQueryCode:
+        return this.#relabelLocalState(a, this.#relabellings.valueOf(b));
+      case layout.relabelSharedStateQueryCode: {
         const { applyShared } = this.#relabellings.valueOf(b);
         return applyShared === undefined
           ? a
-          : this.shareds.idOf(applyShared(this.shareds.valueOf(a)));
+          : this.sharedStates.idOf(applyShared(this.sharedStates.valueOf(a)));
       }
+      case layout.checkInvariantsQueryCode:
+        return this.#checkState(
+          this.#tuples.read(a, this.#observations),
+          this.#sharedObservations.valueOf(b),
+        );
       default:
-        return this.#verdict(this.#tuples.read(a, this.#seen), this.#sharedSeen.valueOf(b));
+        throw new Error(`unknown kernel query ${queryCode}`);
     }
   }
 
-  #describe(processIndex: number, id: number, localState: LocalState): void {
-    const record = (at.localStatesAddress + id * at.localStateBytes) >>> 2;
+  #writeLocalStateRecord(processIndex: number, id: number, localState: LocalState): void {
+    const record = (layout.localStateRecordsAddress + id * layout.localStateRecordBytes) >>> 2;
     const { canonical, observe } = this.#system;
     if (canonical !== null) {
       const signature = this.#signatures.idOf(canonical.signature(processIndex, localState));
-      this.words[record + at.localStateSignatureOffset / 4] = signature;
+      this.words[record + layout.localStateSignatureOffset / 4] = signature;
     }
     if (this.#properties.length === 0) return;
-    this.words[record + at.localStateObservationOffset / 4] = this.#seen.idOf(
+    this.words[record + layout.localStateObservationOffset / 4] = this.#observations.idOf(
       observe(processIndex, localState),
     );
   }
 
-  #describeShared(id: number, shared: Shared): void {
-    const record = (at.sharedStatesAddress + id * at.sharedBytes) >>> 2;
+  #writeSharedStateRecord(id: number, shared: Shared): void {
+    const record = (layout.sharedStateRecordsAddress + id * layout.sharedStateRecordBytes) >>> 2;
     const view = this.#system.view(shared);
-    if (!(view >= 0 && view < 256)) throw new Error(`a view must be 0 to 255, not ${view}`);
-    this.words[record + at.sharedViewOffset / 4] = view;
-    const seen = this.#sharedSeen.idOf(this.#system.observeShared(shared));
-    this.words[record + at.sharedObservationOffset / 4] = seen;
+    if (!(view >= 0 && view < 256))
+      throw new Error(`the view of a shared state must be between 0 and 255, not ${view}`);
+    this.words[record + layout.sharedStateViewOffset / 4] = view;
+    const observation = this.#sharedObservations.idOf(this.#system.observeShared(shared));
+    this.words[record + layout.sharedStateObservationOffset / 4] = observation;
   }
 
-  /** Appends a record for the kernel; returns its address. */
-  #write(record: readonly number[]): number {
-    const address = this.#rulesEnd;
-    this.#rulesEnd += 4 * record.length;
-    if (this.#rulesEnd > at.rulesEnd) throw new IdOverflowError("rules");
+  /** Appends a record to the transition arena and returns its address. */
+  #appendRecord(record: readonly number[]): number {
+    const address = this.#arenaEnd;
+    this.#arenaEnd += 4 * record.length;
+    if (this.#arenaEnd > layout.transitionArenaEndAddress) throw new IdOverflowError("transitions");
     this.words.set(record, address >>> 2);
     return address;
   }
 
-  #movesOf(id: number): number {
-    const processIndex = this.#slotOf[id] ?? 0;
-    const localState = this.#interner(processIndex).valueOf(id);
+  /** Writes the transition list of a local state and returns its address. */
+  #writeTransitionList(id: number): number {
+    const processIndex = this.#processOf[id] ?? 0;
+    const localState = this.#internerOf(processIndex).valueOf(id);
     const { transitions, ample, refused } = this.#system.transitions(processIndex, localState);
     const record: number[] = [transitions.length, 0, 0];
-    let ampleAt = 0;
+    let ampleOffset = 0;
     transitions.forEach((transition, position) => {
-      if (position === ample) ampleAt = 4 * record.length;
+      if (position === ample) ampleOffset = 4 * record.length;
       const after =
         transition.localState === localState
           ? id
-          : this.#interner(processIndex).idOf(transition.localState);
-      const bytes = at.transitionSentOffset + transition.messages.length * at.sentBytes;
+          : this.#internerOf(processIndex).idOf(transition.localState);
+      const bytes =
+        layout.transitionHeaderBytes + transition.messages.length * layout.messageRecordBytes;
       record.push(
         bytes,
         after,
-        this.#demandId(transition.sharedEffect),
+        this.#sharedEffectIdOf(transition.sharedEffect),
         transition.edgeLabels,
-        this.#violated(id, after),
+        this.#checkTransition(id, after),
         0,
       );
       for (const { to, message } of transition.messages)
         record.push(to, this.#messages.idOf(message) << 8);
     });
-    const address = this.#write(record);
-    if (ampleAt > 0) this.words[(address + at.transitionListAmpleOffset) >>> 2] = address + ampleAt;
+    const address = this.#appendRecord(record);
+    if (ampleOffset > 0)
+      this.words[(address + layout.transitionListAmpleAddressOffset) >>> 2] = address + ampleOffset;
     this.words[
-      (at.localStatesAddress + id * at.localStateBytes + at.localStateTransitionsOffset) >>> 2
+      (layout.localStateRecordsAddress +
+        id * layout.localStateRecordBytes +
+        layout.localStateTransitionListOffset) >>>
+        2
     ] = address;
-    this.#counted.push({
-      transitions: address,
-      taken: transitions.map(({ kind }) => kind),
+    this.#transitionLists.push({
+      address,
+      kinds: transitions.map(({ kind }) => kind),
       refused,
     });
     return address;
   }
 
-  /** Applies a guard. Returns `shared * 256 + edgeLabels`, or a negative code for a bound hit. */
-  #passed(sharedEffect: number, shared: number): number {
-    const passed = this.#system.guard(
-      this.shareds.valueOf(shared),
-      this.#demands.valueOf(sharedEffect),
+  /**
+   * Applies a shared effect. Returns `shared * 256 + edgeLabels`, or `~bound` if a bound is hit.
+   */
+  #applyGuard(sharedEffect: number, shared: number): number {
+    const result = this.#system.guard(
+      this.sharedStates.valueOf(shared),
+      this.#sharedEffects.valueOf(sharedEffect),
     );
-    if (passed.refusedBy !== null) return ~this.#boundOf(passed.refusedBy);
-    return (this.shareds.idOf(passed.shared) << 8) | passed.edgeLabels;
+    if (result.refusedBy !== null) return ~this.#boundIndexOf(result.refusedBy);
+    return (this.sharedStates.idOf(result.shared) << 8) | result.edgeLabels;
   }
 
-  #received(id: number, message: Message, view: number): number {
-    const processIndex = this.#slotOf[id] ?? 0;
-    const localState = this.#interner(processIndex).valueOf(id);
+  /** Writes the list of outcomes of receiving a message and returns its address. */
+  #writeReceiveOutcomes(id: number, message: Message, view: number): number {
+    const processIndex = this.#processOf[id] ?? 0;
+    const localState = this.#internerOf(processIndex).valueOf(id);
     const { outcomes, refusedBy } = this.#system.receive(processIndex, localState, message, view);
     if (outcomes.length === 0) {
       if (refusedBy === null)
-        throw new Error("a message without outcome must name the bound that refused it");
-      return this.#write([0, this.#boundOf(refusedBy)]);
+        throw new Error("receive() returned no outcome and did not name the bound that was hit");
+      return this.#appendRecord([0, this.#boundIndexOf(refusedBy)]);
     }
     const record = [outcomes.length];
     for (const outcome of outcomes) {
       const after =
         outcome.localState === localState
           ? id
-          : this.#interner(processIndex).idOf(outcome.localState);
-      record.push(after, this.#demandId(outcome.sharedEffect), this.#violated(id, after));
+          : this.#internerOf(processIndex).idOf(outcome.localState);
+      record.push(
+        after,
+        this.#sharedEffectIdOf(outcome.sharedEffect),
+        this.#checkTransition(id, after),
+      );
     }
-    return this.#write(record);
+    return this.#appendRecord(record);
   }
 
-  #demandId(sharedEffect: SharedEffect | null): number {
-    return sharedEffect === null ? 0 : this.#demands.idOf(sharedEffect);
+  #sharedEffectIdOf(sharedEffect: SharedEffect | null): number {
+    return sharedEffect === null ? 0 : this.#sharedEffects.idOf(sharedEffect);
   }
 
   /** Returns the id of a state's relabelling, or 0 if the state is canonical. */
-  #relabelling(signatures: readonly string[]): number {
+  #findRelabelling(signatures: readonly string[]): number {
     const relabelling = this.#system.canonical?.relabelling(signatures) ?? null;
     if (relabelling === null) return 0;
     // The record of a relabelling refers to its alternative, which therefore needs its id first.
@@ -293,49 +329,62 @@ export class WasmKernelHost<
     return this.#relabellings.idOf(relabelling);
   }
 
-  #record(id: number, { hit, processIndexes, other }: StateRelabelling<LocalState, Shared>): void {
-    if (id >= at.maxRelabellings) throw new IdOverflowError("rules");
-    const places = this.localStates.map(
+  #writeRelabellingRecord(
+    id: number,
+    { hit, processIndexes, other }: StateRelabelling<LocalState, Shared>,
+  ): void {
+    if (id >= layout.maxRelabellingRecords) throw new IdOverflowError("transitions");
+    const permutation = this.localStates.map(
       (_, processIndex) => processIndexes?.[processIndex] ?? processIndex,
     );
-    const bound = hit === null ? 0 : this.#boundOf(hit) + 1;
-    const record = (at.relabellingsAddress + id * at.relabellingBytes) >>> 2;
-    this.words.set([bound, ...places], record);
+    const bound = hit === null ? 0 : this.#boundIndexOf(hit) + 1;
+    const record = (layout.relabellingRecordsAddress + id * layout.relabellingRecordBytes) >>> 2;
+    this.words.set([bound, ...permutation], record);
     if (other !== undefined)
-      this.words[record + at.relabellingOtherOffset / 4] = this.#relabellings.idOf(other);
+      this.words[record + layout.relabellingAlternativeOffset / 4] = this.#relabellings.idOf(other);
   }
 
-  #relabelled(id: number, { apply, processIndexes }: StateRelabelling<LocalState, Shared>): number {
-    const processIndex = this.#slotOf[id] ?? 0;
-    return this.#interner(processIndexes?.[processIndex] ?? processIndex).idOf(
-      apply(processIndex, this.#interner(processIndex).valueOf(id)),
+  #relabelLocalState(
+    id: number,
+    { apply, processIndexes }: StateRelabelling<LocalState, Shared>,
+  ): number {
+    const processIndex = this.#processOf[id] ?? 0;
+    return this.#internerOf(processIndexes?.[processIndex] ?? processIndex).idOf(
+      apply(processIndex, this.#internerOf(processIndex).valueOf(id)),
     );
   }
 
-  #verdict(localStates: readonly Observation[], shared: SharedObservation): number {
+  /** Returns the bit set of properties that a state violates, and updates `relevant`. */
+  #checkState(localStates: readonly Observation[], shared: SharedObservation): number {
     const state = { localStates, shared };
     this.#properties.forEach((property, index) => {
       if (property.relevant(state)) this.relevant[index] = (this.relevant[index] ?? 0) + 1;
     });
-    return bits(this.#properties, ({ checkState }) => (checkState?.(state) ?? null) !== null);
+    return toBitSet(this.#properties, ({ checkState }) => (checkState?.(state) ?? null) !== null);
   }
 
   /** Returns the bit set of properties that a change of one local state violates. */
-  #violated(before: number, after: number): number {
+  #checkTransition(before: number, after: number): number {
     if (this.#properties.length === 0) return 0;
-    const [from, to] = [this.#seenOf(before), this.#seenOf(after)];
+    const [from, to] = [this.#observationIdOf(before), this.#observationIdOf(after)];
     if (from === to) return 0;
-    const [seenBefore, seenAfter] = [this.#seen.valueOf(from), this.#seen.valueOf(to)];
-    return bits(
+    const [observedBefore, observedAfter] = [
+      this.#observations.valueOf(from),
+      this.#observations.valueOf(to),
+    ];
+    return toBitSet(
       this.#properties,
-      ({ checkTransition }) => (checkTransition?.(seenBefore, seenAfter) ?? null) !== null,
+      ({ checkTransition }) => (checkTransition?.(observedBefore, observedAfter) ?? null) !== null,
     );
   }
 
-  #seenOf(id: number): number {
+  #observationIdOf(id: number): number {
     return (
       this.words[
-        (at.localStatesAddress + id * at.localStateBytes + at.localStateObservationOffset) >>> 2
+        (layout.localStateRecordsAddress +
+          id * layout.localStateRecordBytes +
+          layout.localStateObservationOffset) >>>
+          2
       ] ?? 0
     );
   }
@@ -345,83 +394,91 @@ export class WasmKernelHost<
    * same point, and both attempts are then subtracted. This avoids saving all counters before every batch.
    */
   discountAbortedBatch(repeat: () => void): void {
-    const before = this.counts();
+    const before = this.readCounters();
     repeat();
-    const after = this.counts();
-    for (const group of ["actions", "refusals"] as const) {
+    const after = this.readCounters();
+    for (const group of ["actions", "boundHits"] as const) {
       for (const [name, count] of Object.entries(before[group]))
-        add(this.#corrections[group], name, 2 * count);
+        increment(this.#corrections[group], name, 2 * count);
       for (const [name, count] of Object.entries(after[group]))
-        add(this.#corrections[group], name, -2 * count);
+        increment(this.#corrections[group], name, -2 * count);
     }
   }
 
-  /** Returns how often each kind of action and each bound occurred. */
-  counts(): ActionCounts {
+  /** Returns how often each kind of action was taken and each bound was hit. */
+  readCounters(): SearchCounters {
     const { actionKinds, bounds } = this.#system;
     const counts = {
-      actions: { ...zeroes(actionKinds), ...this.#corrections.actions },
-      refusals: { ...zeroes(bounds), ...this.#corrections.refusals },
+      actions: { ...createZeroCounters(actionKinds), ...this.#corrections.actions },
+      boundHits: { ...createZeroCounters(bounds), ...this.#corrections.boundHits },
     };
     const words = this.words;
     bounds.forEach((name, bound) => {
-      const low = (at.refusalsAddress >>> 2) + 2 * bound;
-      add(counts.refusals, name, ((words[low] ?? 0) >>> 0) + (words[low + 1] ?? 0) * 2 ** 32);
+      const low = (layout.boundHitCountersAddress >>> 2) + 2 * bound;
+      increment(
+        counts.boundHits,
+        name,
+        ((words[low] ?? 0) >>> 0) + (words[low + 1] ?? 0) * 2 ** 32,
+      );
     });
-    for (const { transitions, taken, refused } of this.#counted) {
-      const times = words[(transitions + at.transitionListTimesOffset) >>> 2] ?? 0;
-      for (const bound of refused) add(counts.refusals, bound, times);
-      let transition = (transitions + at.transitionListFirstOffset) >>> 2;
-      for (const kind of taken) {
-        add(counts.actions, kind, (words[transition + at.transitionTimesOffset / 4] ?? 0) >>> 0);
+    for (const { address, kinds, refused } of this.#transitionLists) {
+      const amount = words[(address + layout.transitionListExpansionCountOffset) >>> 2] ?? 0;
+      for (const bound of refused) increment(counts.boundHits, bound, amount);
+      let transition = (address + layout.transitionListHeaderBytes) >>> 2;
+      for (const kind of kinds) {
+        increment(
+          counts.actions,
+          kind,
+          (words[transition + layout.transitionEdgeCountOffset / 4] ?? 0) >>> 0,
+        );
         transition += (words[transition] ?? 0) >>> 2;
       }
     }
     return counts;
   }
 
-  #interner(processIndex: number): Interner<LocalState> {
+  #internerOf(processIndex: number): Interner<LocalState> {
     const interner = this.localStates[processIndex];
-    if (interner === undefined) throw new Error(`there is no slot ${processIndex}`);
+    if (interner === undefined) throw new Error(`process ${processIndex} does not exist`);
     return interner;
   }
 
-  #boundOf(name: string): number {
+  #boundIndexOf(name: string): number {
     const bound = this.#system.bounds.indexOf(name);
-    if (bound === -1) throw new Error(`the system does not list its bound "${name}"`);
+    if (bound === -1) throw new Error(`the system does not declare the bound "${name}"`);
     return bound;
   }
 }
 
-export interface ActionCounts {
+interface SearchCounters {
   readonly actions: Record<string, number>;
-  readonly refusals: Record<string, number>;
+  readonly boundHits: Record<string, number>;
 }
 
-const bits = <Item>(items: readonly Item[], isSet: (item: Item) => boolean): number =>
+const toBitSet = <Item>(items: readonly Item[], isSet: (item: Item) => boolean): number =>
   items.reduce((sum, item, index) => (isSet(item) ? sum | (1 << index) : sum), 0);
 
-const zeroes = (names: readonly string[]): Record<string, number> =>
+const createZeroCounters = (names: readonly string[]): Record<string, number> =>
   Object.fromEntries(names.map((name) => [name, 0]));
 
-function add(counts: Record<string, number>, name: string, times: number): void {
-  counts[name] = (counts[name] ?? 0) + times;
+function increment(counts: Record<string, number>, name: string, amount: number): void {
+  counts[name] = (counts[name] ?? 0) + amount;
 }
 
-/** Tuples of ids, each stored as a shorter tuple and a last element. Tuple 0 is empty. */
+/** Stores tuples of ids, each as a prefix tuple and a last element. Tuple 0 is the empty tuple. */
 class TupleTable {
   readonly #prefixes = [0];
-  readonly #lasts = [0];
+  readonly #lastElements = [0];
 
   extend(prefix: number, last: number): number {
     this.#prefixes.push(prefix);
-    return this.#lasts.push(last) - 1;
+    return this.#lastElements.push(last) - 1;
   }
 
   read<Value>(tuple: number, values: Interner<Value>): Value[] {
     const elements: Value[] = [];
     for (let rest = tuple; rest !== 0; rest = this.#prefixes[rest] as number) {
-      elements.push(values.valueOf(this.#lasts[rest] as number));
+      elements.push(values.valueOf(this.#lastElements[rest] as number));
     }
     return elements.reverse();
   }

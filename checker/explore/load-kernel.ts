@@ -4,32 +4,37 @@ import { inflateSync, strFromU8 } from "fflate";
 
 import { compressedModules } from "./kernel/wasm.generated.ts";
 
+/** The functions and globals that an instance of the kernel exports. */
 export interface WasmKernelExports {
-  readonly packAs: (partBits: number, sharedShift: number, sharedBits: number) => void;
-  readonly start: (
-    processCount: number,
-    canonical: boolean,
-    properties: number,
-    graph: boolean,
+  readonly setStateBitLayout: (
+    localStateBits: number,
+    sharedShift: number,
+    sharedBits: number,
   ) => void;
-  readonly emit: (state: number, source: number, label: number, violated: number) => void;
-  readonly settle: () => void;
-  readonly expand: (sources: number) => number;
-  readonly unpack: (from: number, to: number) => void;
-  readonly clearVisited: () => void;
-  readonly restore: (state: number) => void;
-  readonly bytes: () => number;
-  readonly found: WebAssembly.Global<"i32">;
-  readonly emitted: WebAssembly.Global<"i32">;
-  readonly isFull: WebAssembly.Global<"i32">;
-  readonly memoPlaces: WebAssembly.Global<"i32">;
-  readonly memoCount: WebAssembly.Global<"i32">;
-  readonly maxMemoPlaces: WebAssembly.Global<"i32">;
+  readonly initializeSearchKernel: (
+    processCount: number,
+    hasCanonical: boolean,
+    propertyCount: number,
+    keepsGraph: boolean,
+  ) => void;
+  readonly emitSuccessor: (state: number, source: number, label: number, violated: number) => void;
+  readonly flushSuccessorBatch: () => void;
+  readonly expandStates: (sourceCount: number) => number;
+  readonly unpackState: (from: number, to: number) => void;
+  readonly clearVisitedSet: () => void;
+  readonly restoreVisitedState: (state: number) => void;
+  readonly countHashTableBytes: () => number;
+  readonly newStateCount: WebAssembly.Global<"i32">;
+  readonly emittedEdgeCount: WebAssembly.Global<"i32">;
+  readonly isOutOfMemory: WebAssembly.Global<"i32">;
+  readonly queryCacheSlotCount: WebAssembly.Global<"i32">;
+  readonly queryCacheEntryCount: WebAssembly.Global<"i32">;
+  readonly queryCacheSlotLimit: WebAssembly.Global<"i32">;
 }
 
 type KernelImports = Record<"answer" | "violation", (a: number, b: number, c: number) => unknown>;
 
-/** One module for each state width, compiled on first use. */
+/** The compiled modules, one for each state width. They are compiled on first use. */
 let modules: readonly WebAssembly.Module[] | undefined;
 
 /** Creates a kernel for packed states of `words` 64-bit words. */
@@ -40,7 +45,7 @@ export function instantiateWasmKernel(
 ): WasmKernelExports {
   modules ??= compileModules();
   const module = modules[words - 1];
-  if (module === undefined) throw new Error(`no kernel for states of ${words} words`);
+  if (module === undefined) throw new Error(`no kernel was compiled for states of ${words} words`);
   return new WebAssembly.Instance(module, { host, env: { memory } })
     .exports as unknown as WasmKernelExports;
 }

@@ -1,15 +1,22 @@
-/** Packs a global state into 64-bit words: the local states first, then the shared state. */
+/**
+ * Chooses how a global state is packed into 64-bit words: local state ids first, then the shared
+ * id.
+ */
 
-import * as at from "./kernel/layout.ts";
+import * as layout from "./kernel/layout.ts";
 
 export interface StateBitLayout {
+  /** The number of 64-bit words in a packed state. */
   readonly words: number;
-  readonly partBits: number;
+  /** The width of each local state id. */
+  readonly localStateBits: number;
+  /** The bit position of the shared state id in the last word. */
   readonly sharedShift: number;
   readonly sharedBits: number;
 }
 
 const maxIdsPerWord = 4;
+/** No id of a local or shared state needs more bits than this. */
 export const maxInternedIdBits = 22;
 
 /**
@@ -17,18 +24,23 @@ export const maxInternedIdBits = 22;
  */
 export function chooseStateBitLayout(
   processCount: number,
-  partBits = 13,
+  localStateBits = 13,
   sharedBits = 10,
 ): StateBitLayout | null {
-  for (let perWord = Math.min(processCount, maxIdsPerWord); perWord > 0; perWord -= 1) {
-    const words = Math.ceil(processCount / perWord);
-    const last = processCount - (words - 1) * perWord;
-    const room = last === perWord ? 64 - sharedBits : 64;
-    const bits = Math.floor(room / perWord);
-    const left = Math.min(64 - last * bits, maxInternedIdBits);
-    if (words > at.maxWords) return null;
-    if (Math.min(bits, maxInternedIdBits) < partBits || left < sharedBits) continue;
-    return { words, partBits: bits, sharedShift: last * bits, sharedBits: left };
+  for (let idsPerWord = Math.min(processCount, maxIdsPerWord); idsPerWord > 0; idsPerWord -= 1) {
+    const words = Math.ceil(processCount / idsPerWord);
+    const idsInLastWord = processCount - (words - 1) * idsPerWord;
+    const availableBits = idsInLastWord === idsPerWord ? 64 - sharedBits : 64;
+    const bits = Math.floor(availableBits / idsPerWord);
+    const remainingBits = Math.min(64 - idsInLastWord * bits, maxInternedIdBits);
+    if (words > layout.maxWordsPerPackedState) return null;
+    if (Math.min(bits, maxInternedIdBits) < localStateBits || remainingBits < sharedBits) continue;
+    return {
+      words,
+      localStateBits: bits,
+      sharedShift: idsInLastWord * bits,
+      sharedBits: remainingBits,
+    };
   }
   return null;
 }

@@ -1,4 +1,6 @@
-/** A straightforward successor function, without packing or caching, for building traces. */
+/**
+ * Computes successors directly, without packing or caching. Traces are built with these functions.
+ */
 
 import type {
   ProcessTransition,
@@ -7,11 +9,12 @@ import type {
   GlobalState,
 } from "./system.ts";
 
+/** One step from a global state: a transition of one process, and the delivery of its messages. */
 export interface SuccessorStep<LocalState, Shared, Action, Message, SharedEffect> {
   readonly processIndex: number;
   readonly transition: ProcessTransition<LocalState, Action, Message, SharedEffect>;
   readonly edgeLabels: number;
-  /** The target state, not canonicalized. */
+  /** The target state, before canonicalization. */
   readonly after: GlobalState<LocalState, Shared>;
 }
 
@@ -44,16 +47,19 @@ export function computeSuccessors<
 ): StateSuccessors<LocalState, Shared, Action, Message, SharedEffect> {
   const refused: string[] = [];
   const steps = state.localStates.flatMap((localState, processIndex) => {
-    const offered = system.transitions(processIndex, localState);
-    refused.push(...offered.refused);
-    return offered.transitions.flatMap((transition) =>
+    const enabled = system.transitions(processIndex, localState);
+    refused.push(...enabled.refused);
+    return enabled.transitions.flatMap((transition) =>
       applyTransition(system, state, processIndex, transition, refused),
     );
   });
   return { steps, refused };
 }
 
-/** Returns a step for each way in which a transition's messages can be received. */
+/**
+ * Returns one step for each combination of outcomes of a transition's messages. It appends the name
+ * of each bound that is hit to `refused`.
+ */
 export function applyTransition<
   LocalState,
   Shared,
@@ -82,16 +88,16 @@ export function applyTransition<
     localStates: state.localStates.with(processIndex, transition.localState),
   };
   return transition.messages
-    .reduce<readonly MarkedState<LocalState, Shared>[]>(
+    .reduce<readonly LabelledState<LocalState, Shared>[]>(
       (reached, { to, message }) =>
-        reached.flatMap((from) => afterMessage(system, from, to, message, refused)),
+        reached.flatMap((from) => deliverMessage(system, from, to, message, refused)),
       applyGuard(system, moved, transition.sharedEffect, transition.edgeLabels, refused),
     )
-    .map(({ whole, edgeLabels }) => ({ processIndex, transition, edgeLabels, after: whole }));
+    .map(({ state, edgeLabels }) => ({ processIndex, transition, edgeLabels, after: state }));
 }
 
-interface MarkedState<LocalState, Shared> {
-  readonly whole: GlobalState<LocalState, Shared>;
+interface LabelledState<LocalState, Shared> {
+  readonly state: GlobalState<LocalState, Shared>;
   readonly edgeLabels: number;
 }
 
@@ -113,23 +119,23 @@ function applyGuard<
     Observation,
     SharedObservation
   >,
-  whole: GlobalState<LocalState, Shared>,
+  state: GlobalState<LocalState, Shared>,
   sharedEffect: SharedEffect | null,
   edgeLabels: number,
   refused: string[],
-): readonly MarkedState<LocalState, Shared>[] {
-  if (sharedEffect === null) return [{ whole, edgeLabels }];
-  const passed = system.guard(whole.shared, sharedEffect);
-  if (passed.refusedBy !== null) {
-    refused.push(passed.refusedBy);
+): readonly LabelledState<LocalState, Shared>[] {
+  if (sharedEffect === null) return [{ state, edgeLabels }];
+  const result = system.guard(state.shared, sharedEffect);
+  if (result.refusedBy !== null) {
+    refused.push(result.refusedBy);
     return [];
   }
   return [
-    { whole: { ...whole, shared: passed.shared }, edgeLabels: edgeLabels | passed.edgeLabels },
+    { state: { ...state, shared: result.shared }, edgeLabels: edgeLabels | result.edgeLabels },
   ];
 }
 
-function afterMessage<
+function deliverMessage<
   LocalState,
   Shared,
   Action,
@@ -147,23 +153,30 @@ function afterMessage<
     Observation,
     SharedObservation
   >,
-  { whole, edgeLabels }: MarkedState<LocalState, Shared>,
+  { state, edgeLabels }: LabelledState<LocalState, Shared>,
   to: number,
   message: Message,
   refused: string[],
-): readonly MarkedState<LocalState, Shared>[] {
-  const localState = whole.localStates[to];
-  if (localState === undefined) throw new Error(`a message to slot ${to}, which does not exist`);
-  const received = system.receive(to, localState, message, system.view(whole.shared));
-  const { outcomes, refusedBy } = received;
+): readonly LabelledState<LocalState, Shared>[] {
+  const localState = state.localStates[to];
+  if (localState === undefined)
+    throw new Error(`a message is addressed to process ${to}, which does not exist`);
+  const { outcomes, refusedBy } = system.receive(
+    to,
+    localState,
+    message,
+    system.view(state.shared),
+  );
   if (refusedBy !== null && outcomes.length === 0) refused.push(refusedBy);
-  return received.outcomes.flatMap((outcome) => {
-    const next = { ...whole, localStates: whole.localStates.with(to, outcome.localState) };
+  return outcomes.flatMap((outcome) => {
+    const next = { ...state, localStates: state.localStates.with(to, outcome.localState) };
     return applyGuard(system, next, outcome.sharedEffect, edgeLabels, refused);
   });
 }
 
-/** Returns the canonical form of a state; the state itself if the system has none. */
+/**
+ * Returns the canonical form of a state, or the state itself if the system has no canonicalizer.
+ */
 export const canonicalizeState = <
   LocalState,
   Shared,
@@ -185,7 +198,7 @@ export const canonicalizeState = <
   state: GlobalState<LocalState, Shared>,
 ): GlobalState<LocalState, Shared> => listCanonicalForms(system, state)[0] ?? state;
 
-/** Returns the canonical form and any alternatives (`Relabelling.other`). */
+/** Returns the canonical form of a state, followed by the alternative form if it is ambiguous. */
 export function listCanonicalForms<
   LocalState,
   Shared,
@@ -219,19 +232,23 @@ export function listCanonicalForms<
   );
 }
 
+/** Relabels every component of a state and moves each local state to its new process index. */
 export function applyRelabelling<LocalState, Shared>(
   { localStates, shared }: GlobalState<LocalState, Shared>,
   { apply, processIndexes, applyShared }: StateRelabelling<LocalState, Shared>,
 ): GlobalState<LocalState, Shared> {
-  const applied = localStates.map((localState, processIndex) => apply(processIndex, localState));
-  const placed = applied.slice();
+  const relabelled = localStates.map((localState, processIndex) => apply(processIndex, localState));
+  const permuted = relabelled.slice();
   processIndexes?.forEach((to, processIndex) => {
-    placed[to] = applied[processIndex] as LocalState;
+    permuted[to] = relabelled[processIndex] as LocalState;
   });
-  return { localStates: placed, shared: applyShared === undefined ? shared : applyShared(shared) };
+  return {
+    localStates: permuted,
+    shared: applyShared === undefined ? shared : applyShared(shared),
+  };
 }
 
-/** Two states are equal exactly when their keys are. */
+/** Serializes a state. Two states are equal exactly when their keys are equal. */
 export function globalStateKey<
   LocalState,
   Shared,

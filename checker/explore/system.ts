@@ -1,9 +1,10 @@
-/**
- * A transition system of a few processes, each with a local state, and one shared state. A step
- * changes one local state, passes a guard on the shared state, and may send messages. All functions
- * must be pure, because their results are cached.
- */
+/** Defines the interface between the explorer and the systems that it explores. */
 
+/**
+ * A system of processes, each with a local state, and one shared state. A step changes one local
+ * state, passes a guard on the shared state, and may send messages. All functions must be pure,
+ * because their results are cached.
+ */
 export interface TransitionSystem<
   LocalState,
   Shared,
@@ -16,7 +17,10 @@ export interface TransitionSystem<
   readonly name: string;
   readonly processCount: number;
   readonly initial: readonly GlobalState<LocalState, Shared>[];
-  /** Two local states of a process are equal exactly when their keys are. */
+  /**
+   * Serializes a local state. Two states of one process are equal exactly when their keys are
+   * equal.
+   */
   readonly localStateKey: (localState: LocalState) => string;
   /** An optional shorter key, valid only for this system instance. */
   readonly compactLocalStateKey?: (localState: LocalState) => string;
@@ -43,15 +47,17 @@ export interface TransitionSystem<
   ) => MessageReceiveResult<LocalState, SharedEffect>;
   /** Maps equivalent states to one representative. Null disables this. */
   readonly canonical: StateCanonicalizer<LocalState, Shared> | null;
-  /** Returns what properties can see of a local state. They run once per distinct observation. */
+  /**
+   * Returns the part of a local state that properties read. They run once per distinct observation.
+   */
   readonly observe: (processIndex: number, localState: LocalState) => Observation;
   readonly observeShared: (shared: Shared) => SharedObservation;
-  /** All names that may occur, so that a report can list those that never did. */
+  /** Every action kind and bound that may occur, so that a report can list those that never did. */
   readonly actionKinds: readonly string[];
   readonly bounds: readonly string[];
 }
 
-/** One local state per process, and the shared state. */
+/** The state of a system: one local state per process, and the shared state. */
 export interface GlobalState<LocalState, Shared> {
   readonly localStates: readonly LocalState[];
   readonly shared: Shared;
@@ -78,7 +84,7 @@ export interface ProcessTransition<LocalState, Action, Message, SharedEffect> {
   readonly sharedEffect: SharedEffect | null;
   /** The messages to send, in order. */
   readonly messages: readonly AddressedMessage<Message>[];
-  /** The edge's label: bits (0 to 255) that analyses of the graph read. Their meaning is the system's. */
+  /** The label of the edge: eight bits that the system defines and the graph analyses read. */
   readonly edgeLabels: number;
 }
 
@@ -103,8 +109,8 @@ export interface MessageReceiveResult<LocalState, SharedEffect> {
 }
 
 /**
- * Chooses one representative of the states that differ only by a relabelling, from the signatures
- * of their local states.
+ * Chooses one representative among states that differ only by a relabelling. The choice depends
+ * only on the signatures of the local states.
  */
 export interface StateCanonicalizer<LocalState, Shared = unknown> {
   /** Serializes everything in a local state that the relabelling depends on. */
@@ -120,29 +126,34 @@ export interface StateCanonicalizer<LocalState, Shared = unknown> {
   readonly symmetries?: readonly StateRelabelling<LocalState, Shared>[];
 }
 
+/**
+ * Maps a global state to an equivalent one, for example by renumbering terms or permuting
+ * processes.
+ */
 export interface StateRelabelling<LocalState, Shared = unknown> {
-  /** Two relabellings are equal exactly when their keys are. */
+  /** Two relabellings are equal exactly when their keys are equal. */
   readonly key: string;
   readonly apply: (processIndex: number, localState: LocalState) => LocalState;
-  /** The bound that this relabelling hits, if it may make two different states equal; otherwise null. */
+  /** The name of the bound to report if this relabelling may merge inequivalent states, or null. */
   readonly hit: string | null;
   /** The new index of each process. If absent, processes keep their indexes. */
   readonly processIndexes?: readonly number[];
   /**
-   * If the canonical form is ambiguous, the relabelling to the second candidate. Both are explored.
+   * The relabelling to a second canonical form, if the form is ambiguous. Both forms are explored.
    */
   readonly other?: StateRelabelling<LocalState, Shared>;
   /** Relabels the shared state. If absent, it is unchanged. */
   readonly applyShared?: (shared: Shared) => Shared;
 }
 
-/** A property of states and steps. It sees only what the system lets it observe. */
+/** An invariant of states or of steps. It reads only the observations that the system provides. */
 export interface InvariantProperty<Observation, SharedObservation> {
   readonly name: string;
   readonly description: string;
   readonly source: string;
   /**
-   * Describes how a state violates the property, or returns null. Null for transition properties.
+   * Describes how a state violates the property, or returns null. This field is null if the
+   * property constrains only steps.
    */
   readonly checkState:
     ((state: ObservedState<Observation, SharedObservation>) => string | null) | null;

@@ -3,129 +3,135 @@
  * deduplicates the successors of packed states, and caches every query to the host.
  */
 
-import * as at from "./layout";
+import * as layout from "./layout";
 
-/** Queries the host. A negative result means that the bound `~answer` was hit. */
+/** Calls `WasmKernelHost.answerQuery`, which documents the result of each query. */
 @external("host", "answer")
-declare function answer(question: i32, a: i32, b: i32): i32;
+declare function queryHost(queryCode: i32, a: i32, b: i32): i32;
 
 /** Reports the bit set of properties that the step from `source` to the state at `to` violates. */
 @external("host", "violation")
 declare function onViolation(properties: i32, source: i32, to: usize): void;
 
-let slots: i32 = 0;
-/** How a state is packed (packing.ts). */
-let partBits: i32 = 18;
-let partMask: i32 = 0;
+let processCount: i32 = 0;
+/** These fields describe how a state is packed; see `StateBitLayout` in packing.ts. */
+let localStateBits: i32 = 18;
+let localStateMask: i32 = 0;
 let sharedShift: i32 = 54;
 let sharedMask: i32 = 0;
 let hasCanonical: bool = false;
 let hasProperties: bool = false;
 let keepsGraph: bool = false;
 
-/** The numbers of new states and edges in the current expansion. */
-export let found: i32 = 0;
-export let emitted: i32 = 0;
-export let states: i32 = 0;
-/** Set when memory runs out, which invalidates the current expansion. */
-export let isFull: bool = false;
+/** The current expansion has found this many new states and edges. */
+export let newStateCount: i32 = 0;
+export let emittedEdgeCount: i32 = 0;
+let visitedCount: i32 = 0;
+/** This flag is set when memory runs out, which invalidates the current expansion. */
+export let isOutOfMemory: bool = false;
 /** The bit set of properties that are not yet violated. */
-export let holding: i32 = 0;
+let unviolatedProperties: i32 = 0;
 
-export function start(slotCount: i32, canonical: bool, properties: i32, graph: bool): void {
-  slots = slotCount;
+/** Configures the kernel for one search and allocates the visited set. */
+export function initializeSearchKernel(
+  processes: i32,
+  canonical: bool,
+  properties: i32,
+  graph: bool,
+): void {
+  processCount = processes;
   hasCanonical = canonical;
   hasProperties = properties > 0;
-  holding = (1 << properties) - 1;
+  unviolatedProperties = (1 << properties) - 1;
   keepsGraph = graph;
-  visitedBytes = 8 * WORDS + (graph ? 4 : 0);
-  if (!reserveVisited()) isFull = true;
+  visitedEntryBytes = 8 * WORDS + (graph ? 4 : 0);
+  if (!allocateVisitedSet()) isOutOfMemory = true;
 }
 
-export function packAs(bitsOfPart: i32, shiftOfShared: i32, bitsOfShared: i32): void {
-  partBits = bitsOfPart;
-  partMask = <i32>((<i64>1 << min(partBits, 31)) - 1);
-  sharedShift = shiftOfShared;
-  sharedMask = (1 << bitsOfShared) - 1;
+export function setStateBitLayout(localStateWidth: i32, sharedOffset: i32, sharedWidth: i32): void {
+  localStateBits = localStateWidth;
+  localStateMask = <i32>(((<i64>1) << min(localStateBits, 31)) - 1);
+  sharedShift = sharedOffset;
+  sharedMask = (1 << sharedWidth) - 1;
 }
 
 @inline
-function component(from: usize, index: i32): i32 {
+function loadId(from: usize, index: i32): i32 {
   return load<i32>(from + 4 * index);
 }
 
 @inline
-function setComponent(to: usize, index: i32, value: i32): void {
+function storeId(to: usize, index: i32, value: i32): void {
   store<i32>(to + 4 * index, value);
 }
 
 @inline
-function partAt(part: i32): usize {
-  return at.localStatesAddress + part * at.localStateBytes;
+function localStateRecordOf(localState: i32): usize {
+  return layout.localStateRecordsAddress + localState * layout.localStateRecordBytes;
 }
 
 @inline
-function pack(from: usize, to: usize): void {
+function packState(from: usize, to: usize): void {
   let word: i64 = 0;
   let shift = 0;
-  for (let slot = 0; slot < slots; slot += 1) {
-    if (WORDS > 1 && shift + partBits > 64) {
+  for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
+    if (WORDS > 1 && shift + localStateBits > 64) {
       store<i64>(to, word);
       to += 8;
       word = 0;
       shift = 0;
     }
-    word |= <i64>component(from, slot) << shift;
-    shift += partBits;
+    word |= (<i64>loadId(from, processIndex)) << shift;
+    shift += localStateBits;
   }
-  store<i64>(to, word | (<i64>component(from, slots) << sharedShift));
+  store<i64>(to, word | ((<i64>loadId(from, processCount)) << sharedShift));
 }
 
-export function unpack(from: usize, to: usize): void {
+export function unpackState(from: usize, to: usize): void {
   let word = load<i64>(from);
   let shift = 0;
-  for (let slot = 0; slot < slots; slot += 1) {
-    if (WORDS > 1 && shift + partBits > 64) {
+  for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
+    if (WORDS > 1 && shift + localStateBits > 64) {
       from += 8;
       word = load<i64>(from);
       shift = 0;
     }
-    setComponent(to, slot, <i32>(word >>> shift) & partMask);
-    shift += partBits;
+    storeId(to, processIndex, (<i32>(word >>> shift)) & localStateMask);
+    shift += localStateBits;
   }
-  setComponent(to, slots, <i32>(word >>> sharedShift) & sharedMask);
+  storeId(to, processCount, (<i32>(word >>> sharedShift)) & sharedMask);
 }
 
-// Hash tables with open addressing. A key is one word or more, the first of them never 0. An entry's home
-// grows with its hash, so that a table can be enlarged where it is.
+// Hash tables with linear probing. A key is one or more words, and its first word is never 0. An
+// entry's home slot increases monotonically with its hash, which lets a table grow in place.
 
-/** Overflow slots after the last home position. */
-const tail: u32 = 4096;
+/** Probing does not wrap around, so this many overflow slots follow the last home slot. */
+const overflowSlots: u32 = 4096;
 
 @inline
-function hashOf(key: usize, keyWords: i32): u32 {
+function hashKey(key: usize, keyWords: i32): u32 {
   let mixed = load<u64>(key);
   for (let word = 1; word < keyWords; word += 1) {
     mixed = ((mixed ^ (mixed >> 31)) * 0xd6e8feb86659fd93) ^ load<u64>(key + 8 * word);
   }
-  return hashOfWord(mixed);
+  return hashWord(mixed);
 }
 
 @inline
-function hashOfWord(key: u64): u32 {
+function hashWord(key: u64): u32 {
   return <u32>(((key ^ (key >> 32)) * 0x9e3779b97f4a7c15) >> 32);
 }
 
 @inline
-function homeOf(hash: u32, places: u32): u32 {
-  return <u32>((<u64>hash * <u64>places) >> 32);
+function homeSlotOf(hash: u32, slotCount: u32): u32 {
+  return <u32>((<u64>hash * <u64>slotCount) >> 32);
 }
 
 @inline
-function isSame(one: usize, other: usize): bool {
-  if (load<i64>(one) != load<i64>(other)) return false;
+function areStatesEqual(a: usize, b: usize): bool {
+  if (load<i64>(a) != load<i64>(b)) return false;
   for (let word = 1; word < WORDS; word += 1) {
-    if (load<i64>(one + 8 * word) != load<i64>(other + 8 * word)) return false;
+    if (load<i64>(a + 8 * word) != load<i64>(b + 8 * word)) return false;
   }
   return true;
 }
@@ -143,338 +149,457 @@ function copyEntry(from: usize, to: usize, bytes: u32): void {
   if (byte < bytes) store<i32>(to + byte, load<i32>(from + byte));
 }
 
-/** Rehashes in place, from the end. Entries that would move backwards are buffered. */
-function enlarge(table: usize, bytes: u32, keyWords: i32, old: u32, places: u32): void {
-  let aside: usize = at.asideAddress;
-  for (let from = table + (old + tail - 1) * bytes; from >= table; from -= bytes) {
+/** Rehashes a table in place, from its end. Entries that would move backwards are buffered. */
+function growTable(
+  table: usize,
+  bytes: u32,
+  keyWords: i32,
+  oldSlotCount: u32,
+  slotCount: u32,
+): void {
+  let bufferEnd: usize = layout.rehashBufferAddress;
+  for (
+    let from = table + (oldSlotCount + overflowSlots - 1) * bytes;
+    from >= table;
+    from -= bytes
+  ) {
     if (load<i64>(from) == 0) continue;
-    const home = table + homeOf(hashOf(from, keyWords), places) * bytes;
+    const home = table + homeSlotOf(hashKey(from, keyWords), slotCount) * bytes;
     if (home == from) continue;
-    const to = home > from ? freePlace(home, bytes) : aside;
-    if (home < from) aside += bytes;
-    if (aside > <usize>at.asideEnd) unreachable();
+    const to = home > from ? findFreeSlot(home, bytes) : bufferEnd;
+    if (home < from) bufferEnd += bytes;
+    if (bufferEnd > <usize>layout.rehashBufferEndAddress) unreachable();
     copyEntry(from, to, bytes);
     for (let byte: u32 = 0; byte < bytes; byte += 4) store<i32>(from + byte, 0);
   }
-  for (let from: usize = at.asideAddress; from < aside; from += bytes) {
-    const home = table + homeOf(hashOf(from, keyWords), places) * bytes;
-    copyEntry(from, freePlace(home, bytes), bytes);
+  for (let from: usize = layout.rehashBufferAddress; from < bufferEnd; from += bytes) {
+    const home = table + homeSlotOf(hashKey(from, keyWords), slotCount) * bytes;
+    copyEntry(from, findFreeSlot(home, bytes), bytes);
   }
 }
 
 @inline
-function freePlace(home: usize, bytes: u32): usize {
+function findFreeSlot(home: usize, bytes: u32): usize {
   let to = home;
   while (load<i64>(to) != 0) to += bytes;
   return to;
 }
 
-export let maxMemoPlaces: u32 = at.maxMemoPlaces;
-export let memoPlaces: u32 = 1 << 12;
-export let memoCount: i32 = 0;
+export let queryCacheSlotLimit: u32 = layout.maxQueryCacheSlots;
+export let queryCacheSlotCount: u32 = 1 << 12;
+export let queryCacheEntryCount: i32 = 0;
 
 /** Queries the host through the cache. */
-function ask(question: i32, a: i32, b: i32): i32 {
-  const key = (<i64>question << 58) | (<i64>a << 31) | <i64>b;
-  const hash = hashOfWord(key);
-  let to: usize = at.memoAddress + homeOf(hash, memoPlaces) * at.memoEntryBytes;
+function queryCached(queryCode: i32, a: i32, b: i32): i32 {
+  const key = ((<i64>queryCode) << 58) | ((<i64>a) << 31) | (<i64>b);
+  const hash = hashWord(key);
+  let to: usize =
+    layout.queryCacheAddress + homeSlotOf(hash, queryCacheSlotCount) * layout.queryCacheEntryBytes;
   for (;;) {
-    const known = load<i64>(to);
-    if (known == key) return load<i32>(to, 8);
-    if (known == 0) break;
-    to += at.memoEntryBytes;
+    const cached = load<i64>(to);
+    if (cached == key) return load<i32>(to, 8);
+    if (cached == 0) break;
+    to += layout.queryCacheEntryBytes;
   }
-  const value = answer(question, a, b);
-  if (2 * memoCount > <i32>memoPlaces) {
-    if (memoPlaces < maxMemoPlaces) {
-      enlarge(at.memoAddress, at.memoEntryBytes, 1, memoPlaces, 2 * memoPlaces);
-      memoPlaces *= 2;
+  const value = queryHost(queryCode, a, b);
+  if (2 * queryCacheEntryCount > <i32>queryCacheSlotCount) {
+    if (queryCacheSlotCount < queryCacheSlotLimit) {
+      growTable(
+        layout.queryCacheAddress,
+        layout.queryCacheEntryBytes,
+        1,
+        queryCacheSlotCount,
+        2 * queryCacheSlotCount,
+      );
+      queryCacheSlotCount *= 2;
     } else {
       // The table is only a cache, so a full one is emptied and the search continues.
-      memory.fill(at.memoAddress, 0, (memoPlaces + tail) * at.memoEntryBytes);
-      memoCount = 0;
+      memory.fill(
+        layout.queryCacheAddress,
+        0,
+        (queryCacheSlotCount + overflowSlots) * layout.queryCacheEntryBytes,
+      );
+      queryCacheEntryCount = 0;
     }
   }
-  memoCount += 1;
-  to = freePlace(at.memoAddress + homeOf(hash, memoPlaces) * at.memoEntryBytes, at.memoEntryBytes);
+  queryCacheEntryCount += 1;
+  to = findFreeSlot(
+    layout.queryCacheAddress + homeSlotOf(hash, queryCacheSlotCount) * layout.queryCacheEntryBytes,
+    layout.queryCacheEntryBytes,
+  );
   store<i64>(to, key);
   store<i32>(to, value, 8);
   return value;
 }
 
-/** Applies a guard to the shared state. A negative result encodes a bound hit. */
+/** Applies a shared effect. A negative result `r` means that the bound `~r` was hit. */
 @inline
-function pass(guard: i32, shared: i32): i32 {
-  if ((guard | shared) >= at.gridSide) return ask(at.queryGuard, guard, shared);
-  const place: usize = at.gridAddress + (guard * at.gridSide + shared) * 4;
-  const known = load<i32>(place);
-  if (known != 0) return known;
-  const passed = answer(at.queryGuard, guard, shared);
-  store<i32>(place, passed);
-  return passed;
+function applyGuard(sharedEffect: i32, shared: i32): i32 {
+  if ((sharedEffect | shared) >= layout.guardCacheSideLength)
+    return queryCached(layout.applyGuardQueryCode, sharedEffect, shared);
+  const cacheAddress: usize =
+    layout.guardCacheAddress + (sharedEffect * layout.guardCacheSideLength + shared) * 4;
+  const cached = load<i32>(cacheAddress);
+  if (cached != 0) return cached;
+  const guardResult = queryHost(layout.applyGuardQueryCode, sharedEffect, shared);
+  store<i32>(cacheAddress, guardResult);
+  return guardResult;
 }
 
-// Successors.
+// Successor generation.
 
-/** Expands states until all are done or the output buffer is full. Returns how many it expanded. */
-export function expand(sources: i32): i32 {
-  found = 0;
-  emitted = 0;
+/** Expands states until all are done or the output buffer is full. Returns the number expanded. */
+export function expandStates(sourceCount: i32): i32 {
+  newStateCount = 0;
+  emittedEdgeCount = 0;
   let source = 0;
-  for (; source < sources && emitted <= at.maxEmitted - at.maxDegree; source += 1) {
-    const before = emitted;
-    unpack(at.sourcesAddress + source * 8 * WORDS, at.draftAddress);
-    if (!takeAmple(source)) takeAll(source);
-    store<i32>(at.degreesAddress + source * 4, emitted - before);
+  for (
+    ;
+    source < sourceCount &&
+    emittedEdgeCount <= layout.maxEdgesPerExpansion - layout.maxSuccessorsPerState;
+    source += 1
+  ) {
+    const before = emittedEdgeCount;
+    unpackState(layout.statesToExpandAddress + source * 8 * WORDS, layout.workingStateAddress);
+    if (!takeAmpleTransition(source)) takeAllTransitions(source);
+    store<i32>(layout.outDegreesAddress + source * 4, emittedEdgeCount - before);
   }
-  settle();
+  flushSuccessorBatch();
   return source;
 }
 
 @inline
-function movesOf(part: i32): usize {
-  const known = load<i32>(partAt(part), at.localStateTransitionsOffset);
-  return known != 0 ? known : answer(at.queryTransitions, part, 0);
+function transitionListOf(localState: i32): usize {
+  const cached = load<i32>(localStateRecordOf(localState), layout.localStateTransitionListOffset);
+  return cached != 0 ? cached : queryHost(layout.listTransitionsQueryCode, localState, 0);
 }
 
 /** Takes the first ample transition. Returns false if there is none or a bound prevents it. */
-function takeAmple(source: i32): bool {
-  for (let slot = 0; slot < slots; slot += 1) {
-    const ample = load<i32>(movesOf(component(at.draftAddress, slot)), at.transitionListAmpleOffset);
+function takeAmpleTransition(source: i32): bool {
+  for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
+    const ample = load<i32>(
+      transitionListOf(loadId(layout.workingStateAddress, processIndex)),
+      layout.transitionListAmpleAddressOffset,
+    );
     if (ample != 0) {
-      const before = emitted;
-      take(slot, ample, source);
-      return emitted > before;
+      const before = emittedEdgeCount;
+      takeTransition(processIndex, ample, source);
+      return emittedEdgeCount > before;
     }
   }
   return false;
 }
 
-function takeAll(source: i32): void {
-  for (let slot = 0; slot < slots; slot += 1) {
-    const moves = movesOf(component(at.draftAddress, slot));
-    store<i32>(moves, load<i32>(moves, at.transitionListTimesOffset) + 1, at.transitionListTimesOffset);
-    let move = moves + at.transitionListFirstOffset;
-    for (let left = load<i32>(moves, at.transitionListCountOffset); left > 0; left -= 1) {
-      take(slot, move, source);
-      move += load<i32>(move, at.transitionBytesOffset);
+function takeAllTransitions(source: i32): void {
+  for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
+    const transitionList = transitionListOf(loadId(layout.workingStateAddress, processIndex));
+    store<i32>(
+      transitionList,
+      load<i32>(transitionList, layout.transitionListExpansionCountOffset) + 1,
+      layout.transitionListExpansionCountOffset,
+    );
+    let transition = transitionList + layout.transitionListHeaderBytes;
+    for (
+      let remaining = load<i32>(transitionList, layout.transitionListLengthOffset);
+      remaining > 0;
+      remaining -= 1
+    ) {
+      takeTransition(processIndex, transition, source);
+      transition += load<i32>(transition, layout.transitionSizeOffset);
     }
   }
 }
 
-function refuse(bound: i32): void {
-  const counter: usize = at.refusalsAddress + bound * 8;
+function countBoundHit(bound: i32): void {
+  const counter: usize = layout.boundHitCountersAddress + bound * 8;
   store<i64>(counter, load<i64>(counter) + 1);
 }
 
-/** Applies a transition's guard and messages, then restores the draft state. */
-function take(slot: i32, move: usize, source: i32): void {
-  const part = component(at.draftAddress, slot);
-  const shared = component(at.draftAddress, slots);
-  let label = load<i32>(move, at.transitionLabelOffset);
-  const guard = load<i32>(move, at.transitionGuardOffset);
-  if (guard != 0) {
-    const passed = pass(guard, shared);
-    if (passed < 0) return refuse(~passed);
-    setComponent(at.draftAddress, slots, passed >> 8);
-    label |= passed & 255;
+/** Applies a transition's shared effect and messages, then restores the working state. */
+function takeTransition(processIndex: i32, transition: usize, source: i32): void {
+  const localState = loadId(layout.workingStateAddress, processIndex);
+  const shared = loadId(layout.workingStateAddress, processCount);
+  let label = load<i32>(transition, layout.transitionEdgeLabelOffset);
+  const sharedEffect = load<i32>(transition, layout.transitionSharedEffectOffset);
+  if (sharedEffect != 0) {
+    const guardResult = applyGuard(sharedEffect, shared);
+    if (guardResult < 0) return countBoundHit(~guardResult);
+    storeId(layout.workingStateAddress, processCount, guardResult >> 8);
+    label |= guardResult & 255;
   }
-  setComponent(at.draftAddress, slot, load<i32>(move, at.transitionTargetOffset));
-  const before = emitted;
-  const end = move + load<i32>(move, at.transitionBytesOffset);
-  const violated = load<i32>(move, at.transitionViolatedOffset);
-  if (end == move + at.transitionSentOffset) emit(at.draftAddress, source, label, violated);
-  else send(move + at.transitionSentOffset, end, source, label, violated);
-  store<i32>(move, load<i32>(move, at.transitionTimesOffset) + emitted - before, at.transitionTimesOffset);
-  setComponent(at.draftAddress, slot, part);
-  setComponent(at.draftAddress, slots, shared);
+  storeId(
+    layout.workingStateAddress,
+    processIndex,
+    load<i32>(transition, layout.transitionTargetStateOffset),
+  );
+  const before = emittedEdgeCount;
+  const end = transition + load<i32>(transition, layout.transitionSizeOffset);
+  const violated = load<i32>(transition, layout.transitionViolatedPropertiesOffset);
+  if (end == transition + layout.transitionHeaderBytes)
+    emitSuccessor(layout.workingStateAddress, source, label, violated);
+  else deliverMessages(transition + layout.transitionHeaderBytes, end, source, label, violated);
+  store<i32>(
+    transition,
+    load<i32>(transition, layout.transitionEdgeCountOffset) + emittedEdgeCount - before,
+    layout.transitionEdgeCountOffset,
+  );
+  storeId(layout.workingStateAddress, processIndex, localState);
+  storeId(layout.workingStateAddress, processCount, shared);
 }
 
-/** Delivers the messages from `sent` to `end`, branching on their outcomes. */
-function send(sent: usize, end: usize, source: i32, label: i32, violated: i32): void {
-  if (sent == end) return emit(at.draftAddress, source, label, violated);
-  const to = load<i32>(sent);
-  const part = component(at.draftAddress, to);
-  const shared = component(at.draftAddress, slots);
-  const view = load<i32>(at.sharedStatesAddress + shared * at.sharedBytes, at.sharedViewOffset);
-  const outcomes = <usize>ask(at.queryReceived, part, load<i32>(sent, 4) | view);
+/** Delivers the messages between two addresses, and branches on the outcomes of each. */
+function deliverMessages(message: usize, end: usize, source: i32, label: i32, violated: i32): void {
+  if (message == end) return emitSuccessor(layout.workingStateAddress, source, label, violated);
+  const to = load<i32>(message);
+  const localState = loadId(layout.workingStateAddress, to);
+  const shared = loadId(layout.workingStateAddress, processCount);
+  const view = load<i32>(
+    layout.sharedStateRecordsAddress + shared * layout.sharedStateRecordBytes,
+    layout.sharedStateViewOffset,
+  );
+  const outcomes = <usize>(
+    queryCached(layout.receiveMessageQueryCode, localState, load<i32>(message, 4) | view)
+  );
   const count = load<i32>(outcomes);
-  if (count == 0) return refuse(load<i32>(outcomes, 4));
-  const last = outcomes + at.outcomesFirstOffset + count * at.outcomeBytes;
-  for (let outcome = outcomes + at.outcomesFirstOffset; outcome < last; outcome += at.outcomeBytes) {
-    const guard = load<i32>(outcome, 4);
-    let marks = 0;
-    if (guard != 0) {
-      const passed = pass(guard, shared);
-      if (passed < 0) {
-        refuse(~passed);
+  if (count == 0) return countBoundHit(load<i32>(outcomes, 4));
+  const last =
+    outcomes + layout.receiveOutcomeListHeaderBytes + count * layout.receiveOutcomeRecordBytes;
+  for (
+    let outcome = outcomes + layout.receiveOutcomeListHeaderBytes;
+    outcome < last;
+    outcome += layout.receiveOutcomeRecordBytes
+  ) {
+    const sharedEffect = load<i32>(outcome, 4);
+    let guardLabel = 0;
+    if (sharedEffect != 0) {
+      const guardResult = applyGuard(sharedEffect, shared);
+      if (guardResult < 0) {
+        countBoundHit(~guardResult);
         continue;
       }
-      setComponent(at.draftAddress, slots, passed >> 8);
-      marks = passed & 255;
+      storeId(layout.workingStateAddress, processCount, guardResult >> 8);
+      guardLabel = guardResult & 255;
     }
-    setComponent(at.draftAddress, to, load<i32>(outcome));
-    send(sent + at.sentBytes, end, source, label | marks, violated | load<i32>(outcome, 8));
-    setComponent(at.draftAddress, slots, shared);
+    storeId(layout.workingStateAddress, to, load<i32>(outcome));
+    deliverMessages(
+      message + layout.messageRecordBytes,
+      end,
+      source,
+      label | guardLabel,
+      violated | load<i32>(outcome, 8),
+    );
+    storeId(layout.workingStateAddress, processCount, shared);
   }
-  setComponent(at.draftAddress, to, part);
+  storeId(layout.workingStateAddress, to, localState);
 }
 
 /** Returns the relabelling to a state's canonical form, or 0 if it is canonical. */
-function relabellingOf(state: usize): i32 {
+function findRelabelling(state: usize): i32 {
   let signatures = 0;
-  for (let slot = 0; slot < slots; slot += 1) {
-    const own = load<i32>(partAt(component(state, slot)), at.localStateSignatureOffset);
-    signatures = ask(at.querySignature, signatures, own);
+  for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
+    const signature = load<i32>(
+      localStateRecordOf(loadId(state, processIndex)),
+      layout.localStateSignatureOffset,
+    );
+    signatures = queryCached(layout.appendSignatureQueryCode, signatures, signature);
   }
-  return ask(at.queryRelabelling, signatures, 0);
+  return queryCached(layout.findRelabellingQueryCode, signatures, 0);
 }
 
 /** Applies a relabelling and returns the address of the result. */
-function canonicalOf(state: usize, relabelling: i32): usize {
-  const record: usize = at.relabellingsAddress + relabelling * at.relabellingBytes;
+function applyRelabelling(state: usize, relabelling: i32): usize {
+  const record: usize =
+    layout.relabellingRecordsAddress + relabelling * layout.relabellingRecordBytes;
   const bound = load<i32>(record);
-  if (bound != 0) refuse(bound - 1);
-  for (let slot = 0; slot < slots; slot += 1) {
-    const part = ask(at.queryRelabelled, component(state, slot), relabelling);
-    setComponent(at.canonicalAddress, component(record + 4, slot), part);
+  if (bound != 0) countBoundHit(bound - 1);
+  for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
+    const localState = queryCached(
+      layout.relabelLocalStateQueryCode,
+      loadId(state, processIndex),
+      relabelling,
+    );
+    storeId(layout.canonicalStateAddress, loadId(record + 4, processIndex), localState);
   }
-  const shared = ask(at.queryRelabelledShared, component(state, slots), relabelling);
-  setComponent(at.canonicalAddress, slots, shared);
-  return at.canonicalAddress;
+  const shared = queryCached(
+    layout.relabelSharedStateQueryCode,
+    loadId(state, processCount),
+    relabelling,
+  );
+  storeId(layout.canonicalStateAddress, processCount, shared);
+  return layout.canonicalStateAddress;
 }
 
 // The visited set.
 
-let staged: i32 = 0;
-let visitedBytes: u32 = 8;
-let visitedPlaces: u32 = 1 << 12;
-/** Accumulates prefetched words, so that the compiler keeps the loads. */
-export let touched: i64 = 0;
+let batchSize: i32 = 0;
+let visitedEntryBytes: u32 = 8;
+let visitedSlotCount: u32 = 1 << 12;
+/** Prefetched words are stored here, so that the compiler does not eliminate the loads. */
+export let prefetchSink: i64 = 0;
 
-/** Returns the combined size of the cache and the visited set. */
-export function bytes(): f64 {
-  return <f64>memoPlaces * at.memoEntryBytes + <f64>(visitedPlaces + tail) * <f64>visitedBytes;
+/** Returns the combined size of the query cache and the visited set, in bytes. */
+export function countHashTableBytes(): f64 {
+  return (
+    <f64>queryCacheSlotCount * layout.queryCacheEntryBytes +
+    <f64>(visitedSlotCount + overflowSlots) * <f64>visitedEntryBytes
+  );
 }
 
-/** Adds every canonical form of a state. `source` is -1 for an initial state. */
-export function emit(state: usize, source: i32, label: i32, violated: i32): void {
-  let relabelling = hasCanonical ? relabellingOf(state) : 0;
-  if (relabelling == 0) return stage(state, source, label, violated);
+/**
+ * Adds every canonical form of an unpacked state to the batch. `source` is -1 for an initial state.
+ */
+export function emitSuccessor(state: usize, source: i32, label: i32, violated: i32): void {
+  let relabelling = hasCanonical ? findRelabelling(state) : 0;
+  if (relabelling == 0) return addToBatch(state, source, label, violated);
   while (relabelling != 0) {
-    stage(canonicalOf(state, relabelling), source, label, violated);
-    const record: usize = at.relabellingsAddress + relabelling * at.relabellingBytes;
-    relabelling = load<i32>(record, at.relabellingOtherOffset);
+    addToBatch(applyRelabelling(state, relabelling), source, label, violated);
+    const record: usize =
+      layout.relabellingRecordsAddress + relabelling * layout.relabellingRecordBytes;
+    relabelling = load<i32>(record, layout.relabellingAlternativeOffset);
   }
 }
 
-/** Adds a state to the batch. */
-function stage(state: usize, source: i32, label: i32, violated: i32): void {
-  if (emitted == at.maxEmitted) unreachable();
-  emitted += 1;
-  const to: usize = at.batchAddress + staged * 8 * WORDS;
-  pack(state, to);
-  if ((violated & holding) != 0) violation(violated & holding, source, to);
-  const hash = hashOf(to, WORDS);
+/** Packs a state and adds it to the batch, which is flushed when it is full. */
+function addToBatch(state: usize, source: i32, label: i32, violated: i32): void {
+  if (emittedEdgeCount == layout.maxEdgesPerExpansion) unreachable();
+  emittedEdgeCount += 1;
+  const to: usize = layout.successorBatchAddress + batchSize * 8 * WORDS;
+  packState(state, to);
+  if ((violated & unviolatedProperties) != 0)
+    reportViolation(violated & unviolatedProperties, source, to);
+  const hash = hashKey(to, WORDS);
   if (!keepsGraph) {
-    const recent: usize = at.recentAddress + (hash >>> (32 - at.recentBits)) * 8 * WORDS;
-    if (isSame(recent, to)) return;
+    const recent: usize =
+      layout.recentStateCacheAddress +
+      (hash >>> (32 - layout.recentStateCacheIndexBits)) * 8 * WORDS;
+    if (areStatesEqual(recent, to)) return;
     copyState(to, recent);
   }
-  store<i32>(at.originsAddress + staged * 8, source);
-  store<i32>(at.originsAddress + staged * 8, label, 4);
-  store<u32>(at.homesAddress + staged * 4, hash);
-  staged += 1;
-  if (staged == at.maxBatch) settle();
+  store<i32>(layout.successorBatchEdgesAddress + batchSize * 8, source);
+  store<i32>(layout.successorBatchEdgesAddress + batchSize * 8, label, 4);
+  store<u32>(layout.successorBatchHashesAddress + batchSize * 4, hash);
+  batchSize += 1;
+  if (batchSize == layout.maxSuccessorBatchSize) flushSuccessorBatch();
 }
 
-/** Looks the batch up. All homes are read before any is compared, so that memory's latencies overlap. */
-export function settle(): void {
-  if (!makeRoom()) isFull = true;
-  if (isFull) staged = 0;
+/**
+ * Inserts the batch into the visited set. All home slots are prefetched before any is compared, so
+ * that the cache misses overlap.
+ */
+export function flushSuccessorBatch(): void {
+  if (!ensureVisitedCapacity()) isOutOfMemory = true;
+  if (isOutOfMemory) batchSize = 0;
   let sum: i64 = 0;
-  for (let item = 0; item < staged; item += 1) {
-    const home = at.visitedAddress + homeOf(load<u32>(at.homesAddress + item * 4), visitedPlaces) * visitedBytes;
-    store<u32>(at.homesAddress + item * 4, <u32>home);
+  for (let i = 0; i < batchSize; i += 1) {
+    const home =
+      layout.visitedSetAddress +
+      homeSlotOf(load<u32>(layout.successorBatchHashesAddress + i * 4), visitedSlotCount) *
+        visitedEntryBytes;
+    store<u32>(layout.successorBatchHashesAddress + i * 4, <u32>home);
     sum ^= load<i64>(home);
   }
-  touched = sum;
-  const firstEdge = emitted - staged;
-  for (let item = 0; item < staged; item += 1) {
-    const state: usize = at.batchAddress + item * 8 * WORDS;
-    let to: usize = load<u32>(at.homesAddress + item * 4);
-    while (load<i64>(to) != 0 && !isSame(to, state)) to += visitedBytes;
-    if (load<i64>(to) == 0) add(state, to, load<i32>(at.originsAddress + item * 8));
+  prefetchSink = sum;
+  const firstEdge = emittedEdgeCount - batchSize;
+  for (let i = 0; i < batchSize; i += 1) {
+    const state: usize = layout.successorBatchAddress + i * 8 * WORDS;
+    let to: usize = load<u32>(layout.successorBatchHashesAddress + i * 4);
+    while (load<i64>(to) != 0 && !areStatesEqual(to, state)) to += visitedEntryBytes;
+    if (load<i64>(to) == 0)
+      insertNewState(state, to, load<i32>(layout.successorBatchEdgesAddress + i * 8));
     if (!keepsGraph) continue;
-    const edge: usize = at.edgesAddress + (firstEdge + item) * 8;
+    const edge: usize = layout.emittedEdgesAddress + (firstEdge + i) * 8;
     store<i32>(edge, load<i32>(to + 8 * WORDS));
-    store<i32>(edge, load<i32>(at.originsAddress + item * 8, 4), 4);
+    store<i32>(edge, load<i32>(layout.successorBatchEdgesAddress + i * 8, 4), 4);
   }
-  staged = 0;
+  batchSize = 0;
 }
 
-/** Empties the visited set, so that a kernel with another packing can take over the memory. */
-export function clearVisited(): void {
-  memory.fill(at.visitedAddress, 0, (visitedPlaces + tail) * visitedBytes);
-  memory.fill(at.recentAddress, 0, (8 * WORDS) << at.recentBits);
+/** Empties the visited set, so that a kernel with a different bit layout can reuse the memory. */
+export function clearVisitedSet(): void {
+  memory.fill(layout.visitedSetAddress, 0, (visitedSlotCount + overflowSlots) * visitedEntryBytes);
+  memory.fill(layout.recentStateCacheAddress, 0, (8 * WORDS) << layout.recentStateCacheIndexBits);
 }
 
-/** Adds an unpacked state that another kernel found and checked. Leaves its packed form at `foundAt`. */
-export function restore(state: usize): void {
-  pack(state, at.foundAddress);
-  if (!makeRoom()) isFull = true;
-  if (isFull) return;
-  const home = at.visitedAddress + homeOf(hashOf(at.foundAddress, WORDS), visitedPlaces) * visitedBytes;
-  const to = freePlace(home, visitedBytes);
-  copyState(at.foundAddress, to);
-  if (keepsGraph) store<i32>(to + 8 * WORDS, states);
-  states += 1;
+/**
+ * Inserts an unpacked state that a previous kernel has already checked, and writes its packed form
+ * to `newStatesAddress`.
+ */
+export function restoreVisitedState(state: usize): void {
+  packState(state, layout.newStatesAddress);
+  if (!ensureVisitedCapacity()) isOutOfMemory = true;
+  if (isOutOfMemory) return;
+  const home =
+    layout.visitedSetAddress +
+    homeSlotOf(hashKey(layout.newStatesAddress, WORDS), visitedSlotCount) * visitedEntryBytes;
+  const to = findFreeSlot(home, visitedEntryBytes);
+  copyState(layout.newStatesAddress, to);
+  if (keepsGraph) store<i32>(to + 8 * WORDS, visitedCount);
+  visitedCount += 1;
 }
 
-function add(state: usize, to: usize, source: i32): void {
+/** Inserts a new state at the address of a free slot, and checks the state invariants. */
+function insertNewState(state: usize, to: usize, source: i32): void {
   copyState(state, to);
-  if (keepsGraph) store<i32>(to + 8 * WORDS, states);
-  copyState(state, at.foundAddress + found * 8 * WORDS);
-  store<i32>(at.originsOfFoundAddress + found * 4, source);
-  states += 1;
-  found += 1;
+  if (keepsGraph) store<i32>(to + 8 * WORDS, visitedCount);
+  copyState(state, layout.newStatesAddress + newStateCount * 8 * WORDS);
+  store<i32>(layout.newStateParentsAddress + newStateCount * 4, source);
+  visitedCount += 1;
+  newStateCount += 1;
   if (!hasProperties) return;
-  const violated = verdictOf(state) & holding;
-  if (violated != 0) violation(violated, source, state);
+  const violated = findViolatedInvariants(state) & unviolatedProperties;
+  if (violated != 0) reportViolation(violated, source, state);
 }
 
 /** Returns the bit set of properties that a packed state violates. */
-function verdictOf(packed: usize): i32 {
-  const state: usize = at.canonicalAddress;
-  unpack(packed, state);
-  let seen = 0;
-  for (let slot = 0; slot < slots; slot += 1) {
-    seen = ask(at.queryObservation, seen, load<i32>(partAt(component(state, slot)), at.localStateObservationOffset));
+function findViolatedInvariants(packed: usize): i32 {
+  const state: usize = layout.canonicalStateAddress;
+  unpackState(packed, state);
+  let observations = 0;
+  for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
+    observations = queryCached(
+      layout.appendObservationQueryCode,
+      observations,
+      load<i32>(
+        localStateRecordOf(loadId(state, processIndex)),
+        layout.localStateObservationOffset,
+      ),
+    );
   }
-  const shared = component(state, slots);
-  return ask(at.queryVerdict, seen, load<i32>(at.sharedStatesAddress + shared * at.sharedBytes, at.sharedObservationOffset));
+  const shared = loadId(state, processCount);
+  return queryCached(
+    layout.checkInvariantsQueryCode,
+    observations,
+    load<i32>(
+      layout.sharedStateRecordsAddress + shared * layout.sharedStateRecordBytes,
+      layout.sharedStateObservationOffset,
+    ),
+  );
 }
 
-function violation(properties: i32, source: i32, to: usize): void {
-  holding &= ~properties;
+function reportViolation(properties: i32, source: i32, to: usize): void {
+  unviolatedProperties &= ~properties;
   onViolation(properties, source, to);
 }
 
-function makeRoom(): bool {
-  while (4 * <u64>(states + staged) > 3 * <u64>visitedPlaces) {
-    const old = visitedPlaces;
-    visitedPlaces *= 2;
-    if (!reserveVisited()) {
-      visitedPlaces = old;
+/**
+ * Grows the visited set until it is at most three quarters full. Returns false if memory runs out.
+ */
+function ensureVisitedCapacity(): bool {
+  while (4 * <u64>(visitedCount + batchSize) > 3 * <u64>visitedSlotCount) {
+    const oldSlotCount = visitedSlotCount;
+    visitedSlotCount *= 2;
+    if (!allocateVisitedSet()) {
+      visitedSlotCount = oldSlotCount;
       return false;
     }
-    enlarge(at.visitedAddress, visitedBytes, WORDS, old, visitedPlaces);
+    growTable(layout.visitedSetAddress, visitedEntryBytes, WORDS, oldSlotCount, visitedSlotCount);
   }
   return true;
 }
 
-function reserveVisited(): bool {
-  const end: u64 = <u64>at.visitedAddress + <u64>(visitedPlaces + tail) * visitedBytes;
+function allocateVisitedSet(): bool {
+  const end: u64 =
+    <u64>layout.visitedSetAddress + <u64>(visitedSlotCount + overflowSlots) * visitedEntryBytes;
   const pages = <i64>((end + 0xffff) >> 16) - memory.size();
   return end < 0xffff_0000 && (pages <= 0 || memory.grow(<i32>pages) >= 0);
 }

@@ -1,117 +1,134 @@
 /**
- * The kernel's memory layout, shared by TypeScript and AssemblyScript. Regions are far apart,
- * because untouched pages cost nothing.
+ * The memory layout of the WebAssembly kernel, shared by TypeScript and AssemblyScript. Addresses,
+ * offsets and sizes are in bytes. Regions are far apart, because untouched pages use no physical
+ * memory.
  */
 
-/** Process states per global state, and 64-bit words of a packed one. */
-export const maxProcesses = 16;
-export const maxWords = 4;
+export const maxProcessesPerState = 16;
+/** The maximum length of a packed global state, in 64-bit words. */
+export const maxWordsPerPackedState = 4;
 
-/** Unpacked buffers for the current successor, its canonical form, and a violating state. */
-export const draftAddress = 0x0001_1000;
-export const canonicalAddress = 0x0001_1080;
-export const violatingAddress = 0x0001_1100;
+/** Each of these buffers holds one unpacked state: a 32-bit id per process, then the shared id. */
+export const workingStateAddress = 0x0001_1000;
+export const canonicalStateAddress = 0x0001_1080;
+export const violatingStateAddress = 0x0001_1100;
 
-/** A 64-bit hit counter per bound. */
-export const refusalsAddress = 0x0001_2000;
-export const maxBounds = 512;
+/** Each bound has a 64-bit counter of the steps that it prevented. */
+export const boundHitCountersAddress = 0x0001_2000;
+export const maxBoundHitCounters = 512;
 
 /**
- * Each relabelling has a bound hit (0 for none), a process permutation, and an optional
- * alternative.
+ * A relabelling record holds the index of the bound that it hits plus one (0 for none), a process
+ * permutation, and the id of its alternative (0 for none).
  */
-export const relabellingsAddress = 0x1b00_0000;
-export const relabellingBytes = 128;
-export const relabellingOtherOffset = 124;
-export const maxRelabellings = 0x8_0000;
+export const relabellingRecordsAddress = 0x1b00_0000;
+export const relabellingRecordBytes = 128;
+export const relabellingAlternativeOffset = 124;
+export const maxRelabellingRecords = 0x8_0000;
 
-/** States to expand, and how many edges leave each. */
-export const sourcesAddress = 0x0090_0000;
-export const maxSources = 4096;
-export const degreesAddress = 0x009f_0000;
+/** The host writes the packed states to expand here. The kernel records the out-degree of each. */
+export const statesToExpandAddress = 0x0090_0000;
+export const maxStatesPerExpansion = 4096;
+export const outDegreesAddress = 0x009f_0000;
 
-/** Successors to look up together, the state and label that each comes from, and where to begin looking. */
-export const batchAddress = 0x00a0_0000;
-export const maxBatch = 1024;
-export const originsAddress = 0x00a2_0000;
-export const homesAddress = 0x00a3_0000;
+/**
+ * Successors are looked up in the visited set in batches. Three parallel arrays hold each packed
+ * successor, the source and label of its edge, and its hash.
+ */
+export const successorBatchAddress = 0x00a0_0000;
+export const maxSuccessorBatchSize = 1024;
+export const successorBatchEdgesAddress = 0x00a2_0000;
+export const successorBatchHashesAddress = 0x00a3_0000;
 
-/** A direct-mapped cache of recent successors. */
-export const recentAddress = 0x00b0_0000;
-export const recentBits = 14;
+/** A direct-mapped cache of recent successors avoids most lookups in the visited set. */
+export const recentStateCacheAddress = 0x00b0_0000;
+export const recentStateCacheIndexBits = 14;
 
-/** A buffer for rehashing. */
-export const asideAddress = 0x00c0_0000;
-export const asideEnd = 0x0100_0000;
+/** This buffer holds the entries that cannot be moved at once while a hash table grows in place. */
+export const rehashBufferAddress = 0x00c0_0000;
+export const rehashBufferEndAddress = 0x0100_0000;
 
-/** The output of an expansion: new states with their sources, and edges as (target, label). */
-export const foundAddress = 0x0100_0000;
-export const originsOfFoundAddress = 0x0180_0000;
-export const edgesAddress = 0x0190_0000;
-export const maxEmitted = 0x0002_0000;
-/** An exclusive upper bound on the successors of one state. */
-export const maxDegree = 0x0001_0000;
+/** An expansion outputs the new states, the parent of each, and edges as (target, label) pairs. */
+export const newStatesAddress = 0x0100_0000;
+export const newStateParentsAddress = 0x0180_0000;
+export const emittedEdgesAddress = 0x0190_0000;
+export const maxEdgesPerExpansion = 0x0002_0000;
+/** Every state must have fewer successors than this. */
+export const maxSuccessorsPerState = 0x0001_0000;
 
-/** A dense cache of guard results for small ids. Zero means not computed. */
-export const gridAddress = 0x01a0_0000;
-export const gridSide = 1024;
+/**
+ * Guard results for small ids are cached in a square matrix, indexed by shared effect and shared
+ * state. Zero means that a result has not been computed.
+ */
+export const guardCacheAddress = 0x01a0_0000;
+export const guardCacheSideLength = 1024;
 
-/** Each shared state has its view for `receive` and its observation. */
-export const sharedStatesAddress = 0x0200_0000;
-export const sharedBytes = 8;
-export const sharedViewOffset = 0;
-export const sharedObservationOffset = 4;
-export const maxSharedStates = 0x0040_0000;
+/** A shared state's record holds its view for `receive` and the id of its observation. */
+export const sharedStateRecordsAddress = 0x0200_0000;
+export const sharedStateRecordBytes = 8;
+export const sharedStateViewOffset = 0;
+export const sharedStateObservationOffset = 4;
+export const maxSharedStateRecords = 0x0040_0000;
 
-/** Each local state has the address of its transitions, its signature and its observation. */
-export const localStatesAddress = 0x0400_0000;
-export const localStateBytes = 12;
-export const localStateTransitionsOffset = 0;
+/**
+ * A local state's record holds the address of its transition list (0 until it is computed), and the
+ * ids of its signature and its observation.
+ */
+export const localStateRecordsAddress = 0x0400_0000;
+export const localStateRecordBytes = 12;
+export const localStateTransitionListOffset = 0;
 export const localStateSignatureOffset = 4;
 export const localStateObservationOffset = 8;
-export const maxLocalStates = 0x0050_0000;
+export const maxLocalStateRecords = 0x0050_0000;
 
-/** Enabled actions of process states, and outcomes of messages. */
-export const rulesAddress = 0x0800_0000;
-export const rulesEnd = 0x1b00_0000;
-
-/** A transition list has a count, the ample transition's address or 0, and an expansion counter. */
-export const transitionListCountOffset = 0;
-export const transitionListAmpleOffset = 4;
-export const transitionListTimesOffset = 8;
-export const transitionListFirstOffset = 12;
-
-/** A transition has a size, a target, a guard or 0, a label, violated properties and a counter. */
-export const transitionBytesOffset = 0;
-export const transitionTargetOffset = 4;
-export const transitionGuardOffset = 8;
-export const transitionLabelOffset = 12;
-export const transitionViolatedOffset = 16;
-export const transitionTimesOffset = 20;
-/** Its messages follow, each as a receiver and a message id. */
-export const transitionSentOffset = 24;
-export const sentBytes = 8;
+/** The host appends transition lists and lists of receive outcomes to this region. */
+export const transitionArenaAddress = 0x0800_0000;
+export const transitionArenaEndAddress = 0x1b00_0000;
 
 /**
- * A count of outcomes precedes their (state, guard, violations). If it is 0, a bound id follows.
+ * A transition list starts with its length, the address of its ample transition (0 for none), and
+ * the number of times that the kernel expanded the entire list.
  */
-export const outcomesFirstOffset = 4;
-export const outcomeBytes = 12;
+export const transitionListLengthOffset = 0;
+export const transitionListAmpleAddressOffset = 4;
+export const transitionListExpansionCountOffset = 8;
+export const transitionListHeaderBytes = 12;
 
-/** The query cache, followed by the visited set, which extends to the end of memory. */
-export const memoAddress = 0x1f00_0000;
-export const memoEntryBytes = 16;
-export const maxMemoPlaces = 0x0200_0000;
-export const visitedAddress = 0x3f10_0000;
-export const pagesAtStart = 0x3f20;
+/**
+ * A transition starts with its size, its target local state, its shared effect (0 for none), its
+ * edge label, the bit set of properties that it violates, and the number of edges that it produced.
+ */
+export const transitionSizeOffset = 0;
+export const transitionTargetStateOffset = 4;
+export const transitionSharedEffectOffset = 8;
+export const transitionEdgeLabelOffset = 12;
+export const transitionViolatedPropertiesOffset = 16;
+export const transitionEdgeCountOffset = 20;
+/** A transition's messages follow its header, each as a receiver and a message id times 256. */
+export const transitionHeaderBytes = 24;
+export const messageRecordBytes = 8;
 
-/** The kinds of query to the host. */
-export const queryTransitions = 1;
-export const queryGuard = 2;
-export const queryReceived = 3;
-export const querySignature = 4;
-export const queryRelabelling = 5;
-export const queryRelabelled = 6;
-export const queryRelabelledShared = 7;
-export const queryObservation = 8;
-export const queryVerdict = 9;
+/**
+ * A list of receive outcomes starts with its length. Each outcome is a local state, a shared effect
+ * and a bit set of violated properties. An empty list holds the index of the bound that was hit.
+ */
+export const receiveOutcomeListHeaderBytes = 4;
+export const receiveOutcomeRecordBytes = 12;
+
+/** The cache of host queries precedes the visited set, which extends to the end of memory. */
+export const queryCacheAddress = 0x1f00_0000;
+export const queryCacheEntryBytes = 16;
+export const maxQueryCacheSlots = 0x0200_0000;
+export const visitedSetAddress = 0x3f10_0000;
+export const initialWasmMemoryPages = 0x3f20;
+
+/** These codes identify the kernel's queries to the host (`WasmKernelHost.answerQuery`). */
+export const listTransitionsQueryCode = 1;
+export const applyGuardQueryCode = 2;
+export const receiveMessageQueryCode = 3;
+export const appendSignatureQueryCode = 4;
+export const findRelabellingQueryCode = 5;
+export const relabelLocalStateQueryCode = 6;
+export const relabelSharedStateQueryCode = 7;
+export const appendObservationQueryCode = 8;
+export const checkInvariantsQueryCode = 9;

@@ -85,21 +85,21 @@ test("widening the states keeps all progress and the cached model results", () =
   };
   const search = new BreadthFirstSearch({ ...ring, transitions }, [], true);
   while (search.frontier > 0) {
-    const before = search.count;
+    const before = search.stateCount;
     search.advance();
-    assert.ok(search.count >= before);
+    assert.ok(search.stateCount >= before);
   }
   // Only the call that overflowed is repeated.
   assert.ok(expanded.length - new Set(expanded).size <= 2);
-  assert.deepEqual(search.pathTo(search.count - 1)[0], ring.initial[0]);
-  const { pass, work } = search.host.counts().actions;
+  assert.deepEqual(search.pathTo(search.stateCount - 1)[0], ring.initial[0]);
+  const { pass, work } = search.host.readCounters().actions;
   assert.deepEqual({ pass, work }, { pass: 12_004, work: 12_000 });
 });
 
 test("a full cache of model results does not stop the search", () => {
   const search = new BreadthFirstSearch(createTokenRingSystem(3, 3000), [], false, 4096);
-  while (search.frontier > 0 && !search.isFull) search.advance();
-  assert.deepEqual([search.count, search.transitions], [9003, 18_003]);
+  while (search.frontier > 0 && !search.isOutOfMemory) search.advance();
+  assert.deepEqual([search.stateCount, search.transitions], [9003, 18_003]);
 });
 
 test("passes a token by message to the next process", async () => {
@@ -238,7 +238,7 @@ test("the search stops once every property is broken, unless it is to go on", as
 test("throws on an undeclared bound", async () => {
   await assert.rejects(
     () => exploreWithTestDefaults({ ...createDiningPhilosophersSystem(3), bounds: [] }),
-    /does not list its bound/,
+    /does not declare the bound/,
   );
 });
 
