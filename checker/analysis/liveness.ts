@@ -5,13 +5,13 @@ import { findSccs, flagBackwardReachable, flagStatesWithEdge, findSccsCached } f
 import { findShortLasso, findShortestPath } from "./paths.ts";
 import type { Lasso, LassoSearchOptions, GraphPath } from "./paths.ts";
 
-export interface EventuallyOptions {
+interface AlwaysEventuallyOptions {
   /** The label bits of edges on which time passes. */
   readonly time: number;
   /** The label bits of fault edges. */
   readonly faults: number;
-  /** See `LassoOptions`. */
-  readonly isTelling?: LassoSearchOptions["isTelling"];
+  /** See `LassoSearchOptions`. */
+  readonly isPreferred?: LassoSearchOptions["isPreferred"];
 }
 
 /** The size of a set of states, and the shortest path to one of them. */
@@ -27,12 +27,12 @@ export type AlwaysEventuallyResult =
 
 /**
  * Checks that every execution from every reachable state reaches a good state (AG AF good). It
- * assumes that faults eventually stop and that time keeps passing where it can.
+ * assumes that faults eventually stop and that time keeps passing whenever it can.
  *
  * The result is `violated` if a reachable, fault-free cycle on which time passes avoids the good
- * states. Such a cycle exists exactly if a time edge lies within one component of the graph without
- * good states and faults. Otherwise no execution avoids the good states forever, as it would take
- * such an edge twice after its last fault.
+ * states. Such a cycle exists exactly if a time edge lies within a strongly connected component of
+ * the graph without good states and faults. Any execution that avoids the good states forever
+ * repeats a time edge after its last fault, so it contains such a cycle.
  *
  * The result is `stuck` if there is no such cycle, but some state reaches neither a good state nor
  * a time edge without faults. That is a deadlock or a Zeno execution.
@@ -42,15 +42,15 @@ export type AlwaysEventuallyResult =
 export function checkAlwaysEventually(
   graph: StateGraph,
   good: Uint8Array,
-  options: EventuallyOptions,
+  options: AlwaysEventuallyOptions,
 ): AlwaysEventuallyResult {
   if (!good.includes(0)) return { kind: "holds" };
   const { time, faults } = options;
-  const components = findSccs(graph, { without: faults, avoid: good });
-  const lasso = lassoInTime(graph, components.componentOf, options);
+  const components = findSccs(graph, { excludedLabels: faults, excludedStates: good });
+  const lasso = findTimeDivergentLasso(graph, components.componentOf, options);
   if (lasso !== null) return { kind: "violated", lasso };
-  const canMove = flagStatesWithEdge(graph, faults, (bits, target) => {
-    return (bits & time) !== 0 || target >= graph.states || good[target] !== 0;
+  const canMove = flagStatesWithEdge(graph, faults, (labels, target) => {
+    return (labels & time) !== 0 || target >= graph.states || good[target] !== 0;
   });
   flagBackwardReachable(graph, components, faults, canMove);
   for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) canMove[state] = 1;
@@ -58,56 +58,67 @@ export function checkAlwaysEventually(
   return stuck === null ? { kind: "holds" } : { kind: "stuck", ...stuck };
 }
 
-/** `canReach` is 0 for the states that violate the property. */
-export type ReachabilityResult =
+/** In a violation, `canReach` is 0 for the states from which no good state is reachable. */
+type AlwaysReachableResult =
   | { readonly kind: "holds" }
   | ({ readonly kind: "violated"; readonly canReach: Uint8Array } & StateSet);
 
 /**
  * Checks that a good state is reachable from every reachable state (AG EF good), ignoring edges
- * with a bit of `without`. Frontier states count as good, so a violation in a partial graph is
- * real.
+ * with a label bit of `excludedLabels`. Frontier states count as good, so a violation in a partial
+ * graph is real.
  */
 export function checkAlwaysReachable(
   graph: StateGraph,
   good: Uint8Array,
-  { without }: { readonly without: number },
-): ReachabilityResult {
+  { excludedLabels }: { readonly excludedLabels: number },
+): AlwaysReachableResult {
   if (!good.includes(0)) return { kind: "holds" };
-  const components = findSccsCached(graph, without);
-  const flags = flagStatesWithEdge(graph, without, (_marks, target) => target >= graph.states);
+  const components = findSccsCached(graph, excludedLabels);
+  const flags = flagStatesWithEdge(
+    graph,
+    excludedLabels,
+    (_labels, target) => target >= graph.states,
+  );
   for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) flags[state] = 1;
-  flagBackwardReachable(graph, components, without, flags);
-  const lost = findUnflagged(graph, flags);
-  return lost === null ? { kind: "holds" } : { kind: "violated", canReach: flags, ...lost };
+  flagBackwardReachable(graph, components, excludedLabels, flags);
+  const trapped = findUnflagged(graph, flags);
+  return trapped === null ? { kind: "holds" } : { kind: "violated", canReach: flags, ...trapped };
 }
 
-function lassoInTime(
+function findTimeDivergentLasso(
   graph: StateGraph,
   componentOf: Int32Array,
-  { time, faults, isTelling }: EventuallyOptions,
+  { time, faults, isPreferred }: AlwaysEventuallyOptions,
 ): Lasso | null {
-  if (!hasEdgeInside(graph, componentOf, time, faults)) return null;
-  const isWanted = (edge: number): boolean => ((graph.edgeLabels[edge] as number) & time) !== 0;
-  const lasso = findShortLasso(graph, componentOf, { without: faults, isWanted, isTelling });
+  if (!hasEdgeWithinComponent(graph, componentOf, time, faults)) return null;
+  const isRequiredEdge = (edge: number): boolean =>
+    ((graph.edgeLabels[edge] as number) & time) !== 0;
+  const lasso = findShortLasso(graph, componentOf, {
+    excludedLabels: faults,
+    isRequiredEdge,
+    isPreferred,
+  });
   if (lasso === null) throw new Error("a state of the graph is not reachable from state 0");
   return lasso;
 }
 
-/** Tests whether an edge with a wanted bit, and none of `without`, lies within one component. */
-function hasEdgeInside(
+/**
+ * Tests whether an edge with a `required` label bit and no excluded one lies within a component.
+ */
+function hasEdgeWithinComponent(
   { states, starts, targets, edgeLabels }: StateGraph,
   componentOf: Int32Array,
-  wanted: number,
-  without: number,
+  required: number,
+  excludedLabels: number,
 ): boolean {
   for (let state = 0; state < states; state += 1) {
     const component = componentOf[state] as number;
     if (component === -1) continue;
     const end = starts[state + 1] as number;
     for (let edge = starts[state] as number; edge < end; edge += 1) {
-      const bits = edgeLabels[edge] as number;
-      if ((bits & wanted) === 0 || (bits & without) !== 0) continue;
+      const labels = edgeLabels[edge] as number;
+      if ((labels & required) === 0 || (labels & excludedLabels) !== 0) continue;
       const target = targets[edge] as number;
       if (target < states && componentOf[target] === component) return true;
     }
@@ -125,19 +136,16 @@ function findUnflagged(graph: StateGraph, flags: Uint8Array): StateSet | null {
   return { states, path };
 }
 
-/* Stability, computed on the explored graph. */
-
-export interface StableStateOptions {
+interface StableStateOptions {
   /** The label bits of edges that end stability. */
-  readonly restless: number;
+  readonly destabilizing: number;
   /** The label bits of fault edges. */
   readonly faults: number;
 }
 
 /**
- * Flags the stable states: those from which no fault-free execution takes a `restless` edge or
- * reaches a state without a leader. A state is unstable exactly if it reaches a state that has no
- * leader or has such an edge.
+ * Flags the stable states: those from which no fault-free execution takes a `destabilizing` edge or
+ * reaches a state without a leader.
  *
  * In a partial graph, unflagged states are certainly unstable, but flagged ones may be unstable
  * too. A lasso that avoids the flagged states is therefore a real violation.
@@ -145,9 +153,9 @@ export interface StableStateOptions {
 export function findStableStates(
   graph: StateGraph,
   hasLeader: Uint8Array,
-  { restless, faults }: StableStateOptions,
+  { destabilizing, faults }: StableStateOptions,
 ): Uint8Array {
-  const flags = flagStatesWithEdge(graph, faults, (bits) => (bits & restless) !== 0);
+  const flags = flagStatesWithEdge(graph, faults, (labels) => (labels & destabilizing) !== 0);
   for (let state = 0; state < graph.states; state += 1) {
     if (hasLeader[state] === 0) flags[state] = 1;
   }

@@ -1,6 +1,7 @@
 /**
- * Progress of an explored cluster: exact worst cases, liveness, and the paths that show them. If a bound
- * could hide something, what is not refuted is "unknown", never "holds".
+ * Evaluates the progress properties of an explored cluster: exact worst cases and liveness, with
+ * their witnesses. If a bound may have hidden behaviour, a property that is not violated is
+ * unknown.
  */
 
 import { edgeLabelBits, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
@@ -24,6 +25,7 @@ import { worstCaseMetrics } from "../properties/properties.ts";
 import type { LivenessPropertyName, WorstCaseMetric } from "../properties/properties.ts";
 import type { Verdict } from "../../traces/schema/documents.ts";
 
+/** The result of exploring the state space of a Raft cluster. */
 export type ClusterSearchResult = SearchResult<Member, ClusterEnvironment>;
 
 /** The evidence for a finding: a worst-case execution or a lasso. */
@@ -36,7 +38,7 @@ export type WitnessPath =
       readonly keepsLeader?: boolean;
     };
 
-/** The verdict that replaces "holds" after a complete search, and why. */
+/** A verdict that replaces \"holds\" although the search was complete, with the reason. */
 export interface WithheldVerdict {
   readonly verdict: "vacuous" | "unknown";
   readonly reason: string;
@@ -44,7 +46,7 @@ export interface WithheldVerdict {
 
 export interface WorstCaseFinding {
   readonly name: WorstCaseMetric;
-  /** Null if the search was incomplete or hit a bound. */
+  /** The exact worst case, or null if the search was incomplete or hit a bound. */
   readonly worst: number | "unbounded" | null;
   /** A lower bound, if `worst` is null. */
   readonly atLeast: number | null;
@@ -60,7 +62,7 @@ export interface LivenessFinding {
 }
 
 export interface ProgressFindings {
-  /** Bounds that were hit and could hide something, and how often. */
+  /** The number of hits of each bound that may have hidden behaviour. */
   readonly limitingBounds: Readonly<Record<string, number>>;
   readonly worst: readonly WorstCaseFinding[];
   readonly liveness: readonly LivenessFinding[];
@@ -71,227 +73,246 @@ export interface ProgressFindings {
 export const searchBoundNames = ["capacity", "campaigns", "farGap"] as const;
 export type SearchBoundName = (typeof searchBoundNames)[number];
 
-/** What a counterexample to each liveness property claims. A replay accepts no other text. */
+/** The violation message of each liveness property. Trace replay rejects any other text. */
 export const livenessViolationMessages: Readonly<Record<LivenessPropertyName, string>> = {
   EventuallyStableLeader: "livelock: no leader becomes stable",
-  StableLeaderReachable: "no stable leader can be reached any more",
+  StableLeaderReachable: "a stable leader is no longer reachable",
   EventuallyFollowed: "a member never follows the leader",
-  EventuallyCaughtUp: "a member never gets the leader's log",
+  EventuallyCaughtUp: "a member never catches up with the leader's log",
 };
 
-/** Replaces "livelock" if a leader lasts throughout the cycle, for example while a member delays its return. */
+/**
+ * The message for a cycle in which the leader never steps down but is never stable either, for
+ * example because a partitioned member can rejoin at any time.
+ */
 export const unstableLeaderMessage =
   "the leader can still be forced to step down after any length of time";
 
+/** The message for a state from which time cannot advance. */
 export const timeDeadlockMessage = "time cannot pass, because no member can tick within the bounds";
 
 export type ProgressPropertyName = WorstCaseMetric | LivenessPropertyName;
 
-/** All findings except those about every member, which must unpack each state. */
+/**
+ * The properties that are analyzed by default. The others must unpack every state, which is slow.
+ */
 export const defaultProgressPropertyNames: readonly ProgressPropertyName[] = [
   ...worstCaseMetrics,
   "EventuallyStableLeader",
   "StableLeaderReachable",
 ];
 
-/** Computes the requested findings. The graph may be partial; nothing "holds" then. */
+/**
+ * Evaluates the requested properties. If the graph is partial, no verdict is \"holds\".
+ *
+ * @throws Error if the search did not keep its graph.
+ */
 export function analyzeProgressProperties(
   explored: ClusterSearchResult,
-  asked: readonly ProgressPropertyName[] = defaultProgressPropertyNames,
+  requested: readonly ProgressPropertyName[] = defaultProgressPropertyNames,
 ): ProgressFindings {
   const { graph } = explored;
   if (graph === null) throw new Error("the exploration did not keep its graph");
   const limitingBounds = searchBoundNames.flatMap((name): [string, number][] => {
-    const count = explored.boundHits[name] ?? 0;
-    return count > 0 ? [[name, count]] : [];
+    const hits = explored.boundHits[name] ?? 0;
+    return hits > 0 ? [[name, hits]] : [];
   });
-  const isWhole = explored.frontier === 0 && limitingBounds.length === 0;
-  const hasLeader = statesWithLeader(explored);
+  const isComplete = explored.frontier === 0 && limitingBounds.length === 0;
+  const hasLeader = flagStatesWithLeader(explored);
   const stable = flagStableStates(graph, hasLeader);
   // A cycle without a leader is a clearer counterexample than one with an unstable leader.
   const isLeaderless = (state: number): boolean => hasLeader[state] === 0;
-  const options = { isWhole, isTelling: isLeaderless };
+  const options = { isComplete, isPreferred: isLeaderless };
   const liveness: LivenessFinding[] = [];
-  if (asked.includes("EventuallyStableLeader"))
-    liveness.push(afOf("EventuallyStableLeader", graph, stable, options));
-  if (asked.includes("StableLeaderReachable"))
-    liveness.push(stableLeaderReachable(graph, stable, options, limitingBounds.length > 0));
+  if (requested.includes("EventuallyStableLeader"))
+    liveness.push(checkEventually("EventuallyStableLeader", graph, stable, options));
+  if (requested.includes("StableLeaderReachable"))
+    liveness.push(checkStableLeaderReachable(graph, stable, options, limitingBounds.length > 0));
   for (const goal of allMemberLivenessGoals) {
-    if (asked.includes(goal.name)) liveness.push(afOfEveryone(goal, explored, graph, isWhole));
+    if (requested.includes(goal.name))
+      liveness.push(checkAllMemberGoal(goal, explored, graph, isComplete));
   }
   return {
     limitingBounds: Object.fromEntries(limitingBounds),
     worst: worstCaseMetrics
-      .filter((name) => asked.includes(name))
+      .filter((name) => requested.includes(name))
       .map((name) =>
-        worstFinding(name, worstOf(name, graph, { stable, isLeaderless }, explored), isWhole),
+        toWorstCaseFinding(
+          name,
+          findWorstCaseForMetric(name, graph, { stable, isLeaderless }, explored),
+          isComplete,
+        ),
       ),
     liveness,
-    stableStates: stable.reduce((sum, flag) => sum + flag, 0),
+    stableStates: stable.reduce((count, flag) => count + flag, 0),
   };
 }
 
 /** Flags the states whose leader is stable in the absence of further faults. */
 const flagStableStates = (graph: StateGraph, hasLeader: Uint8Array): Uint8Array =>
-  findStableStates(graph, hasLeader, { restless, faults: edgeLabelBits.fault });
+  findStableStates(graph, hasLeader, { destabilizing, faults: edgeLabelBits.fault });
 
 /**
- * Tests whether the initial leader can survive the scenario's faults. Returns null if the search
- * was incomplete. `isOver` identifies the states in which all faults have ended.
+ * Tests whether some execution reaches a stable state without an election, after all faults have
+ * ended according to `haveFaultsEnded`. Returns null if none was found in a partial graph.
  */
 export function canKeepInitialLeader(
   explored: ClusterSearchResult,
-  isOver: (state: ReturnType<ClusterSearchResult["stateAt"]>) => boolean,
+  haveFaultsEnded: (state: ReturnType<ClusterSearchResult["stateAt"]>) => boolean,
 ): boolean | null {
   const { graph, stateAt } = explored;
   if (graph === null) throw new Error("the exploration did not keep its graph");
-  const stable = flagStableStates(graph, statesWithLeader(explored));
-  const isKept = (state: number): boolean => stable[state] === 1 && isOver(stateAt(state));
+  const stable = flagStableStates(graph, flagStatesWithLeader(explored));
+  const isGoal = (state: number): boolean => stable[state] === 1 && haveFaultsEnded(stateAt(state));
   const path = new BfsPathFinder(graph).find(0, (edge, _source, target) => {
-    if (((graph.edgeLabels[edge] ?? 0) & edgeLabelBits.election) !== 0) return "ignore";
-    return target < graph.states && isKept(target) ? "arrive" : "follow";
+    if (((graph.edgeLabels[edge] as number) & edgeLabelBits.election) !== 0) return "ignore";
+    return target < graph.states && isGoal(target) ? "accept" : "follow";
   });
   return path !== null || (isGraphFullyExplored(graph) ? false : null);
 }
 
-/** The edges that end stability. A failed campaign neither deposes nor elects a leader. */
-const restless = edgeLabelBits.election | edgeLabelBits.stepDown;
+/** The label bits of edges that end stability. A failed campaign does not change the leader. */
+const destabilizing = edgeLabelBits.election | edgeLabelBits.stepDown;
 
 /**
- * Flags the states whose leader has a quorum. In a healthy cluster every leader does, because a
- * quorum elected it and any member that leaves its term deposes it.
+ * Flags the states that have a leader which is connected to a quorum. The quorum is checked only if
+ * a member is down, isolated or has a broken link.
  */
-function statesWithLeader({ graph, flagStates, stateAt }: ClusterSearchResult): Uint8Array {
+function flagStatesWithLeader({ graph, flagStates, stateAt }: ClusterSearchResult): Uint8Array {
   const hasLeader = flagStates((_processIndex, { up, node }) => up && node.role === "leader");
-  const isUnwell = flagStates(
+  const hasFault = flagStates(
     (_processIndex, { up, isolated, broken }) => !up || isolated || broken !== undefined,
   );
   for (let state = 0; state < hasLeader.length; state += 1) {
     if ((state & 0xffff) === 0) graph?.throwIfAborted?.();
-    if (hasLeader[state] === 0 || isUnwell[state] === 0) continue;
+    if (hasLeader[state] === 0 || hasFault[state] === 0) continue;
     if (!hasLeaderWithQuorum(stateAt(state).localStates)) hasLeader[state] = 0;
   }
   return hasLeader;
 }
 
-interface Leaderships {
+interface LeaderFlags {
   readonly stable: Uint8Array;
   readonly isLeaderless: (state: number) => boolean;
 }
 
-function worstOf(
+function findWorstCaseForMetric(
   name: WorstCaseMetric,
   graph: StateGraph,
-  { stable, isLeaderless }: Leaderships,
+  { stable, isLeaderless }: LeaderFlags,
   explored: ClusterSearchResult,
 ): WorstCasePath {
   const labels = unionOfEdgeLabels(graph);
   const zero = { kind: "bounded", worst: 0, path: emptyGraphPath } as const;
-  const counting = (
+  const countEdges = (
     label: number,
     weights: EdgeWeights = createEdgeWeightsForLabels(label),
   ): WorstCasePath =>
     (labels & label) === 0 ? zero : findWorstCasePath(graph, { weights, until: null, endsWith: 0 });
   switch (name) {
     case "ElectionRounds":
-      return counting(edgeLabelBits.campaign);
+      return countEdges(edgeLabelBits.campaign);
     case "Elections":
-      return counting(edgeLabelBits.election);
+      return countEdges(edgeLabelBits.election);
     case "StepDowns":
-      return counting(edgeLabelBits.stepDown);
+      return countEdges(edgeLabelBits.stepDown);
     case "TimeToStableLeader":
       if ((labels & edgeLabelBits.election) === 0 && !stable.includes(0)) return zero;
       return findWorstCasePath(graph, {
         weights: createEdgeWeightsForLabels(edgeLabelBits.time),
         until: stable,
         endsWith: edgeLabelBits.election,
-        isTelling: isLeaderless,
+        isPreferred: isLeaderless,
       });
     case "Disruptions":
-      return counting(edgeLabelBits.stepDown, createDisruptionWeights(graph, explored));
+      return countEdges(edgeLabelBits.stepDown, createDisruptionWeights(graph, explored));
   }
 }
 
-/** Weights the step-downs that an unelectable member forces on a leader with a quorum. */
+/**
+ * Returns weights of 1 for step-downs that an unelectable member forces on a leader with a quorum.
+ */
 function createDisruptionWeights(graph: StateGraph, explored: ClusterSearchResult): EdgeWeights {
   return (edge, source) => {
-    const own = graph.edgeLabels[edge] ?? 0;
-    if ((own & edgeLabelBits.stepDown) === 0 || decodeStepDownSender(own) === 0) return 0;
-    return isDisruptiveServer(explored.stateAt(source).localStates, decodeStepDownSender(own))
+    const labels = graph.edgeLabels[edge] as number;
+    if ((labels & edgeLabelBits.stepDown) === 0 || decodeStepDownSender(labels) === 0) return 0;
+    return isDisruptiveServer(explored.stateAt(source).localStates, decodeStepDownSender(labels))
       ? 1
       : 0;
   };
 }
 
-function worstFinding(
+function toWorstCaseFinding(
   name: WorstCaseMetric,
-  found: WorstCasePath,
-  isWhole: boolean,
+  result: WorstCasePath,
+  isComplete: boolean,
 ): WorstCaseFinding {
-  if (found.kind === "unbounded") {
-    const shown = { kind: "lasso", lasso: found.lasso } as const;
+  if (result.kind === "unbounded") {
+    const shown = { kind: "lasso", lasso: result.lasso } as const;
     return { name, worst: "unbounded", atLeast: null, shown };
   }
-  const shown = { kind: "witness", path: found.path } as const;
-  return isWhole
-    ? { name, worst: found.worst, atLeast: null, shown }
-    : { name, worst: null, atLeast: found.worst, shown };
+  const shown = { kind: "witness", path: result.path } as const;
+  return isComplete
+    ? { name, worst: result.worst, atLeast: null, shown }
+    : { name, worst: null, atLeast: result.worst, shown };
 }
 
-interface AboutEveryone {
+interface AllMemberGoal {
   readonly name: LivenessPropertyName;
-  readonly isTrue: (members: readonly Member[]) => boolean;
+  readonly isSatisfied: (members: readonly Member[]) => boolean;
 }
 
-/** Conditions that must hold infinitely often for all members that can reach the leader. */
-export const allMemberLivenessGoals: readonly AboutEveryone[] = [
-  { name: "EventuallyFollowed", isTrue: isLeaderFollowedByAll },
-  {
-    name: "EventuallyCaughtUp",
-    isTrue: isLogReplicatedToAll,
-  },
+/**
+ * The liveness conditions that must hold infinitely often for all members connected to the leader.
+ */
+export const allMemberLivenessGoals: readonly AllMemberGoal[] = [
+  { name: "EventuallyFollowed", isSatisfied: isLeaderFollowedByAll },
+  { name: "EventuallyCaughtUp", isSatisfied: isLogReplicatedToAll },
 ];
 
-function afOfEveryone(
-  { name, isTrue }: AboutEveryone,
+function checkAllMemberGoal(
+  { name, isSatisfied }: AllMemberGoal,
   { stateAt }: ClusterSearchResult,
   graph: StateGraph,
-  isWhole: boolean,
+  isComplete: boolean,
 ): LivenessFinding {
   const good = Uint8Array.from({ length: graph.states }, (_, i) => {
     if ((i & 0xffff) === 0) graph.throwIfAborted?.();
-    return isTrue(stateAt(i).localStates) ? 1 : 0;
+    return isSatisfied(stateAt(i).localStates) ? 1 : 0;
   });
-  return afOf(name, graph, good, { isWhole });
+  return checkEventually(name, graph, good, { isComplete });
 }
 
-interface AfOptions {
-  readonly isWhole: boolean;
-  readonly isTelling?: (state: number) => boolean;
+interface LivenessOptions {
+  readonly isComplete: boolean;
+  /** Identifies the states without a leader, through which a lasso preferably passes. */
+  readonly isPreferred?: (state: number) => boolean;
 }
 
-function afOf(
+function checkEventually(
   name: LivenessPropertyName,
   graph: StateGraph,
   good: Uint8Array,
-  { isWhole, isTelling }: AfOptions,
+  { isComplete, isPreferred }: LivenessOptions,
 ): LivenessFinding {
-  const found = checkAlwaysEventually(graph, good, {
+  const result = checkAlwaysEventually(graph, good, {
     time: edgeLabelBits.time,
     faults: edgeLabelBits.fault,
-    ...(isTelling && { isTelling }),
+    isPreferred,
   });
-  switch (found.kind) {
+  switch (result.kind) {
     case "holds": {
-      const verdict = isWhole ? "holds" : "unknown";
+      const verdict = isComplete ? "holds" : "unknown";
       return { name, verdict, reason: null, shown: null };
     }
     case "violated": {
-      const { lasso } = found;
+      const { lasso } = result;
       const keepsLeader =
-        isTelling !== undefined &&
-        !lasso.cycle.states.some(isTelling) &&
-        lasso.cycle.edges.every((edge) => ((graph.edgeLabels[edge] as number) & restless) === 0);
+        isPreferred !== undefined &&
+        !lasso.cycle.states.some(isPreferred) &&
+        lasso.cycle.edges.every(
+          (edge) => ((graph.edgeLabels[edge] as number) & destabilizing) === 0,
+        );
       const reason = keepsLeader ? unstableLeaderMessage : livenessViolationMessages[name];
       return { name, verdict: "violated", reason, shown: { kind: "lasso", lasso, keepsLeader } };
     }
@@ -300,34 +321,35 @@ function afOf(
         name,
         verdict: "unknown",
         reason: timeDeadlockMessage,
-        shown: { kind: "witness", path: found.path },
+        shown: { kind: "witness", path: result.path },
       };
     }
   }
 }
 
-function stableLeaderReachable(
+function checkStableLeaderReachable(
   graph: StateGraph,
   stable: Uint8Array,
-  { isWhole, isTelling }: AfOptions,
+  { isComplete, isPreferred }: LivenessOptions,
   isBoundHit: boolean,
 ): LivenessFinding {
-  const found = checkAlwaysReachable(graph, stable, { without: edgeLabelBits.fault });
+  const result = checkAlwaysReachable(graph, stable, { excludedLabels: edgeLabelBits.fault });
   const name = "StableLeaderReachable";
-  if (found.kind === "holds") {
-    return { name, verdict: isWhole ? "holds" : "unknown", reason: null, shown: null };
+  if (result.kind === "holds") {
+    return { name, verdict: isComplete ? "holds" : "unknown", reason: null, shown: null };
   }
   const reason = livenessViolationMessages[name];
-  // Unexplored states count as a way out, but a step that a bound excluded might have been one too.
+  // Frontier states already count as stable, but a step that a bound prevented might also have led
+  // to a stable state.
   const verdict = isBoundHit ? "unknown" : "violated";
-  // The path to such a state may be empty and does not show what goes wrong, so the trace continues into a
-  // cycle of them. There is none only if time cannot pass, for example because every member is down.
-  const trapped = checkAlwaysEventually(graph, found.canReach, {
+  // The path to a trapped state may be empty, so the witness continues into a cycle of trapped
+  // states. Such a cycle exists unless time cannot pass, for example because every member is down.
+  const trapped = checkAlwaysEventually(graph, result.canReach, {
     time: edgeLabelBits.time,
     faults: edgeLabelBits.fault,
-    isTelling,
+    isPreferred,
   });
   if (trapped.kind === "violated")
     return { name, verdict, reason, shown: { kind: "lasso", lasso: trapped.lasso } };
-  return { name, verdict, reason, shown: { kind: "witness", path: found.path } };
+  return { name, verdict, reason, shown: { kind: "witness", path: result.path } };
 }

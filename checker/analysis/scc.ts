@@ -1,33 +1,34 @@
-/** Strongly connected components, found without recursion in 16 bytes per state. */
+/** Computes strongly connected components without recursion, in 16 bytes per state. */
 
 import type { StateGraph } from "../explore/graph.ts";
 
-/** The part of the graph that an analysis covers. */
+/** Selects the part of a graph that an analysis covers. */
 export interface SubgraphFilter {
   /** Edges with any of these label bits are excluded. */
-  readonly without: number;
+  readonly excludedLabels: number;
   /** Flagged states are excluded, with their edges. */
-  readonly avoid: Uint8Array | null;
+  readonly excludedStates: Uint8Array | null;
 }
 
-export const entireGraph: SubgraphFilter = { without: 0, avoid: null };
+const entireGraph: SubgraphFilter = { excludedLabels: 0, excludedStates: null };
 
 /**
- * Components are numbered in reverse topological order: an edge leads into its own component or one with a
- * lower number. So an analysis that follows `order` meets each component after all that it leads to.
+ * The strongly connected components of a graph, numbered in reverse topological order: an edge
+ * never leads to a component with a higher number. An analysis that follows `order` therefore
+ * visits each component after all of its successors.
  */
 export interface SccDecomposition {
   readonly count: number;
   /** The component of each state, or -1 if the state is excluded. */
   readonly componentOf: Int32Array<ArrayBuffer>;
-  /** All states that are not left out, by component, lowest number first. */
+  /** All included states, sorted by component. */
   readonly order: Int32Array<ArrayBuffer>;
 }
 
 /**
- * Tarjan's algorithm in Pearce's form ("A space-efficient algorithm for finding strongly connected
- * components", 2016), with explicit stacks. Targets outside the graph are skipped: states at the frontier
- * have no known successors, so they close no cycle.
+ * Finds the strongly connected components with Pearce's variant of Tarjan's algorithm (\"A
+ * space-efficient algorithm for finding strongly connected components\", 2016). Edges to frontier
+ * states are skipped, because those states have no known successors and cannot lie on a cycle.
  */
 export function findSccs(
   graph: StateGraph,
@@ -38,17 +39,18 @@ export function findSccs(
   return tarjan.components();
 }
 
-/** The components of graphs that are still in use. */
-const shared = new WeakMap<StateGraph, Map<number, SccDecomposition>>();
+/** Cached decompositions, by graph and excluded labels. */
+const sccCache = new WeakMap<StateGraph, Map<number, SccDecomposition>>();
 
 /** Memoizes `findSccs` by graph and excluded labels. Callers must not modify the result. */
-export function findSccsCached(graph: StateGraph, without: number): SccDecomposition {
-  const known = shared.get(graph) ?? new Map<number, SccDecomposition>();
-  shared.set(graph, known);
-  const leavesOut = without !== 0 && (unionOfEdgeLabels(graph) & without) !== 0;
-  const key = leavesOut ? without : 0;
-  const components = known.get(key) ?? findSccs(graph, { without: key, avoid: null });
-  known.set(key, components);
+export function findSccsCached(graph: StateGraph, excludedLabels: number): SccDecomposition {
+  const cached = sccCache.get(graph) ?? new Map<number, SccDecomposition>();
+  sccCache.set(graph, cached);
+  const excludesEdges = excludedLabels !== 0 && (unionOfEdgeLabels(graph) & excludedLabels) !== 0;
+  const key = excludesEdges ? excludedLabels : 0;
+  const components =
+    cached.get(key) ?? findSccs(graph, { excludedLabels: key, excludedStates: null });
+  cached.set(key, components);
   return components;
 }
 
@@ -60,143 +62,146 @@ export function unionOfEdgeLabels({ edgeLabels }: StateGraph): number {
 }
 
 const unvisited = 0;
-const leftOut = -1;
-/** `found` of a state in component 0; in component c it is this minus c. */
-const inFirst = -2;
+const excluded = -1;
+/** The `lowLink` of a state in completed component `c` is `firstComponentCode - c`. */
+const firstComponentCode = -2;
 
 class Tarjan {
   readonly #graph: StateGraph;
-  readonly #without: number;
+  readonly #excludedLabels: number;
   /**
-   * For a state in progress, the lowest index (from 1) that it is known to reach; for one whose component
-   * is complete, `inFirst` minus the component's number. Negative values never count as a lower index, so
-   * edges into a complete component or to a state left out have no effect.
+   * For a state that is being visited, the lowest DFS index (from 1) that it is known to reach.
+   * Completed and excluded states have negative values, so edges to them have no effect.
    */
-  readonly #found: Int32Array<ArrayBuffer>;
-  /** Complete states from the front; from the back, states that wait for the root of their component. */
+  readonly #lowLink: Int32Array<ArrayBuffer>;
+  /** Completed states fill this array from the front. Tarjan's stack grows from the back. */
   readonly #order: Int32Array<ArrayBuffer>;
-  /** The current path: its states (inverted once known not to be a root), and the next edge of each. */
+  /**
+   * The DFS path and the next edge of each state on it. A state known not to be a root is inverted.
+   */
   readonly #path: Int32Array<ArrayBuffer>;
-  readonly #next: Int32Array<ArrayBuffer>;
+  readonly #nextEdge: Int32Array<ArrayBuffer>;
   #index = 1;
-  #complete = 0;
-  #waiting: number;
+  #completedCount = 0;
+  #stackTop: number;
   #count = 0;
 
-  constructor(graph: StateGraph, { without, avoid }: SubgraphFilter) {
+  constructor(graph: StateGraph, { excludedLabels, excludedStates }: SubgraphFilter) {
     this.#graph = graph;
-    this.#without = without;
-    this.#found = new Int32Array(graph.states);
+    this.#excludedLabels = excludedLabels;
+    this.#lowLink = new Int32Array(graph.states);
     this.#order = new Int32Array(graph.states);
     this.#path = new Int32Array(graph.states);
-    this.#next = new Int32Array(graph.states);
-    this.#waiting = graph.states;
-    if (avoid === null) return;
+    this.#nextEdge = new Int32Array(graph.states);
+    this.#stackTop = graph.states;
+    if (excludedStates === null) return;
     for (let state = 0; state < graph.states; state += 1) {
-      if (avoid[state] !== 0) this.#found[state] = leftOut;
+      if (excludedStates[state] !== 0) this.#lowLink[state] = excluded;
     }
   }
 
   components(): SccDecomposition {
-    const componentOf = this.#found;
+    const componentOf = this.#lowLink;
     for (let state = 0; state < componentOf.length; state += 1) {
-      componentOf[state] = inFirst - (componentOf[state] as number);
+      componentOf[state] = firstComponentCode - (componentOf[state] as number);
     }
-    // A state left out got inFirst - leftOut, which is -1.
-    return { count: this.#count, componentOf, order: this.#order.subarray(0, this.#complete) };
+    // Excluded states now have the value firstComponentCode - excluded, which is -1.
+    return {
+      count: this.#count,
+      componentOf,
+      order: this.#order.subarray(0, this.#completedCount),
+    };
   }
 
-  /** Depth first from `root`; `from` is the end of the path, `depth` its position there. */
+  /** Runs a depth-first search from `root`, unless it has already been visited or is excluded. */
   visitFrom(root: number): void {
-    if (this.#found[root] !== unvisited) return;
+    if (this.#lowLink[root] !== unvisited) return;
     const { states, starts, targets, edgeLabels } = this.#graph;
-    const without = this.#without;
-    const found = this.#found;
+    const excludedLabels = this.#excludedLabels;
+    const lowLink = this.#lowLink;
     const path = this.#path;
-    const next = this.#next;
+    const nextEdge = this.#nextEdge;
     let depth = 0;
     let from = root;
-    let edge = this.#begin(root, 0);
+    let edge = this.#push(root, 0);
     for (;;) {
       const end = starts[from + 1] as number;
       let target = -1;
       for (; edge < end; edge += 1) {
-        if (((edgeLabels[edge] as number) & without) !== 0) continue;
+        if (((edgeLabels[edge] as number) & excludedLabels) !== 0) continue;
         target = targets[edge] as number;
         if (target >= states) continue;
-        const reached = found[target] as number;
-        if (reached === unvisited) break;
-        if (reached > 0 && reached < (found[from] as number)) {
-          found[from] = reached;
+        const targetLink = lowLink[target] as number;
+        if (targetLink === unvisited) break;
+        if (targetLink > 0 && targetLink < (lowLink[from] as number)) {
+          lowLink[from] = targetLink;
           path[depth] = ~from;
         }
       }
       if (edge < end) {
-        // The edge is read again on return, to pass on what its target reaches.
-        next[depth] = edge;
+        // The edge is examined again after the return, to propagate its target's low link.
+        nextEdge[depth] = edge;
         depth += 1;
         from = target;
-        edge = this.#begin(from, depth);
+        edge = this.#push(from, depth);
         continue;
       }
       if ((path[depth] as number) >= 0) this.#closeComponent(from);
-      else this.#order[(this.#waiting -= 1)] = from;
+      else this.#order[(this.#stackTop -= 1)] = from;
       if (depth === 0) return;
       depth -= 1;
       from = path[depth] as number;
       if (from < 0) from = ~from;
-      edge = next[depth] as number;
+      edge = nextEdge[depth] as number;
     }
   }
 
-  /** Puts a state at the end of the path; returns the first of its edges. */
-  #begin(state: number, depth: number): number {
+  /** Pushes a state onto the DFS path and returns the index of its first edge. */
+  #push(state: number, depth: number): number {
     if ((this.#index & 0xffff) === 1) this.#graph.throwIfAborted?.();
-    this.#found[state] = this.#index;
+    this.#lowLink[state] = this.#index;
     this.#index += 1;
     this.#path[depth] = state;
     return this.#graph.starts[state] as number;
   }
 
   /**
-   * Completes the component of `root`, which is left last. The others are the waiting states that were
-   * first visited after it: they reach no lower index than the root's, unlike the states that waited
-   * before.
+   * Completes the component of `root`. Its other members are the states on Tarjan's stack whose low
+   * link is not below the root's.
    */
   #closeComponent(root: number): void {
-    const found = this.#found;
+    const lowLink = this.#lowLink;
     const order = this.#order;
-    const least = found[root] as number;
-    const number = inFirst - this.#count;
-    // Complete states, waiting states and the path are disjoint, so front and back never meet.
-    while (this.#waiting < order.length) {
-      const state = order[this.#waiting] as number;
-      if ((found[state] as number) < least) break;
-      this.#waiting += 1;
-      found[state] = number;
-      order[this.#complete] = state;
-      this.#complete += 1;
+    const rootIndex = lowLink[root] as number;
+    const componentCode = firstComponentCode - this.#count;
+    // Completed states, the stack and the DFS path are disjoint, so the two ends never overlap.
+    while (this.#stackTop < order.length) {
+      const state = order[this.#stackTop] as number;
+      if ((lowLink[state] as number) < rootIndex) break;
+      this.#stackTop += 1;
+      lowLink[state] = componentCode;
+      order[this.#completedCount] = state;
+      this.#completedCount += 1;
     }
-    found[root] = number;
-    order[this.#complete] = root;
-    this.#complete += 1;
+    lowLink[root] = componentCode;
+    order[this.#completedCount] = root;
+    this.#completedCount += 1;
     this.#count += 1;
   }
 }
 
-/* Backward reachability. */
-
 /**
- * Sets the flag of every state from which a flagged one can be reached, in the part of the graph that the
- * components cover, along edges without any bit of `without`. A flagged state that was left out counts as a
- * target too.
- * Components come in reverse topological order, so all flags that a component leads to are final when its
- * turn comes. Its own states reach each other, and get the same flag.
+ * Flags every state that can reach a flagged state, within the subgraph that the components cover
+ * and along edges without a bit of `excludedLabels`. An excluded state also counts as a target if
+ * it is flagged.
+ *
+ * Components are processed in reverse topological order, so the flags of their successors are
+ * final. All states of one component reach each other and get the same flag.
  */
 export function flagBackwardReachable(
   graph: StateGraph,
   { componentOf, order }: SccDecomposition,
-  without: number,
+  excludedLabels: number,
   flags: Uint8Array,
 ): void {
   for (let i = 0; i < order.length;) {
@@ -205,7 +210,12 @@ export function flagBackwardReachable(
     const component = componentOf[order[i] as number] as number;
     let isFlagged = false;
     for (; i < order.length && componentOf[order[i] as number] === component; i += 1) {
-      isFlagged ||= leadsToFlag(graph, order[i] as number, without, flags);
+      isFlagged ||= isFlaggedOrHasFlaggedSuccessor(
+        graph,
+        order[i] as number,
+        excludedLabels,
+        flags,
+      );
     }
     if (!isFlagged) continue;
     for (let member = first; member < i; member += 1) flags[order[member] as number] = 1;
@@ -213,37 +223,37 @@ export function flagBackwardReachable(
 }
 
 /** Tests whether a state or one of its successors is flagged. */
-function leadsToFlag(
+function isFlaggedOrHasFlaggedSuccessor(
   { states, starts, targets, edgeLabels }: StateGraph,
   state: number,
-  without: number,
+  excludedLabels: number,
   flags: Uint8Array,
 ): boolean {
   if (flags[state] !== 0) return true;
   const end = starts[state + 1] as number;
   for (let edge = starts[state] as number; edge < end; edge += 1) {
     const target = targets[edge] as number;
-    const isLeftOut = ((edgeLabels[edge] as number) & without) !== 0 || target >= states;
-    if (!isLeftOut && flags[target] !== 0) return true;
+    const isExcluded = ((edgeLabels[edge] as number) & excludedLabels) !== 0 || target >= states;
+    if (!isExcluded && flags[target] !== 0) return true;
   }
   return false;
 }
 
 /**
- * Flags each state that has a wanted edge without a bit of `without`. `isWanted` also decides on
- * edges to frontier states.
+ * Flags each state that has an edge which satisfies `isMatch` and has no bit of `excludedLabels`.
+ * Edges to frontier states are included.
  */
 export function flagStatesWithEdge(
   { states, starts, targets, edgeLabels }: StateGraph,
-  without: number,
-  isWanted: (edgeLabels: number, target: number) => boolean,
+  excludedLabels: number,
+  isMatch: (edgeLabels: number, target: number) => boolean,
 ): Uint8Array {
   const flags = new Uint8Array(states);
   for (let state = 0; state < states; state += 1) {
     const end = starts[state + 1] as number;
     for (let edge = starts[state] as number; edge < end; edge += 1) {
-      const bits = edgeLabels[edge] as number;
-      if ((bits & without) !== 0 || !isWanted(bits, targets[edge] as number)) continue;
+      const labels = edgeLabels[edge] as number;
+      if ((labels & excludedLabels) !== 0 || !isMatch(labels, targets[edge] as number)) continue;
       flags[state] = 1;
       break;
     }

@@ -21,10 +21,11 @@ export interface WorstCaseOptions {
    * if it has none. With 0, all edges count.
    */
   readonly endsWith: number;
-  /** See `LassoOptions`. */
-  readonly isTelling?: LassoSearchOptions["isTelling"];
+  /** See `LassoSearchOptions`. */
+  readonly isPreferred?: LassoSearchOptions["isPreferred"];
 }
 
+/** A path of maximum weight, or a lasso whose cycle has positive weight. */
 export type WorstCasePath =
   | {
       readonly kind: "bounded";
@@ -36,8 +37,8 @@ export type WorstCasePath =
   | { readonly kind: "unbounded"; readonly lasso: Lasso };
 
 /** Returns weights of 1 for edges with any of these label bits, and 0 for the others. */
-export const createEdgeWeightsForLabels = (bits: number): Uint8Array =>
-  Uint8Array.from({ length: 256 }, (_none, edgeLabels) => ((edgeLabels & bits) === 0 ? 0 : 1));
+export const createEdgeWeightsForLabels = (labelBits: number): Uint8Array =>
+  Uint8Array.from({ length: 256 }, (_, edgeLabels) => ((edgeLabels & labelBits) === 0 ? 0 : 1));
 
 /**
  * Returns the maximum weight of any finite or infinite execution from the initial state.
@@ -51,27 +52,38 @@ export const createEdgeWeightsForLabels = (bits: number): Uint8Array =>
  * which time passes outside the stable states makes the result unbounded.
  */
 export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions): WorstCasePath {
-  const { endsWith, isTelling } = options;
-  const counting = { weigh: createWeightFunction(graph, options), endsWith };
+  const { endsWith, isPreferred } = options;
+  const objective = { weigh: createWeightFunction(graph, options), endsWith };
   const components = findSccsCached(graph, 0);
   const { componentOf } = components;
   const longest = new Int32Array(components.count);
-  const isBounded = fillLongest(graph, components, longest, counting);
+  const isBounded = computeLongestPaths(graph, components, longest, objective);
   if (!isBounded) {
-    const isWanted = (edge: number, source: number): boolean => counting.weigh(edge, source) > 0;
-    const lasso = findShortLasso(graph, componentOf, { without: 0, isWanted, isTelling });
+    const isRequiredEdge = (edge: number, source: number): boolean =>
+      objective.weigh(edge, source) > 0;
+    const lasso = findShortLasso(graph, componentOf, {
+      excludedLabels: 0,
+      isRequiredEdge,
+      isPreferred,
+    });
     if (lasso === null) throw new Error("a state of the graph is not reachable from state 0");
     return { kind: "unbounded", lasso };
   }
-  const worst = graph.states === 0 ? noEnd : (longest[componentOf[0] as number] as number);
-  if (worst === noEnd || (worst === 0 && endsWith === 0)) {
+  const worst = graph.states === 0 ? noFinalEdge : (longest[componentOf[0] as number] as number);
+  if (worst === noFinalEdge || (worst === 0 && endsWith === 0)) {
     return { kind: "bounded", worst: 0, path: emptyGraphPath };
   }
-  const path = shortestWorst(graph, componentOf, longest, counting, new BfsPathFinder(graph));
+  const path = findShortestWitness(
+    graph,
+    componentOf,
+    longest,
+    objective,
+    new BfsPathFinder(graph),
+  );
   return { kind: "bounded", worst, path };
 }
 
-interface Counting {
+interface Objective {
   readonly weigh: (edge: number, source: number) => number;
   readonly endsWith: number;
 }
@@ -79,8 +91,8 @@ interface Counting {
 function createWeightFunction(
   { edgeLabels }: StateGraph,
   { weights, until }: WorstCaseOptions,
-): Counting["weigh"] {
-  const weigh: Counting["weigh"] =
+): Objective["weigh"] {
+  const weigh: Objective["weigh"] =
     typeof weights === "function"
       ? weights
       : (edge) => weights[edgeLabels[edge] as number] as number;
@@ -88,79 +100,85 @@ function createWeightFunction(
   return (edge, source) => (until[source] === 0 ? weigh(edge, source) : 0);
 }
 
-/** Marks a component that reaches no `endsWith` edge. */
-const noEnd = -1;
+/** The value of a component from which no `endsWith` edge is reachable. */
+const noFinalEdge = -1;
 
 /**
  * Computes the longest path from each component, in one pass in reverse topological order. Returns
  * false if it is unbounded.
  */
-function fillLongest(
+function computeLongestPaths(
   graph: StateGraph,
   { componentOf, order }: SccDecomposition,
   longest: Int32Array,
-  counting: Counting,
+  objective: Objective,
 ): boolean {
-  const nothing = counting.endsWith === 0 ? 0 : noEnd;
+  const initialValue = objective.endsWith === 0 ? 0 : noFinalEdge;
   for (let i = 0; i < order.length;) {
     const component = componentOf[order[i] as number] as number;
-    longest[component] = nothing;
+    longest[component] = initialValue;
     for (; i < order.length && componentOf[order[i] as number] === component; i += 1) {
       if ((i & 0xffff) === 0) graph.throwIfAborted?.();
-      const most = maxWeightFrom(graph, order[i] as number, componentOf, longest, counting);
-      if (most === Infinity) return false;
-      if (most > 0x7fffffff) throw new RangeError("a worst case beyond 2^31 - 1");
-      longest[component] = most;
+      const maxWeight = computeMaxWeightFrom(
+        graph,
+        order[i] as number,
+        componentOf,
+        longest,
+        objective,
+      );
+      if (maxWeight === Infinity) return false;
+      if (maxWeight > 0x7fffffff) throw new RangeError("the worst case exceeds 2^31 - 1");
+      longest[component] = maxWeight;
     }
   }
   return true;
 }
 
 /** Returns the maximum weight from a state given those of its successors, or Infinity. */
-function maxWeightFrom(
+function computeMaxWeightFrom(
   { states, starts, targets, edgeLabels }: StateGraph,
   source: number,
   componentOf: Int32Array,
   longest: Int32Array,
-  { weigh, endsWith }: Counting,
+  { weigh, endsWith }: Objective,
 ): number {
   const component = componentOf[source] as number;
   const end = starts[source + 1] as number;
-  let most = longest[component] as number;
+  let maxWeight = longest[component] as number;
   for (let edge = starts[source] as number; edge < end; edge += 1) {
     const target = targets[edge] as number;
     const weight = weigh(edge, source);
     // Assume nothing about the successors of a frontier state.
-    let rest = endsWith === 0 ? 0 : noEnd;
+    let rest = endsWith === 0 ? 0 : noFinalEdge;
     if (target < states) {
-      const into = componentOf[target] as number;
-      if (into === component && weight > 0) return Infinity;
-      rest = longest[into] as number;
+      const targetComponent = componentOf[target] as number;
+      if (targetComponent === component && weight > 0) return Infinity;
+      rest = longest[targetComponent] as number;
     }
-    if (rest === noEnd && ((edgeLabels[edge] as number) & endsWith) !== 0) rest = 0;
-    if (rest !== noEnd && rest + weight > most) most = rest + weight;
+    if (rest === noFinalEdge && ((edgeLabels[edge] as number) & endsWith) !== 0) rest = 0;
+    if (rest !== noFinalEdge && rest + weight > maxWeight) maxWeight = rest + weight;
   }
-  return most;
+  return maxWeight;
 }
 
 /**
  * Finds the shortest path of maximum weight, by breadth-first search over the edges that attain
  * their source's value.
  */
-function shortestWorst(
+function findShortestWitness(
   { states, edgeLabels }: StateGraph,
   componentOf: Int32Array,
   longest: Int32Array,
-  { weigh, endsWith }: Counting,
-  walker: BfsPathFinder,
+  { weigh, endsWith }: Objective,
+  pathFinder: BfsPathFinder,
 ): GraphPath {
-  const path = walker.find(0, (edge, source, target) => {
-    const left = (longest[componentOf[source] as number] as number) - weigh(edge, source);
+  const path = pathFinder.find(0, (edge, source, target) => {
+    const remaining = (longest[componentOf[source] as number] as number) - weigh(edge, source);
     const mayEnd = endsWith === 0 || ((edgeLabels[edge] as number) & endsWith) !== 0;
-    if (left === 0 && mayEnd) return "arrive";
-    if (left < 0 || target >= states) return "ignore";
-    return longest[componentOf[target] as number] === left ? "follow" : "ignore";
+    if (remaining === 0 && mayEnd) return "accept";
+    if (remaining < 0 || target >= states) return "ignore";
+    return longest[componentOf[target] as number] === remaining ? "follow" : "ignore";
   });
-  if (path === null) throw new Error("no path counts what the longest one does");
+  if (path === null) throw new Error("no path attains the computed maximum weight");
   return path;
 }

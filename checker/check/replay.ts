@@ -246,7 +246,7 @@ const neverShared =
   (name: LivenessPropertyName): Repeats =>
   (_cycle, states) => {
     const property = allMemberLivenessGoals.find((goal) => goal.name === name);
-    return states.every(({ localStates }) => property?.isTrue(localStates) === false);
+    return states.every(({ localStates }) => property?.isSatisfied(localStates) === false);
   };
 
 /** For each finding, tests whether repeating a cycle forever refutes it. */

@@ -99,7 +99,7 @@ function findObstacle(
 function hasTimelock({ graph }: ClusterSearchResult): boolean {
   if (graph === null) return false;
   const canTick = flagStatesWithEdge(graph, 0, (labels) => (labels & edgeLabelBits.time) !== 0);
-  return checkAlwaysReachable(graph, canTick, { without: 0 }).kind === "violated";
+  return checkAlwaysReachable(graph, canTick, { excludedLabels: 0 }).kind === "violated";
 }
 
 /** Returns the notes that qualify a verdict where timeouts are budgeted instead of timed. */

@@ -1,4 +1,7 @@
-/** The rounds of the synchronous schedule between canonical states, as a Markov chain. */
+/**
+ * Builds the Markov chain whose states are canonical cluster states and whose steps are rounds of
+ * the synchronous schedule.
+ */
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -11,7 +14,7 @@ import type { TickOutcome } from "./schedule.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 
 export interface MarkovChainBuilder {
-  /** Builds the chain for one tick order. `isCut` is set if the state limit truncated it. */
+  /** Builds the chain for one tick order. `isTruncated` is true if it exceeds the state limit. */
   readonly build: (order: readonly number[]) => MarkovChain & { readonly isTruncated: boolean };
   /** Returns the bounds that canonicalization hit. If there are any, probabilities are inexact. */
   readonly boundHits: () => readonly string[];
@@ -23,38 +26,51 @@ export function createMarkovChainBuilder(
   maxStates: number,
 ): MarkovChainBuilder {
   const states = createCanonicalStateTable(cluster);
-  const numbered = (outcomes: readonly TickOutcome[]): readonly MarkovTransition[] =>
-    outcomes.map(({ members, ...counted }) => ({ ...counted, to: states.numberOf(members) }));
-  const turns = new Map<number, readonly MarkovTransition[]>();
-  const turnFrom = (state: number, processIndex: number): readonly MarkovTransition[] => {
+  const toTransitions = (outcomes: readonly TickOutcome[]): readonly MarkovTransition[] =>
+    outcomes.map(({ members, ...counts }) => ({ ...counts, to: states.idOfState(members) }));
+  const tickCache = new Map<number, readonly MarkovTransition[]>();
+  const listTickTransitions = (
+    state: number,
+    processIndex: number,
+  ): readonly MarkovTransition[] => {
     const key = state * cluster.processCount + processIndex;
-    const ways =
-      turns.get(key) ?? numbered(tickAndDeliverAll(cluster, states.membersOf(state), processIndex));
-    turns.set(key, ways);
-    return ways;
+    const transitions =
+      tickCache.get(key) ??
+      toTransitions(tickAndDeliverAll(cluster, states.membersOf(state), processIndex));
+    tickCache.set(key, transitions);
+    return transitions;
   };
   const [{ localStates }] = cluster.initial;
-  const initial = states.numberOf(localStates);
-  const begun = numbered(connectRestartedMembers(cluster, localStates));
-  const stay = { probability: 1, elections: 0, campaigns: 0, stepDowns: 0 };
-  const roundFrom = (state: number, order: readonly number[]): readonly MarkovTransition[] =>
+  const initial = states.idOfState(localStates);
+  const initialTransitions = toTransitions(connectRestartedMembers(cluster, localStates));
+  const noEvents = { probability: 1, elections: 0, campaigns: 0, stepDowns: 0 };
+  const listRoundTransitions = (
+    state: number,
+    order: readonly number[],
+  ): readonly MarkovTransition[] =>
     order.reduce<readonly MarkovTransition[]>(
       (reached, processIndex) =>
         mergeTransitions(
-          reached.flatMap((way) =>
-            turnFrom(way.to, processIndex).map((next) => joinTransitions(way, next)),
+          reached.flatMap((transition) =>
+            listTickTransitions(transition.to, processIndex).map((next) =>
+              composeTransitions(transition, next),
+            ),
           ),
         ),
-      state === initial ? begun : [{ ...stay, to: state }],
+      state === initial ? initialTransitions : [{ ...noEvents, to: state }],
     );
   const hasLeader = (state: number): boolean => hasLeaderWithQuorum(states.membersOf(state));
   return {
-    build: (order) => chainFrom(initial, maxStates, hasLeader, (state) => roundFrom(state, order)),
-    boundHits: states.hits,
+    build: (order) =>
+      buildChain(initial, maxStates, hasLeader, (state) => listRoundTransitions(state, order)),
+    boundHits: states.boundHits,
   };
 }
 
-const joinTransitions = (first: MarkovTransition, second: MarkovTransition): MarkovTransition => ({
+const composeTransitions = (
+  first: MarkovTransition,
+  second: MarkovTransition,
+): MarkovTransition => ({
   to: second.to,
   probability: first.probability * second.probability,
   elections: first.elections + second.elections,
@@ -62,16 +78,16 @@ const joinTransitions = (first: MarkovTransition, second: MarkovTransition): Mar
   stepDowns: first.stepDowns + second.stepDowns,
 });
 
-/** Outcomes that end in the same state are merged, unless only one has an election. */
-function mergeTransitions(ways: readonly MarkovTransition[]): readonly MarkovTransition[] {
-  if (ways.length < 2) return ways;
-  const byEnd = new Map<number, MarkovTransition>();
-  for (const way of ways) {
-    const end = way.to * 2 + (way.elections > 0 ? 1 : 0);
-    const other = byEnd.get(end);
-    byEnd.set(end, other === undefined ? way : averageTransitions(other, way));
+/** Merges transitions that have the same target and agree on whether an election occurs. */
+function mergeTransitions(transitions: readonly MarkovTransition[]): readonly MarkovTransition[] {
+  if (transitions.length < 2) return transitions;
+  const merged = new Map<number, MarkovTransition>();
+  for (const transition of transitions) {
+    const key = transition.to * 2 + (transition.elections > 0 ? 1 : 0);
+    const existing = merged.get(key);
+    merged.set(key, existing === undefined ? transition : averageTransitions(existing, transition));
   }
-  return [...byEnd.values()];
+  return [...merged.values()];
 }
 
 function averageTransitions(a: MarkovTransition, b: MarkovTransition): MarkovTransition {
@@ -88,47 +104,48 @@ function averageTransitions(a: MarkovTransition, b: MarkovTransition): MarkovTra
 }
 
 /**
- * Builds the chain of all reachable states. Its goals are the stable states, from which there is
- * always a leader with a quorum and no election or step-down. Failed campaigns do not end
- * stability.
+ * Builds the chain of all reachable states. Its goals are the stable states: those from which every
+ * execution keeps a leader with a quorum and has no election or step-down. Failed campaigns do not
+ * end stability.
  */
-function chainFrom(
+function buildChain(
   initial: number,
   maxStates: number,
   hasLeader: (state: number) => boolean,
-  roundFrom: (state: number) => readonly MarkovTransition[],
+  listRoundTransitions: (state: number) => readonly MarkovTransition[],
 ): ReturnType<MarkovChainBuilder["build"]> {
   const positions = new Map([[initial, 0]]);
   const states = [initial];
   const positionOf = (state: number): number => {
-    const found = positions.get(state);
-    if (found !== undefined) return found;
+    const existing = positions.get(state);
+    if (existing !== undefined) return existing;
     positions.set(state, states.length);
     return states.push(state) - 1;
   };
   const transitions: (readonly MarkovTransition[])[] = [];
   for (let i = 0; i < Math.min(states.length, maxStates); i += 1) {
-    const ways = roundFrom(states[i] ?? initial);
-    transitions.push(ways.map((way) => ({ ...way, to: positionOf(way.to) })));
+    const outgoing = listRoundTransitions(states[i] as number);
+    transitions.push(
+      outgoing.map((transition) => ({ ...transition, to: positionOf(transition.to) })),
+    );
   }
   while (transitions.length < states.length) transitions.push([]);
-  const isUnsettled = transitions.map((leaving, i) => {
-    const isDisturbed = leaving.some(({ elections, stepDowns }) => elections + stepDowns > 0);
-    return leaving.length === 0 || isDisturbed || !hasLeader(states[i] ?? initial);
+  const isUnstable = transitions.map((outgoing, i) => {
+    const changesLeader = outgoing.some(({ elections, stepDowns }) => elections + stepDowns > 0);
+    return outgoing.length === 0 || changesLeader || !hasLeader(states[i] as number);
   });
-  const isGoal = flagStatesReachingTargets(transitions, isUnsettled).map((reaches) => !reaches);
+  const isGoal = flagStatesReachingTargets(transitions, isUnstable).map((reaches) => !reaches);
   return { initial: 0, transitions, isGoal, isTruncated: states.length > maxStates };
 }
 
-export interface CanonicalStateTable {
+interface CanonicalStateTable {
   /** Returns the id of a state's canonical form. */
-  readonly numberOf: (members: readonly Member[]) => number;
+  readonly idOfState: (members: readonly Member[]) => number;
   readonly membersOf: (state: number) => readonly Member[];
-  /**
-   * Returns the bound that canonicalizing this state hits, or null. `hits` lists all such bounds.
-   */
-  readonly hitOf: (members: readonly Member[]) => string | null;
-  readonly hits: () => readonly string[];
+  /** Returns the bound that canonicalizing this state hits, or null. */
+  readonly boundHitOf: (members: readonly Member[]) => string | null;
+  /** readonly string[]; => Lists every bound that canonicalization has hit so far. */
+  readonly boundHits: () => readonly string[];
 }
 
 /**
@@ -140,37 +157,37 @@ export function createCanonicalStateTable({
 }: ClusterTransitionSystem): CanonicalStateTable {
   const members = new Interner(localStateKey);
   const states = new Interner((ids: readonly number[]) => ids.join(" "));
-  const hits = new Set<string>();
+  const boundHits = new Set<string>();
   const idOf = memoizeByObject((member: Member) => members.idOf(member));
   const processIndexOf = ({ node }: Member): number => node.id - 1;
   const signatureOf = memoizeByObject(
     (member: Member) => canonical?.signature(processIndexOf(member), member) ?? "",
   );
-  const relabellings = new Map<string, Relabelling>();
-  const relabellingFor = (given: readonly Member[]): Relabelling => {
-    const signatures = given.map(signatureOf);
+  const relabellings = new Map<string, MemberRelabelling>();
+  const findRelabelling = (clusterMembers: readonly Member[]): MemberRelabelling => {
+    const signatures = clusterMembers.map(signatureOf);
     const key = signatures.join("|");
-    const known = relabellings.get(key);
-    if (known !== undefined) return known;
-    const found = canonical?.relabelling(signatures) ?? null;
-    if (found !== null && found.hit !== null) hits.add(found.hit);
-    const apply =
-      found === null
-        ? (member: Member) => member
-        : (member: Member) => found.apply(processIndexOf(member), member);
-    const relabelling = { apply: memoizeByObject(apply), hit: found?.hit ?? null };
-    relabellings.set(key, relabelling);
-    return relabelling;
+    const cached = relabellings.get(key);
+    if (cached !== undefined) return cached;
+    const relabelling = canonical?.relabelling(signatures) ?? null;
+    const hit = relabelling?.hit ?? null;
+    if (hit !== null) boundHits.add(hit);
+    const apply = (member: Member): Member =>
+      relabelling === null ? member : relabelling.apply(processIndexOf(member), member);
+    const memoized = { apply: memoizeByObject(apply), hit };
+    relabellings.set(key, memoized);
+    return memoized;
   };
   return {
-    numberOf: (given) => states.idOf(given.map(relabellingFor(given).apply).map(idOf)),
+    idOfState: (clusterMembers) =>
+      states.idOf(clusterMembers.map(findRelabelling(clusterMembers).apply).map(idOf)),
     membersOf: (state) => states.valueOf(state).map((id) => members.valueOf(id)),
-    hitOf: (given) => relabellingFor(given).hit,
-    hits: () => [...hits].sort(),
+    boundHitOf: (clusterMembers) => findRelabelling(clusterMembers).hit,
+    boundHits: () => [...boundHits].sort(),
   };
 }
 
-interface Relabelling {
+interface MemberRelabelling {
   readonly apply: (member: Member) => Member;
   readonly hit: string | null;
 }

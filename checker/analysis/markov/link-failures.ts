@@ -25,8 +25,9 @@ import type { Member } from "../../../model/cluster/member.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
+/** Statistics of the time that a cluster with broken links needs to reach a stable leader. */
 export interface StabilizationTimes {
-  /** The worst-case number of rounds until the last election, or null if unknown. */
+  /** The worst-case number of ticks until the cluster is stable, or null if it is unknown. */
   readonly worst: number | "unbounded" | null;
   /** The mean and the 99th percentile. They are null if unknown or infinite. */
   readonly meanTicks: number | null;
@@ -38,35 +39,46 @@ export interface StabilizationTimes {
   readonly isComplete: boolean;
 }
 
-/** The state limit for estimating the mean when the worst case is unbounded. */
-const statesForMean = 8_000;
+/**
+ * The initial state limit. If the worst case is unbounded, the search ends at the first limit that
+ * shows it.
+ */
+const initialStateLimit = 8_000;
 
+/**
+ * Explores a cluster whose links have just broken, doubling the state limit up to `maxStates` until
+ * the graph is complete or the worst case is known to be unbounded.
+ */
 export function computeStabilizationTimes(
-  sized: ClusterFactory,
+  createCluster: ClusterFactory,
   electionTick: number,
   maxStates: number,
 ): StabilizationTimes {
-  const cluster = sized(electionTick, "none");
+  const cluster = createCluster(electionTick, "none");
   const [{ localStates }] = cluster.initial;
   const members = markUnreachableMembersDown(localStates);
   const up = [...members.keys()].filter((processIndex) => members[processIndex]?.up === true);
-  const forms = createTimerAbstraction(sized, members);
-  const turns = createTickTransitionTable(forms, cluster.processCount, cluster.rules);
+  const abstraction = createTimerAbstraction(createCluster, members);
+  const tickTable = createTickTransitionTable(abstraction, cluster.processCount, cluster.rules);
   const search = new RandomTickOrderExplorer(
-    forms,
-    turns,
-    createStabilityPredicate(forms.membersOf, turns.timerAt, cluster.rules),
+    abstraction,
+    tickTable,
+    createStabilityPredicate(abstraction.membersOf, tickTable.timerAt, cluster.rules),
     up,
   );
-  search.begin(forms.formOf(members), startsOf(cluster, electionTick));
-  for (let count = Math.min(statesForMean, maxStates); ; count = Math.min(2 * count, maxStates)) {
-    search.expand(count);
-    const { rounds, isWhole } = search;
-    const worst = worstOf(rounds);
-    if (!isWhole && worst !== "unbounded" && count < maxStates) continue;
+  search.initialize(abstraction.untimedIdOf(members), listInitialTimers(cluster, electionTick));
+  for (
+    let stateLimit = Math.min(initialStateLimit, maxStates);
+    ;
+    stateLimit = Math.min(2 * stateLimit, maxStates)
+  ) {
+    search.expand(stateLimit);
+    const { rounds, isComplete } = search;
+    const worst = findWorstCaseTicks(rounds);
+    if (!isComplete && worst !== "unbounded" && stateLimit < maxStates) continue;
     return {
       worst,
-      ...timesOf(rounds),
+      ...summarizeDistribution(rounds),
       states: rounds.graph.states,
       isComplete: isGraphFullyExplored(rounds.graph),
     };
@@ -77,89 +89,94 @@ export function computeStabilizationTimes(
  * Lists the timer states of a healthy cluster at the end of a round, with their probabilities. They
  * vary with the tick order and the time since the leader's last quorum check.
  */
-function startsOf(
+function listInitialTimers(
   { initial: [{ localStates }], processCount }: ClusterTransitionSystem,
   electionTick: number,
 ): readonly TimersWithProbability[] {
   const timers = localStates.map(({ node }) => electionTimerOf(node));
   const leader = localStates.findIndex(({ node }) => node.role === "leader");
   return Array.from({ length: electionTick << processCount }, (_, i) => {
-    const [sinceCount, after] = [i >> processCount, i & ((1 << processCount) - 1)];
-    const isAfter = (processIndex: number): boolean => (after & (1 << processIndex)) !== 0;
-    const later = timers.filter((_timer, processIndex) => isAfter(processIndex)).length;
-    const orders = factorial(later) * factorial(processCount - 1 - later);
+    const [sinceQuorumCheck, afterLeaderMask] = [i >> processCount, i & ((1 << processCount) - 1)];
+    const tickedAfterLeader = (processIndex: number): boolean =>
+      (afterLeaderMask & (1 << processIndex)) !== 0;
+    const afterLeaderCount = timers.filter((_timer, processIndex) =>
+      tickedAfterLeader(processIndex),
+    ).length;
+    const orders = factorial(afterLeaderCount) * factorial(processCount - 1 - afterLeaderCount);
     const elapsedAt = (processIndex: number): number =>
-      processIndex === leader ? sinceCount : isAfter(processIndex) ? 1 : 0;
+      processIndex === leader ? sinceQuorumCheck : Number(tickedAfterLeader(processIndex));
     return {
       timers: timers.map((timer, processIndex) => ({ ...timer, elapsed: elapsedAt(processIndex) })),
-      probability: isAfter(leader) ? 0 : orders / factorial(processCount) / electionTick,
+      probability: tickedAfterLeader(leader) ? 0 : orders / factorial(processCount) / electionTick,
     };
   }).filter(({ probability }) => probability > 0);
 }
 
-const factorial = (of: number): number => (of < 2 ? 1 : of * factorial(of - 1));
+const factorial = (n: number): number => (n < 2 ? 1 : n * factorial(n - 1));
 
-function worstOf({ graph, lengths }: TickRoundGraph): StabilizationTimes["worst"] {
+function findWorstCaseTicks({ graph, lengths }: TickRoundGraph): StabilizationTimes["worst"] {
   const weights = (_edge: number, source: number): number => lengths[source] as number;
-  const found = findWorstCasePath(graph, { weights, until: null, endsWith: 0 });
-  if (found.kind === "unbounded") return "unbounded";
-  return isGraphFullyExplored(graph) ? found.worst : null;
+  const result = findWorstCasePath(graph, { weights, until: null, endsWith: 0 });
+  if (result.kind === "unbounded") return "unbounded";
+  return isGraphFullyExplored(graph) ? result.worst : null;
 }
 
-/* The distribution: probability moves along the edges, round by round. */
-
 const maxRounds = 10_000;
-const negligible = 1e-12;
+const negligibleProbability = 1e-12;
 /** A mean is reported only if the truncated probability is at most this. */
 const maxTruncatedProbability = 1e-3;
 
-function timesOf(
+function summarizeDistribution(
   rounds: TickRoundGraph,
 ): Pick<StabilizationTimes, "meanTicks" | "p99Ticks" | "neverStableProbability"> {
-  const found = distributionOf(rounds);
-  const isSeen = found.truncatedProbability <= maxTruncatedProbability;
+  const distribution = computeDistribution(rounds);
+  const isTruncationNegligible = distribution.truncatedProbability <= maxTruncatedProbability;
   return {
-    meanTicks: computeMeanTicks(isSeen ? { ...found, truncatedProbability: 0 } : found),
-    p99Ticks: computeQuantileTicks(found, 0.99),
-    neverStableProbability: found.neverStableProbability,
+    meanTicks: computeMeanTicks(
+      isTruncationNegligible ? { ...distribution, truncatedProbability: 0 } : distribution,
+    ),
+    p99Ticks: computeQuantileTicks(distribution, 0.99),
+    neverStableProbability: distribution.neverStableProbability,
   };
 }
 
-function distributionOf({ graph, lengths, probabilities }: TickRoundGraph): TickDistribution {
+/** Propagates probability along the edges, round by round, until it is absorbed. */
+function computeDistribution({ graph, lengths, probabilities }: TickRoundGraph): TickDistribution {
   const { states, starts, targets } = graph;
-  const maySettle = findStatesThatMayStabilize(graph);
-  const span = 1 + lengths.reduce((most, length) => Math.max(most, length), 0);
+  const mayStabilize = findStatesThatMayStabilize(graph);
+  const span = 1 + lengths.reduce((max, length) => Math.max(max, length), 0);
   const masses = Array.from({ length: span }, () => new Float64Array(states));
-  const ended: number[] = [];
+  const stabilizedAt: number[] = [];
   (masses[0] as Float64Array)[0] = 1;
-  let [moving, neverStableProbability, truncatedProbability] = [1, 0, 0];
-  for (let round = 0; round < maxRounds && moving > negligible; round += 1) {
+  let [unabsorbed, neverStableProbability, truncatedProbability] = [1, 0, 0];
+  for (let round = 0; round < maxRounds && unabsorbed > negligibleProbability; round += 1) {
     const mass = masses[round % span] as Float64Array;
     for (let state = 0; state < states; state += 1) {
-      const here = mass[state] as number;
-      if (here === 0) continue;
+      const stateMass = mass[state] as number;
+      if (stateMass === 0) continue;
       mass[state] = 0;
-      const then = round + (lengths[state] as number);
-      const next = masses[then % span] as Float64Array;
+      const arrivalRound = round + (lengths[state] as number);
+      const next = masses[arrivalRound % span] as Float64Array;
       for (let edge = starts[state] as number; edge < (starts[state + 1] as number); edge += 1) {
         const to = targets[edge] as number;
-        const part = here * (probabilities[edge] as number);
-        const isOpen = to < states && to !== stableStateId && maySettle[to] === 1;
-        if (isOpen) next[to] = (next[to] as number) + part;
-        else moving -= part;
-        if (to === stableStateId) ended[then] = (ended[then] ?? 0) + part;
-        else if (to >= states) truncatedProbability += part;
-        else if (!isOpen) neverStableProbability += part;
+        const flow = stateMass * (probabilities[edge] as number);
+        const isTransient = to < states && to !== stableStateId && mayStabilize[to] === 1;
+        if (isTransient) next[to] = (next[to] as number) + flow;
+        else unabsorbed -= flow;
+        if (to === stableStateId)
+          stabilizedAt[arrivalRound] = (stabilizedAt[arrivalRound] ?? 0) + flow;
+        else if (to >= states) truncatedProbability += flow;
+        else if (!isTransient) neverStableProbability += flow;
       }
     }
   }
-  const pairs = ended.flatMap((part, ticks): readonly (readonly [number, number])[] => [
-    [ticks, part],
+  const pairs = stabilizedAt.flatMap((flow, ticks): readonly (readonly [number, number])[] => [
+    [ticks, flow],
   ]);
   return {
     pairs,
     neverStableProbability,
-    truncatedProbability: truncatedProbability + Math.max(0, moving),
+    truncatedProbability: truncatedProbability + Math.max(0, unabsorbed),
   };
 }
 
@@ -168,30 +185,31 @@ function findStatesThatMayStabilize(graph: TickRoundGraph["graph"]): Uint8Array 
   const flags = flagStatesWithEdge(
     graph,
     0,
-    (_marks, to) => to === stableStateId || to >= graph.states,
+    (_labels, to) => to === stableStateId || to >= graph.states,
   );
   flagBackwardReachable(graph, findSccsCached(graph, 0), 0, flags);
   return flags;
 }
 
 /*
- * Which members could lead while links stay broken, and when a cluster is stable for good.
+ * With CheckQuorum, a cluster that starts with equal logs and receives no proposals stabilizes if
+ * and only if some member has two-way links to a majority.
  *
- * With check-quorum, a cluster that starts with equal logs and takes no proposals settles if and only if
- * some member is linked both ways with a majority:
- *  - Only if: a member needs answers from a majority to be elected, and to go on leading.
- *  - If: let h have the latest log of all members that could lead. No other log is later, as the member
- *    that appended its last entry was elected, so it could lead. Without pre-vote, the timeouts may be such
- *    that all others expire in one round, those of members that reach h last, and then h's before theirs.
- *    Then no lease holds, h knows the highest term of all members linked with it, and they elect it. In
- *    every state this has some probability. With pre-vote nobody disturbs h: see the worst cases of
- *    `quorate links`.
+ * - Only if: a member needs responses from a majority both to be elected and to remain leader.
+ * - If: let h have the most up-to-date log among those members. No other log is more up to date,
+ *   because only an elected member can have appended its last entry. Without PreVote, every state
+ *   has a positive probability that all other timers expire in one round, those of h's neighbours
+ *   last, and that h's timer then expires first. At that point no lease is active and h knows the
+ *   highest term among its neighbours, so they elect it. With PreVote, no member disrupts h; see
+ *   the worst cases that `quorate links` computes.
  */
 
 /** Returns the members that have two-way links to a majority, counting themselves. */
 export const findQuorumConnectedMembers = (members: readonly Member[]): readonly number[] =>
   members.flatMap((_, processIndex) =>
-    groupOf(members, processIndex).length >= quorumSize(members.length) ? [processIndex] : [],
+    listTwoWayNeighbours(members, processIndex).length >= quorumSize(members.length)
+      ? [processIndex]
+      : [],
   );
 
 /** Marks as down the members that cannot influence any possible leader, even indirectly. */
@@ -220,27 +238,27 @@ export function markUnreachableMembersDown(members: readonly Member[]): readonly
  *   term.
  */
 export function createStabilityPredicate(
-  membersOf: (form: number) => readonly Member[],
+  membersOf: (untimed: number) => readonly Member[],
   timerAt: (code: number) => ElectionTimer,
   { electionTick }: RaftRules,
 ): StabilityPredicate {
-  const known = new Map<number, Leading | null>();
-  const leadingIn = (form: number): Leading | null => {
-    const found = known.get(form);
-    if (found !== undefined) return found;
-    const computed = leadingOf(membersOf(form));
-    known.set(form, computed);
+  const cache = new Map<number, LeaderGroup | null>();
+  const leaderGroupOf = (untimed: number): LeaderGroup | null => {
+    const cached = cache.get(untimed);
+    if (cached !== undefined) return cached;
+    const computed = findLeaderGroup(membersOf(untimed));
+    cache.set(untimed, computed);
     return computed;
   };
-  return (form, codes, ticked) => {
-    const found = leadingIn(form);
-    if (found === null) return false;
-    const { leader, followers, hasHeardQuorum } = found;
+  return (untimed, codes, ticked) => {
+    const group = leaderGroupOf(untimed);
+    if (group === null) return false;
+    const { leader, followers, hasActiveQuorum } = group;
     const timerOf = (processIndex: number): ElectionTimer => timerAt(codes[processIndex] as number);
     const hasTicked = (processIndex: number): number => (ticked >> processIndex) & 1;
-    const isHeard = hasHeardQuorum || timerOf(leader).elapsed + 1 < electionTick;
+    const passesQuorumCheck = hasActiveQuorum || timerOf(leader).elapsed + 1 < electionTick;
     return (
-      isHeard &&
+      passesQuorumCheck &&
       followers.every((processIndex) => {
         const { elapsed, timeout } = timerOf(processIndex);
         const beforeHeartbeat = 1 - hasTicked(processIndex) + hasTicked(leader);
@@ -250,40 +268,44 @@ export function createStabilityPredicate(
   };
 }
 
-interface Leading {
+interface LeaderGroup {
   readonly leader: number;
   readonly followers: readonly number[];
-  readonly hasHeardQuorum: boolean;
+  readonly hasActiveQuorum: boolean;
 }
 
 /**
- * Returns the leader of a stable cluster of this form, provided that its members' timers allow it.
+ * Returns the leader and its followers if the members satisfy the stability conditions that do not
+ * involve timers, and otherwise null.
  */
-function leadingOf(members: readonly Member[]): Leading | null {
+function findLeaderGroup(members: readonly Member[]): LeaderGroup | null {
   const quorum = quorumSize(members.length);
   for (const [leader, { up, node }] of members.entries()) {
     if (!up || node.role !== "leader") continue;
-    const group = groupOf(members, leader);
+    const group = listTwoWayNeighbours(members, leader);
     const followers = group.filter((processIndex) => processIndex !== leader);
     const isFollowed = followers.every((processIndex) => {
-      const other = members[processIndex]?.node;
-      return other?.role === "follower" && other.lead === node.id && other.term === node.term;
+      const peer = members[processIndex]?.node;
+      return peer?.role === "follower" && peer.lead === node.id && peer.term === node.term;
     });
-    const isLatest = members.every(
-      (other) => other.node.role !== "leader" || other.node.term <= node.term,
+    const hasHighestTerm = members.every(
+      (peer) => peer.node.role !== "leader" || peer.node.term <= node.term,
     );
-    if (group.length < quorum || !isFollowed || !isLatest) continue;
-    const heard = node.progress.filter(({ id, recentActive }) => id === node.id || recentActive);
-    return { leader, followers, hasHeardQuorum: heard.length >= quorum };
+    if (group.length < quorum || !isFollowed || !hasHighestTerm) continue;
+    const active = node.progress.filter(({ id, recentActive }) => id === node.id || recentActive);
+    return { leader, followers, hasActiveQuorum: active.length >= quorum };
   }
   return null;
 }
 
-/** Returns the members that are linked with this process both ways, itself included. */
-const groupOf = (members: readonly Member[], processIndex: number): readonly number[] =>
+/** Returns a member and the members to which it has a two-way link. */
+const listTwoWayNeighbours = (
+  members: readonly Member[],
+  processIndex: number,
+): readonly number[] =>
   [...members.keys()].filter(
-    (other) =>
-      other === processIndex ||
-      (canDeliverBetween(members, processIndex, other) &&
-        canDeliverBetween(members, other, processIndex)),
+    (peer) =>
+      peer === processIndex ||
+      (canDeliverBetween(members, processIndex, peer) &&
+        canDeliverBetween(members, peer, processIndex)),
   );

@@ -1,7 +1,7 @@
 /**
- * Explores rounds with a random tick order until the cluster is stable. A state consists of a form
- * (see timer-abstraction.ts) and the timers at the end of a round. Symmetric states are merged, and
- * rounds in which timers only advance are skipped.
+ * Explores rounds with a random tick order until the cluster is stable. A state consists of an
+ * untimed state (see timer-abstraction.ts) and the timers at the end of a round. Symmetric states
+ * are merged, and rounds in which timers only advance are skipped.
  */
 
 import type { StateGraph } from "../../explore/graph.ts";
@@ -18,8 +18,9 @@ import type { RaftRules } from "../../../model/raft/rules.ts";
 /** The id that represents all stable states. State 0 is an artificial initial state. */
 export const stableStateId = 1;
 /** The target of edges to unexplored states. */
-const unknown = 2 ** 31 - 1;
+const unexploredStateId = 2 ** 31 - 1;
 
+/** A state graph in which each edge takes one or more rounds of ticks and has a probability. */
 export interface TickRoundGraph {
   readonly graph: StateGraph;
   /** For each state, the number of rounds that its edges take. */
@@ -36,31 +37,35 @@ export interface TimersWithProbability {
 
 /** Tests for stability, given each member's timer code and a bit set of those that have ticked. */
 export type StabilityPredicate = (
-  form: number,
+  untimed: number,
   codes: readonly number[],
   ticked: number,
 ) => boolean;
 
-/** Maps states to probabilities. */
-type Chances = Map<number, number>;
+/** A probability distribution over states. */
+type StateDistribution = Map<number, number>;
 
-function add(chances: Chances | undefined, state: number, probability: number): void {
-  chances?.set(state, (chances.get(state) ?? 0) + probability);
+function addProbability(distribution: StateDistribution, state: number, probability: number): void {
+  distribution.set(state, (distribution.get(state) ?? 0) + probability);
 }
 
+/**
+ * Builds a `TickRoundGraph` incrementally. In each round, every order of the members is equally
+ * likely.
+ */
 export class RandomTickOrderExplorer {
-  readonly #forms: TimerAbstraction;
-  readonly #turns: TickTransitionTable;
-  readonly #isSettled: StabilityPredicate;
-  /** The indexes of the running members. `#everyone` is the same as a bit set. */
-  readonly #slots: readonly number[];
-  readonly #everyone: number;
+  readonly #abstraction: TimerAbstraction;
+  readonly #table: TickTransitionTable;
+  readonly #isStable: StabilityPredicate;
+  /** The indexes of the running members. `#allRunning` is the same set as a bit mask. */
+  readonly #running: readonly number[];
+  readonly #allRunning: number;
   readonly #codes: number[] = [];
   /**
    * The distribution over packed states, for each set of members that have ticked in this round.
    */
-  readonly #within: readonly Chances[];
-  readonly #numbers = new Map<number, number>();
+  readonly #partialRounds: readonly StateDistribution[];
+  readonly #stateIds = new Map<number, number>();
   readonly #states: number[] = [-1, -1];
   readonly #starts: number[] = [0];
   readonly #targets: number[] = [];
@@ -68,17 +73,20 @@ export class RandomTickOrderExplorer {
   readonly #probabilities: number[] = [];
 
   constructor(
-    forms: TimerAbstraction,
-    turns: TickTransitionTable,
-    isSettled: StabilityPredicate,
+    abstraction: TimerAbstraction,
+    tickTable: TickTransitionTable,
+    isStable: StabilityPredicate,
     processIndexes: readonly number[],
   ) {
-    this.#forms = forms;
-    this.#turns = turns;
-    this.#isSettled = isSettled;
-    this.#slots = processIndexes;
-    this.#everyone = processIndexes.reduce((bits, processIndex) => bits | (1 << processIndex), 0);
-    this.#within = Array.from({ length: this.#everyone + 1 }, () => new Map<number, number>());
+    this.#abstraction = abstraction;
+    this.#table = tickTable;
+    this.#isStable = isStable;
+    this.#running = processIndexes;
+    this.#allRunning = processIndexes.reduce((bits, processIndex) => bits | (1 << processIndex), 0);
+    this.#partialRounds = Array.from(
+      { length: this.#allRunning + 1 },
+      () => new Map<number, number>(),
+    );
   }
 
   get rounds(): TickRoundGraph {
@@ -89,26 +97,31 @@ export class RandomTickOrderExplorer {
     return { graph, lengths: this.#lengths, probabilities: this.#probabilities };
   }
 
-  get isWhole(): boolean {
+  get isComplete(): boolean {
     return this.#lengths.length === this.#states.length;
   }
 
-  begin(form: number, starts: readonly TimersWithProbability[]): void {
-    const ends: Chances = new Map();
+  /** Adds the initial state, whose edges lead to the given timers, and the merged stable state. */
+  initialize(untimed: number, starts: readonly TimersWithProbability[]): void {
+    const successors: StateDistribution = new Map();
     for (const { timers, probability } of starts) {
-      add(ends, this.#ended(form, timers.map(this.#turns.codeOf)), probability);
+      addProbability(
+        successors,
+        this.#internState(untimed, timers.map(this.#table.codeOf)),
+        probability,
+      );
     }
-    this.#append(ends, 0);
+    this.#append(successors, 0);
     this.#append(new Map(), 0);
   }
 
   /** Explores until `count` states are known or the graph is complete. */
   expand(count: number): void {
-    while (!this.isWhole && this.#states.length < count) this.#expandNext();
+    while (!this.isComplete && this.#states.length < count) this.#expandNext();
   }
 
-  #append(ends: Chances, length: number): void {
-    for (const [to, probability] of ends) {
+  #append(successors: StateDistribution, length: number): void {
+    for (const [to, probability] of successors) {
       this.#targets.push(to);
       this.#probabilities.push(probability);
     }
@@ -118,183 +131,204 @@ export class RandomTickOrderExplorer {
 
   /** Expands the next state, skipping rounds in which timers only advance. */
   #expandNext(): void {
-    const { unpack, pack, idleTicks, afterIdle } = this.#turns;
+    const { unpack, pack, idleTicks, afterIdle } = this.#table;
     const codes = this.#codes;
-    const form = unpack(this.#states[this.#lengths.length] as number, codes);
+    const untimed = unpack(this.#states[this.#lengths.length] as number, codes);
     const idle = Math.min(
-      ...this.#slots.map((processIndex) =>
-        idleTicks(form, processIndex, codes[processIndex] as number),
+      ...this.#running.map((processIndex) =>
+        idleTicks(untimed, processIndex, codes[processIndex] as number),
       ),
     );
-    for (const processIndex of this.#slots) {
+    for (const processIndex of this.#running) {
       for (let tick = 0; tick < idle; tick += 1)
         codes[processIndex] = afterIdle(codes[processIndex] as number);
     }
-    const ends: Chances = new Map();
-    this.#within[0]?.set(pack(form, codes), 1);
-    for (const [ticked, here] of this.#within.entries()) {
-      for (const [packed, probability] of here) {
-        if (ticked === this.#everyone) {
-          add(ends, this.#ended(unpack(packed, codes), codes), probability);
-        } else this.#tick(packed, ticked, probability, ends);
+    const successors: StateDistribution = new Map();
+    this.#partialRounds[0]?.set(pack(untimed, codes), 1);
+    for (const [ticked, distribution] of this.#partialRounds.entries()) {
+      for (const [packed, probability] of distribution) {
+        if (ticked === this.#allRunning) {
+          addProbability(successors, this.#internState(unpack(packed, codes), codes), probability);
+        } else this.#tick(packed, ticked, probability, successors);
       }
-      here.clear();
+      distribution.clear();
     }
-    this.#append(ends, idle + 1);
+    this.#append(successors, idle + 1);
   }
 
   /**
-   * Each of the remaining processes is equally likely to tick next. States for which the end of the round does
-   * not matter go to `ends`.
+   * Lets each member that has not ticked in this round tick next with equal probability. Stable and
+   * unexplored outcomes are added to `successors`, because the rest of the round cannot change
+   * them.
    */
-  #tick(packed: number, ticked: number, probability: number, ends: Chances): void {
-    const { unpack, pack, idleTicks, afterIdle, each } = this.#turns;
+  #tick(packed: number, ticked: number, probability: number, successors: StateDistribution): void {
+    const { unpack, pack, idleTicks, afterIdle, forEachOutcome } = this.#table;
     const codes = this.#codes;
-    const form = unpack(packed, codes);
-    const left = this.#slots.filter((processIndex) => (ticked & (1 << processIndex)) === 0);
+    const untimed = unpack(packed, codes);
+    const waiting = this.#running.filter((processIndex) => (ticked & (1 << processIndex)) === 0);
     if (
-      left.every((processIndex) => idleTicks(form, processIndex, codes[processIndex] as number) > 0)
+      waiting.every(
+        (processIndex) => idleTicks(untimed, processIndex, codes[processIndex] as number) > 0,
+      )
     ) {
-      for (const processIndex of left)
+      for (const processIndex of waiting)
         codes[processIndex] = afterIdle(codes[processIndex] as number);
-      add(this.#within[this.#everyone], pack(form, codes), probability);
+      addProbability(
+        this.#partialRounds[this.#allRunning] as StateDistribution,
+        pack(untimed, codes),
+        probability,
+      );
       return;
     }
-    for (const processIndex of left) {
+    for (const processIndex of waiting) {
       const after = ticked | (1 << processIndex);
-      const inRound = after === this.#everyone ? 0 : after;
-      each(form, codes, processIndex, (next, nextCodes, chance) => {
-        const part = (probability * chance) / left.length;
-        if (next === outOfBoundsStateId) add(ends, unknown, part);
-        else if (this.#isSettled(next, nextCodes, inRound)) add(ends, stableStateId, part);
-        else add(this.#within[after], pack(next, nextCodes), part);
+      const inRound = after === this.#allRunning ? 0 : after;
+      forEachOutcome(untimed, codes, processIndex, (next, nextCodes, outcomeProbability) => {
+        const weight = (probability * outcomeProbability) / waiting.length;
+        if (next === outOfBoundsStateId) addProbability(successors, unexploredStateId, weight);
+        else if (this.#isStable(next, nextCodes, inRound))
+          addProbability(successors, stableStateId, weight);
+        else
+          addProbability(
+            this.#partialRounds[after] as StateDistribution,
+            pack(next, nextCodes),
+            weight,
+          );
       });
     }
   }
 
-  /** Returns the number of a state at the end of a round. */
-  #ended(form: number, codes: readonly number[]): number {
-    if (this.#isSettled(form, codes, 0)) return stableStateId;
-    const { pack } = this.#turns;
-    let least = pack(form, codes);
-    const renamed: number[] = [];
-    for (const { processIndexes, formOf } of this.#forms.renamings) {
+  /** Returns the id of a state at the end of a round, which it shares with all symmetric states. */
+  #internState(untimed: number, codes: readonly number[]): number {
+    if (this.#isStable(untimed, codes, 0)) return stableStateId;
+    const { pack } = this.#table;
+    let canonical = pack(untimed, codes);
+    const permutedCodes: number[] = [];
+    for (const { processIndexes, untimedIdOf } of this.#abstraction.symmetries) {
       for (const [processIndex, to] of processIndexes.entries())
-        renamed[to] = codes[processIndex] as number;
-      least = Math.min(least, pack(formOf(form), renamed));
+        permutedCodes[to] = codes[processIndex] as number;
+      canonical = Math.min(canonical, pack(untimedIdOf(untimed), permutedCodes));
     }
-    const known = this.#numbers.get(least);
-    if (known !== undefined) return known;
-    this.#numbers.set(least, this.#states.length);
-    return this.#states.push(least) - 1;
+    const existingId = this.#stateIds.get(canonical);
+    if (existingId !== undefined) return existingId;
+    this.#stateIds.set(canonical, this.#states.length);
+    return this.#states.push(canonical) - 1;
   }
 }
 
-/* A numeric encoding of forms and timers, with a table of the effects of each tick. */
-
-export interface TickTransitionTable {
+/** Encodes timers and states as numbers, and caches the effect of each tick on them. */
+interface TickTransitionTable {
   readonly codeOf: (timer: ElectionTimer) => number;
   readonly timerAt: (code: number) => ElectionTimer;
-  /** Returns one number for a form and the timer of each process. */
-  readonly pack: (form: number, codes: readonly number[]) => number;
-  /** Writes the timers' codes, and returns the form. */
+  /** Packs an untimed state and each member's timer code into one number. */
+  readonly pack: (untimed: number, codes: readonly number[]) => number;
+  /** Reverses `pack`: writes the timer codes to `codes` and returns the untimed state. */
   readonly unpack: (packed: number, codes: number[]) => number;
-  /** Returns how many ticks of this process certainly do nothing but count. */
-  readonly idleTicks: (form: number, processIndex: number, code: number) => number;
-  /** Returns the code after one such tick. */
+  /**
+   * Returns how many of a member's next ticks are idle, meaning that they only advance its timer.
+   */
+  readonly idleTicks: (untimed: number, processIndex: number, code: number) => number;
+  /** Returns the timer code after one idle tick. */
   readonly afterIdle: (code: number) => number;
   /** Visits each outcome of a member's tick and the deliveries that follow. */
-  readonly each: (
-    form: number,
+  readonly forEachOutcome: (
+    untimed: number,
     codes: readonly number[],
     processIndex: number,
-    visit: Visit,
+    visit: OutcomeVisitor,
   ) => void;
 }
 
-/** `codes` is overwritten for the next outcome. */
-type Visit = (form: number, codes: readonly number[], probability: number) => void;
+/** Receives one outcome of a tick. The `codes` array is reused for the next outcome. */
+type OutcomeVisitor = (untimed: number, codes: readonly number[], probability: number) => void;
 
-interface Way {
-  readonly form: number;
+interface EncodedTickOutcome {
+  readonly untimed: number;
   readonly probability: number;
   /** For each member, maps its timer code before the tick to the code after it. */
   readonly after: readonly Int32Array[];
 }
 
-const stands = Object.keys(timerRegionRepresentatives) as readonly TimerRegion[];
-const expiring = stands.indexOf("expiring");
+const regions = Object.keys(timerRegionRepresentatives) as readonly TimerRegion[];
+const expiringRegion = regions.indexOf("expiring");
 
 export function createTickTransitionTable(
-  forms: TimerAbstraction,
+  abstraction: TimerAbstraction,
   processCount: number,
   { electionTick }: RaftRules,
 ): TickTransitionTable {
-  const { timers, codeOf } = codesOf(electionTick);
-  const standingOf = (ticks: boolean): readonly number[] =>
-    timers.map((timer) => stands.indexOf(classifyTimerRegion(timer, electionTick, ticks)));
-  const [standing, ticking] = [standingOf(false), standingOf(true)];
-  const chances = timers.map((timer) => computeNextTickExpiryProbability(timer, electionTick));
+  const { timers, codeOf } = enumerateTimers(electionTick);
+  const classifyTimers = (isTicking: boolean): readonly number[] =>
+    timers.map((timer) => regions.indexOf(classifyTimerRegion(timer, electionTick, isTicking)));
+  const [regionsAtRest, regionsWhenTicking] = [classifyTimers(false), classifyTimers(true)];
+  const expiryProbabilities = timers.map((timer) =>
+    computeNextTickExpiryProbability(timer, electionTick),
+  );
   const idle = timers.map(({ elapsed, timeout }) => timeout - 1 - elapsed);
   const afterIdle = timers.map((timer, code) =>
     idle[code] === 0 ? -1 : codeOf({ ...timer, elapsed: timer.elapsed + 1 }),
   );
-  const waysOf = waysFrom(forms, processCount, electionTick, timers, codeOf);
+  const listOutcomes = createOutcomeCache(abstraction, processCount, electionTick, timers, codeOf);
   const next: number[] = [];
   return {
-    ...packingOf(processCount, timers.length),
+    ...createPacking(processCount, timers.length),
     codeOf,
     timerAt: (code) => timers[code] as ElectionTimer,
-    idleTicks: (form, processIndex, code) =>
-      forms.leads(form, processIndex) ? 0 : (idle[code] as number),
+    idleTicks: (untimed, processIndex, code) =>
+      abstraction.isLeader(untimed, processIndex) ? 0 : (idle[code] as number),
     afterIdle: (code) => afterIdle[code] as number,
-    each: (form, codes, processIndex, visit) => {
+    forEachOutcome: (untimed, codes, processIndex, visit) => {
       const code = codes[processIndex] as number;
-      const isLeader = forms.leads(form, processIndex);
+      const isLeader = abstraction.isLeader(untimed, processIndex);
       if (!isLeader && (idle[code] as number) > 0) {
         for (let i = 0; i < processCount; i += 1) next[i] = codes[i] as number;
         next[processIndex] = afterIdle[code] as number;
-        visit(form, next, 1);
+        visit(untimed, next, 1);
         return;
       }
-      const expires = isLeader ? 0 : (chances[code] as number);
-      let others = 0;
+      const expiryProbability = isLeader ? 0 : (expiryProbabilities[code] as number);
+      let otherRegionBits = 0;
       for (let i = 0; i < processCount; i += 1) {
-        if (i !== processIndex) others |= (standing[codes[i] as number] as number) << (2 * i);
+        if (i !== processIndex)
+          otherRegionBits |= (regionsAtRest[codes[i] as number] as number) << (2 * i);
       }
       for (let fires = 0; fires < 2; fires += 1) {
-        const chance = fires === 1 ? expires : 1 - expires;
-        if (chance === 0) continue;
-        const own = fires === 1 ? expiring : (ticking[code] as number);
-        for (const way of waysOf(form, processIndex, others | (own << (2 * processIndex)))) {
+        const branchProbability = fires === 1 ? expiryProbability : 1 - expiryProbability;
+        if (branchProbability === 0) continue;
+        const ownRegion = fires === 1 ? expiringRegion : (regionsWhenTicking[code] as number);
+        const regionBits = otherRegionBits | (ownRegion << (2 * processIndex));
+        for (const outcome of listOutcomes(untimed, processIndex, regionBits)) {
           for (let i = 0; i < processCount; i += 1) {
-            next[i] = (way.after[i] as Int32Array)[codes[i] as number] as number;
+            next[i] = (outcome.after[i] as Int32Array)[codes[i] as number] as number;
           }
-          visit(way.form, next, way.probability * chance);
+          visit(outcome.untimed, next, outcome.probability * branchProbability);
         }
       }
     },
   };
 }
 
-const packingOf = (
+const createPacking = (
   processCount: number,
-  codesInAll: number,
+  codeCount: number,
 ): Pick<TickTransitionTable, "pack" | "unpack"> => ({
-  pack: (form, codes) => codes.reduce((packed, code) => packed * codesInAll + code, form),
+  pack: (untimed, codes) => codes.reduce((packed, code) => packed * codeCount + code, untimed),
   unpack: (packed, codes) => {
     let rest = packed;
     for (let processIndex = processCount - 1; processIndex >= 0; processIndex -= 1) {
-      const before = Math.floor(rest / codesInAll);
-      codes[processIndex] = rest - before * codesInAll;
+      const before = Math.floor(rest / codeCount);
+      codes[processIndex] = rest - before * codeCount;
       rest = before;
     }
     return rest;
   },
 });
 
-/** Returns every possible timer: its ticks are below its timeout, which is from E to 2E - 1. */
-function codesOf(
+/**
+ * Assigns a code to every valid timer. Its timeout lies in [electionTick, 2 * electionTick) and has
+ * not elapsed.
+ */
+function enumerateTimers(
   electionTick: number,
 ): Pick<TickTransitionTable, "codeOf"> & { readonly timers: readonly ElectionTimer[] } {
   const timers: ElectionTimer[] = [];
@@ -313,54 +347,61 @@ function codesOf(
     timers,
     codeOf: (timer) => {
       const code = codes.get(keyOf(timer));
-      if (code === undefined) throw new Error(`no timer is like ${JSON.stringify(timer)}`);
+      if (code === undefined) throw new Error(`invalid election timer: ${JSON.stringify(timer)}`);
       return code;
     },
   };
 }
 
-/** Computes the outcomes of a tick. `standCode` holds each member's timer region in two bits. */
-function waysFrom(
-  forms: TimerAbstraction,
+/**
+ * Returns a memoized function that lists the outcomes of a tick. `regionBits` holds each member's
+ * timer region in two bits.
+ */
+function createOutcomeCache(
+  abstraction: TimerAbstraction,
   processCount: number,
   electionTick: number,
   timers: readonly ElectionTimer[],
   codeOf: TickTransitionTable["codeOf"],
-): (form: number, processIndex: number, standCode: number) => readonly Way[] {
-  const tables = new Map<string, Int32Array>();
-  const tableOf = (after: ElectionTimer, stand: TimerRegion): Int32Array => {
-    const key = `${after.elapsed} ${after.timeout} ${after.isOpen} ${stand}`;
-    const found = tables.get(key);
-    if (found !== undefined) return found;
-    const table = Int32Array.from(timers, (before) => {
-      // A region contains only some of the timers.
+): (untimed: number, processIndex: number, regionBits: number) => readonly EncodedTickOutcome[] {
+  const codeMaps = new Map<string, Int32Array>();
+  const codeMapFor = (after: ElectionTimer, region: TimerRegion): Int32Array => {
+    const key = `${after.elapsed} ${after.timeout} ${after.isOpen} ${region}`;
+    const cached = codeMaps.get(key);
+    if (cached !== undefined) return cached;
+    const codeMap = Int32Array.from(timers, (before) => {
+      // Timers outside the region give invalid results, which are never read.
       const { elapsed, timeout, isOpen } = concretizeTimer(
         after,
-        timerRegionRepresentatives[stand],
+        timerRegionRepresentatives[region],
         before,
         electionTick,
       );
-      const isOne = elapsed < timeout && timeout >= electionTick && timeout < 2 * electionTick;
-      return isOne ? codeOf({ elapsed, timeout, isOpen }) : -1;
+      const isValid = elapsed < timeout && timeout >= electionTick && timeout < 2 * electionTick;
+      return isValid ? codeOf({ elapsed, timeout, isOpen }) : -1;
     });
-    tables.set(key, table);
-    return table;
+    codeMaps.set(key, codeMap);
+    return codeMap;
   };
-  const known = new Map<number, readonly Way[]>();
-  return (form, processIndex, standCode) => {
-    const key = (form * processCount + processIndex) * 4 ** processCount + standCode;
-    const found = known.get(key);
-    if (found !== undefined) return found;
-    const own = Array.from(
+  // A larger id would make `pack` exceed 2^53 and merge distinct states.
+  const maxUntimedId = Math.floor(Number.MAX_SAFE_INTEGER / timers.length ** processCount) - 1;
+  const outcomeCache = new Map<number, readonly EncodedTickOutcome[]>();
+  return (untimed, processIndex, regionBits) => {
+    const key = (untimed * processCount + processIndex) * 4 ** processCount + regionBits;
+    const cached = outcomeCache.get(key);
+    if (cached !== undefined) return cached;
+    const memberRegions = Array.from(
       { length: processCount },
-      (_, i) => stands[(standCode >> (2 * i)) & 3] ?? "young",
+      (_, i) => regions[(regionBits >> (2 * i)) & 3] as TimerRegion,
     );
-    const ways = forms.turnOf(form, processIndex, own).map((turned) => ({
-      form: turned.form,
-      probability: turned.probability,
-      after: turned.timers.map((after, i) => tableOf(after, own[i] ?? "young")),
-    }));
-    known.set(key, ways);
-    return ways;
+    const outcomes = abstraction
+      .listTickOutcomes(untimed, processIndex, memberRegions)
+      .map((outcome) => ({
+        untimed: outcome.untimed > maxUntimedId ? outOfBoundsStateId : outcome.untimed,
+        probability: outcome.probability,
+        after: outcome.timers.map((after, i) => codeMapFor(after, memberRegions[i] as TimerRegion)),
+      }));
+    outcomeCache.set(key, outcomes);
+    return outcomes;
   };
 }

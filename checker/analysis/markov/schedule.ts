@@ -1,8 +1,10 @@
 /**
- * The synchronous schedule. In a round every member ticks once, in a fixed order. After each tick all messages
- * are delivered, first sent first, before the next member ticks. The environment does nothing, except that
- * a restarted member's peers connect at once. Only the timeouts are random.
+ * Implements the synchronous schedule. In each round, every member ticks once. After each tick, all
+ * messages are delivered in FIFO order before the next member ticks. No faults occur, and a
+ * restarted member's peers connect immediately. Only the timeouts are random.
  */
+
+import { range, sumBy } from "es-toolkit";
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -80,72 +82,71 @@ function tickMember(
   const { role, electionElapsed, timeout, timeoutOpen } = node;
   const freeRunning =
     rules.followerTimer === "freeRunning" && cluster.hasHeardLeaderOrCandidate(node);
-  const isReached = role !== "leader" && timeoutOpen && electionElapsed + 1 >= timeout;
-  const chanceOf = freeRunning
+  const reachesLowerBound = role !== "leader" && timeoutOpen && electionElapsed + 1 >= timeout;
+  const computeProbability = freeRunning
     ? computeFreeRunningExpiryProbability
     : computeTimeoutExpiryProbability;
-  const chance =
+  const expiryProbability =
     cluster.steps.expiryProbability(node) ??
-    (isReached ? chanceOf(timeout, rules.electionTick) : 0);
+    (reachesLowerBound ? computeProbability(timeout, rules.electionTick) : 0);
   const tick = (fires: boolean, probability: number): readonly Branch[] =>
     probability === 0
       ? []
       : stepMember(cluster, branch, processIndex, { kind: "tick", fires }, probability);
-  return [...tick(true, chance), ...tick(false, 1 - chance)];
+  return [...tick(true, expiryProbability), ...tick(false, 1 - expiryProbability)];
 }
 
 /**
- * The probability that an open timeout expires with the tick that reaches it. etcd draws uniformly from
- * electionTick … 2·electionTick − 1 at every reset. The model leaves the draw open, and knows only that it
- * is at least `timeout`. Deciding tick by tick gives the same probabilities:
+ * Returns the probability that an undrawn timeout expires on the tick that reaches its lower bound,
+ * `timeout`. etcd draws uniformly from [electionTick, 2 * electionTick) at every reset, whereas the
+ * model defers the draw. Deciding tick by tick gives the same distribution:
  *
- *  - The rules read a draw only through the question "is it at most the ticks elapsed?", asked at a tick.
- *    Below the known bound the answer is no, and says nothing new.
- *  - A uniform draw that is at least b is uniform over b … 2·electionTick − 1. So at the tick that reaches
- *    b it expires with probability 1/(2·electionTick − b). Multiplied out, every value has probability
- *    1/electionTick.
- *  - If the timer restarts without a draw (a heartbeat, a granted vote), the draw stays the same, and so
- *    does b. The next question is again asked at b.
- *  - Resets draw independently, and nothing else in the cluster depends on an open draw.
+ * - The rules read the timeout only at a tick, by comparing it with the elapsed ticks. Below the
+ *   lower bound, the result of that comparison is already known.
+ * - A uniform draw that is at least b is uniform on [b, 2 * electionTick), so it equals b with
+ *   probability 1 / (2 * electionTick - b). Overall, each value has probability 1 / electionTick.
+ * - If the timer restarts without a new draw, as after a heartbeat or a granted vote, b is
+ *   unchanged.
+ * - Draws are independent, and no other state depends on an undrawn timeout.
  */
 export const computeTimeoutExpiryProbability = (timeout: number, electionTick: number): number =>
   1 / (2 * electionTick - timeout);
 
 /**
- * Returns the expiry probability of a free-running timer (`Rules.followerTimer`). When the last
- * message arrives, the timer has r ticks left with a probability proportional to that of a period
- * of at least r ticks. If r is too small, another period follows.
+ * Returns the probability that a free-running timer (`RaftRules.followerTimer`) expires `timeout`
+ * ticks after the last message, given that it has not expired earlier. When that message arrives, the
+ * timer has r ticks left with a probability proportional to that of a period of at least r ticks. If
+ * r is below `electionTick`, the member still has contact with the leader and starts another period.
  */
 export function computeFreeRunningExpiryProbability(timeout: number, electionTick: number): number {
-  const runs = Array.from({ length: electionTick }, (_, more) => electionTick + more);
-  const chances = new Map<number, number>();
-  const add = (ticks: number, chance: number): void =>
-    void chances.set(ticks, (chances.get(ticks) ?? 0) + chance);
-  for (let left = 1; left < 2 * electionTick; left += 1) {
-    const chance = runs.filter((run) => run >= left).length;
-    if (left >= electionTick) add(left, chance);
-    else for (const run of runs) add(left + run, chance / electionTick);
+  const periods = range(electionTick, 2 * electionTick);
+  const weights = new Map<number, number>();
+  const addWeight = (ticks: number, weight: number): void =>
+    void weights.set(ticks, (weights.get(ticks) ?? 0) + weight);
+  for (let remaining = 1; remaining < 2 * electionTick; remaining += 1) {
+    const weight = periods.filter((period) => period >= remaining).length;
+    if (remaining >= electionTick) addWeight(remaining, weight);
+    else for (const period of periods) addWeight(remaining + period, weight / electionTick);
   }
-  const later = [...chances].reduce(
-    (sum, [ticks, chance]) => (ticks >= timeout ? sum + chance : sum),
-    0,
-  );
-  return (chances.get(timeout) ?? 0) / later;
+  const tailWeight = sumBy([...weights], ([ticks, weight]) => (ticks >= timeout ? weight : 0));
+  return (weights.get(timeout) ?? 0) / tailWeight;
 }
 
-/** The members of a variant module keep exchanging messages, so the next tick never comes. */
+/**
+ * Thrown if the members of a variant module exchange messages forever, so that time cannot advance.
+ */
 export class EndlessDeliveryError extends UsageError {}
 
-/** A tick that causes more deliveries, or more queued messages, is taken to cause infinitely many. */
+/** A tick that exceeds either of these limits is assumed to cause infinitely many deliveries. */
 const maxDeliveries = 100_000;
 const maxQueuedMessages = 1000;
 
-/** Delivers everything, including what the deliveries send. */
+/** Delivers all messages in flight, including those that the deliveries send. */
 function deliverAll(cluster: ClusterTransitionSystem, branch: Branch): readonly TickOutcome[] {
-  const open = [branch];
+  const pending = [branch];
   const done: TickOutcome[] = [];
   for (let count = 0; count < maxDeliveries; count += 1) {
-    const next = open.pop();
+    const next = pending.pop();
     if (next === undefined) return done;
     if (next.queue.length > maxQueuedMessages) break;
     const [message, ...queue] = next.queue;
@@ -155,21 +156,21 @@ function deliverAll(cluster: ClusterTransitionSystem, branch: Branch): readonly 
     }
     const processIndex = message.to - 1;
     const receiver = memberAt(next, processIndex);
-    const isReached = receiver.up && cluster.isLinkUp(receiver, message.from, message.to);
+    const isDeliverable = receiver.up && cluster.isLinkUp(receiver, message.from, message.to);
     const rest = { ...next, queue };
-    open.push(
-      ...(isReached
+    pending.push(
+      ...(isDeliverable
         ? stepMember(cluster, rest, processIndex, { kind: "deliver", message }, 1)
         : [rest]),
     );
   }
   throw new EndlessDeliveryError(
-    `${cluster.name}: the members exchange messages without end after a tick, so time stops and there are no odds.`,
+    `${cluster.name}: the members exchange messages without end after a tick, so time cannot advance and no recovery time can be computed.`,
   );
 }
 
-/** Interns members by step result. */
-const known = new WeakMap<object, Member>();
+/** Caches the member for each step result, so that equal members are identical objects. */
+const memberCache = new WeakMap<object, Member>();
 
 /** Steps one member. If timeouts are drawn eagerly, each draw is an equally likely branch. */
 function stepMember(
@@ -177,20 +178,20 @@ function stepMember(
   branch: Branch,
   processIndex: number,
   input: InputWithoutTimeoutDraws,
-  chance: number,
+  inputProbability: number,
 ): readonly Branch[] {
   const member = memberAt(branch, processIndex);
   const outcomes = steps.outcomes(member.node, input);
   return outcomes.map(({ result, step, probability }) => {
     const { node, campaigns, isElected, isDeposed, messages } = result;
     const after =
-      known.get(result) ??
+      memberCache.get(result) ??
       (node === null ? { ...member, up: false, panic: step.panic } : { ...member, node });
-    known.set(result, after);
+    memberCache.set(result, after);
     const sent = messages.map(({ message }) => message);
     return {
       members: branch.members.with(processIndex, after),
-      probability: branch.probability * chance * probability,
+      probability: branch.probability * inputProbability * probability,
       elections: branch.elections + (isElected ? 1 : 0),
       campaigns: branch.campaigns + campaigns,
       stepDowns: branch.stepDowns + (isDeposed ? 1 : 0),
@@ -201,6 +202,6 @@ function stepMember(
 
 function memberAt({ members }: TickOutcome, processIndex: number): Member {
   const member = members[processIndex];
-  if (member === undefined) throw new Error(`there is no slot ${processIndex}`);
+  if (member === undefined) throw new Error(`process ${processIndex} does not exist`);
   return member;
 }

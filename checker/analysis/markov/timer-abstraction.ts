@@ -1,11 +1,13 @@
 /**
- * Separates a cluster state into its election timers and the canonical remainder, called its form.
+ * Splits a cluster state into its election timers and the canonical remainder, the untimed state.
  *
- * Each timer is replaced by the representative of its region, so the rules run once for many
- * timers. A representative is on the same side of every comparison as the timers in its region. A
- * tick can only reset a timer, increment it or leave it unchanged, and that effect carries over to
- * the real timer.
+ * Each timer is replaced by the representative of its region, so that the protocol rules run once
+ * for all timers in that region. The representative gives the same result as those timers in every
+ * comparison. A tick can only reset a timer, increment it or leave it unchanged, and the same
+ * change is then applied to the concrete timer.
  */
+
+import { mapValues } from "es-toolkit";
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -13,55 +15,62 @@ import { createCanonicalStateTable } from "./chain.ts";
 import { computeTimeoutExpiryProbability, tickAndDeliverAll } from "./schedule.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 
-/** A member's election timer, as in `NodeState`: while it is open, the timeout is at least `timeout`. */
+/**
+ * A member's election timer. If `isOpen` is true, the timeout has not been drawn yet, and `timeout`
+ * is its lower bound.
+ */
 export interface ElectionTimer {
   readonly elapsed: number;
   readonly timeout: number;
   readonly isOpen: boolean;
 }
 
-interface Turned {
-  /** This is `outOfBoundsStateId` if a bound was hit. */
-  readonly form: number;
+interface AbstractTickOutcome {
+  /** The resulting untimed state, or `outOfBoundsStateId` if a bound was hit. */
+  readonly untimed: number;
   readonly timers: readonly ElectionTimer[];
   readonly probability: number;
 }
 
+/** The id of an untimed state that lies beyond the bounds of the analysis. */
 export const outOfBoundsStateId = -1;
 
+/** Numbers the untimed states of a cluster, and computes the effect of a tick on each. */
 export interface TimerAbstraction {
-  readonly formOf: (members: readonly Member[]) => number;
-  readonly membersOf: (form: number) => readonly Member[];
-  readonly leads: (form: number, processIndex: number) => boolean;
+  readonly untimedIdOf: (members: readonly Member[]) => number;
+  readonly membersOf: (untimed: number) => readonly Member[];
+  readonly isLeader: (untimed: number, processIndex: number) => boolean;
   /** Returns the outcomes of one member's tick, given each member's timer region. */
-  readonly turnOf: (
-    form: number,
+  readonly listTickOutcomes: (
+    untimed: number,
     processIndex: number,
-    stands: readonly TimerRegion[],
-  ) => readonly Turned[];
-  readonly renamings: readonly Renaming[];
+    regions: readonly TimerRegion[],
+  ) => readonly AbstractTickOutcome[];
+  readonly symmetries: readonly MemberSymmetry[];
 }
 
-/** A permutation of members that preserves the links, and therefore the behaviour. */
-interface Renaming {
+/** A permutation of the members that preserves the links, and therefore the behaviour. */
+interface MemberSymmetry {
   /** The new index of each process. */
   readonly processIndexes: readonly number[];
-  readonly formOf: (form: number) => number;
+  readonly untimedIdOf: (untimed: number) => number;
 }
 
-/** The election timeout against which the regions' representatives are defined. */
-const standingTick = 8;
-const fresh: ElectionTimer = { elapsed: 0, timeout: standingTick, isOpen: true };
+/** The value of `electionTick` for which the representatives are defined. */
+const referenceElectionTick = 8;
+const resetTimer: ElectionTimer = { elapsed: 0, timeout: referenceElectionTick, isOpen: true };
+/** One representative timer for each region. */
 export const timerRegionRepresentatives = {
-  /** Below the election timeout, also after one more tick. */
-  young: { elapsed: 3, timeout: 13, isOpen: true },
-  /** Its next tick reaches the election timeout, but not its own. */
-  due: { elapsed: 7, timeout: 13, isOpen: true },
-  /** Beyond the election timeout, but not at its own. */
-  old: { elapsed: 9, timeout: 13, isOpen: true },
-  /** Its next tick reaches its own timeout, and it campaigns. */
+  /** The timer stays below `electionTick`, even after one more tick. */
+  belowElectionTick: { elapsed: 3, timeout: 13, isOpen: true },
+  /** The next tick reaches `electionTick`, but not the randomized timeout. */
+  reachingElectionTick: { elapsed: 7, timeout: 13, isOpen: true },
+  /** The timer is past `electionTick`, and the next tick does not reach the randomized timeout. */
+  pastElectionTick: { elapsed: 9, timeout: 13, isOpen: true },
+  /** The next tick reaches the randomized timeout, so the member campaigns. */
   expiring: { elapsed: 10, timeout: 11, isOpen: false },
 } as const;
+/** A class of election timers that the protocol rules cannot distinguish during one tick. */
 export type TimerRegion = keyof typeof timerRegionRepresentatives;
 
 /** Creates the cluster for an election timeout, with or without symmetry. */
@@ -70,89 +79,102 @@ export type ClusterFactory = (
   symmetry: "none" | "members",
 ) => ClusterTransitionSystem;
 
-/** Creates the abstraction for the initial members `first`. Crashed members stay down. */
+/**
+ * Creates the abstraction for a cluster that starts with `initialMembers`. Crashed members stay
+ * down.
+ */
 export function createTimerAbstraction(
-  sized: ClusterFactory,
-  first: readonly Member[],
+  createCluster: ClusterFactory,
+  initialMembers: readonly Member[],
 ): TimerAbstraction {
-  const cluster = sized(standingTick, "none");
+  const cluster = createCluster(referenceElectionTick, "none");
   const states = createCanonicalStateTable(cluster);
-  const formOf = (members: readonly Member[]): number => states.numberOf(members.map(atRest));
-  const leaders: (readonly boolean[])[] = [];
-  const leadersIn = (form: number): readonly boolean[] =>
-    (leaders[form] ??= states.membersOf(form).map(({ up, node }) => up && node.role === "leader"));
+  const untimedIdOf = (members: readonly Member[]): number =>
+    states.idOfState(members.map(toUntimedMember));
+  const leaderFlags: (readonly boolean[])[] = [];
+  const leaderFlagsOf = (untimed: number): readonly boolean[] =>
+    (leaderFlags[untimed] ??= states
+      .membersOf(untimed)
+      .map(({ up, node }) => up && node.role === "leader"));
   return {
-    formOf,
+    untimedIdOf,
     membersOf: states.membersOf,
-    leads: (form, processIndex) => leadersIn(form)[processIndex] === true,
-    renamings: renamingsOf(sized(standingTick, "members"), first, formOf, states.membersOf),
-    turnOf: (form, processIndex, stands) => {
-      const begun = states
-        .membersOf(form)
-        .map((member, i) => begunAs[stands[i] ?? "young"](member));
-      return tickAndDeliverAll(cluster, begun, processIndex).map(({ members, probability }) => ({
-        form: states.hitOf(members.map(atRest)) === null ? formOf(members) : outOfBoundsStateId,
-        timers: members.map(({ node }) => electionTimerOf(node)),
-        probability,
-      }));
+    isLeader: (untimed, processIndex) => leaderFlagsOf(untimed)[processIndex] === true,
+    symmetries: findSymmetries(
+      createCluster(referenceElectionTick, "members"),
+      initialMembers,
+      untimedIdOf,
+      states.membersOf,
+    ),
+    listTickOutcomes: (untimed, processIndex, regions) => {
+      const representatives = states
+        .membersOf(untimed)
+        .map((member, i) => withRepresentativeTimer[regions[i] as TimerRegion](member));
+      return tickAndDeliverAll(cluster, representatives, processIndex).map(
+        ({ members, probability }) => ({
+          untimed:
+            states.boundHitOf(members.map(toUntimedMember)) === null
+              ? untimedIdOf(members)
+              : outOfBoundsStateId,
+          timers: members.map(({ node }) => electionTimerOf(node)),
+          probability,
+        }),
+      );
     },
   };
 }
 
-/** No message is in flight, so nobody waits for votes any more. */
-const atRest = memoizeByObject((member: Member): Member => {
-  const { node, ...others } = withTimer(member, fresh);
+/**
+ * Resets a member's timer. It also clears the votes, because no response is in flight between
+ * ticks.
+ */
+const toUntimedMember = memoizeByObject((member: Member): Member => {
+  const { node, ...others } = withTimer(member, resetTimer);
   return { ...others, node: { ...node, votes: [] } };
 });
 
-const beginning = (timer: ElectionTimer): ((member: Member) => Member) =>
-  memoizeByObject((member) => withTimer(member, timer));
+const withRepresentativeTimer = mapValues(timerRegionRepresentatives, (timer) =>
+  memoizeByObject((member: Member) => withTimer(member, timer)),
+);
 
-const begunAs: Readonly<Record<TimerRegion, (member: Member) => Member>> = {
-  young: beginning(timerRegionRepresentatives.young),
-  due: beginning(timerRegionRepresentatives.due),
-  old: beginning(timerRegionRepresentatives.old),
-  expiring: beginning(timerRegionRepresentatives.expiring),
-};
-
-function renamingsOf(
+function findSymmetries(
   { canonical }: ClusterTransitionSystem,
-  first: readonly Member[],
-  formOf: TimerAbstraction["formOf"],
+  initialMembers: readonly Member[],
+  untimedIdOf: TimerAbstraction["untimedIdOf"],
   membersOf: TimerAbstraction["membersOf"],
-): readonly Renaming[] {
-  const all = [...first.keys()];
+): readonly MemberSymmetry[] {
+  const indexes = [...initialMembers.keys()];
   return (canonical?.symmetries ?? []).flatMap(({ processIndexes, apply }) => {
-    const isKept = (from: number): boolean => {
-      const named = processIndexes?.[from] ?? from;
-      const isUp = first[from]?.up === true;
-      const carries = (to: number): boolean =>
-        canDeliverBetween(first, from, to) ===
-        canDeliverBetween(first, named, processIndexes?.[to] ?? to);
-      return (isUp || named === from) && all.every(carries);
+    const isPreserved = (from: number): boolean => {
+      const image = processIndexes?.[from] ?? from;
+      const isUp = initialMembers[from]?.up === true;
+      const isLinkPreserved = (to: number): boolean =>
+        canDeliverBetween(initialMembers, from, to) ===
+        canDeliverBetween(initialMembers, image, processIndexes?.[to] ?? to);
+      return (isUp || image === from) && indexes.every(isLinkPreserved);
     };
-    if (processIndexes === undefined || !all.every(isKept)) return [];
-    const renamedAt = all.map((processIndex) =>
+    if (processIndexes === undefined || !indexes.every(isPreserved)) return [];
+    const permuteNode = indexes.map((processIndex) =>
       memoizeByObject((member: Member) => apply(processIndex, member).node),
     );
     // A link is stored at one of its ends, so link state is not permuted.
-    const renamed = (members: readonly Member[]): readonly Member[] =>
+    const permute = (members: readonly Member[]): readonly Member[] =>
       members.map((member, to) => {
         const from = processIndexes.indexOf(to);
-        const node = renamedAt[from]?.(members[from] ?? member) ?? member.node;
+        const node = permuteNode[from]?.(members[from] ?? member) ?? member.node;
         return member.up ? { ...member, node } : member;
       });
-    const known: number[] = [];
+    const cache: number[] = [];
     return [
-      { processIndexes, formOf: (form) => (known[form] ??= formOf(renamed(membersOf(form)))) },
+      {
+        processIndexes,
+        untimedIdOf: (untimed) => (cache[untimed] ??= untimedIdOf(permute(membersOf(untimed)))),
+      },
     ];
   });
 }
 
-/**
- * Returns the probability that the timeout of a member that does not lead expires with its next
- * tick.
- */
+/** Returns the probability that a non-leader's timeout expires on its next tick. */
 export function computeNextTickExpiryProbability(
   { elapsed, timeout, isOpen }: ElectionTimer,
   electionTick: number,
@@ -161,33 +183,45 @@ export function computeNextTickExpiryProbability(
   return isOpen ? computeTimeoutExpiryProbability(timeout, electionTick) : 1;
 }
 
-/** Returns a timer's region. For the ticking member, the value after its tick decides. */
+/**
+ * Returns the region of a timer that does not expire. `isTicking` is true for the member that ticks
+ * next.
+ */
 export function classifyTimerRegion(
   { elapsed }: ElectionTimer,
   electionTick: number,
-  ticks: boolean,
+  isTicking: boolean,
 ): TimerRegion {
-  if (elapsed >= electionTick) return "old";
-  return ticks && elapsed + 1 >= electionTick ? "due" : "young";
+  if (elapsed >= electionTick) return "pastElectionTick";
+  return isTicking && elapsed + 1 >= electionTick ? "reachingElectionTick" : "belowElectionTick";
 }
 
-/** Applies the change of a representative timer to the real timer. */
+/**
+ * Applies a tick to the concrete timer `before`, given that it changed `representative` into
+ * `after`.
+ */
 export function concretizeTimer(
   after: ElectionTimer,
-  stoodIn: ElectionTimer,
+  representative: ElectionTimer,
   before: ElectionTimer,
   electionTick: number,
 ): ElectionTimer {
-  const elapsed = after.elapsed === 0 ? 0 : before.elapsed + after.elapsed - stoodIn.elapsed;
-  if (after.timeout === standingTick) return atLeast(electionTick, elapsed, electionTick);
-  const isKnown = !after.isOpen;
-  if (isKnown) return { elapsed, timeout: before.elapsed + 1, isOpen: false };
+  const elapsed = after.elapsed === 0 ? 0 : before.elapsed + after.elapsed - representative.elapsed;
+  if (after.timeout === referenceElectionTick)
+    return createUndrawnTimer(electionTick, elapsed, electionTick);
+  if (!after.isOpen) return { elapsed, timeout: before.elapsed + 1, isOpen: false };
   // If the timer passes its lower bound without expiring, the bound rises.
-  const isSurvived = before.isOpen && elapsed > 0 && elapsed >= before.timeout;
-  return isSurvived ? atLeast(elapsed + 1, elapsed, electionTick) : { ...before, elapsed };
+  const hasPassedBound = before.isOpen && elapsed > 0 && elapsed >= before.timeout;
+  return hasPassedBound
+    ? createUndrawnTimer(elapsed + 1, elapsed, electionTick)
+    : { ...before, elapsed };
 }
 
-const atLeast = (timeout: number, elapsed: number, electionTick: number): ElectionTimer => ({
+const createUndrawnTimer = (
+  timeout: number,
+  elapsed: number,
+  electionTick: number,
+): ElectionTimer => ({
   elapsed,
   timeout,
   isOpen: timeout < 2 * electionTick - 1,
@@ -212,8 +246,8 @@ const withTimer = (member: Member, { elapsed, timeout, isOpen }: ElectionTimer):
 export function canDeliverBetween(members: readonly Member[], from: number, to: number): boolean {
   const [sender, receiver] = [members[from], members[to]];
   if (sender === undefined || receiver === undefined || !sender.up || !receiver.up) return false;
-  const isCut = sender.broken?.some((link) => link.to === receiver.node.id) === true;
-  const isDeaf =
+  const isBrokenAtSender = sender.broken?.some((link) => link.to === receiver.node.id) === true;
+  const isBrokenAtReceiver =
     receiver.broken?.some((link) => link.to === sender.node.id && !link.oneWay) === true;
-  return !isCut && !isDeaf;
+  return !isBrokenAtSender && !isBrokenAtReceiver;
 }

@@ -19,7 +19,10 @@ import type {
 } from "../../../checker/analysis/markov/distribution.ts";
 import { assertApproximatelyEqual } from "../../support/assertions.ts";
 
-const ending = (distribution: number[], fields: Partial<LastElectionDistribution> = {}) => ({
+const buildDistribution = (
+  distribution: number[],
+  fields: Partial<LastElectionDistribution> = {},
+) => ({
   distribution,
   campaigns: 0,
   stepDowns: 0,
@@ -27,7 +30,7 @@ const ending = (distribution: number[], fields: Partial<LastElectionDistribution
   truncatedProbability: 0,
   ...fields,
 });
-const edge = (to: number, probability: number, elections = 0) => ({
+const buildTransition = (to: number, probability: number, elections = 0) => ({
   to,
   probability,
   elections,
@@ -46,15 +49,15 @@ const solve = (...transitions: MarkovTransition[][]) =>
 test("mixes equally likely distributions", () => {
   assert.deepEqual(
     mixDistributions([
-      ending([1], { campaigns: 1 }),
-      ending([0, 0.25], {
+      buildDistribution([1], { campaigns: 1 }),
+      buildDistribution([0, 0.25], {
         campaigns: 3,
         stepDowns: 2,
         neverStableProbability: 0.5,
         truncatedProbability: 0.25,
       }),
     ]),
-    ending([0.5, 0.125], {
+    buildDistribution([0.5, 0.125], {
       campaigns: 2,
       stepDowns: 1,
       neverStableProbability: 0.25,
@@ -64,7 +67,7 @@ test("mixes equally likely distributions", () => {
 });
 
 test("computes the mean, quantiles and tails of a complete distribution", () => {
-  const ticks = toTickDistribution(ending([0, 0.5, 0, 0.25, 0.25]));
+  const ticks = toTickDistribution(buildDistribution([0, 0.5, 0, 0.25, 0.25]));
   assert.deepEqual(ticks.pairs, [
     [1, 0.5],
     [3, 0.25],
@@ -80,7 +83,7 @@ test("computes the mean, quantiles and tails of a complete distribution", () => 
     2.25,
   );
   assert.deepEqual(
-    [0.5, 0.6, 1].map((share) => computeQuantileTicks(ticks, share)),
+    [0.5, 0.6, 1].map((quantile) => computeQuantileTicks(ticks, quantile)),
     [1, 3, 4],
   );
   assert.deepEqual(
@@ -93,15 +96,15 @@ test("computes the mean, quantiles and tails of a complete distribution", () => 
   );
 });
 
-test("withholds figures that unfinished executions could change", () => {
+test("returns null for statistics that unfinished executions could change", () => {
   for (const [field, quantiles] of [
     ["neverStableProbability", [1, 2, null]],
     ["truncatedProbability", [1, null, null]],
   ] as const) {
-    const ticks = toTickDistribution(ending([0.125, 0.375, 0.25], { [field]: 0.25 }));
+    const ticks = toTickDistribution(buildDistribution([0.125, 0.375, 0.25], { [field]: 0.25 }));
     assert.equal(computeMeanTicks(ticks), null);
     assert.deepEqual(
-      [0.5, 0.75, 0.9].map((share) => computeQuantileTicks(ticks, share)),
+      [0.5, 0.75, 0.9].map((quantile) => computeQuantileTicks(ticks, quantile)),
       quantiles,
     );
     assert.equal(computeTailProbability(ticks, 2), 0.5);
@@ -109,33 +112,37 @@ test("withholds figures that unfinished executions could change", () => {
 });
 
 test("scaling interpolates between ticks and keeps the mass at zero", () => {
-  const original = ending([0.2, 0.16, 0.64], { campaigns: 3 });
+  const original = buildDistribution([0.2, 0.16, 0.64], { campaigns: 3 });
   assertApproximatelyEqual(scaleDistributionToTimeout(original, 3, 6), {
     ...original,
     distribution: [0.2, 0.04, 0.08, 0.2, 0.32, 0.16, 0],
   });
   assertApproximatelyEqual(
-    computeRelativeMeanError(ending([0, 0.5, 0.5]), ending([0, 0, 1])),
+    computeRelativeMeanError(buildDistribution([0, 0.5, 0.5]), buildDistribution([0, 0, 1])),
     0.25,
   );
-  assert.equal(computeRelativeMeanError(original, ending([1])), 0);
+  assert.equal(computeRelativeMeanError(original, buildDistribution([1])), 0);
 });
 
 test("only the last election before the goal counts", () => {
-  assert.deepEqual(solve([]), ending([1]));
+  assert.deepEqual(solve([]), buildDistribution([1]));
   assert.deepEqual(
-    solve([edge(1, 0.5, 1), edge(2, 0.5)], [edge(2, 0.25, 1), edge(2, 0.75)], [edge(2, 1)]),
-    ending([0.5, 0.375, 0.125], { campaigns: 1.25, stepDowns: 0.625 }),
+    solve(
+      [buildTransition(1, 0.5, 1), buildTransition(2, 0.5)],
+      [buildTransition(2, 0.25, 1), buildTransition(2, 0.75)],
+      [buildTransition(2, 1)],
+    ),
+    buildDistribution([0.5, 0.375, 0.125], { campaigns: 1.25, stepDowns: 0.625 }),
   );
   assertApproximatelyEqual(
-    solve([edge(1, 1, 1)], [edge(1, 0.5), edge(2, 0.5)], []),
-    ending([0, 1], { campaigns: 2, stepDowns: 1 }),
+    solve([buildTransition(1, 1, 1)], [buildTransition(1, 0.5), buildTransition(2, 0.5)], []),
+    buildDistribution([0, 1], { campaigns: 2, stepDowns: 1 }),
   );
 });
 
-test("follows a geometric distribution until the rest is negligible", () => {
+test("follows a geometric distribution until the remaining probability is negligible", () => {
   const { distribution, campaigns, truncatedProbability } = solve(
-    [edge(0, 0.5, 1), edge(1, 0.5, 1)],
+    [buildTransition(0, 0.5, 1), buildTransition(1, 0.5, 1)],
     [],
   );
   assert.deepEqual(distribution.slice(0, 4), [0, 0.5, 0.25, 0.125]);
@@ -143,10 +150,15 @@ test("follows a geometric distribution until the rest is negligible", () => {
   assert.equal(truncatedProbability, 2 ** -40);
 });
 
-test("separates livelocks from unexplored states, and rejects lost probability", () => {
+test("distinguishes livelocks from unexplored states, and rejects probabilities that do not sum to 1", () => {
   assert.deepEqual(
-    solve([edge(1, 0.125), edge(2, 0.375), edge(3, 0.5)], [edge(1, 1, 1)], [], []),
-    ending([0.5], { neverStableProbability: 0.125, truncatedProbability: 0.375 }),
+    solve(
+      [buildTransition(1, 0.125), buildTransition(2, 0.375), buildTransition(3, 0.5)],
+      [buildTransition(1, 1, 1)],
+      [],
+      [],
+    ),
+    buildDistribution([0.5], { neverStableProbability: 0.125, truncatedProbability: 0.375 }),
   );
-  assert.throws(() => solve([edge(1, 0.5)], []), /0\.5/);
+  assert.throws(() => solve([buildTransition(1, 0.5)], []), /0\.5/);
 });

@@ -1,141 +1,120 @@
-/** Small graphs and brute-force reference results for the analyses. */
+/** Builds small state graphs and computes brute-force reference results for the graph analyses. */
 
 import assert from "node:assert/strict";
 
+import { range, sum } from "es-toolkit";
 import fc from "fast-check";
 
 import type { Lasso, GraphPath } from "../../../checker/analysis/paths.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 
-/** Source, target, marks. */
-export type LabelledEdge = readonly [number, number, number];
+export type LabelledEdge = readonly [source: number, target: number, labels: number];
 
-export const campaign = 1;
-export const election = 2;
-export const stepDown = 4;
-export const time = 8;
-export const fault = 16;
-
+/** Builds a graph from an edge list. Edges with the same source keep their order. */
 export function buildStateGraph(states: number, edges: readonly LabelledEdge[]): StateGraph {
-  const sorted = edges.toSorted(([one], [other]) => one - other);
+  const sorted = edges.toSorted(([a], [b]) => a - b);
   const starts = new Int32Array(states + 1);
   for (let state = 1; state <= states; state += 1) {
     starts[state] = sorted.filter(([source]) => source < state).length;
   }
-  const targets = Int32Array.from(sorted, ([, target]) => target);
   return {
     states,
     starts,
-    targets,
-    edgeLabels: Uint8Array.from(sorted, ([, , edgeLabels]) => edgeLabels),
+    targets: Int32Array.from(sorted, ([, target]) => target),
+    edgeLabels: Uint8Array.from(sorted, ([, , labels]) => labels),
   };
 }
 
-export function listGraphEdges({
-  states,
-  starts,
-  targets,
-  edgeLabels,
-}: StateGraph): readonly LabelledEdge[] {
+/** Lists the edges of a graph in the order of their indexes. */
+export function listGraphEdges(graph: StateGraph): readonly LabelledEdge[] {
+  const { states, starts, targets, edgeLabels } = graph;
   const edges: LabelledEdge[] = [];
   for (let source = 0; source < states; source += 1) {
-    for (let at = starts[source] ?? 0; at < (starts[source + 1] ?? 0); at += 1) {
-      edges.push([source, targets[at] ?? 0, edgeLabels[at] ?? 0]);
+    for (let edge = starts[source]!; edge < starts[source + 1]!; edge += 1) {
+      edges.push([source, targets[edge]!, edgeLabels[edge]!]);
     }
   }
   return edges;
 }
 
-/** Graphs as an exploration makes them: all reachable from 0, numbered breadth first. */
+/**
+ * Generates graphs like those of a search: every state is reachable from state 0, and states are
+ * numbered in breadth-first order. An edge has each of `labelBits` with probability 1/3.
+ */
 export function arbitraryStateGraph(
   maxStates: number,
-  bits: readonly number[],
+  labelBits: readonly number[],
 ): fc.Arbitrary<StateGraph> {
-  const oneInThree = (bit: number): fc.Arbitrary<number> => fc.constantFrom(0, 0, bit);
-  const edgeLabels = fc
-    .tuple(...bits.map(oneInThree))
-    .map((some) => some.reduce((sum, bit) => sum + bit, 0));
-  // A state after the first is led to by one before it.
-  const tree = (states: number): fc.Arbitrary<readonly LabelledEdge[]> =>
-    fc.tuple(
-      ...Array.from({ length: states - 1 }, (_none, at) =>
-        fc.tuple(fc.nat(at), fc.constant(at + 1), edgeLabels),
-      ),
-    );
+  const labels = fc.tuple(...labelBits.map((bit) => fc.constantFrom(0, 0, bit))).map(sum);
+  // Every state except the first has a parent with a lower number.
+  const spanningTree = (states: number): fc.Arbitrary<readonly LabelledEdge[]> =>
+    fc.tuple(...range(states - 1).map((i) => fc.tuple(fc.nat(i), fc.constant(i + 1), labels)));
   return fc
     .integer({ min: 1, max: maxStates })
     .chain((states) => {
       const state = fc.nat(states - 1);
       return fc.tuple(
-        tree(states),
-        fc.array(fc.tuple(state, state, edgeLabels), { maxLength: states }),
+        spanningTree(states),
+        fc.array(fc.tuple(state, state, labels), { maxLength: states }),
       );
     })
-    .map(([some, more]) => breadthFirst([...some, ...more]));
+    .map(([treeEdges, extraEdges]) => renumberBreadthFirst([...treeEdges, ...extraEdges]));
 }
 
-function breadthFirst(edges: readonly LabelledEdge[]): StateGraph {
+function renumberBreadthFirst(edges: readonly LabelledEdge[]): StateGraph {
   const order = [0];
   for (const from of order) {
     for (const [source, target] of edges) {
       if (source === from && !order.includes(target)) order.push(target);
     }
   }
-  const kept = edges.filter(([source]) => order.includes(source));
   return buildStateGraph(
     order.length,
-    kept.map(([source, target, edgeLabels]) => [
-      order.indexOf(source),
-      order.indexOf(target),
-      edgeLabels,
-    ]),
+    edges.map(([source, target, labels]) => [order.indexOf(source), order.indexOf(target), labels]),
   );
 }
 
-/** What an exploration cut after it had expanded some states would have found. */
+/** Returns the partial graph of a search that stopped after expanding `states` states. */
 export const truncateGraph = (graph: StateGraph, states: number): StateGraph =>
   buildStateGraph(
     states,
     listGraphEdges(graph).filter(([source]) => source < states),
   );
 
+/** Generates one flag, 0 or 1, for each state. */
 export const arbitraryStateFlags = (states: number): fc.Arbitrary<Uint8Array> =>
   fc.uint8Array({ min: 0, max: 1, minLength: states, maxLength: states });
 
-/** Can a state be reached from another (always from itself), along the edges that are kept? */
+/**
+ * Returns the reflexive transitive closure of the edges that `isIncluded` accepts, computed with
+ * Warshall's algorithm. Edges to frontier states are ignored.
+ */
 export function computeTransitiveClosure(
   states: number,
   edges: readonly LabelledEdge[],
-  keeps: (edge: LabelledEdge) => boolean = () => true,
+  isIncluded: (edge: LabelledEdge) => boolean = () => true,
 ): (from: number, to: number) => boolean {
-  const reaches = Array.from({ length: states }, (_none, from) =>
-    Array.from({ length: states }, (_other, to) => from === to),
-  );
-  for (const edge of edges) if (keeps(edge)) set(reaches, edge[0], edge[1]);
-  for (let via = 0; via < states; via += 1) {
-    for (let from = 0; from < states; from += 1) {
-      if (reaches[from]?.[via] !== true) continue;
-      reaches[via]?.forEach((isReached, to) => {
-        if (isReached) set(reaches, from, to);
-      });
+  const all = range(states);
+  const reaches = all.map((from) => all.map((to) => from === to));
+  for (const [source, target] of edges.filter(isIncluded)) {
+    if (source < states && target < states) reaches[source]![target] = true;
+  }
+  for (const via of all) {
+    for (const row of reaches) {
+      if (row[via]) for (const to of all) row[to] ||= reaches[via]![to]!;
     }
   }
   return (from, to) => reaches[from]?.[to] === true;
 }
 
-function set(reaches: readonly boolean[][], from: number, to: number): void {
-  const row = reaches[from];
-  if (row !== undefined && to < row.length) row[to] = true;
-}
-
-/** Edges to the nearest state that is wanted; Infinity: none can be reached. */
+/** Returns the length of a shortest path from state 0 to a goal, or Infinity if there is none. */
 export function computeShortestDistance(
   graph: StateGraph,
-  isWanted: (state: number) => boolean,
+  isGoal: (state: number) => boolean,
 ): number {
   let level = new Set([0]);
   for (let length = 0; length <= graph.states; length += 1) {
-    if ([...level].some(isWanted)) return length;
+    if ([...level].some(isGoal)) return length;
     const sources = level;
     const next = listGraphEdges(graph).filter(([source]) => sources.has(source));
     level = new Set(next.map(([, target]) => target));
@@ -143,15 +122,16 @@ export function computeShortestDistance(
   return Infinity;
 }
 
-/** Is every edge of the path one of the graph, between the states that the path says? */
+/** Asserts that each edge of a path exists in the graph and joins the path's adjacent states. */
 export function assertValidPath(graph: StateGraph, { states, edges }: GraphPath): void {
   assert.equal(states.length, edges.length + 1);
-  const all = listGraphEdges(graph);
-  edges.forEach((edge, at) => {
-    assert.deepEqual(all[edge]?.slice(0, 2), [states[at], states[at + 1]]);
+  const graphEdges = listGraphEdges(graph);
+  edges.forEach((edge, i) => {
+    assert.deepEqual(graphEdges[edge]?.slice(0, 2), [states[i], states[i + 1]]);
   });
 }
 
+/** Asserts that the stem leads from state 0 to a non-empty cycle of the graph. */
 export function assertValidLasso(graph: StateGraph, { stem, cycle }: Lasso): void {
   assertValidPath(graph, stem);
   assertValidPath(graph, cycle);
@@ -161,22 +141,24 @@ export function assertValidLasso(graph: StateGraph, { stem, cycle }: Lasso): voi
   assert.notEqual(cycle.edges.length, 0);
 }
 
-/** A chain of so many states, with marks by position, and a last edge back if asked. */
+/**
+ * Builds the path 0, 1, 2, and so on. If `backEdgeTarget` is given, the last state has an edge to it.
+ */
 export function buildChainGraph(
   states: number,
-  marksAt: (at: number) => number,
-  backTo: number | null = null,
+  labelsOf: (edge: number) => number,
+  backEdgeTarget: number | null = null,
 ): StateGraph {
-  const edges = states - 1 + (backTo === null ? 0 : 1);
-  const starts = Int32Array.from({ length: states + 1 }, (_none, at) => Math.min(at, edges));
-  const targets = Int32Array.from({ length: edges }, (_none, at) => at + 1);
-  if (backTo !== null) targets[edges - 1] = backTo;
-  const edgeLabels = Uint8Array.from({ length: edges }, (_none, at) => marksAt(at));
+  const edges = states - 1 + (backEdgeTarget === null ? 0 : 1);
+  const starts = Int32Array.from({ length: states + 1 }, (_, i) => Math.min(i, edges));
+  const targets = Int32Array.from({ length: edges }, (_, i) => i + 1);
+  if (backEdgeTarget !== null) targets[edges - 1] = backEdgeTarget;
+  const edgeLabels = Uint8Array.from({ length: edges }, (_, i) => labelsOf(i));
   return { states, starts, targets, edgeLabels };
 }
 
-/** A grid, `width` by `width`, with edges right and down; those down have these marks. */
-export function buildGridGraph(width: number, down: number): StateGraph {
+/** Builds a square grid whose edges lead right and down. Only the downward edges have labels. */
+export function buildGridGraph(width: number, downwardLabels: number): StateGraph {
   const states = width * width;
   const starts = new Int32Array(states + 1);
   const targets = new Int32Array(2 * width * (width - 1));
@@ -185,7 +167,7 @@ export function buildGridGraph(width: number, down: number): StateGraph {
   for (let state = 0; state < states; state += 1) {
     if (state % width < width - 1) targets[count++] = state + 1;
     if (state < states - width) {
-      edgeLabels[count] = down;
+      edgeLabels[count] = downwardLabels;
       targets[count++] = state + width;
     }
     starts[state + 1] = count;

@@ -11,26 +11,24 @@ import {
 import { isGraphFullyExplored } from "../../../checker/analysis/paths.ts";
 import type { AlwaysEventuallyResult } from "../../../checker/analysis/liveness.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
+import { edgeLabelBits } from "../../../model/cluster/edge-labels.ts";
 import {
   assertValidLasso,
   assertValidPath,
-  campaign,
   buildChainGraph,
   truncateGraph,
-  stepDown,
   computeShortestDistance,
   listGraphEdges,
-  election,
   arbitraryStateGraph,
-  fault,
   arbitraryStateFlags,
   buildStateGraph,
   computeTransitiveClosure,
-  time,
 } from "./graph-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-const edgeLabels = { time, faults: fault };
+const { campaign, stepDown, election, fault, time } = edgeLabelBits;
+
+const livenessOptions = { time, faults: fault };
 
 test("reports a cycle outside the good states on which time passes", () => {
   const graph = buildStateGraph(4, [
@@ -41,11 +39,11 @@ test("reports a cycle outside the good states on which time passes", () => {
     [2, 3, time],
     [3, 3, time],
   ]);
-  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 0, 1), edgeLabels);
+  const result = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 0, 1), livenessOptions);
   const stem = { states: [0, 1], edges: [0] };
   const cycle = { states: [1, 2, 1], edges: [2, 3] };
   const lasso = { stem, cycle };
-  assert.deepEqual(found, { kind: "violated", lasso });
+  assert.deepEqual(result, { kind: "violated", lasso });
 });
 
 test("ignores a cycle on which no time passes", () => {
@@ -55,8 +53,8 @@ test("ignores a cycle on which no time passes", () => {
     [1, 2, time],
     [2, 2, time],
   ]);
-  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 1), edgeLabels);
-  assert.deepEqual(found, { kind: "holds" });
+  const result = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 1), livenessOptions);
+  assert.deepEqual(result, { kind: "holds" });
 });
 
 test("ignores a cycle that needs a fault", () => {
@@ -64,8 +62,8 @@ test("ignores a cycle that needs a fault", () => {
     [0, 0, time | fault],
     [0, 1, time],
   ]);
-  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 1), edgeLabels);
-  assert.deepEqual(found, { kind: "holds" });
+  const result = checkAlwaysEventually(graph, Uint8Array.of(0, 1), livenessOptions);
+  assert.deepEqual(result, { kind: "holds" });
 });
 
 test("reports deadlocks and Zeno executions as stuck", () => {
@@ -78,9 +76,9 @@ test("reports deadlocks and Zeno executions as stuck", () => {
     [3, 4, 0],
     [4, 3, 0],
   ]);
-  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 0, 0, 0, 1), edgeLabels);
+  const result = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 0, 0, 0, 1), livenessOptions);
   const stuck = { states: 4, path: { states: [0, 1], edges: [0] } };
-  assert.deepEqual(found, { kind: "stuck", ...stuck });
+  assert.deepEqual(result, { kind: "stuck", ...stuck });
 });
 
 test("does not count a goal as reachable through a fault", () => {
@@ -90,94 +88,101 @@ test("does not count a goal as reachable through a fault", () => {
     [1, 2, fault],
   ]);
   const good = Uint8Array.of(0, 0, 1);
-  const holds = checkAlwaysReachable(graph, good, { without: 0 });
+  const holds = checkAlwaysReachable(graph, good, { excludedLabels: 0 });
   assert.deepEqual(holds, { kind: "holds" });
-  const found = checkAlwaysReachable(graph, good, { without: fault });
+  const result = checkAlwaysReachable(graph, good, { excludedLabels: fault });
   const path = { states: [0, 1], edges: [0] };
-  assert.deepEqual(found, { kind: "violated", canReach: Uint8Array.of(1, 0, 1), states: 1, path });
+  assert.deepEqual(result, { kind: "violated", canReach: Uint8Array.of(1, 0, 1), states: 1, path });
 });
 
-/** The same by brute force, over pairs of states. */
-function plainly(graph: StateGraph, good: Uint8Array): { isViolated: boolean; isStuck: boolean[] } {
+/** Evaluates AG AF by brute force, from the reachability of all pairs of states. */
+function checkByBruteForce(
+  graph: StateGraph,
+  good: Uint8Array,
+): { isViolated: boolean; isStuck: boolean[] } {
   const edges = listGraphEdges(graph);
   const isBad = (state: number): boolean => state < graph.states && good[state] === 0;
-  const reaches = computeTransitiveClosure(graph.states, edges, ([source, target, bits]) => {
-    return isBad(source) && isBad(target) && (bits & fault) === 0;
+  const reaches = computeTransitiveClosure(graph.states, edges, ([source, target, labels]) => {
+    return isBad(source) && isBad(target) && (labels & fault) === 0;
   });
-  const isViolated = edges.some(([source, target, bits]) => {
-    const isTime = (bits & time) !== 0 && (bits & fault) === 0;
+  const isViolated = edges.some(([source, target, labels]) => {
+    const isTime = (labels & time) !== 0 && (labels & fault) === 0;
     return isTime && isBad(source) && isBad(target) && reaches(target, source);
   });
   const isStuck = [...good.subarray(0, graph.states)].map((isGood, state) => {
     return (
-      !edges.some(([source, target, bits]) => {
-        const isWayOut = (bits & time) !== 0 || !isBad(target);
-        return (bits & fault) === 0 && isWayOut && isBad(source) && reaches(state, source);
+      !edges.some(([source, target, labels]) => {
+        const isExit = (labels & time) !== 0 || !isBad(target);
+        return (labels & fault) === 0 && isExit && isBad(source) && reaches(state, source);
       }) && isGood === 0
     );
   });
   return { isViolated, isStuck };
 }
 
-function assertShown(graph: StateGraph, good: Uint8Array, found: AlwaysEventuallyResult): void {
-  if (found.kind === "violated") {
-    assertValidLasso(graph, found.lasso);
+function assertValidWitness(
+  graph: StateGraph,
+  good: Uint8Array,
+  result: AlwaysEventuallyResult,
+): void {
+  if (result.kind === "violated") {
+    assertValidLasso(graph, result.lasso);
     const edges = listGraphEdges(graph);
-    const bits = found.lasso.cycle.edges.map((edge) => edges[edge]?.[2] ?? 0);
+    const labels = result.lasso.cycle.edges.map((edge) => edges[edge]![2]);
     assert.ok(
-      bits.some((some) => (some & time) !== 0),
-      "no time passes",
+      labels.some((label) => (label & time) !== 0),
+      "time must pass on the cycle",
     );
     assert.ok(
-      bits.every((some) => (some & fault) === 0),
-      "a fault",
+      labels.every((label) => (label & fault) === 0),
+      "the cycle must not contain a fault",
     );
-    const { states } = found.lasso.cycle;
+    const { states } = result.lasso.cycle;
     assert.ok(
       states.every((state) => good[state] === 0),
-      "a good state",
+      "the cycle must not contain a good state",
     );
   }
-  if (found.kind === "stuck") assertValidPath(graph, found.path);
+  if (result.kind === "stuck") assertValidPath(graph, result.path);
 }
 
-const questions = arbitraryStateGraph(8, [time, fault]).chain((graph) =>
+const arbitraryCase = arbitraryStateGraph(8, [time, fault]).chain((graph) =>
   fc.tuple(fc.constant(graph), arbitraryStateFlags(graph.states), fc.nat(graph.states)),
 );
 
 test("AG AF agrees with brute force", () => {
   const kinds = { holds: 0, violated: 0, stuck: 0 };
   fc.assert(
-    fc.property(questions, ([graph, good]) => {
-      const found = checkAlwaysEventually(graph, good, edgeLabels);
-      const { isViolated, isStuck } = plainly(graph, good);
-      assert.equal(found.kind === "violated", isViolated);
-      const stuck = isStuck.filter((is) => is).length;
-      assert.equal(found.kind === "stuck", !isViolated && stuck > 0);
-      if (found.kind === "stuck") {
-        assert.equal(found.states, stuck);
+    fc.property(arbitraryCase, ([graph, good]) => {
+      const result = checkAlwaysEventually(graph, good, livenessOptions);
+      const { isViolated, isStuck } = checkByBruteForce(graph, good);
+      assert.equal(result.kind === "violated", isViolated);
+      const stuck = isStuck.filter(Boolean).length;
+      assert.equal(result.kind === "stuck", !isViolated && stuck > 0);
+      if (result.kind === "stuck") {
+        assert.equal(result.states, stuck);
         assert.equal(
-          found.path.edges.length,
+          result.path.edges.length,
           computeShortestDistance(graph, (state) => isStuck[state] === true),
         );
       }
-      assertShown(graph, good, found);
-      kinds[found.kind] += 1;
+      assertValidWitness(graph, good, result);
+      kinds[result.kind] += 1;
     }),
     { numRuns: 1000 },
   );
   assert.ok(Math.min(...Object.values(kinds)) > 50, JSON.stringify(kinds));
 });
 
-test("a violation in a partial graph is one in the full graph", () => {
+test("a violation in a partial graph is also a violation in the full graph", () => {
   fc.assert(
-    fc.property(questions, ([graph, good, states]) => {
-      const found = checkAlwaysEventually(truncateGraph(graph, states), good, edgeLabels);
-      const whole = checkAlwaysEventually(graph, good, edgeLabels);
-      assertShown(graph, good, found);
-      if (isGraphFullyExplored(truncateGraph(graph, states))) assert.deepEqual(found, whole);
-      if (found.kind === "violated") assert.equal(whole.kind, "violated");
-      if (found.kind === "stuck") assert.notEqual(whole.kind, "holds");
+    fc.property(arbitraryCase, ([graph, good, states]) => {
+      const result = checkAlwaysEventually(truncateGraph(graph, states), good, livenessOptions);
+      const fullResult = checkAlwaysEventually(graph, good, livenessOptions);
+      assertValidWitness(graph, good, result);
+      if (isGraphFullyExplored(truncateGraph(graph, states))) assert.deepEqual(result, fullResult);
+      if (result.kind === "violated") assert.equal(fullResult.kind, "violated");
+      if (result.kind === "stuck") assert.notEqual(fullResult.kind, "holds");
     }),
     { numRuns: 1000 },
   );
@@ -185,26 +190,29 @@ test("a violation in a partial graph is one in the full graph", () => {
 
 test("AG EF agrees with brute force, including on partial graphs", () => {
   fc.assert(
-    fc.property(questions, ([graph, good, states]) => {
-      const edges = listGraphEdges(graph).filter(([, , bits]) => (bits & fault) === 0);
+    fc.property(arbitraryCase, ([graph, good, states]) => {
+      const edges = listGraphEdges(graph).filter(([, , labels]) => (labels & fault) === 0);
       const reaches = computeTransitiveClosure(graph.states, edges);
-      const isLost = [...good].map((_good, from) => {
+      const isTrapped = [...good].map((_, from) => {
         return !good.some((isGood, to) => isGood === 1 && reaches(from, to));
       });
-      const found = checkAlwaysReachable(graph, good, { without: fault });
-      assert.equal(found.kind === "violated" ? found.states : 0, isLost.filter((is) => is).length);
-      const length = found.kind === "violated" ? found.path.edges.length : Infinity;
+      const result = checkAlwaysReachable(graph, good, { excludedLabels: fault });
+      assert.equal(
+        result.kind === "violated" ? result.states : 0,
+        isTrapped.filter(Boolean).length,
+      );
+      const length = result.kind === "violated" ? result.path.edges.length : Infinity;
       assert.equal(
         length,
-        computeShortestDistance(graph, (state) => isLost[state] === true),
+        computeShortestDistance(graph, (state) => isTrapped[state] === true),
       );
-      const localState = checkAlwaysReachable(truncateGraph(graph, states), good, {
-        without: fault,
+      const partial = checkAlwaysReachable(truncateGraph(graph, states), good, {
+        excludedLabels: fault,
       });
-      if (isGraphFullyExplored(truncateGraph(graph, states))) assert.deepEqual(localState, found);
-      if (localState.kind === "holds") return;
-      assertValidPath(graph, localState.path);
-      assert.equal(isLost[localState.path.states.at(-1) ?? 0], true);
+      if (isGraphFullyExplored(truncateGraph(graph, states))) assert.deepEqual(partial, result);
+      if (partial.kind === "holds") return;
+      assertValidPath(graph, partial.path);
+      assert.equal(isTrapped[partial.path.states.at(-1) ?? 0], true);
     }),
     { numRuns: 1000 },
   );
@@ -213,32 +221,32 @@ test("AG EF agrees with brute force, including on partial graphs", () => {
 test("handles long chains and rings without recursion", () => {
   const states = isSlowSuite ? 1_000_000 : 200_000;
   const good = new Uint8Array(states);
-  const row = checkAlwaysEventually(
+  const chainResult = checkAlwaysEventually(
     buildChainGraph(states, () => time),
     good,
-    edgeLabels,
+    livenessOptions,
   );
-  assert.equal(row.kind === "stuck" && row.path.edges.length, states - 1);
-  const ring = checkAlwaysEventually(
+  assert.equal(chainResult.kind === "stuck" && chainResult.path.edges.length, states - 1);
+  const ringResult = checkAlwaysEventually(
     buildChainGraph(states, () => time, 0),
     good,
-    edgeLabels,
+    livenessOptions,
   );
-  assert.equal(ring.kind === "violated" && ring.lasso.cycle.edges.length, states);
+  assert.equal(ringResult.kind === "violated" && ringResult.lasso.cycle.edges.length, states);
   good[states - 1] = 1;
   assert.equal(
     checkAlwaysEventually(
       buildChainGraph(states, () => time),
       good,
-      edgeLabels,
+      livenessOptions,
     ).kind,
     "holds",
   );
 });
 
-const unrest = { restless: campaign | stepDown, faults: fault };
+const stabilityOptions = { destabilizing: campaign | stepDown, faults: fault };
 
-test("a leader is stable once nothing but a fault can disturb it", () => {
+test("a leader is stable if only a fault can make it step down", () => {
   const graph = buildStateGraph(5, [
     [0, 1, campaign | election],
     [1, 2, time],
@@ -247,43 +255,46 @@ test("a leader is stable once nothing but a fault can disturb it", () => {
     [2, 3, fault],
     [3, 4, 0],
   ]);
-  // 1 may be deposed; 3 loses its leader, without a deposition.
+  // The leader of state 1 can step down. State 3 can reach a leaderless state without a step-down.
   assert.deepEqual(
-    [...findStableStates(graph, Uint8Array.of(0, 1, 1, 1, 0), unrest)],
+    [...findStableStates(graph, Uint8Array.of(0, 1, 1, 1, 0), stabilityOptions)],
     [0, 0, 1, 0, 0],
   );
 });
 
-test("a leader that is there but may see a campaign is not stable", () => {
+test("a state is not stable if a destabilizing edge is reachable from it", () => {
   const graph = buildStateGraph(3, [
     [0, 1, time],
     [1, 2, campaign],
   ]);
-  assert.deepEqual([...findStableStates(graph, Uint8Array.of(1, 1, 1), unrest)], [0, 0, 1]);
+  assert.deepEqual(
+    [...findStableStates(graph, Uint8Array.of(1, 1, 1), stabilityOptions)],
+    [0, 0, 1],
+  );
 });
 
-const leaderGraphs = arbitraryStateGraph(9, [stepDown, fault]).chain((graph) =>
+const arbitraryLeaderCase = arbitraryStateGraph(9, [stepDown, fault]).chain((graph) =>
   fc.tuple(fc.constant(graph), arbitraryStateFlags(graph.states), fc.nat(graph.states)),
 );
 
-test("stable states are those that brute force finds, and more in a partial graph", () => {
+test("stable states match brute force, and a partial graph over-approximates them", () => {
   fc.assert(
-    fc.property(leaderGraphs, ([graph, someLead, states]) => {
-      const hasLeader = someLead.map((flag, state) => (state % 3 === 0 ? flag : 1));
-      const edges = listGraphEdges(graph).filter(([, , bits]) => (bits & fault) === 0);
+    fc.property(arbitraryLeaderCase, ([graph, leaderFlags, states]) => {
+      const hasLeader = leaderFlags.map((flag, state) => (state % 3 === 0 ? flag : 1));
+      const edges = listGraphEdges(graph).filter(([, , labels]) => (labels & fault) === 0);
       const reaches = computeTransitiveClosure(graph.states, edges);
-      const plain = [...hasLeader].map((_has, from) => {
-        const isLeft = hasLeader.some((has, to) => has === 0 && reaches(from, to));
-        const isDisturbed = edges.some(([source, , bits]) => {
-          return (bits & stepDown) !== 0 && reaches(from, source);
+      const expected = [...hasLeader].map((_, from) => {
+        const losesLeader = hasLeader.some((flag, to) => flag === 0 && reaches(from, to));
+        const canStepDown = edges.some(([source, , labels]) => {
+          return (labels & stepDown) !== 0 && reaches(from, source);
         });
-        return isLeft || isDisturbed ? 0 : 1;
+        return losesLeader || canStepDown ? 0 : 1;
       });
-      assert.deepEqual([...findStableStates(graph, hasLeader, unrest)], plain);
-      const localState = findStableStates(truncateGraph(graph, states), hasLeader, unrest);
-      assert.equal(localState.length, states);
-      const lost = plain.filter((flag, state) => flag > (localState[state] ?? 1));
-      assert.deepEqual(lost, []);
+      assert.deepEqual([...findStableStates(graph, hasLeader, stabilityOptions)], expected);
+      const partial = findStableStates(truncateGraph(graph, states), hasLeader, stabilityOptions);
+      assert.equal(partial.length, states);
+      const missed = expected.filter((flag, state) => flag > (partial[state] ?? 1));
+      assert.deepEqual(missed, []);
     }),
     { numRuns: 1000 },
   );
@@ -291,7 +302,7 @@ test("stable states are those that brute force finds, and more in a partial grap
 
 test("propagates instability through a million states", () => {
   const states = 1_000_000;
-  const graph = buildChainGraph(states, (at) => (at === states - 2 ? campaign : time));
-  const stable = findStableStates(graph, new Uint8Array(states).fill(1), unrest);
+  const graph = buildChainGraph(states, (i) => (i === states - 2 ? campaign : time));
+  const stable = findStableStates(graph, new Uint8Array(states).fill(1), stabilityOptions);
   assert.deepEqual([stable[0], stable[states - 2], stable[states - 1]], [0, 0, 1]);
 });

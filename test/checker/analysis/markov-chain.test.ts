@@ -23,6 +23,7 @@ import {
   concretizeTimer,
   createTimerAbstraction,
   electionTimerOf,
+  outOfBoundsStateId,
   computeNextTickExpiryProbability,
   classifyTimerRegion,
   timerRegionRepresentatives,
@@ -102,8 +103,8 @@ test("a tick branches on an open timeout and delivers all resulting messages", (
   ]);
 });
 
-test("a free-running timer has its own distribution once a leader has been heard", () => {
-  // With runs of 2 or 3 ticks, the timer expires after 2, 3 or 4 ticks in the ratio 2 : 2 : 1.
+test("a free-running timer has a different distribution after contact with a leader", () => {
+  // With periods of 2 or 3 ticks, the timer expires after 2, 3 or 4 ticks in the ratio 2 : 2 : 1.
   assertApproximatelyEqual(
     [2, 3, 4].map((ticks) => computeFreeRunningExpiryProbability(ticks, 2)),
     [2 / 5, 2 / 3, 1],
@@ -116,17 +117,19 @@ test("a free-running timer has its own distribution once a leader has been heard
   assertApproximatelyEqual([expiry(2), expiry(0)], [0.4, 0.5]);
 });
 
-test("restarted members make up their ticks as soon as they are connected", () => {
+test("restarted members advance their ticks as soon as their peers connect", () => {
   const connect = (...members: MemberFieldOverrides[]) =>
     connectRestartedMembers(createCluster(members), buildMembers(members));
-  const owing = { pendingAdvanceTicks: 3, lead: 0 };
+  const restarted = { pendingAdvanceTicks: 3, lead: 0 };
   const waiting = { pendingAdvanceTicks: 3, node: { electionElapsed: 0 } };
-  assertFieldsEqual(connect(owing, { ...owing, ...down }, { ...owing, isolated: true }), [
-    { members: [{ pendingAdvanceTicks: 0, node: { electionElapsed: 3 } }, waiting, waiting] },
-  ]);
-  assertFieldsEqual(connect({ ...owing, electionElapsed: 2, timeoutOpen: false }, owing, down), [
-    { elections: 1, members: [{}, { node: { term: 6, electionElapsed: 3 } }, {}] },
-  ]);
+  assertFieldsEqual(
+    connect(restarted, { ...restarted, ...down }, { ...restarted, isolated: true }),
+    [{ members: [{ pendingAdvanceTicks: 0, node: { electionElapsed: 3 } }, waiting, waiting] }],
+  );
+  assertFieldsEqual(
+    connect({ ...restarted, electionElapsed: 2, timeoutOpen: false }, restarted, down),
+    [{ elections: 1, members: [{}, { node: { term: 6, electionElapsed: 3 } }, {}] }],
+  );
 });
 
 test("the first of two timeouts decides an election", () => {
@@ -135,13 +138,13 @@ test("the first of two timeouts decides an election", () => {
     createCluster([waiting, waiting, down], { electionTick: 2 }),
     100,
   );
-  const solved = builder.build([0, 1, 2]);
-  assertApproximatelyEqual(computeLastElectionDistribution(solved), {
+  const chain = builder.build([0, 1, 2]);
+  assertApproximatelyEqual(computeLastElectionDistribution(chain), {
     distribution: [0, 0, 0.75, 0.25],
     campaigns: 1,
     stepDowns: 0,
   });
-  assert.equal(solved.isTruncated, false);
+  assert.equal(chain.isTruncated, false);
   assert.deepEqual(builder.boundHits(), []);
 });
 
@@ -186,44 +189,47 @@ test("merging the outcomes of a round preserves the expected counts", () => {
   }
 });
 
-test("the state table identifies renumbered states and records the bounds that they hit", () => {
+test("the state table merges renumbered states and records the bounds that they hit", () => {
   const [a, b] = [buildMembers([{ term: 7 }]), buildMembers([{ term: 8 }])];
   const table = createCanonicalStateTable(createCluster([]));
-  assert.deepEqual([a, b].map(table.numberOf), [0, 0]);
+  assert.deepEqual([a, b].map(table.idOfState), [0, 0]);
   assert.deepEqual(
-    [a, b].map(createCanonicalStateTable({ ...createCluster([]), canonical: null }).numberOf),
+    [a, b].map(createCanonicalStateTable({ ...createCluster([]), canonical: null }).idOfState),
     [0, 1],
   );
-  const shortened = buildMembers([
+  const withFarGap = buildMembers([
     { commit: 0, log: { base: { term: 4, last: 2 ** 20 }, runs: [] } },
   ]);
-  assert.deepEqual([a, shortened].map(table.hitOf), [null, "farGap"]);
-  assert.deepEqual(table.hits(), ["farGap"]);
+  assert.deepEqual([a, withFarGap].map(table.boundHitOf), [null, "farGap"]);
+  assert.deepEqual(table.boundHits(), ["farGap"]);
 });
 
 const timer = (elapsed: number, timeout = 5, isOpen = true) => ({ elapsed, timeout, isOpen });
 
-test("timer regions preserve what a tick does to a timer", () => {
+test("timer regions preserve the effect of a tick on a timer", () => {
   assert.deepEqual(
     [3, 4, 5].map((elapsed) => classifyTimerRegion(timer(elapsed), 5, true)),
-    ["young", "due", "old"],
+    ["belowElectionTick", "reachingElectionTick", "pastElectionTick"],
   );
-  assert.equal(classifyTimerRegion(timer(4), 5, false), "young");
+  assert.equal(classifyTimerRegion(timer(4), 5, false), "belowElectionTick");
   assert.deepEqual(
     [timer(3), timer(4), timer(7, 8), timer(4, 5, false)].map((before) =>
       computeNextTickExpiryProbability(before, 5),
     ),
     [0, 0.2, 0.5, 1],
   );
-  const { old, expiring } = timerRegionRepresentatives;
-  const ticked = { ...old, elapsed: old.elapsed + 1 };
+  const { pastElectionTick, expiring } = timerRegionRepresentatives;
+  const ticked = { ...pastElectionTick, elapsed: pastElectionTick.elapsed + 1 };
   assert.deepEqual(
     [timer(5, 8), timer(5, 6), timer(7, 8)].map((before) =>
-      concretizeTimer(ticked, old, before, 5),
+      concretizeTimer(ticked, pastElectionTick, before, 5),
     ),
     [timer(6, 8), timer(6, 7), timer(8, 9, false)],
   );
-  assert.deepEqual(concretizeTimer({ ...old, elapsed: 0 }, old, timer(5, 8), 5), timer(0, 8));
+  assert.deepEqual(
+    concretizeTimer({ ...pastElectionTick, elapsed: 0 }, pastElectionTick, timer(5, 8), 5),
+    timer(0, 8),
+  );
   assert.deepEqual(
     concretizeTimer({ ...expiring, elapsed: 0 }, expiring, timer(5, 6), 5),
     timer(0, 6, false),
@@ -265,24 +271,26 @@ test("the table of abstract ticks agrees with concrete ticks", () => {
         })),
       );
       const actual: unknown[] = [];
-      table.each(
-        abstraction.formOf(members),
+      table.forEachOutcome(
+        abstraction.untimedIdOf(members),
         state.map(table.codeOf),
         1,
-        (form, codes, probability) => actual.unshift([form, codes.map(table.timerAt), probability]),
+        (untimed, codes, probability) =>
+          actual.unshift([untimed, codes.map(table.timerAt), probability]),
       );
       assert.deepEqual(
         actual,
         tickAndDeliverAll(cluster, members, 1).map((outcome) => [
-          abstraction.formOf(outcome.members),
+          abstraction.untimedIdOf(outcome.members),
           outcome.members.map(({ node }) => electionTimerOf(node)),
           outcome.probability,
         ]),
       );
     };
-    for (const other of timers) {
-      for (const own of timers) compare({}, [other, own, timer(1)]);
-      for (const own of timers.slice(0, 2)) compare({ ...leader, lead: 2 }, [other, own, timer(1)]);
+    for (const peerTimer of timers) {
+      for (const ownTimer of timers) compare({}, [peerTimer, ownTimer, timer(1)]);
+      for (const ownTimer of timers.slice(0, 2))
+        compare({ ...leader, lead: 2 }, [peerTimer, ownTimer, timer(1)]);
     }
     const codes: number[] = [];
     assert.deepEqual([table.unpack(table.pack(7, [3, 0, 69]), codes), codes], [7, [3, 0, 69]]);
@@ -291,34 +299,37 @@ test("the table of abstract ticks agrees with concrete ticks", () => {
   }
 });
 
-test("a renaming must preserve the links and leave members that are down in place", () => {
-  const abstract = (...members: MemberFieldOverrides[]) =>
+test("a symmetry must preserve the links and must not move crashed members", () => {
+  const createAbstraction = (...members: MemberFieldOverrides[]) =>
     createTimerAbstraction(createFactory(members), buildMembers(members));
-  assert.equal(abstract({}, {}, {}).renamings.length, 5);
-  assertFieldsEqual(abstract(buildBrokenLinkFields(3), {}, {}).renamings, [
+  assert.equal(createAbstraction({}, {}, {}).symmetries.length, 5);
+  assertFieldsEqual(createAbstraction(buildBrokenLinkFields(3), {}, {}).symmetries, [
     { processIndexes: [2, 1, 0] },
   ]);
-  assert.deepEqual(abstract({}, down, down).renamings, []);
-  const { renamings, formOf } = abstract({}, {}, down);
+  assert.deepEqual(createAbstraction({}, down, down).symmetries, []);
+  const { symmetries, untimedIdOf } = createAbstraction({}, {}, down);
   const ahead = { lead: 0, term: 6 };
   assert.equal(
-    renamings[0]!.formOf(formOf(buildMembers([ahead, leaderless, down]))),
-    formOf(buildMembers([leaderless, ahead, down])),
+    symmetries[0]!.untimedIdOf(untimedIdOf(buildMembers([ahead, leaderless, down]))),
+    untimedIdOf(buildMembers([leaderless, ahead, down])),
   );
 });
 
-test("only members that a possible leader can hear take part", () => {
+test("marks as down the members whose messages cannot reach any possible leader", () => {
   const oneWay = (...peers: number[]) => ({ broken: peers.map((to) => ({ to, oneWay: true })) });
-  const [mute, deaf] = [
+  const [cannotSend, cannotReceive] = [
     buildMembers([oneWay(2, 3), {}, {}]),
     buildMembers([{}, oneWay(1), oneWay(1)]),
   ];
-  assert.deepEqual([mute, deaf].map(findQuorumConnectedMembers), [
+  assert.deepEqual([cannotSend, cannotReceive].map(findQuorumConnectedMembers), [
     [1, 2],
     [1, 2],
   ]);
-  assert.deepEqual(markUnreachableMembersDown(mute), mute.with(0, { ...mute[0]!, ...down }));
-  assert.deepEqual(markUnreachableMembersDown(deaf), deaf);
+  assert.deepEqual(
+    markUnreachableMembersDown(cannotSend),
+    cannotSend.with(0, { ...cannotSend[0]!, ...down }),
+  );
+  assert.deepEqual(markUnreachableMembersDown(cannotReceive), cannotReceive);
   assertAcceptsAndRejects(
     ([from, to]: [number, number]) =>
       canDeliverBetween(buildMembers([buildBrokenLinkFields(2, 4), {}, {}, down]), from, to),
@@ -339,19 +350,19 @@ test("only members that a possible leader can hear take part", () => {
   );
 });
 
-test("a cluster is stable if the leader's linked majority follows and no timer expires first", () => {
+test("a cluster is stable if a connected majority follows the leader and no timer expires before the next heartbeat", () => {
   const isStable = (members: MemberFieldOverrides[], elapsed = [0, 0, 0], ticked = 0) =>
     createStabilityPredicate(
       () => buildMembers(members),
       (ticks) => timer(ticks),
       buildRules(),
     )(0, elapsed, ticked);
-  const apart = buildBrokenLinkFields(1, 2);
+  const isolated = buildBrokenLinkFields(1, 2);
   assertAcceptsAndRejects(isStable, {
     yes: [
       [leader, {}, {}],
-      [leader, {}, { ...apart, term: 9 }],
-      [leader, {}, { ...leader, ...apart, term: 4 }],
+      [leader, {}, { ...isolated, term: 9 }],
+      [leader, {}, { ...leader, ...isolated, term: 4 }],
     ],
     no: [
       [{}, {}, {}],
@@ -359,7 +370,7 @@ test("a cluster is stable if the leader's linked majority follows and no timer e
       [leader, {}, leaderless],
       [leader, {}, { term: 4 }],
       [leader, {}, { role: "preCandidate" }],
-      [leader, {}, { ...leader, ...apart, term: 6 }],
+      [leader, {}, { ...leader, ...isolated, term: 6 }],
     ],
   });
   assertAcceptsAndRejects(
@@ -389,7 +400,7 @@ test("a cluster is stable if the leader's linked majority follows and no timer e
   );
 });
 
-test("stabilization times of a healthy, a hopeless and a truncated search", () => {
+test("computes stabilization times for a healthy cluster, a truncated search and a livelock", () => {
   const active = buildLeader({}, { recentActive: true });
   assertApproximatelyEqual(computeStabilizationTimes(createFactory([active, {}, {}]), 3, 100), {
     worst: 0,
@@ -407,11 +418,11 @@ test("stabilization times of a healthy, a hopeless and a truncated search", () =
     ),
     { worst: null, meanTicks: null, p99Ticks: null, neverStableProbability: 0, isComplete: false },
   );
-  const neverWaking = createFactory(
+  const deadlocked = createFactory(
     [{ ...active, ...buildBrokenLinkFields(2, 3) }, { vote: 1 }, { vote: 1 }],
     { preVote: true, preVoteNeeds: "freeVote" },
   );
-  assertApproximatelyEqual(computeStabilizationTimes(neverWaking, 2, 1000), {
+  assertApproximatelyEqual(computeStabilizationTimes(deadlocked, 2, 1000), {
     worst: "unbounded",
     meanTicks: null,
     p99Ticks: null,
@@ -444,15 +455,41 @@ test("the table of abstract ticks caches each state and member separately", () =
   let calls = 0;
   const abstraction: TimerAbstraction = {
     ...createTimerAbstraction(createFactory([]), []),
-    leads: () => true,
-    turnOf: () => {
+    isLeader: () => true,
+    listTickOutcomes: () => {
       calls += 1;
       return [];
     },
   };
   const table = createTickTransitionTable(abstraction, 3, buildRules());
   for (const state of [0, 1, 2, 3, 0]) {
-    for (const member of [0, 1, 2]) table.each(state, [0, 0, 0], member, () => {});
+    for (const member of [0, 1, 2]) table.forEachOutcome(state, [0, 0, 0], member, () => {});
   }
   assert.equal(calls, 4 * 3);
+});
+
+test("an outcome whose id is too large to be packed exactly counts as out of bounds", () => {
+  const abstraction = createTimerAbstraction(createFactory([]), []);
+  // Five members with 140 timer codes each leave room for ids up to 2^53 / 140^5.
+  const largestId = 167_473;
+  const table = createTickTransitionTable(
+    {
+      ...abstraction,
+      isLeader: () => true,
+      listTickOutcomes: () =>
+        [largestId, largestId + 1].map((id) => ({
+          untimed: id,
+          timers: Array<ElectionTimer>(5).fill(timerRegionRepresentatives.pastElectionTick),
+          probability: 0.5,
+        })),
+    },
+    5,
+    buildRules({ electionTick: 7 }),
+  );
+  const ids: number[] = [];
+  table.forEachOutcome(0, [0, 0, 0, 0, 0], 0, (id) => ids.push(id));
+  assert.deepEqual(ids, [largestId, outOfBoundsStateId]);
+  const largestCodes = Array<number>(5).fill(139);
+  assert.ok(Number.isSafeInteger(table.pack(largestId, largestCodes)));
+  assert.ok(!Number.isSafeInteger(table.pack(largestId + 1, largestCodes)));
 });

@@ -18,7 +18,7 @@ import { findWorstCasePath } from "../../../checker/analysis/worst-case.ts";
 import { livenessPropertyNames, worstCaseMetrics } from "../../../checker/properties/properties.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { createInitialEnvironment } from "../../../model/cluster/environment.ts";
-import { encodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
+import { edgeLabelBits, encodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
 import { asNodeId } from "../../../model/raft/ids.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
@@ -29,10 +29,12 @@ import {
   buildBrokenLinkFields,
 } from "../../support/builders.ts";
 import type { MemberFieldOverrides } from "../../support/builders.ts";
-import { campaign, stepDown, election, fault, buildStateGraph, time } from "./graph-helpers.ts";
+import { buildStateGraph } from "./graph-helpers.ts";
 import type { LabelledEdge } from "./graph-helpers.ts";
 
-const led: MemberFieldOverrides[] = [buildLeader(), {}, {}];
+const { campaign, stepDown, election, fault, time } = edgeLabelBits;
+
+const withLeader: MemberFieldOverrides[] = [buildLeader(), {}, {}];
 const leaderless: MemberFieldOverrides[] = [{}, {}, {}];
 
 /** Builds the result of a search that found these states and edges. */
@@ -58,7 +60,7 @@ function buildSearch(
 }
 
 const recovery = buildSearch(
-  [led, leaderless, leaderless, led],
+  [withLeader, leaderless, leaderless, withLeader],
   [
     [0, 1, stepDown | time],
     [1, 2, campaign | time],
@@ -85,13 +87,13 @@ test("computes the requested worst cases and verdicts of a complete search", () 
     liveness: [],
   });
   assertFieldsEqual(
-    analyzeProgressProperties(buildSearch([led], [[0, 0, time]])).worst,
+    analyzeProgressProperties(buildSearch([withLeader], [[0, 0, time]])).worst,
     Array(5).fill({ worst: 0, shown: { path: emptyGraphPath } }),
   );
   assert.throws(() => analyzeProgressProperties({ ...recovery, graph: null }), /graph/);
 });
 
-test("a frontier or a search bound leaves lower bounds, but a spent budget does not", () => {
+test("a frontier or a search bound yields lower bounds, but an exhausted fault budget does not", () => {
   const unknown = {
     worst: [{ worst: null, atLeast: 2 }],
     liveness: livenessPropertyNames.map((name) => ({ name, verdict: "unknown" })),
@@ -113,9 +115,9 @@ test("a frontier or a search bound leaves lower bounds, but a spent budget does 
   );
 });
 
-test("a livelock is shown by a cycle without a leader, if there is one", () => {
+test("prefers a leaderless cycle as the witness of a livelock", () => {
   const search = buildSearch(
-    [led, leaderless],
+    [withLeader, leaderless],
     [
       [0, 0, time],
       [0, 1, stepDown],
@@ -137,10 +139,10 @@ test("a livelock is shown by a cycle without a leader, if there is one", () => {
   ]);
 });
 
-test("a state that only a fault can leave is a dead end, not a livelock", () => {
+test("a state that only a fault can leave is a deadlock, not a livelock", () => {
   const { liveness, stableStates } = analyzeProgressProperties(
     buildSearch(
-      [led, leaderless],
+      [withLeader, leaderless],
       [
         [0, 0, time],
         [0, 1, fault],
@@ -164,18 +166,18 @@ test("a stable leader needs a quorum, but tolerates failed campaigns", () => {
     (state: MemberFieldOverrides[]) =>
       analyzeProgressProperties(buildSearch([state], [[0, 0, campaign]]), []).stableStates === 1,
     {
-      yes: faulty.map((member) => led.with(1, member)),
+      yes: faulty.map((member) => withLeader.with(1, member)),
       no: [leaderless, ...faulty.map((member) => [buildLeader(), member, member])],
     },
   );
 });
 
 test("a step-down is a disruption only if a stale member caused it", () => {
-  const state = led.with(2, { log: buildLog("444") });
+  const state = withLeader.with(2, { log: buildLog("444") });
   const count = (labels: number, sender: number) =>
     analyzeProgressProperties(
       buildSearch(
-        [state, led, led],
+        [state, withLeader, withLeader],
         [
           [0, 1, labels | encodeStepDownSender(asNodeId(sender))],
           [1, 2, stepDown],
@@ -189,9 +191,12 @@ test("a step-down is a disruption only if a stale member caused it", () => {
   );
 });
 
-test("the initial leader can stay if a final stable state is reachable without an election", () => {
-  const canKeep = (edges: LabelledEdge[], isOver = true) =>
-    canKeepInitialLeader(buildSearch([led, leaderless, led], [[0, 1, 0], ...edges]), () => isOver);
+test("the initial leader can be kept if a stable state is reachable without an election", () => {
+  const canKeep = (edges: LabelledEdge[], haveFaultsEnded = true) =>
+    canKeepInitialLeader(
+      buildSearch([withLeader, leaderless, withLeader], [[0, 1, 0], ...edges]),
+      () => haveFaultsEnded,
+    );
   assert.equal(canKeep([[1, 2, time]]), true);
   assert.equal(canKeep([[1, 2, time]], false), false);
   assert.equal(canKeep([[1, 2, election]]), false);
@@ -214,43 +219,43 @@ test("each pass over a small graph polls for cancellation once", () => {
   }
 });
 
-test("a lasso minimizes the stem plus the cycle, and prefers the nearer of equals", () => {
+test("a lasso minimizes the total length of stem and cycle, and ties go to the shorter stem", () => {
   const ring: LabelledEdge[] = [
     [0, 1, time],
     [1, 2, 0],
     [2, 3, 0],
     [3, 0, 0],
   ];
-  const findCycle = (...more: LabelledEdge[]) => {
-    const graph = buildStateGraph(4, [...ring, ...more]);
+  const findCycle = (...extraEdges: LabelledEdge[]) => {
+    const graph = buildStateGraph(4, [...ring, ...extraEdges]);
     return findShortLasso(graph, findSccs(graph).componentOf, {
-      without: fault,
-      isWanted: (edge) => graph.edgeLabels[edge] !== 0,
+      excludedLabels: fault,
+      isRequiredEdge: (edge) => graph.edgeLabels[edge] !== 0,
     })!.cycle.states;
   };
   assert.deepEqual(findCycle([2, 2, time]), [2, 2]);
   assert.deepEqual(findCycle([1, 2, time], [2, 1, 0]), [1, 2, 1]);
-  const noShorter: LabelledEdge[] = [
+  const edgesWithoutEffect: LabelledEdge[] = [
     [3, 3, time],
     [2, 1, time],
     [1, 1, fault],
     [1, 4, time],
   ];
-  for (const edge of noShorter) assert.deepEqual(findCycle(edge), [0, 1, 2, 3, 0]);
+  for (const edge of edgesWithoutEffect) assert.deepEqual(findCycle(edge), [0, 1, 2, 3, 0]);
 });
 
 test("rejects a graph with unreachable states, and a count that overflows", () => {
   const graph = buildStateGraph(2, [[1, 1, time]]);
   const good = Uint8Array.of(1, 0);
-  const weighing = (weight: number) => ({ weights: () => weight, until: null, endsWith: 0 });
+  const withWeight = (weight: number) => ({ weights: () => weight, until: null, endsWith: 0 });
   assert.throws(() => checkAlwaysEventually(graph, good, { time, faults: fault }), /reachable/);
-  assert.throws(() => checkAlwaysReachable(graph, good, { without: 0 }), /reachable/);
-  assert.throws(() => findWorstCasePath(graph, weighing(1)), /reachable/);
-  assertFieldsEqual(findWorstCasePath(buildStateGraph(2, [[0, 1, 0]]), weighing(2 ** 31 - 1)), {
+  assert.throws(() => checkAlwaysReachable(graph, good, { excludedLabels: 0 }), /reachable/);
+  assert.throws(() => findWorstCasePath(graph, withWeight(1)), /reachable/);
+  assertFieldsEqual(findWorstCasePath(buildStateGraph(2, [[0, 1, 0]]), withWeight(2 ** 31 - 1)), {
     worst: 2 ** 31 - 1,
   });
   assert.throws(
-    () => findWorstCasePath(buildStateGraph(2, [[0, 1, 0]]), weighing(2 ** 31)),
+    () => findWorstCasePath(buildStateGraph(2, [[0, 1, 0]]), withWeight(2 ** 31)),
     /2\^31/,
   );
   assert.ok(!isGraphFullyExplored(buildStateGraph(0, [])));

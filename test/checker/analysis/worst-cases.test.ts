@@ -3,25 +3,22 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { findSccs, entireGraph } from "../../../checker/analysis/scc.ts";
+import { findSccs } from "../../../checker/analysis/scc.ts";
 import type { SccDecomposition, SubgraphFilter } from "../../../checker/analysis/scc.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
+import { edgeLabelBits } from "../../../model/cluster/edge-labels.ts";
 import {
   assertValidLasso,
   assertValidPath,
-  campaign,
   buildChainGraph,
   truncateGraph,
   computeShortestDistance,
   listGraphEdges,
-  election,
   arbitraryStateGraph,
-  fault,
   arbitraryStateFlags,
   buildStateGraph,
   buildGridGraph,
   computeTransitiveClosure,
-  time,
 } from "./graph-helpers.ts";
 import {
   BfsPathFinder,
@@ -36,6 +33,8 @@ import {
 } from "../../../checker/analysis/worst-case.ts";
 import type { WorstCasePath, WorstCaseOptions } from "../../../checker/analysis/worst-case.ts";
 import { isSlowSuite } from "../../support/suite.ts";
+
+const { campaign, election, fault, time } = edgeLabelBits;
 
 test("numbers components in reverse topological order", () => {
   const graph = buildStateGraph(5, [
@@ -58,48 +57,55 @@ test("ignores excluded edges and states", () => {
     [2, 0, 0],
   ]);
   assert.equal(findSccs(ring).count, 1);
-  assert.equal(findSccs(ring, { without: fault, avoid: null }).count, 3);
-  const broken = findSccs(ring, { without: 0, avoid: Uint8Array.of(0, 1, 0) });
-  assert.equal(broken.count, 2);
-  assert.equal(broken.componentOf[1], -1);
+  assert.equal(findSccs(ring, { excludedLabels: fault, excludedStates: null }).count, 3);
+  const withoutState = findSccs(ring, {
+    excludedLabels: 0,
+    excludedStates: Uint8Array.of(0, 1, 0),
+  });
+  assert.equal(withoutState.count, 2);
+  assert.equal(withoutState.componentOf[1], -1);
 });
 
-/** Do states share a component exactly when they reach each other, in the right order? */
+/**
+ * Asserts that states share a component exactly if they reach each other, and that components are
+ * in reverse topological order.
+ */
 function assertComponents(
   graph: StateGraph,
-  { without, avoid }: SubgraphFilter,
-  found: SccDecomposition,
+  { excludedLabels, excludedStates }: SubgraphFilter,
+  result: SccDecomposition,
 ): void {
   const { states } = graph;
-  const isIn = (state: number): boolean => state < states && (avoid === null || avoid[state] === 0);
+  const isIncluded = (state: number): boolean =>
+    state < states && (excludedStates === null || excludedStates[state] === 0);
   const edges = listGraphEdges(graph).filter(([source, target, edgeLabels]) => {
-    return isIn(source) && isIn(target) && (edgeLabels & without) === 0;
+    return isIncluded(source) && isIncluded(target) && (edgeLabels & excludedLabels) === 0;
   });
   const reaches = computeTransitiveClosure(states, edges);
-  const { count, componentOf, order } = found;
-  for (let one = 0; one < states; one += 1) {
-    assert.equal(componentOf[one] === -1, !isIn(one));
-    for (let other = 0; other < states; other += 1) {
-      const isMutual = isIn(one) && isIn(other) && reaches(one, other) && reaches(other, one);
-      assert.equal(isIn(one) && componentOf[one] === componentOf[other], isMutual);
+  const { count, componentOf, order } = result;
+  for (let a = 0; a < states; a += 1) {
+    assert.equal(componentOf[a] === -1, !isIncluded(a));
+    for (let b = 0; b < states; b += 1) {
+      const isMutual = isIncluded(a) && isIncluded(b) && reaches(a, b) && reaches(b, a);
+      assert.equal(isIncluded(a) && componentOf[a] === componentOf[b], isMutual);
     }
   }
   for (const [source, target] of edges) {
     assert.ok(
-      (componentOf[target] ?? 0) <= (componentOf[source] ?? 0),
-      `${source} leads up to ${target}`,
+      componentOf[target]! <= componentOf[source]!,
+      `the edge from ${source} to ${target} violates the reverse topological order`,
     );
   }
-  const numbers = [...order].map((state) => componentOf[state] ?? -1);
+  const components = [...order].map((state) => componentOf[state]!);
   assert.deepEqual(
-    numbers,
-    numbers.toSorted((one, other) => one - other),
+    components,
+    components.toSorted((a, b) => a - b),
   );
   assert.equal(new Set(order).size, componentOf.filter((number) => number !== -1).length);
-  assert.equal(new Set(numbers).size, count);
+  assert.equal(new Set(components).size, count);
 }
 
-test("components are the classes of states that reach each other, in reverse order", () => {
+test("components match mutual reachability on random graphs", () => {
   const cases = arbitraryStateGraph(9, [fault]).chain((graph) =>
     fc.tuple(
       fc.constant(graph),
@@ -109,25 +115,33 @@ test("components are the classes of states that reach each other, in reverse ord
     ),
   );
   fc.assert(
-    fc.property(cases, ([graph, without, avoid, states]) => {
-      const cut = { ...graph, states, starts: graph.starts.subarray(0, states + 1) };
-      for (const some of [graph, cut]) {
-        assertComponents(some, entireGraph, findSccs(some));
-        assertComponents(some, { without, avoid }, findSccs(some, { without, avoid }));
+    fc.property(cases, ([graph, excludedLabels, excludedStates, states]) => {
+      const truncated = { ...graph, states, starts: graph.starts.subarray(0, states + 1) };
+      for (const testedGraph of [graph, truncated]) {
+        assertComponents(
+          testedGraph,
+          { excludedLabels: 0, excludedStates: null },
+          findSccs(testedGraph),
+        );
+        assertComponents(
+          testedGraph,
+          { excludedLabels, excludedStates },
+          findSccs(testedGraph, { excludedLabels, excludedStates }),
+        );
       }
     }),
     { numRuns: 1000 },
   );
 });
 
-test("millions of states in a row, in a ring or in a grid need no deep stack", () => {
+test("finds the components of a chain, a ring and a grid of a million states without recursion", () => {
   const states = 1_000_000;
   assert.equal(findSccs(buildChainGraph(states, () => 0)).count, states);
   assert.equal(findSccs(buildChainGraph(states, () => 0, 0)).count, 1);
   assert.equal(findSccs(buildGridGraph(1000, 0)).count, 1_000_000);
 });
 
-test("a path found is a shortest one", () => {
+test("findShortestPath returns a path of minimal length", () => {
   const cases = arbitraryStateGraph(9, [1]).chain((graph) =>
     fc.tuple(fc.constant(graph), fc.nat(graph.states - 1)),
   );
@@ -146,7 +160,7 @@ test("a path found is a shortest one", () => {
   );
 });
 
-test("every edge has its source, also where states without edges come between", () => {
+test("finds the source of every edge, even if some states have no edges", () => {
   fc.assert(
     fc.property(arbitraryStateGraph(9, []), (graph) => {
       listGraphEdges(graph).forEach(([source], edge) =>
@@ -157,22 +171,22 @@ test("every edge has its source, also where states without edges come between", 
 });
 
 test("reports path lengths and resets between searches", () => {
-  const walker = new BfsPathFinder(buildChainGraph(10, () => 0));
+  const pathFinder = new BfsPathFinder(buildChainGraph(10, () => 0));
   const lengths: number[] = [];
-  const toFive: EdgeVisitor = (_edge, _source, target, length) => {
+  const findStateFive: EdgeVisitor = (_edge, _source, target, length) => {
     lengths.push(length);
-    return target === 5 ? "arrive" : "follow";
+    return target === 5 ? "accept" : "follow";
   };
-  assert.deepEqual(walker.find(2, toFive), { states: [2, 3, 4, 5], edges: [2, 3, 4] });
+  assert.deepEqual(pathFinder.find(2, findStateFive), { states: [2, 3, 4, 5], edges: [2, 3, 4] });
   assert.deepEqual(lengths, [1, 2, 3]);
   assert.equal(
-    walker.find(0, () => "ignore"),
+    pathFinder.find(0, () => "ignore"),
     null,
   );
 });
 
 test("allows a frontier state only at the end of a path", () => {
-  const cut = truncateGraph(
+  const truncated = truncateGraph(
     buildStateGraph(3, [
       [0, 1, 0],
       [1, 2, 0],
@@ -180,31 +194,34 @@ test("allows a frontier state only at the end of a path", () => {
     1,
   );
   assert.deepEqual(
-    findShortestPath(cut, (state) => state === 1),
+    findShortestPath(truncated, (state) => state === 1),
     { states: [0, 1], edges: [0] },
   );
   assert.equal(
-    findShortestPath(cut, (state) => state === 2),
+    findShortestPath(truncated, (state) => state === 2),
     null,
   );
 });
 
-test("a graph is closed when it has a state and no edge leaves it", () => {
+test("a graph is fully explored if it is non-empty and has no edge to a frontier state", () => {
   const graph = buildChainGraph(3, () => 0);
-  const closed = [graph, truncateGraph(graph, 2), truncateGraph(graph, 0)].map(
+  const verdicts = [graph, truncateGraph(graph, 2), truncateGraph(graph, 0)].map(
     isGraphFullyExplored,
   );
-  assert.deepEqual(closed, [true, false, false]);
+  assert.deepEqual(verdicts, [true, false, false]);
 });
 
-const counting = (bits: number, rest: Partial<WorstCaseOptions> = {}): WorstCaseOptions => ({
+const countLabels = (
+  bits: number,
+  overrides: Partial<WorstCaseOptions> = {},
+): WorstCaseOptions => ({
   weights: createEdgeWeightsForLabels(bits),
   until: null,
   endsWith: 0,
-  ...rest,
+  ...overrides,
 });
 
-/** Two ways to one end: the longer one counts less. */
+/** This graph has two paths to state 4. The longer one has the lower weight. */
 const diamond = buildStateGraph(5, [
   [0, 1, campaign],
   [0, 2, 0],
@@ -214,27 +231,30 @@ const diamond = buildStateGraph(5, [
 ]);
 
 test("chooses the heavier of two paths", () => {
-  const found = findWorstCasePath(diamond, counting(campaign));
+  const result = findWorstCasePath(diamond, countLabels(campaign));
   const path = { states: [0, 1, 4], edges: [0, 2] };
-  assert.deepEqual(found, { kind: "bounded", worst: 2, path });
+  assert.deepEqual(result, { kind: "bounded", worst: 2, path });
 });
 
-test("weights may be given per edge", () => {
-  const weights = (edge: number, source: number): number => (edge === 3 ? 7 : source === 3 ? 2 : 0);
-  const found = findWorstCasePath(diamond, counting(0, { weights }));
+test("accepts a weight function", () => {
+  const weights = (edge: number, source: number): number => {
+    if (edge === 3) return 7;
+    return source === 3 ? 2 : 0;
+  };
+  const result = findWorstCasePath(diamond, countLabels(0, { weights }));
   const path = { states: [0, 2, 3, 4], edges: [1, 3, 4] };
-  assert.deepEqual(found, { kind: "bounded", worst: 9, path });
+  assert.deepEqual(result, { kind: "bounded", worst: 9, path });
 });
 
 test("finds a cycle after a hundred weighted acyclic edges", () => {
-  const way = Array.from({ length: 100 }, (_none, at) => [at, at + 1, campaign] as const);
-  const found = findWorstCasePath(
-    buildStateGraph(102, [...way, [100, 101, campaign], [101, 100, 0]]),
-    counting(campaign),
+  const prefix = Array.from({ length: 100 }, (_, i) => [i, i + 1, campaign] as const);
+  const result = findWorstCasePath(
+    buildStateGraph(102, [...prefix, [100, 101, campaign], [101, 100, 0]]),
+    countLabels(campaign),
   );
-  assert.ok(found.kind === "unbounded");
-  assert.equal(found.lasso.stem.edges.length, 100);
-  assert.equal(found.lasso.cycle.edges.length, 2);
+  assert.ok(result.kind === "unbounded");
+  assert.equal(result.lasso.stem.edges.length, 100);
+  assert.equal(result.lasso.cycle.edges.length, 2);
 });
 
 test("ignores a cycle of weight zero", () => {
@@ -244,15 +264,15 @@ test("ignores a cycle of weight zero", () => {
     [1, 1, 0],
     [1, 2, time],
   ]);
-  assert.equal(findWorstCasePath(graph, counting(campaign)).kind, "unbounded");
-  const harmless = buildStateGraph(3, [
+  assert.equal(findWorstCasePath(graph, countLabels(campaign)).kind, "unbounded");
+  const withZeroCycle = buildStateGraph(3, [
     [0, 1, 0],
     [1, 0, time],
     [1, 2, campaign],
   ]);
-  const found = findWorstCasePath(harmless, counting(campaign));
+  const result = findWorstCasePath(withZeroCycle, countLabels(campaign));
   const path = { states: [0, 1, 2], edges: [0, 2] };
-  assert.deepEqual(found, { kind: "bounded", worst: 1, path });
+  assert.deepEqual(result, { kind: "bounded", worst: 1, path });
 });
 
 test("returns a short lasso for an unbounded weight", () => {
@@ -265,13 +285,13 @@ test("returns a short lasso for an unbounded weight", () => {
     [4, 1, 0],
     [3, 2, 0],
   ]);
-  const found = findWorstCasePath(graph, counting(campaign));
+  const result = findWorstCasePath(graph, countLabels(campaign));
   const stem = { states: [0, 1, 2], edges: [0, 1] };
   const cycle = { states: [2, 3, 2], edges: [3, 5] };
-  assert.deepEqual(found, { kind: "unbounded", lasso: { stem, cycle } });
+  assert.deepEqual(result, { kind: "unbounded", lasso: { stem, cycle } });
 });
 
-test("of two cycles the one that makes the lasso shorter is shown", () => {
+test("chooses the cycle that gives the shorter lasso", () => {
   const graph = buildStateGraph(7, [
     [0, 1, campaign],
     [1, 2, 0],
@@ -283,12 +303,14 @@ test("of two cycles the one that makes the lasso shorter is shown", () => {
     [5, 6, 0],
     [6, 6, campaign],
   ]);
-  const found = findWorstCasePath(graph, counting(campaign));
-  assert.deepEqual(found.kind === "unbounded" && found.lasso.cycle.states, [4, 5, 4]);
+  const result = findWorstCasePath(graph, countLabels(campaign));
+  assert.deepEqual(result.kind === "unbounded" && result.lasso.cycle.states, [4, 5, 4]);
 });
 
-/** An election that fails, one that lasts, a tick till all know; then nothing but time. */
-const settling = buildStateGraph(5, [
+/**
+ * This graph has a short-lived leader, a second election, and one more tick before it is stable.
+ */
+const stabilizing = buildStateGraph(5, [
   [0, 1, time | election],
   [1, 2, time],
   [2, 3, election],
@@ -296,54 +318,53 @@ const settling = buildStateGraph(5, [
   [4, 4, time],
 ]);
 
-test("ticks until stable end with the stable leader's election", () => {
+test("the time to a stable leader ends at that leader's election", () => {
   const until = Uint8Array.of(0, 0, 0, 0, 1);
-  const found = findWorstCasePath(settling, counting(time, { until, endsWith: election }));
+  const result = findWorstCasePath(stabilizing, countLabels(time, { until, endsWith: election }));
   const path = { states: [0, 1, 2, 3], edges: [0, 1, 2] };
-  assert.deepEqual(found, { kind: "bounded", worst: 2, path });
-  const untilKnown = findWorstCasePath(settling, counting(time, { until }));
-  assert.equal(untilKnown.kind === "bounded" && untilKnown.worst, 3);
+  assert.deepEqual(result, { kind: "bounded", worst: 2, path });
+  const untilStable = findWorstCasePath(stabilizing, countLabels(time, { until }));
+  assert.equal(untilStable.kind === "bounded" && untilStable.worst, 3);
 });
 
-test("time without end outside the stable states is unbounded, election or not", () => {
+test("a cycle of time edges outside the stable states is unbounded, even without an election", () => {
   const until = new Uint8Array(5);
-  const found = findWorstCasePath(settling, counting(time, { until, endsWith: election }));
-  assert.equal(found.kind, "unbounded");
+  const result = findWorstCasePath(stabilizing, countLabels(time, { until, endsWith: election }));
+  assert.equal(result.kind, "unbounded");
 });
 
-test("without an election nothing counts", () => {
+test("the worst case is zero if no path contains an election", () => {
   const graph = buildChainGraph(3, () => time);
-  const found = findWorstCasePath(graph, counting(time, { endsWith: election }));
+  const result = findWorstCasePath(graph, countLabels(time, { endsWith: election }));
   const path = { states: [0], edges: [] };
-  assert.deepEqual(found, { kind: "bounded", worst: 0, path });
+  assert.deepEqual(result, { kind: "bounded", worst: 0, path });
 });
 
-interface WeighedEdge {
+interface WeightedEdge {
   readonly source: number;
   readonly target: number;
   readonly weight: number;
   readonly isEnd: boolean;
 }
 
-const weighed = (
+const listWeightedEdges = (
   graph: StateGraph,
   { weights, until, endsWith }: WorstCaseOptions,
-): readonly WeighedEdge[] =>
+): readonly WeightedEdge[] =>
   listGraphEdges(graph).map(([source, target, edgeLabels], edge) => {
-    const isOver = until !== null && until[source] !== 0;
-    const weight =
-      typeof weights === "function" ? weights(edge, source) : (weights[edgeLabels] ?? 0);
+    const isExcluded = until !== null && until[source] !== 0;
+    const weight = typeof weights === "function" ? weights(edge, source) : weights[edgeLabels]!;
     const isEnd = endsWith === 0 || (edgeLabels & endsWith) !== 0;
-    return { source, target, weight: isOver ? 0 : weight, isEnd };
+    return { source, target, weight: isExcluded ? 0 : weight, isEnd };
   });
 
-/** The same by brute force: the most over all walks of up to so many edges. */
-function worstOfWalks(all: readonly WeighedEdge[], lengthMax: number): number {
+/** Returns the maximum weight of all walks of up to `maxLength` edges, by dynamic programming. */
+function computeMaxWalkWeight(weightedEdges: readonly WeightedEdge[], maxLength: number): number {
   let best = new Map([[0, 0]]);
   let worst = 0;
-  for (let length = 0; length < lengthMax; length += 1) {
+  for (let length = 0; length < maxLength; length += 1) {
     const next = new Map<number, number>();
-    for (const { source, target, weight, isEnd } of all) {
+    for (const { source, target, weight, isEnd } of weightedEdges) {
       const before = best.get(source);
       if (before === undefined) continue;
       next.set(target, Math.max(next.get(target) ?? 0, before + weight));
@@ -354,55 +375,60 @@ function worstOfWalks(all: readonly WeighedEdge[], lengthMax: number): number {
   return worst;
 }
 
-/** null: unbounded. */
-function plainWorst(graph: StateGraph, options: WorstCaseOptions): number | null {
-  const all = weighed(graph, options);
-  // Where no cycle counts, an edge that counts is taken once, and a state lies before each: no walk
-  // counts more than this. Where one does, it has at most so many states, and goes beyond this.
-  const most = (graph.states + 1) * Math.max(0, ...all.map(({ weight }) => weight));
-  const lengthMax = (most + 2) * (graph.states + 1);
-  const anywhere = all.map((edge) => ({ ...edge, isEnd: true }));
-  return worstOfWalks(anywhere, lengthMax) > most ? null : worstOfWalks(all, lengthMax);
+/** Computes the worst case by brute force. Returns null if it is unbounded. */
+function computeWorstByBruteForce(graph: StateGraph, options: WorstCaseOptions): number | null {
+  const weightedEdges = listWeightedEdges(graph, options);
+  // Without a positive cycle, a walk takes at most one weighted edge from each state, so its weight
+  // is at most `maxBounded`. With one, a walk of `maxLength` edges can repeat it until it exceeds
+  // that weight.
+  const maxBounded = (graph.states + 1) * Math.max(0, ...weightedEdges.map(({ weight }) => weight));
+  const maxLength = (maxBounded + 2) * (graph.states + 1);
+  const withAnyEnd = weightedEdges.map((edge) => ({ ...edge, isEnd: true }));
+  return computeMaxWalkWeight(withAnyEnd, maxLength) > maxBounded
+    ? null
+    : computeMaxWalkWeight(weightedEdges, maxLength);
 }
 
-/** Does the witness attain what is claimed, and is the lasso one that counts? */
-function assertWitness(graph: StateGraph, options: WorstCaseOptions, found: WorstCasePath): void {
-  const all = weighed(graph, options);
-  const weigh = (edge: number): number => all[edge]?.weight ?? 0;
-  if (found.kind === "unbounded") {
-    assertValidLasso(graph, found.lasso);
+/**
+ * Asserts that a witness attains the reported weight, or that a lasso's cycle has positive weight.
+ */
+function assertWitness(graph: StateGraph, options: WorstCaseOptions, result: WorstCasePath): void {
+  const weightedEdges = listWeightedEdges(graph, options);
+  const weigh = (edge: number): number => weightedEdges[edge]!.weight;
+  if (result.kind === "unbounded") {
+    assertValidLasso(graph, result.lasso);
     assert.ok(
-      found.lasso.cycle.edges.some((edge) => weigh(edge) > 0),
-      "nothing counts",
+      result.lasso.cycle.edges.some((edge) => weigh(edge) > 0),
+      "the cycle must have positive weight",
     );
     return;
   }
-  assertValidPath(graph, found.path);
-  assert.equal(found.path.states[0], 0);
+  assertValidPath(graph, result.path);
+  assert.equal(result.path.states[0], 0);
   assert.equal(
-    found.path.edges.reduce((sum, edge) => sum + weigh(edge), 0),
-    found.worst,
+    result.path.edges.reduce((sum, edge) => sum + weigh(edge), 0),
+    result.worst,
   );
-  const last = found.path.edges.at(-1);
-  if (last !== undefined) assert.equal(all[last]?.isEnd, true);
+  const last = result.path.edges.at(-1);
+  if (last !== undefined) assert.equal(weightedEdges[last]?.isEnd, true);
 }
 
-const questions = arbitraryStateGraph(7, [campaign, election, time]).chain((graph) => {
+const arbitraryCase = arbitraryStateGraph(7, [campaign, election, time]).chain((graph) => {
   const perEdge = fc.array(fc.nat(3), { minLength: 20, maxLength: 20 }).map(
     (list) =>
       (edge: number): number =>
-        list[edge % list.length] ?? 0,
+        list[edge % list.length]!,
   );
-  const rare = fc.nat(19).map(
-    (wanted) =>
+  const singleEdge = fc.nat(19).map(
+    (weightedEdge) =>
       (edge: number): number =>
-        edge === wanted ? 2 : 0,
+        edge === weightedEdge ? 2 : 0,
   );
   const options = fc.record({
     weights: fc.oneof(
       fc.constantFrom(createEdgeWeightsForLabels(time), createEdgeWeightsForLabels(campaign)),
       perEdge,
-      rare,
+      singleEdge,
     ),
     until: fc.option(arbitraryStateFlags(graph.states)),
     endsWith: fc.constantFrom(0, election),
@@ -410,15 +436,15 @@ const questions = arbitraryStateGraph(7, [campaign, election, time]).chain((grap
   return fc.tuple(fc.constant(graph), options, fc.nat(graph.states));
 });
 
-test("worst cases are those of all walks, and their witnesses attain them", () => {
+test("worst cases match brute force, and their witnesses attain them", () => {
   const kinds = { bounded: 0, unbounded: 0 };
   fc.assert(
-    fc.property(questions, ([graph, options]) => {
-      const found = findWorstCasePath(graph, options);
-      const worst = found.kind === "unbounded" ? null : found.worst;
-      assert.equal(worst, plainWorst(graph, options));
-      assertWitness(graph, options, found);
-      kinds[found.kind] += 1;
+    fc.property(arbitraryCase, ([graph, options]) => {
+      const result = findWorstCasePath(graph, options);
+      const worst = result.kind === "unbounded" ? null : result.worst;
+      assert.equal(worst, computeWorstByBruteForce(graph, options));
+      assertWitness(graph, options, result);
+      kinds[result.kind] += 1;
     }),
     { numRuns: 1000 },
   );
@@ -427,44 +453,46 @@ test("worst cases are those of all walks, and their witnesses attain them", () =
 
 test("a partial graph gives a lower bound or a real lasso", () => {
   fc.assert(
-    fc.property(questions, ([graph, options, states]) => {
-      const localState = truncateGraph(graph, states);
-      const found = findWorstCasePath(localState, options);
-      const whole = findWorstCasePath(graph, options);
-      assertWitness(graph, options, found);
-      if (isGraphFullyExplored(localState)) assert.deepEqual(found, whole);
-      if (found.kind === "unbounded") assert.equal(whole.kind, "unbounded");
-      else if (whole.kind === "bounded") assert.ok(found.worst <= whole.worst, "too much");
-      if (found.kind === "bounded") assert.equal(found.worst, plainWorst(localState, options));
+    fc.property(arbitraryCase, ([graph, options, states]) => {
+      const partial = truncateGraph(graph, states);
+      const result = findWorstCasePath(partial, options);
+      const fullResult = findWorstCasePath(graph, options);
+      assertWitness(graph, options, result);
+      if (isGraphFullyExplored(partial)) assert.deepEqual(result, fullResult);
+      if (result.kind === "unbounded") assert.equal(fullResult.kind, "unbounded");
+      else if (fullResult.kind === "bounded")
+        assert.ok(result.worst <= fullResult.worst, "the lower bound exceeds the true worst case");
+      if (result.kind === "bounded")
+        assert.equal(result.worst, computeWorstByBruteForce(partial, options));
     }),
     { numRuns: 1000 },
   );
 });
 
-test("no shorter path than the witness counts as much", () => {
+test("no path shorter than the witness attains the worst case", () => {
   fc.assert(
-    fc.property(questions, ([graph, options]) => {
-      const found = findWorstCasePath(graph, options);
-      if (found.kind === "unbounded" || found.worst === 0) return;
-      const lengthMax = found.path.edges.length - 1;
-      const worst = worstOfWalks(weighed(graph, options), lengthMax);
-      assert.ok(worst < found.worst, "a shorter path does");
+    fc.property(arbitraryCase, ([graph, options]) => {
+      const result = findWorstCasePath(graph, options);
+      if (result.kind === "unbounded" || result.worst === 0) return;
+      const maxLength = result.path.edges.length - 1;
+      const worst = computeMaxWalkWeight(listWeightedEdges(graph, options), maxLength);
+      assert.ok(worst < result.worst, "a shorter path has the same weight");
     }),
     { numRuns: 1000 },
   );
 });
 
-test("very many states in a row, in a ring or in a grid are counted without a deep stack", () => {
+test("computes the worst case of a large chain, ring and grid without recursion", () => {
   const states = isSlowSuite ? 1_000_000 : 200_000;
   const side = isSlowSuite ? 1000 : 500;
-  const row = findWorstCasePath(
-    buildChainGraph(states, (at) => (at % (states / 1000) === 0 ? time : 0)),
-    counting(time),
+  const chainResult = findWorstCasePath(
+    buildChainGraph(states, (i) => (i % (states / 1000) === 0 ? time : 0)),
+    countLabels(time),
   );
-  assert.equal(row.kind === "bounded" && row.worst, 1000);
-  const ring = buildChainGraph(states, (at) => (at === states - 1 ? time : 0), 0);
-  const round = findWorstCasePath(ring, counting(time));
-  assert.equal(round.kind === "unbounded" && round.lasso.cycle.edges.length, states);
-  const square = findWorstCasePath(buildGridGraph(side, time), counting(time));
-  assert.equal(square.kind === "bounded" && square.path.edges.length, side - 1);
+  assert.equal(chainResult.kind === "bounded" && chainResult.worst, 1000);
+  const ring = buildChainGraph(states, (i) => (i === states - 1 ? time : 0), 0);
+  const ringResult = findWorstCasePath(ring, countLabels(time));
+  assert.equal(ringResult.kind === "unbounded" && ringResult.lasso.cycle.edges.length, states);
+  const gridResult = findWorstCasePath(buildGridGraph(side, time), countLabels(time));
+  assert.equal(gridResult.kind === "bounded" && gridResult.path.edges.length, side - 1);
 });

@@ -1,6 +1,7 @@
 /**
- * A cluster in which every timeout is drawn where etcd draws it: at the start and at each reset. It
- * has its own scheduler and runs the rules directly, and shares nothing with the chains under test.
+ * A reference cluster that draws each timeout when etcd does: at startup and at every reset. It has
+ * its own scheduler and calls the protocol rules directly, so it shares no code with the Markov
+ * chains under test.
  */
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -11,10 +12,10 @@ import type { RaftRules } from "../../../model/raft/rules.ts";
 import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 
-/** Gives the next timeout, from electionTick … 2·electionTick − 1. */
+/** Returns the next election timeout, in [electionTick, 2 * electionTick). */
 export type DrawTimeout = () => number;
 
-export interface EventCounts {
+interface EventCounts {
   readonly campaigns: number;
   readonly stepDowns: number;
   readonly elections: number;
@@ -22,30 +23,30 @@ export interface EventCounts {
 
 export interface EagerTimeoutCluster {
   readonly nodes: readonly NodeState[];
-  readonly happened: EventCounts;
+  readonly counts: EventCounts;
 }
 
-const nothing: EventCounts = { campaigns: 0, stepDowns: 0, elections: 0 };
+const noEvents: EventCounts = { campaigns: 0, stepDowns: 0, elections: 0 };
 
-/** The start of a cluster with timeouts drawn, and the ticks that a restarted member is owed. */
+/** Draws the initial timeouts and performs the tick advance of restarted members. */
 export function startEagerTimeoutCluster(
   { initial: [{ localStates }], rules }: ClusterTransitionSystem,
   draw: DrawTimeout,
 ): EagerTimeoutCluster {
   const drawn = localStates.map(({ node }) => ({ ...node, timeout: draw(), timeoutOpen: false }));
-  const owing = localStates.flatMap(({ pendingAdvanceTicks }, processIndex) =>
+  const advancedTicks = localStates.flatMap(({ pendingAdvanceTicks }, processIndex) =>
     Array.from({ length: pendingAdvanceTicks }, () => processIndex),
   );
-  return owing.reduce<EagerTimeoutCluster>(
-    (cluster, processIndex) => eagerTurn(cluster, processIndex, rules, draw),
+  return advancedTicks.reduce<EagerTimeoutCluster>(
+    (cluster, processIndex) => tickAndDeliver(cluster, processIndex, rules, draw),
     {
       nodes: drawn,
-      happened: nothing,
+      counts: noEvents,
     },
   );
 }
 
-/** Every member ticks, in this order, and everything is delivered after each. */
+/** Ticks every member in the given order, and delivers all messages after each tick. */
 export const runEagerTimeoutRound = (
   nodes: readonly NodeState[],
   order: readonly number[],
@@ -53,39 +54,39 @@ export const runEagerTimeoutRound = (
   draw: DrawTimeout,
 ): EagerTimeoutCluster =>
   order.reduce<EagerTimeoutCluster>(
-    (cluster, processIndex) => eagerTurn(cluster, processIndex, rules, draw),
+    (cluster, processIndex) => tickAndDeliver(cluster, processIndex, rules, draw),
     {
       nodes,
-      happened: nothing,
+      counts: noEvents,
     },
   );
 
-function eagerTurn(
+function tickAndDeliver(
   start: EagerTimeoutCluster,
   processIndex: number,
   rules: RaftRules,
   draw: DrawTimeout,
 ): EagerTimeoutCluster {
   const nodes = [...start.nodes];
-  let happened = start.happened;
+  let counts = start.counts;
   const queue: Message[] = [];
-  const run = (at: number, input: InputWithoutTimeoutDraws): void => {
-    const node = nodes[at];
-    if (node === undefined) throw new Error(`there is no member at ${at}`);
-    const taken = drawnStep(node, input, rules, draw);
-    nodes[at] = taken.node;
-    queue.push(...taken.sent);
-    happened = after(happened, node, taken);
+  const run = (index: number, input: InputWithoutTimeoutDraws): void => {
+    const node = nodes[index];
+    if (node === undefined) throw new Error(`process ${index} does not exist`);
+    const result = stepWithDraws(node, input, rules, draw);
+    nodes[index] = result.node;
+    queue.push(...result.sent);
+    counts = addEvents(counts, node, result);
   };
   run(processIndex, { kind: "tick", fires: false });
   for (let message = queue.shift(); message !== undefined; message = queue.shift()) {
     run(message.to - 1, { kind: "deliver", message });
   }
-  return { nodes, happened };
+  return { nodes, counts };
 }
 
-/** The step says how many timeouts it draws; then they are drawn. */
-function drawnStep(
+/** Runs a step once to learn how many timeouts it needs, and again with that many draws. */
+function stepWithDraws(
   node: NodeState,
   input: InputWithoutTimeoutDraws,
   rules: RaftRules,
@@ -96,8 +97,8 @@ function drawnStep(
   return stepNode(node, { ...input, draws }, rules);
 }
 
-function after(
-  happened: EventCounts,
+function addEvents(
+  counts: EventCounts,
   before: NodeState,
   { node, events }: RaftStepResult,
 ): EventCounts {
@@ -105,46 +106,38 @@ function after(
   const steppedDown = before.role === "leader" && node.role !== "leader";
   const isDeposed = steppedDown && count("quorumNotActive") === 0;
   return {
-    campaigns: happened.campaigns + count("becameCandidate"),
-    stepDowns: happened.stepDowns + (isDeposed ? 1 : 0),
-    elections: happened.elections + count("becameLeader"),
+    campaigns: counts.campaigns + count("becameCandidate"),
+    stepDowns: counts.stepDowns + (isDeposed ? 1 : 0),
+    elections: counts.elections + count("becameLeader"),
   };
 }
 
-/** Every way in which `run` can draw, each with its probability; all draws are independent. */
+/**
+ * Calls `run` once for every possible sequence of draws, and returns each result with its
+ * probability.
+ */
 export function enumerateTimeoutDraws<Result>(
   electionTick: number,
   run: (draw: DrawTimeout) => Result,
 ): readonly { readonly result: Result; readonly probability: number }[] {
-  const found: { result: Result; probability: number }[] = [];
-  let chosen: number[] | null = [];
-  while (chosen !== null) {
-    const choices: number[] = chosen;
+  const outcomes: { result: Result; probability: number }[] = [];
+  let prefix: number[] | null = [];
+  while (prefix !== null) {
+    const choices: number[] = prefix;
     let used = 0;
     const result = run(() => {
       if (used === choices.length) choices.push(0);
       used += 1;
-      return electionTick + (choices[used - 1] ?? 0);
+      return electionTick + choices[used - 1]!;
     });
-    found.push({ result, probability: electionTick ** -used });
-    chosen = nextChoices(choices, electionTick);
+    outcomes.push({ result, probability: electionTick ** -used });
+    prefix = nextChoices(choices, electionTick);
   }
-  return found;
+  return outcomes;
 }
 
-/** The next list of choices in their order, or null after the last. */
-function nextChoices(choices: readonly number[], kinds: number): number[] | null {
-  const at = choices.findLastIndex((choice) => choice < kinds - 1);
-  return at === -1 ? null : [...choices.slice(0, at), (choices[at] ?? 0) + 1];
-}
-
-/** Pseudo-random numbers from 0 up to 1, the same for the same seed (mulberry32). */
-export function seeded(seed: number): () => number {
-  let state = seed >>> 0;
-  return () => {
-    state = (state + 0x6d2b79f5) >>> 0;
-    let mixed = Math.imul(state ^ (state >>> 15), state | 1);
-    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  };
+/** Returns the next sequence of choices in lexicographic order, or null after the last. */
+function nextChoices(choices: readonly number[], optionCount: number): number[] | null {
+  const index = choices.findLastIndex((choice) => choice < optionCount - 1);
+  return index === -1 ? null : [...choices.slice(0, index), choices[index]! + 1];
 }

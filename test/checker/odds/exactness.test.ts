@@ -1,4 +1,4 @@
-/** Odds are exact, or say that they are not. */
+/** Recovery time distributions are either exact or marked as approximate. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -12,7 +12,7 @@ import { createRejoinScenario } from "../../integration/hashicorp-raft/scenario.
 import { quorate } from "../commands/in-process.ts";
 import { chanceError, differenceOf, simulated } from "../verdicts/simulation.ts";
 
-test("a scenario's fault is never dropped", async () => {
+test("rejects a scenario with faults instead of ignoring them", async () => {
   for (const [scenario, fault] of [
     ["leader-crash", /crashes/],
     ["partition", /partitions/],
@@ -48,15 +48,16 @@ test("after the leader's crash, the next election takes at least one timeout", (
   assert.equal(odds.distribution[0]?.[0], 3);
 });
 
-test("an approximation is marked on the figures, and exits 3", async () => {
+test("marks approximate figures and exits with 3", async () => {
   const { code, out } = await quorate("odds", "etcd-3.5", "--scenario", "figure-8");
   assert.equal(code, 3);
   assert.match(out, /approximate probability ~0 %\.\n {2}Not exact: /);
   assert.match(out, /^seconds +~0\.00/m);
 });
 
-test("appends of single entries are solved exactly where they change the result", () => {
-  // The leader is deposed while mn-0 catches up, so mn-0 votes for mn-1 unless one append was enough.
+test("models single-entry appends exactly when they affect the result", () => {
+  // The leader steps down while mn-0 is catching up, so mn-0 votes for mn-1 unless a single append
+  // has brought it up to date.
   const setupWith = (oneEntryPerAppend: boolean): ModelSetup => {
     const base = createRejoinScenario(1);
     const cluster = base.cluster!.map((member, i) => ({
@@ -77,14 +78,15 @@ test("appends of single entries are solved exactly where they change the result"
   assert.ok(differenceOf(sample, batched.distribution) > chanceError(runs, 200));
 });
 
-test("a timer that heartbeats do not restart has the distribution found by enumeration", () => {
+test("the expiry probabilities of a free-running timer match an enumeration", () => {
   for (const electionTick of [2, 3, 5]) {
-    // The last heartbeat falls on any tick of any run. If too little of that run is left, another follows.
-    const runs = Array.from({ length: electionTick }, (_, i) => electionTick + i);
+    // The last heartbeat arrives at any tick of any period. If fewer than electionTick ticks of
+    // that period remain, another period follows.
+    const periods = Array.from({ length: electionTick }, (_, i) => electionTick + i);
     const expiries: number[] = [];
-    for (const run of runs) {
-      for (let left = 1; left <= run; left += 1) {
-        for (const next of runs) expiries.push(left >= electionTick ? left : left + next);
+    for (const period of periods) {
+      for (let left = 1; left <= period; left += 1) {
+        for (const next of periods) expiries.push(left >= electionTick ? left : left + next);
       }
     }
     for (const ticks of new Set(expiries)) {

@@ -1,5 +1,9 @@
+/** Deferring the draw of a timeout gives the same probabilities as drawing it at every reset. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
+
+import { mean, sumBy } from "es-toolkit";
 
 import { computeLastElectionDistribution } from "../../../checker/analysis/markov/distribution.ts";
 import { createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
@@ -10,6 +14,8 @@ import {
 } from "../../../checker/analysis/markov/schedule.ts";
 import type { TickOutcome } from "../../../checker/analysis/markov/schedule.ts";
 import { computeOdds, permutations } from "../../../checker/check/odds.ts";
+import { createSeededRandom } from "../../../checker/check/simulate.ts";
+import type { SeededRandom } from "../../../checker/check/simulate.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { noIndex } from "../../../model/raft/ids.ts";
@@ -21,50 +27,53 @@ import {
   runEagerTimeoutRound,
   startEagerTimeoutCluster,
   enumerateTimeoutDraws,
-  seeded,
 } from "./eager-timeout-cluster.ts";
 import type { DrawTimeout, EagerTimeoutCluster } from "./eager-timeout-cluster.ts";
 import type { RecoveryTimeOdds } from "../../../traces/schema/documents.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-function clusterAt(
+function createRejoinCluster(
   variant: string,
   electionTick: number,
-  given: SearchConfigOverrides,
+  overrides: SearchConfigOverrides,
 ): ClusterTransitionSystem {
   const start = { scenario: "rejoin", electionTick, budgets: {}, searchConfig: {} };
-  const question = resolveSetup(variant, start);
+  const setup = resolveSetup(variant, start);
   const searchConfig: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
     skew: "async",
     por: false,
-    ...given,
+    ...overrides,
   });
-  return createCluster({ ...question, searchConfig });
+  return createCluster({ ...setup, searchConfig });
 }
 
 type Probabilities = ReadonlyMap<string, number>;
 
-/** The timeouts are what differs; the last is set as in etcd, but read by no rule of the model. */
-const notCompared = { timeout: 0, timeoutOpen: false, pendingConfIndex: noIndex };
+/**
+ * These fields are not compared: the timeouts differ by design, and no rule reads the last field.
+ */
+const ignoredFields = { timeout: 0, timeoutOpen: false, pendingConfIndex: noIndex };
 
-/** How likely each state is, all of it but that. */
-function seen(weighted: Iterable<readonly [readonly NodeState[], number]>): Probabilities {
-  const found = new Map<string, number>();
+/** Sums the probabilities of states that differ only in the ignored fields. */
+function toStateDistribution(
+  weighted: Iterable<readonly [readonly NodeState[], number]>,
+): Probabilities {
+  const probabilities = new Map<string, number>();
   for (const [nodes, probability] of weighted) {
-    const key = nodes.map((node) => nodeStateKey({ ...node, ...notCompared })).join("|");
-    found.set(key, (found.get(key) ?? 0) + probability);
+    const key = nodes.map((node) => nodeStateKey({ ...node, ...ignoredFields })).join("|");
+    probabilities.set(key, (probabilities.get(key) ?? 0) + probability);
   }
-  return found;
+  return probabilities;
 }
 
-/** After each round, drawing at every reset and trying every draw. */
-function eagerly(
+/** Returns the state distribution after each round, enumerating every draw at every reset. */
+function computeEagerDistributions(
   cluster: ClusterTransitionSystem,
   order: readonly number[],
   rounds: number,
 ): readonly Probabilities[] {
   const { rules } = cluster;
-  const everyWay = (
+  const enumerateOutcomes = (
     before: number,
     run: (draw: DrawTimeout) => EagerTimeoutCluster,
   ): Weighted<readonly NodeState[]> =>
@@ -72,45 +81,49 @@ function eagerly(
       result.nodes,
       before * probability,
     ]);
-  let now = everyWay(1, (draw) => startEagerTimeoutCluster(cluster, draw));
+  let current = enumerateOutcomes(1, (draw) => startEagerTimeoutCluster(cluster, draw));
   return Array.from({ length: rounds }, () => {
-    const all = now.flatMap(([nodes, before]) =>
-      everyWay(before, (draw) => runEagerTimeoutRound(nodes, order, rules, draw)),
+    const all = current.flatMap(([nodes, before]) =>
+      enumerateOutcomes(before, (draw) => runEagerTimeoutRound(nodes, order, rules, draw)),
     );
-    now = sameAsOne(all, (nodes) => nodes.map(nodeStateKey).join("|"));
-    return seen(now);
+    current = mergeByKey(all, (nodes) => nodes.map(nodeStateKey).join("|"));
+    return toStateDistribution(current);
   });
 }
 
 type Members = TickOutcome["members"];
 
-/** After each round, with the timeouts left open and decided by their hazards. */
-function lazily(
+/**
+ * Returns the state distribution after each round, deciding undrawn timeouts by their hazard rates.
+ */
+function computeLazyDistributions(
   cluster: ClusterTransitionSystem,
   order: readonly number[],
   rounds: number,
 ): readonly Probabilities[] {
-  let now: Weighted<Members> = [[cluster.initial[0].localStates, 1]];
+  let current: Weighted<Members> = [[cluster.initial[0].localStates, 1]];
   const after = (outcomesOf: (members: Members) => readonly TickOutcome[]): void => {
-    const all = now.flatMap(([state, before]) =>
+    const all = current.flatMap(([state, before]) =>
       outcomesOf(state).map((outcome): [Members, number] => [
         outcome.members,
         before * outcome.probability,
       ]),
     );
-    now = sameAsOne(all, (members) => members.map(cluster.localStateKey).join("|"));
+    current = mergeByKey(all, (members) => members.map(cluster.localStateKey).join("|"));
   };
   return Array.from({ length: rounds }, () => {
     after((state) => connectRestartedMembers(cluster, state));
     for (const processIndex of order)
       after((state) => tickAndDeliverAll(cluster, state, processIndex));
-    return seen(now.map(([members, chance]) => [members.map(({ node }) => node), chance]));
+    return toStateDistribution(
+      current.map(([members, probability]) => [members.map(({ node }) => node), probability]),
+    );
   });
 }
 
 type Weighted<Item> = readonly (readonly [Item, number])[];
 
-function sameAsOne<Item>(all: Weighted<Item>, keyOf: (item: Item) => string): Weighted<Item> {
+function mergeByKey<Item>(all: Weighted<Item>, keyOf: (item: Item) => string): Weighted<Item> {
   const byKey = new Map<string, readonly [Item, number]>();
   for (const [item, probability] of all) {
     const key = keyOf(item);
@@ -119,41 +132,55 @@ function sameAsOne<Item>(all: Weighted<Item>, keyOf: (item: Item) => string): We
   return [...byKey.values()];
 }
 
-function areSame(found: Probabilities, expected: Probabilities, where: string): void {
-  assert.deepEqual([...found.keys()].sort(), [...expected.keys()].sort(), where);
+function assertSameDistribution(
+  actual: Probabilities,
+  expected: Probabilities,
+  context: string,
+): void {
+  assert.deepEqual([...actual.keys()].sort(), [...expected.keys()].sort(), context);
   for (const [key, probability] of expected) {
-    assert.ok(Math.abs((found.get(key) ?? NaN) - probability) < 1e-12, `${where}: ${key}`);
+    assert.ok(Math.abs((actual.get(key) ?? NaN) - probability) < 1e-12, `${context}: ${key}`);
   }
 }
 
-const longHazards = [
+const slowCases = [
   ["etcd-3.4", 2, 9, [2, 5]],
   ["raft-basic", 2, 9, [2, 5]],
   ["etcd-3.1.4", 3, 6, [4]],
   ["etcd-3.4+prevote", 3, 5, [1]],
 ] as const;
 
-/** Of the orders, some: one with the rejoined member first, last and between, by turns. */
+/**
+ * Each case lists indexes of tick orders. Together they place the rejoined member in every
+ * position.
+ */
 for (const [variant, electionTick, rounds, orders] of [
   ["etcd-3.1.4", 2, isSlowSuite ? 8 : 6, [1, 3]],
   ["etcd-3.1.4+prevote", 2, 9, [0, 4]],
-  ...(isSlowSuite ? longHazards : []),
+  ...(isSlowSuite ? slowCases : []),
 ] as const) {
   test(`${variant}: lazy and eager timeouts agree at electionTick ${electionTick}`, () => {
-    const cluster = clusterAt(variant, electionTick, { termNormalization: false });
-    for (const at of isSlowSuite ? orders : orders.slice(0, 1)) {
-      const order = permutations([0, 1, 2])[at] ?? [];
-      const expected = eagerly(cluster, order, rounds);
-      for (const [round, found] of lazily(cluster, order, rounds).entries()) {
-        areSame(found, expected[round] ?? new Map(), `order ${order.join()}, round ${round + 1}`);
+    const cluster = createRejoinCluster(variant, electionTick, { termNormalization: false });
+    for (const orderIndex of isSlowSuite ? orders : orders.slice(0, 1)) {
+      const order = permutations([0, 1, 2])[orderIndex] ?? [];
+      const expected = computeEagerDistributions(cluster, order, rounds);
+      for (const [round, actual] of computeLazyDistributions(cluster, order, rounds).entries()) {
+        assertSameDistribution(
+          actual,
+          expected[round] ?? new Map(),
+          `order ${order.join()}, round ${round + 1}`,
+        );
       }
     }
   });
 }
 
-test("the chain is the same whether timeouts are drawn at the reset or left open", () => {
+test("the Markov chain gives the same distribution with eager and lazy timeouts", () => {
   const [eager, lazy] = (["eager", "lazy"] as const).map((timeouts) => {
-    const rounds = createMarkovChainBuilder(clusterAt("etcd-3.4", 3, { timeouts }), 50_000);
+    const rounds = createMarkovChainBuilder(
+      createRejoinCluster("etcd-3.4", 3, { timeouts }),
+      50_000,
+    );
     return computeLastElectionDistribution(rounds.build([2, 0, 1]));
   });
   assert.ok(eager !== undefined && lazy !== undefined);
@@ -165,19 +192,20 @@ test("the chain is the same whether timeouts are drawn at the reset or left open
   }
 });
 
-test("the hazards of one draw make every timeout equally likely", () => {
+test("the expiry probabilities make every timeout equally likely", () => {
   const electionTick = 7;
-  let left = 1;
+  let survivalProbability = 1;
   for (let timeout = electionTick; timeout < 2 * electionTick; timeout += 1) {
-    const runsOut = left * computeTimeoutExpiryProbability(timeout, electionTick);
-    assert.ok(Math.abs(runsOut - 1 / electionTick) < 1e-12);
-    left -= runsOut;
+    const expiryProbability =
+      survivalProbability * computeTimeoutExpiryProbability(timeout, electionTick);
+    assert.ok(Math.abs(expiryProbability - 1 / electionTick) < 1e-12);
+    survivalProbability -= expiryProbability;
   }
-  assert.ok(Math.abs(left) < 1e-12);
+  assert.ok(Math.abs(survivalProbability) < 1e-12);
 });
 
 const electionTick = 5;
-/** Long after every timeout: a leader that is still there has nothing left to fear. */
+/** A leader that lasts this many rounds without a campaign or step-down is considered stable. */
 const quietRounds = 4 * electionTick;
 
 interface Sample {
@@ -186,63 +214,69 @@ interface Sample {
   readonly stepDowns: number;
 }
 
-/** One execution: random order, random timeouts, until nothing has happened for long. */
-function simulated(cluster: ReturnType<typeof createCluster>, random: () => number): Sample {
+/**
+ * Simulates one execution with a random tick order and random timeouts, until the leader is stable.
+ */
+function simulateExecution(
+  cluster: ReturnType<typeof createCluster>,
+  random: SeededRandom,
+): Sample {
   const orders = permutations([0, 1, 2]);
-  const order = orders[Math.floor(random() * orders.length)] ?? [];
-  const draw = (): number => electionTick + Math.floor(random() * electionTick);
+  const order = orders[random.below(orders.length)]!;
+  const draw = (): number => electionTick + random.below(electionTick);
   let { nodes } = startEagerTimeoutCluster(cluster, draw);
   let [ticks, campaigns, stepDowns] = [0, 0, 0];
-  for (let round = 1, last = 0; round - last <= quietRounds; round += 1) {
+  for (let round = 1, lastEventRound = 0; round - lastEventRound <= quietRounds; round += 1) {
     const after = runEagerTimeoutRound(nodes, order, cluster.rules, draw);
     nodes = after.nodes;
-    if (after.happened.elections > 0) ticks = round;
-    campaigns += after.happened.campaigns;
-    stepDowns += after.happened.stepDowns;
-    const isCalm = nodes.some(({ role }) => role === "leader");
-    if (!isCalm || after.happened.campaigns + after.happened.stepDowns > 0) last = round;
+    if (after.counts.elections > 0) ticks = round;
+    campaigns += after.counts.campaigns;
+    stepDowns += after.counts.stepDowns;
+    const hasLeader = nodes.some(({ role }) => role === "leader");
+    if (!hasLeader || after.counts.campaigns + after.counts.stepDowns > 0) lastEventRound = round;
   }
   return { ticks, campaigns, stepDowns };
 }
 
-const meanOf = (values: readonly number[]): number =>
-  values.reduce((sum, value) => sum + value, 0) / values.length;
-
-/** Five standard errors: by chance it is wrong once in a million seeds, and this seed is fixed. */
-function agrees(name: string, values: readonly number[], expected: number): void {
-  const mean = meanOf(values);
-  const variance = meanOf(values.map((value) => (value - mean) ** 2));
-  const error = Math.sqrt(Math.max(variance, 1e-6) / values.length);
-  const about = `${name}: ${mean} simulated, ${expected} expected`;
-  assert.ok(Math.abs(mean - expected) <= 5 * error, about);
+/**
+ * Asserts that a sample mean is within five standard errors of the expected value. A correct
+ * implementation fails this for about one seed in a million, and the seed is fixed.
+ */
+function assertMeanAgrees(name: string, values: readonly number[], expected: number): void {
+  const sampleMean = mean(values);
+  const variance = mean(values.map((value) => (value - sampleMean) ** 2));
+  const standardError = Math.sqrt(Math.max(variance, 1e-6) / values.length);
+  const message = `${name}: ${sampleMean} simulated, ${expected} expected`;
+  assert.ok(Math.abs(sampleMean - expected) <= 5 * standardError, message);
 }
 
-const tail = ({ distribution }: RecoveryTimeOdds, least: number): number =>
-  distribution.reduce((sum, [ticks, probability]) => (ticks >= least ? sum + probability : sum), 0);
+const computeTail = ({ distribution }: RecoveryTimeOdds, minTicks: number): number =>
+  sumBy(distribution, ([ticks, probability]) => (ticks >= minTicks ? probability : 0));
 
 for (const [variant, count] of [
   ["etcd-3.1.4", 700],
   ["etcd-3.4", 400],
 ] as const) {
   slowTest(
-    `${variant}: the odds are those of a simulation that draws at every reset`,
+    `${variant}: the computed distribution matches a simulation with eager timeouts`,
     (context) => {
       const seed = 20170416;
       context.diagnostic(`seed ${seed}, ${count} executions`);
       const start = { scenario: "rejoin", electionTick, budgets: {}, searchConfig: {} };
-      const question = resolveSetup(variant, start);
-      const odds = computeOdds(question);
-      const [random, cluster] = [seeded(seed), createCluster(question)];
-      const samples = Array.from({ length: count }, () => simulated(cluster, random));
-      const values = (of: keyof Sample): readonly number[] => samples.map((sample) => sample[of]);
+      const setup = resolveSetup(variant, start);
+      const odds = computeOdds(setup);
+      const [random, cluster] = [createSeededRandom(seed), createCluster(setup)];
+      const samples = Array.from({ length: count }, () => simulateExecution(cluster, random));
+      const values = (field: keyof Sample): readonly number[] =>
+        samples.map((sample) => sample[field]);
       const times = values("ticks");
-      agrees("mean ticks", times, odds.meanTicks ?? NaN);
-      for (const least of [7, 10, 15, 20, 25]) {
-        const reached = times.map((ticks) => (ticks >= least ? 1 : 0));
-        agrees(`at least ${least} ticks`, reached, tail(odds, least));
+      assertMeanAgrees("mean ticks", times, odds.meanTicks ?? NaN);
+      for (const minTicks of [7, 10, 15, 20, 25]) {
+        const reached = times.map((ticks) => (ticks >= minTicks ? 1 : 0));
+        assertMeanAgrees(`at least ${minTicks} ticks`, reached, computeTail(odds, minTicks));
       }
-      agrees("campaigns", values("campaigns"), odds.expectedCampaigns ?? NaN);
-      agrees("stepDowns", values("stepDowns"), odds.expectedStepDowns ?? NaN);
+      assertMeanAgrees("campaigns", values("campaigns"), odds.expectedCampaigns ?? NaN);
+      assertMeanAgrees("stepDowns", values("stepDowns"), odds.expectedStepDowns ?? NaN);
     },
   );
 }

@@ -104,7 +104,7 @@ test("detects only stable clusters as stable, and a sufficient share of them", a
     const hasLeader = flagStates((_processIndex, { up, node }) => up && node.role === "leader");
     // What is settled bears the losses that may still come.
     const stable = findStableStates(graph, hasLeader, {
-      restless: edgeLabelBits.campaign | edgeLabelBits.stepDown,
+      destabilizing: edgeLabelBits.campaign | edgeLabelBits.stepDown,
       faults: 0,
     });
     let told = 0;
