@@ -11,8 +11,8 @@ import type { LimitOptions } from "../check/search-context.ts";
 import { assertDistinctModuleNames } from "../modules/load.ts";
 import { describeAssumptions, formatField } from "../report/assumptions.ts";
 import { isInconclusive } from "../report/expectations.ts";
-import { cartesianProduct, createJob } from "../sweep/jobs.ts";
-import type { Job } from "../sweep/jobs.ts";
+import { cartesianProduct, createAnalysisJob } from "../sweep/jobs.ts";
+import type { AnalysisJob } from "../sweep/jobs.ts";
 import { createInlineExecutor, createThreadPoolExecutor } from "../sweep/threads.ts";
 import type { JobExecutor } from "../sweep/threads.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
@@ -76,7 +76,10 @@ const ordersOfChanges = [
 ];
 
 /** Creates a job for each row, ordered by network and then by variant. */
-function createComparisonJobs(names: readonly string[], options: CompareOptions): readonly Job[] {
+function createComparisonJobs(
+  names: readonly string[],
+  options: CompareOptions,
+): readonly AnalysisJob[] {
   const { network = [], order, loss, electionTick } = options;
   const delays = [...network, ...(options.delay ?? [])];
   const delay = delays.length === 0 ? ["sync"] : delays;
@@ -92,12 +95,12 @@ function createComparisonJobs(names: readonly string[], options: CompareOptions)
   );
   return cartesianProduct(Object.fromEntries(values)).map(({ name: variant, ...varied }) => {
     const own = { ...options, network: undefined, ...(varied as ModelOptions) };
-    return createJob("compare", String(variant), own as ModelOptions & LimitOptions);
+    return createAnalysisJob("compare", String(variant), own as ModelOptions & LimitOptions);
   });
 }
 
 interface FoundRow {
-  readonly job: Job;
+  readonly job: AnalysisJob;
   readonly row: VariantComparisonRow;
   readonly elapsedMs: number;
 }
@@ -106,7 +109,7 @@ interface FoundRow {
  * Runs the jobs and prints rows in job order. As text, each table is printed once it is complete.
  */
 async function runComparison(
-  jobs: readonly Job[],
+  jobs: readonly AnalysisJob[],
   options: CompareOptions,
   out: Out,
 ): Promise<VariantComparison> {
@@ -114,7 +117,7 @@ async function runComparison(
   const startMs = performance.now();
   const found: (FoundRow | undefined)[] = [];
   const unprinted = groupByNetwork(jobs);
-  const rowsOf = (some: readonly Job[]): readonly FoundRow[] =>
+  const rowsOf = (some: readonly AnalysisJob[]): readonly FoundRow[] =>
     some.flatMap((job) => found[jobs.indexOf(job)] ?? []);
   await runWithProgress(options, async (run, signal) => {
     const isAlone = jobs.length === 1 || atOnce === 1;
@@ -155,7 +158,7 @@ async function runComparison(
 
 /** Each row needs two searches, for progress and for safety: threads can run both at once. */
 async function runRowJobs(
-  jobs: readonly Job[],
+  jobs: readonly AnalysisJob[],
   ask: JobExecutor,
   onRow: (found: FoundRow) => void,
   signal: AbortSignal,
@@ -163,7 +166,7 @@ async function runRowJobs(
   const searches = new Map(
     jobs.flatMap((job) => partsOf(job).map((part) => [{ ...job, analysis: part }, job] as const)),
   );
-  const known = new Map<Job, readonly Answered[]>();
+  const known = new Map<AnalysisJob, readonly Answered[]>();
   const cut: IncompleteSearch[] = [];
   const onOutcome: Parameters<JobExecutor>[1] = (
     search,
@@ -180,7 +183,7 @@ async function runRowJobs(
     known.set(job, both);
     if (both.length === partsOf(job).length) onRow(rowFrom(job, both));
   };
-  function* worthwhile(): Iterable<Job> {
+  function* worthwhile(): Iterable<AnalysisJob> {
     for (const search of searches.keys()) {
       const before = cut.find(
         (one) => one.search.analysis === search.analysis && isStricter(one.search, search),
@@ -196,7 +199,7 @@ async function runRowJobs(
 }
 
 /** The searches of a module stay on one thread, where they share its audited transitions. */
-const partsOf = ({ setup }: Job): readonly string[] =>
+const partsOf = ({ setup }: AnalysisJob): readonly string[] =>
   setup.variant.rules.module === undefined ? ["progress", "safety"] : ["compare"];
 
 interface Answered {
@@ -207,7 +210,7 @@ interface Answered {
 /* An incomplete search. The same search on a more permissive network would be incomplete too. */
 
 interface IncompleteSearch {
-  readonly search: Job;
+  readonly search: AnalysisJob;
   readonly answer: SweepJobResult;
 }
 
@@ -221,7 +224,7 @@ const isLimit = (cut: string | null): boolean =>
   cut === "states" || cut === "time" || cut === "memory";
 
 /** Tests whether two jobs differ only in that the first has a network at least as strict. */
-function isStricter({ setup: strict }: Job, { setup: loose }: Job): boolean {
+function isStricter({ setup: strict }: AnalysisJob, { setup: loose }: AnalysisJob): boolean {
   const [a, b] = [strict.searchConfig.network, loose.searchConfig.network];
   const { delay, order, loss, dup } = b;
   const hasLessDelay =
@@ -235,7 +238,7 @@ function isStricter({ setup: strict }: Job, { setup: loose }: Job): boolean {
 }
 
 /** Derives an unknown result from an incomplete search on a stricter network. */
-function deriveUnknownResult(answer: SweepJobResult, { setup }: Job): SweepJobResult {
+function deriveUnknownResult(answer: SweepJobResult, { setup }: AnalysisJob): SweepJobResult {
   if (answer.format === "quorate-report") return { ...answer, explorations: [] };
   if (answer.format !== "quorate-comparison") return answer;
   const rows = answer.rows.map((row): VariantComparisonRow => {
@@ -251,7 +254,7 @@ function deriveUnknownResult(answer: SweepJobResult, { setup }: Job): SweepJobRe
   return { ...answer, rows };
 }
 
-function rowFrom(job: Job, answered: readonly Answered[]): FoundRow {
+function rowFrom(job: AnalysisJob, answered: readonly Answered[]): FoundRow {
   const [safety] = answered.flatMap(({ answer }) =>
     answer.format === "quorate-report" ? [answer] : [],
   );
@@ -264,8 +267,8 @@ function rowFrom(job: Job, answered: readonly Answered[]): FoundRow {
   return { job, row: safety === undefined ? row : withSafetyVerdict(row, safety), elapsedMs };
 }
 
-function groupByNetwork(jobs: readonly Job[]): (readonly Job[])[] {
-  const groups = new Map<string, Job[]>();
+function groupByNetwork(jobs: readonly AnalysisJob[]): (readonly AnalysisJob[])[] {
+  const groups = new Map<string, AnalysisJob[]>();
   for (const job of jobs) {
     const key = JSON.stringify(job.setup.searchConfig);
     groups.set(key, [...(groups.get(key) ?? []), job]);
@@ -353,5 +356,5 @@ function summaryOf(
 const seconds = (ms: number): string => (ms / 1000).toFixed(1);
 
 /** Returns the command that checks safety alone, without the comparison's limits. */
-const safetyOf = ({ command }: Job): string =>
+const safetyOf = ({ command }: AnalysisJob): string =>
   `${command.replace(/^compare/, "check").replaceAll(/ --max-[\w-]+ \S+/g, "")} --property safety`;

@@ -11,7 +11,7 @@ import {
   addQuietOption,
 } from "./options.ts";
 import type { CommandContext } from "./options.ts";
-import { faultNames, drillFaults } from "../drill/faults.ts";
+import { drillFaultNames, drillFaults } from "../drill/faults.ts";
 
 const drillHelp = `
 A drill never touches a cluster that it did not start: it starts three servers, with data and sockets in
@@ -38,7 +38,7 @@ export function addDrillCommand(program: Command, { out, setExitCode }: CommandC
     .description("inject faults into three real etcd servers")
     .addOption(
       new Option("--fault <name>", "what fails, see below")
-        .choices([...faultNames, "late-acknowledgements", "all"])
+        .choices([...drillFaultNames, "late-acknowledgements", "all"])
         .default("rejoin"),
     )
     .option("--etcd <path>", "the etcd executable, 3.1 or newer", "etcd")

@@ -3,15 +3,12 @@
  */
 
 import { resolveVariant } from "../check/setup.ts";
-import { countOperations, countStaleReads } from "../drill/clients.ts";
-import type { ClientOperation } from "../drill/clients.ts";
-import {
-  runLateAcknowledgementFault,
-  createMessageDelayer,
-} from "../drill/late-acknowledgements.ts";
+import { countClientOperationOutcomes, countStaleReads } from "../drill/clients.ts";
+import type { ClientHistoryEntry } from "../drill/clients.ts";
+import { attemptStaleReadOnCluster, createMessageDelayer } from "../drill/late-acknowledgements.ts";
 import { drillMemberNames } from "../drill/network.ts";
 import { createDrillCluster } from "../drill/servers.ts";
-import type { DrillCluster, EtcdBinary, ServerSettings } from "../drill/servers.ts";
+import type { DrillCluster, EtcdBinary, EtcdServerSettings } from "../drill/servers.ts";
 import { UsageError } from "../usage-error.ts";
 
 interface Options {
@@ -25,23 +22,23 @@ export interface StaleReadDrillResult {
   readonly text: string;
   /** 1 if a read was stale, 3 if no run could have shown that, otherwise 0. */
   readonly exitCode: number;
-  readonly histories: readonly (readonly ClientOperation[])[];
+  readonly histories: readonly (readonly ClientHistoryEntry[])[];
 }
 
 /** Runs the fault on one cluster at a time, because it is sensitive to timing. */
 export async function runStaleReadDrill(
   program: EtcdBinary,
-  setting: ServerSettings,
+  setting: EtcdServerSettings,
   options: Options,
 ): Promise<StaleReadDrillResult> {
   const { runs, say, started } = options;
-  const histories: (readonly ClientOperation[])[] = [];
+  const histories: (readonly ClientHistoryEntry[])[] = [];
   while (histories.length < runs) {
     const late = createMessageDelayer();
-    const cluster = await createDrillCluster(program, setting, false, late.gate);
+    const cluster = await createDrillCluster(program, setting, false, late.intercept);
     started.add(cluster);
     for (const name of drillMemberNames) cluster.start(name);
-    histories.push(await runLateAcknowledgementFault(cluster, late, setting));
+    histories.push(await attemptStaleReadOnCluster(cluster, late, setting));
     await cluster.stop();
     say(`${histories.length} of ${runs} runs done`);
     cluster.close();
@@ -57,7 +54,9 @@ export function summarizeStaleReadDrill(
   histories: StaleReadDrillResult["histories"],
 ): StaleReadDrillResult {
   const stale = histories.filter((history) => countStaleReads([history], false).stale > 0);
-  const withoutWrite = histories.filter((history) => countOperations(history).writes === 0).length;
+  const withoutWrite = histories.filter(
+    (history) => countClientOperationOutcomes(history).writes === 0,
+  ).length;
   const lines = [
     `In ${stale.length} of ${histories.length} runs a linearizable read of etcd ${version} returned stale data ` +
       `(PreVote ${preVote ? "on" : "off"}).`,
@@ -84,7 +83,7 @@ function describeModel(version: string): string {
   }
 }
 
-function lineOf({ process, type, f, value, time, member }: ClientOperation): string {
+function lineOf({ process, type, f, value, time, member }: ClientHistoryEntry): string {
   const seconds = `${(time / 1e9).toFixed(2)} s`.padStart(8);
   const done = f === "read" ? `reads ${value ?? "nothing"}` : `has written ${value}`;
   const asks = `asks ${member} to ${f}${f === "write" ? ` ${value}` : ""}`;

@@ -20,19 +20,19 @@ import {
   predictDrillOutcome,
 } from "../drill/checks.ts";
 import {
-  countOperations,
+  countClientOperationOutcomes,
   formatClientHistory,
   countStaleReads,
-  hasInconclusiveClients,
+  isStaleReadCheckInconclusive,
 } from "../drill/clients.ts";
 import { runDrillTasks } from "../drill/clusters.ts";
 import type { DrillTask, DrillTaskResult } from "../drill/clusters.ts";
-import { faultNames, drillFaults } from "../drill/faults.ts";
-import type { DrillFault, FaultName } from "../drill/faults.ts";
+import { drillFaultNames, drillFaults } from "../drill/faults.ts";
+import type { DrillFault, DrillFaultName } from "../drill/faults.ts";
 import { createNamespaceNetwork } from "../drill/netns.ts";
-import { DrillFailure } from "../drill/nemesis.ts";
+import { DrillClusterError } from "../drill/nemesis.ts";
 import { isOlderThanEtcd34 } from "../drill/servers.ts";
-import type { DrillCluster, EtcdBinary, ServerSettings } from "../drill/servers.ts";
+import type { DrillCluster, EtcdBinary, EtcdServerSettings } from "../drill/servers.ts";
 import { noSearchLimits } from "../explore/explore.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import { runStaleReadDrill } from "./drill-reads.ts";
@@ -42,7 +42,7 @@ import { formatMarkdownTable } from "../../traces/util/format.ts";
 type Switch = "on" | "off" | "both";
 
 export interface DrillOptions {
-  readonly fault: FaultName | "all" | "late-acknowledgements";
+  readonly fault: DrillFaultName | "all" | "late-acknowledgements";
   readonly etcd: string;
   readonly runs: number;
   readonly heartbeatMs: number;
@@ -78,11 +78,11 @@ export async function runDrillCommand(
     });
   }
   if (fault === "late-acknowledgements") return runReadDrill(program, options, out);
-  const asked = (fault === "all" ? faultNames : [fault]).flatMap((name) =>
-    resolveServerSettings(options, program, drillFaults[name]).map((setting) => ({
+  const asked = (fault === "all" ? drillFaultNames : [fault]).flatMap((name) =>
+    resolveServerSettings(options, program, drillFaults[name]).map((settings) => ({
       name,
       fault: drillFaults[name],
-      setting,
+      settings,
     })),
   );
   const progress = createProgressReporter(options.quiet);
@@ -112,7 +112,7 @@ export async function runDrillCommand(
   };
   out(texts[options.format]());
   if (listFailedDrillChecks(document).length > 0) return 1;
-  return rows.some(hasInconclusiveClients) ? 3 : 0;
+  return rows.some(isStaleReadCheckInconclusive) ? 3 : 0;
 }
 
 /** Runs the stale read drill. Returns 1 if a linearizable read was stale. */
@@ -163,8 +163,8 @@ export function resolveServerSettings(
     "clients" | "heartbeatMs" | "electionMs" | "preVote" | "tickAdvance" | "logger"
   >,
   program: EtcdBinary,
-  { ends }: DrillFault,
-): readonly ServerSettings[] {
+  { recovery: ends }: DrillFault,
+): readonly EtcdServerSettings[] {
   const { heartbeatMs, electionMs } = options;
   const isOld = isOlderThanEtcd34(program);
   const refuse = (flag: string): never => {
@@ -198,7 +198,7 @@ export function resolveServerSettings(
  * Runs the servers first and the model afterwards, so that they do not compete for the processor.
  */
 async function rowsFor(
-  asked: readonly (DrillTask & { readonly name: FaultName })[],
+  asked: readonly (DrillTask & { readonly name: DrillFaultName })[],
   program: EtcdBinary,
   usesNamespaces: boolean,
   { runs: count, out, clients: hasClients }: DrillOptions,
@@ -215,7 +215,7 @@ async function rowsFor(
       onProgress: progress.note,
     });
     for (const one of asked) {
-      const { name, fault, setting } = one;
+      const { name, fault, settings: setting } = one;
       const { variant, preVote, tickAdvance, logger } = setting;
       const own = all.filter((cluster) => cluster.task === one);
       progress.note(`${name}, ${variant}: reading the logs`);
@@ -264,7 +264,7 @@ async function withClusterCleanup<Found>(
   try {
     return await drilled(started);
   } catch (error) {
-    throw error instanceof DrillFailure ? new UsageError(`drill: ${error.message}`) : error;
+    throw error instanceof DrillClusterError ? new UsageError(`drill: ${error.message}`) : error;
   } finally {
     close();
     for (const signal of signals) process.off(signal, stop);
@@ -277,7 +277,7 @@ function clientsOf(own: readonly DrillTaskResult[]): Pick<DrillConfigurationResu
     clients: {
       linearizable: countStaleReads(histories, false),
       serializable: countStaleReads(histories, true),
-      ...countOperations(histories.flat()),
+      ...countClientOperationOutcomes(histories.flat()),
     },
   };
 }

@@ -5,8 +5,8 @@ import type { SweepReport, SweepJobResult, SweepCell } from "../../traces/schema
 import { createProgressReporter } from "../check/search-context.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { readSweepPlan } from "../sweep/jobs.ts";
-import { createQueueExecutor, runQueueWorker } from "../sweep/queue.ts";
-import { stopReasonOf, getSourceVersion, openResultCache } from "../sweep/store.ts";
+import { createRedisQueueExecutor, runRedisQueueWorker } from "../sweep/queue.ts";
+import { jobStopReasonOf, getSourceVersion, openResultCache } from "../sweep/store.ts";
 import { createThreadPoolExecutor } from "../sweep/threads.ts";
 import type { JobOutcome } from "../sweep/threads.ts";
 import {
@@ -52,7 +52,7 @@ export async function runWorkerCommand({
       );
     }
   }
-  await runQueueWorker(
+  await runRedisQueueWorker(
     { url, sourceVersion: getSourceVersion(), log: say },
     jobs,
     createShutdownSignal(),
@@ -84,7 +84,7 @@ export async function runSweepCommand(
   if (hasUsageError) return 2;
   const answers = found.cells.map(({ result: answer }) => answer);
   if (answers.some((answer) => answer !== null && isViolated(answer))) return 1;
-  return answers.some((answer) => answer === null || stopReasonOf(answer) !== null) ? 3 : 0;
+  return answers.some((answer) => answer === null || jobStopReasonOf(answer) !== null) ? 3 : 0;
 }
 
 async function runSweepJobs(
@@ -105,7 +105,7 @@ async function runSweepJobs(
   const ask =
     queue === undefined
       ? createThreadPoolExecutor(jobs)
-      : createQueueExecutor({
+      : createRedisQueueExecutor({
           url: queue,
           sourceVersion: rules,
           log: quiet ? () => undefined : say,
@@ -200,11 +200,11 @@ function measuresOf(answer: SweepJobResult): Found {
       return {
         ...(safety.length === 0 ? {} : { safety: worst }),
         ...Object.fromEntries(others.map((result) => [result.property, worstCase(result)])),
-        states: `${states.toLocaleString("en")}${stopReasonOf(answer) === null ? "" : " (incomplete)"}`,
+        states: `${states.toLocaleString("en")}${jobStopReasonOf(answer) === null ? "" : " (incomplete)"}`,
       };
     }
     case "quorate-odds": {
-      const about = stopReasonOf(answer) === null ? "" : "~";
+      const about = jobStopReasonOf(answer) === null ? "" : "~";
       const seconds = (ticks: number | null): string =>
         ticks === null ? "–" : about + ((ticks * answer.tickMs) / 1000).toFixed(2);
       return {

@@ -1,5 +1,7 @@
 /** Compares the measurements and logs of a drill with the model's prediction. */
 
+import { sumBy } from "es-toolkit";
+
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import type {
@@ -25,19 +27,21 @@ import { unwrap } from "../usage-error.ts";
 import {
   runKsTest,
   passesKsTest,
-  selectComparableRuns,
+  selectComparableDrillRuns,
   minRunsForKsTest,
-  significanceLevel,
+  ksTestSignificanceLevel,
 } from "./ks-test.ts";
-import type { ComparableRuns } from "./ks-test.ts";
-import { hasInconclusiveClients } from "./clients.ts";
+import type { ComparableDrillRuns } from "./ks-test.ts";
+import { isStaleReadCheckInconclusive } from "./clients.ts";
 import type { DrillFault } from "./faults.ts";
 import { electionTickOf } from "./servers.ts";
-import type { ServerSettings } from "./servers.ts";
+import type { EtcdServerSettings } from "./servers.ts";
 
-/** A livelock is found early, whereas verifying a bound needs a complete search. */
+/**
+ * State limits by expected result. A livelock is found early, but a bound needs a complete search.
+ */
 const maxStates = { unbounded: 400_000, bounded: 3_000_000 } as const;
-/** A bound that takes longer to find is reported as unknown. */
+/** If a search takes longer than this, its bounds are reported as unknown. */
 const maxSeconds = 60;
 
 /**
@@ -49,32 +53,32 @@ const maxSeconds = 60;
  */
 export async function predictDrillOutcome(
   fault: DrillFault,
-  setting: ServerSettings,
-  run: SearchContext,
+  settings: EtcdServerSettings,
+  context: SearchContext,
 ): Promise<DrillPrediction> {
-  const { variant, preVote, heartbeatMs } = setting;
-  const scenario = fault.start(preVote, electionTickOf(setting));
-  const setupUnder = (searchConfig: SetupOptions["searchConfig"] & object): ModelSetup => {
-    const times = { electionTick: electionTickOf(setting), tickMs: heartbeatMs };
-    return resolveSetup(variant, { scenario, ...times, searchConfig });
+  const { variant, preVote, heartbeatMs } = settings;
+  const scenario = fault.scenario(preVote, electionTickOf(settings));
+  const createSetup = (searchConfig: SetupOptions["searchConfig"] & object): ModelSetup => {
+    const timing = { electionTick: electionTickOf(settings), tickMs: heartbeatMs };
+    return resolveSetup(variant, { scenario, ...timing, searchConfig });
   };
   const isPartition = scenario === "partition";
   const limits = resolveLimits({
     maxStates: isPartition ? maxStates.bounded : maxStates.unbounded,
     maxSeconds,
   });
-  const explored = async (setup: ModelSetup): Promise<ClusterSearchResult> =>
+  const explore = async (setup: ModelSetup): Promise<ClusterSearchResult> =>
     (
       await evaluateInvariants(
         { ...setup, searchConfig: withProgressReductions(setup.searchConfig) },
         [],
         true,
-        { ...run, limits },
+        { ...context, limits },
       )
     ).explored;
-  const within = createWorstCaseLookup(await explored(setupUnder({ delay: 0 })));
-  const syncResult = await explored(setupUnder({ delay: "sync" }));
-  const mayStay = canKeepInitialLeader(
+  const worstCaseOf = createWorstCaseLookup(await explore(createSetup({ delay: 0 })));
+  const syncResult = await explore(createSetup({ delay: "sync" }));
+  const canKeepLeader = canKeepInitialLeader(
     syncResult,
     ({ localStates, shared }) =>
       shared.remainingBudget.partitions === 0 &&
@@ -82,12 +86,13 @@ export async function predictDrillOutcome(
   );
   return {
     scenario: typeof scenario === "string" ? scenario : scenario.name,
-    odds: preVote || fault.ends !== "restarts" ? null : computeOdds(setupUnder({ delay: "sync" })),
-    maxCampaigns: within("ElectionRounds"),
-    maxStepDowns: within("StepDowns"),
-    maxTicks: within("TimeToStableLeader"),
-    minElections: mayStay === null ? null : Number(!mayStay),
-    maxElections: within("Elections"),
+    odds:
+      preVote || fault.recovery !== "restarts" ? null : computeOdds(createSetup({ delay: "sync" })),
+    maxCampaigns: worstCaseOf("ElectionRounds"),
+    maxStepDowns: worstCaseOf("StepDowns"),
+    maxTicks: worstCaseOf("TimeToStableLeader"),
+    minElections: canKeepLeader === null ? null : Number(!canKeepLeader),
+    maxElections: worstCaseOf("Elections"),
     maxStepDownsSync: createWorstCaseLookup(syncResult)("StepDowns"),
   };
 }
@@ -96,7 +101,7 @@ function createWorstCaseLookup(
   explored: ClusterSearchResult,
 ): (name: WorstCaseMetric) => DrillPrediction["maxTicks"] {
   const { worst } = analyzeProgressProperties(explored);
-  return (asked) => worst.find(({ name }) => name === asked)?.worst ?? null;
+  return (metric) => worst.find(({ name }) => name === metric)?.worst ?? null;
 }
 
 /** The tolerance of a measured time, in ticks. The clocks of real members are not in phase. */
@@ -104,13 +109,14 @@ const toleranceTicks = 1;
 /** A measurement with a lower probability than this is taken to contradict the model. */
 const minProbability = 1e-5;
 
+/** The assumptions under which measurements are compared with the model, as the report lists them. */
 export const drillAssumptions = [
   "Bounds assume that a message arrives before its receiver's next tick. Probabilities assume that it " +
     "arrives before any member's next tick.",
-  `A time may differ from the model's by ${toleranceTicks} tick, as real members do not tick at the same moments. ` +
-    `Within that, each must have a probability above ${minProbability}.`,
-  `From ${minRunsForKsTest} runs on, all times together are compared with the odds (Kolmogorov-Smirnov test, level ` +
-    `${significanceLevel * 100} %).`,
+  `A measured time may differ from the model's by ${toleranceTicks} tick, because real members do not tick in phase. ` +
+    `Within that tolerance, each time must have a probability above ${minProbability}.`,
+  `With ${minRunsForKsTest} or more runs, the times are also compared with the model's distribution ` +
+    `(Kolmogorov-Smirnov test, significance level ${ksTestSignificanceLevel * 100} %).`,
 ] as const;
 
 /** Evaluates every check that applies to the drill. */
@@ -118,15 +124,15 @@ export function compareDrillWithModel(
   { fault, preVote, runs, logs, model, clients }: Omit<DrillConfigurationResult, "checks">,
   tickMs: number,
 ): readonly DrillCheckResult[] {
-  const comparable = selectComparableRuns({ fault, preVote, runs });
-  const check = (
+  const comparable = selectComparableDrillRuns({ fault, preVote, runs });
+  const checkRuns = (
     description: string,
     holds: (run: DrillRunMeasurements) => boolean,
   ): DrillCheckResult => ({
     description,
     holds: comparable.runs.every(holds),
   });
-  const ofLogs = (
+  const checkLogs = (
     description: string,
     holds: (logs: DrillLogAnalysis) => boolean,
   ): DrillCheckResult => ({
@@ -134,40 +140,45 @@ export function compareDrillWithModel(
     holds: logs.every(holds),
   });
   const atMost = (
-    what: string,
+    metric: string,
     max: DrillPrediction["maxTicks"],
-    of: (run: DrillRunMeasurements) => number,
+    valueOf: (run: DrillRunMeasurements) => number,
   ): readonly DrillCheckResult[] =>
-    typeof max === "number" ? [check(`${what}: at most ${max}`, (run) => of(run) <= max)] : [];
+    typeof max === "number"
+      ? [checkRuns(`${metric}: at most ${max}`, (run) => valueOf(run) <= max)]
+      : [];
   const { odds, maxTicks, maxCampaigns, maxStepDowns, minElections, maxElections } = model;
   const latestMs = maxTicks === 0 ? 0 : (Number(maxTicks) + toleranceTicks) * tickMs;
   return [
-    ofLogs("every Raft line conforms to the model", ({ verdict }) => verdict === "conforming"),
-    ofLogs(
+    checkLogs("every Raft line conforms to the model", ({ verdict }) => verdict === "conforming"),
+    checkLogs(
       "every line is parsed, and no invariant is violated",
       ({ unparsed, violatedInvariants }) => unparsed === 0 && violatedInvariants.length === 0,
     ),
-    ofLogs("every episode has a cause", ({ episodesWithoutCause }) => episodesWithoutCause === 0),
-    ofLogs(
+    checkLogs(
+      "every episode has a cause",
+      ({ episodesWithoutCause }) => episodesWithoutCause === 0,
+    ),
+    checkLogs(
       "the logs identify the variant",
       ({ inferredVariant, variant }) => inferredVariant === variant,
     ),
     ...(minElections === 1
-      ? [check("the leader is replaced", ({ elections }) => elections > 0)]
+      ? [checkRuns("the leader is replaced", ({ elections }) => elections > 0)]
       : []),
     ...atMost("elections", maxElections, ({ elections }) => elections),
     ...atMost("campaigns", maxCampaigns, ({ campaigns }) => campaigns),
     ...atMost("step-downs", maxStepDowns, ({ stepDowns }) => stepDowns),
     ...(typeof maxTicks === "number"
       ? [
-          check(
+          checkRuns(
             `stable within ${maxTicks} ticks`,
             ({ timeToStableMs }) => timeToStableMs <= latestMs,
           ),
         ]
       : []),
     ...(odds === null ? [] : checkDistribution(comparable, odds)),
-    ...(clients === undefined || hasInconclusiveClients({ clients })
+    ...(clients === undefined || isStaleReadCheckInconclusive({ clients })
       ? []
       : [
           {
@@ -179,18 +190,18 @@ export function compareDrillWithModel(
 }
 
 function checkDistribution(
-  { runs, isTypical }: ComparableRuns,
+  { runs, isRepresentative: isTypical }: ComparableDrillRuns,
   odds: RecoveryTimeOdds,
 ): readonly DrillCheckResult[] {
   const { distribution, tickMs } = odds;
-  const likely = (ms: number): number =>
-    distribution.reduce(
-      (sum, [at, share]) => sum + (at >= ms / tickMs - toleranceTicks ? share : 0),
-      0,
+  const tailProbability = (ms: number): number =>
+    sumBy(distribution, ([ticks, probability]) =>
+      ticks >= ms / tickMs - toleranceTicks ? probability : 0,
     );
-  const first = distribution[0]?.[0] ?? 0;
+  const minTicks = distribution[0]?.[0] ?? 0;
   const isPossible = ({ timeToStableMs }: DrillRunMeasurements): boolean =>
-    timeToStableMs >= (first - toleranceTicks) * tickMs && likely(timeToStableMs) > minProbability;
+    timeToStableMs >= (minTicks - toleranceTicks) * tickMs &&
+    tailProbability(timeToStableMs) > minProbability;
   return [
     { description: "each time is possible in the model", holds: runs.every(isPossible) },
     ...(isTypical
@@ -204,21 +215,21 @@ function checkDistribution(
   ];
 }
 
-/** Validation stops after this time, and the remaining lines count as unexplained. */
+/** Validation stops after this time, and the remaining lines count as unmatched. */
 const maxValidationMs = 60_000;
 
 /** Runs `explain` and `validate` on the members' logs and summarizes the results. */
 export async function analyzeDrillLogs(
   logFiles: readonly string[],
-  setting: ServerSettings,
+  settings: EtcdServerSettings,
 ): Promise<DrillLogAnalysis> {
   const history = unwrap(await readHistoryFromFiles(logFiles, { members: [] }), "drill");
-  const { variant } = setting;
-  const asked = { variant: resolveVariant(variant), electionTick: electionTickOf(setting) };
+  const { variant } = settings;
+  const model = { variant: resolveVariant(variant), electionTick: electionTickOf(settings) };
   const endMs = performance.now() + maxValidationMs;
   const { verdict, lines, firstImpossibleLine } = validateHistory(
     history,
-    asked,
+    model,
     () => performance.now() > endMs,
   );
   const explanation = explain(history, { ask: null });
@@ -229,7 +240,7 @@ export async function analyzeDrillLogs(
     raftLines: lines.raft,
     unmatchedLines: lines.raft - lines.matched,
     firstImpossibleLine: firstImpossibleLine?.text ?? null,
-    unparsed: explanation.sources.reduce((sum, { unknown }) => sum + unknown, 0),
+    unparsed: sumBy(explanation.sources, ({ unknown }) => unknown),
     episodes: explanation.episodes.length,
     episodesWithoutCause: explanation.complete ? 0 : explanation.missing.length,
     violatedInvariants: explanation.checks.filter(({ holds }) => !holds).map(({ name }) => name),

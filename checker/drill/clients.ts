@@ -4,13 +4,16 @@
  */
 
 import { request } from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { sumBy } from "es-toolkit";
 
 import type { DrillConfigurationResult, StaleReadStatistics } from "../../traces/schema/drill.ts";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName } from "./network.ts";
 
 /** An entry of a Jepsen-style history. Each operation has an invocation and a completion. */
-export interface ClientOperation {
+export interface ClientHistoryEntry {
   readonly process: number;
   /** As in Jepsen, "info" means that the outcome of a write is unknown. */
   readonly type: "invoke" | "ok" | "fail" | "info";
@@ -25,27 +28,28 @@ export interface ClientOperation {
   readonly revision: number | null;
 }
 
-type ClientRequest = Pick<ClientOperation, "process" | "f" | "member" | "isSerializable">;
+type ClientRequest = Pick<ClientHistoryEntry, "process" | "f" | "member" | "isSerializable">;
 
-export interface OperationRecorder {
-  readonly history: readonly ClientOperation[];
+interface OperationRecorder {
+  readonly history: readonly ClientHistoryEntry[];
   /** Performs and records an operation. Returns its completion. */
-  readonly perform: (question: ClientRequest) => Promise<ClientOperation>;
+  readonly perform: (request: ClientRequest) => Promise<ClientHistoryEntry>;
 }
 
-export function createOperationRecorder(
+/** Creates a client that sends requests to members and records them in a history. */
+export function createClientHistoryRecorder(
   socketOf: (member: DrillMemberName) => string,
   timeoutMs: number,
 ): OperationRecorder {
-  const history: ClientOperation[] = [];
-  const beganMs = performance.now();
+  const history: ClientHistoryEntry[] = [];
+  const startMs = performance.now();
   let written = 0;
-  const record = (operation: Omit<ClientOperation, "time">): ClientOperation => {
-    const { process, type, f, value, ...more } = operation;
-    const time = Math.round((performance.now() - beganMs) * 1e6);
-    const made = { process, type, f, value, time, ...more };
-    history.push(made);
-    return made;
+  const record = (operation: Omit<ClientHistoryEntry, "time">): ClientHistoryEntry => {
+    const { process, type, f, value, ...rest } = operation;
+    const time = Math.round((performance.now() - startMs) * 1e6);
+    const entry = { process, type, f, value, time, ...rest };
+    history.push(entry);
+    return entry;
   };
   return {
     history,
@@ -53,48 +57,49 @@ export function createOperationRecorder(
       const { f, member, isSerializable } = request;
       const value = f === "write" ? (written += 1) : null;
       record({ ...request, type: "invoke", value, revision: null });
-      const found = await sendRequest(socketOf(member), { value, isSerializable }, timeoutMs);
-      const type = found !== null ? "ok" : f === "read" ? "fail" : "info";
-      return record({ ...request, type, value, revision: null, ...found });
+      const response = await sendRequest(socketOf(member), { value, isSerializable }, timeoutMs);
+      const failure = f === "read" ? "fail" : "info";
+      const type = response === null ? failure : "ok";
+      return record({ ...request, type, value, revision: null, ...response });
     },
   };
 }
 
 /** Starts a writer and two readers for each member. `stop` returns their combined history. */
-export function startClients(
+export function startDrillClients(
   socketOf: (member: DrillMemberName) => string,
   timeoutMs: number,
-): { readonly stop: () => Promise<readonly ClientOperation[]> } {
-  const { history, perform } = createOperationRecorder(socketOf, timeoutMs);
-  let [isOver, processes] = [false, 0];
-  const client = async (
+): { readonly stop: () => Promise<readonly ClientHistoryEntry[]> } {
+  const { history, perform } = createClientHistoryRecorder(socketOf, timeoutMs);
+  let [isStopped, nextProcess] = [false, 0];
+  const runClient = async (
     member: DrillMemberName,
-    f: ClientOperation["f"],
+    f: ClientHistoryEntry["f"],
     isSerializable: boolean,
   ): Promise<void> => {
-    let process = processes++;
-    while (!isOver) {
+    let process = nextProcess++;
+    while (!isStopped) {
       const { type } = await perform({ process, f, member, isSerializable });
       // Jepsen retires a process after an indeterminate operation.
-      if (type === "info") process = processes++;
-      await new Promise((over) => setTimeout(over, pauseMs));
+      if (type === "info") process = nextProcess++;
+      await sleep(requestIntervalMs);
     }
   };
-  const all = drillMemberNames.flatMap((member) => [
-    client(member, "write", false),
-    client(member, "read", false),
-    client(member, "read", true),
+  const clients = drillMemberNames.flatMap((member) => [
+    runClient(member, "write", false),
+    runClient(member, "read", false),
+    runClient(member, "read", true),
   ]);
   return {
     stop: async () => {
-      isOver = true;
-      await Promise.all(all);
+      isStopped = true;
+      await Promise.all(clients);
       return history;
     },
   };
 }
 
-const pauseMs = 20;
+const requestIntervalMs = 20;
 const key = btoa("read-and-written");
 
 interface KeyState {
@@ -110,20 +115,22 @@ function sendRequest(
 ): Promise<KeyState | null> {
   const isRead = value === null;
   const body = isRead ? { key, serializable: isSerializable } : { key, value: btoa(String(value)) };
-  return new Promise((done) => {
-    const sent = request(
+  return new Promise((resolve) => {
+    const outgoing = request(
       { socketPath, path: isRead ? "/v3/kv/range" : "/v3/kv/put", method: "POST" },
-      (answer) => {
+      (response) => {
         let text = "";
-        answer.setEncoding("utf8").on("data", (part: string) => (text += part));
-        answer.on("error", () => done(null));
-        answer.on("end", () => done(answer.statusCode === 200 ? parseResponse(text, value) : null));
+        response.setEncoding("utf8").on("data", (chunk: string) => (text += chunk));
+        response.on("error", () => resolve(null));
+        response.on("end", () =>
+          resolve(response.statusCode === 200 ? parseResponse(text, value) : null),
+        );
       },
     );
-    const late = setTimeout(() => sent.destroy(), timeoutMs);
-    sent.on("close", () => clearTimeout(late));
-    sent.on("error", () => done(null));
-    sent.end(JSON.stringify(body));
+    const timer = setTimeout(() => outgoing.destroy(), timeoutMs);
+    outgoing.on("close", () => clearTimeout(timer));
+    outgoing.on("error", () => resolve(null));
+    outgoing.end(JSON.stringify(body));
   });
 }
 
@@ -142,37 +149,35 @@ function parseResponse(text: string, written: number | null): KeyState | null {
 
 /** Counts the serializable or the linearizable reads, and how many of them were stale. */
 export function countStaleReads(
-  histories: readonly (readonly ClientOperation[])[],
+  histories: readonly (readonly ClientHistoryEntry[])[],
   isSerializable: boolean,
 ): StaleReadStatistics {
-  const all = histories.map((history) => analyzeReads(history, isSerializable));
-  const sum = (of: (one: StaleReadStatistics) => number): number =>
-    all.reduce((so, one) => so + of(one), 0);
+  const statistics = histories.map((history) => analyzeReads(history, isSerializable));
   return {
-    reads: sum(({ reads }) => reads),
-    stale: sum(({ stale }) => stale),
-    maxStalenessMs: Math.max(0, ...all.map(({ maxStalenessMs }) => maxStalenessMs)),
+    reads: sumBy(statistics, ({ reads }) => reads),
+    stale: sumBy(statistics, ({ stale }) => stale),
+    maxStalenessMs: Math.max(0, ...statistics.map(({ maxStalenessMs }) => maxStalenessMs)),
   };
 }
 
 function analyzeReads(
-  history: readonly ClientOperation[],
+  history: readonly ClientHistoryEntry[],
   isSerializable: boolean,
 ): StaleReadStatistics {
   /** The first observation of each new highest revision, in ascending order. */
   const observations: { readonly time: number; readonly revision: number }[] = [];
-  const askedAt = new Map<number, number>();
+  const invocationTimes = new Map<number, number>();
   let [reads, stale, maxStalenessMs] = [0, 0, 0];
-  for (const { process, type, f, time, revision, ...one } of history) {
-    if (type === "invoke") askedAt.set(process, time);
+  for (const { process, type, f, time, revision, ...operation } of history) {
+    if (type === "invoke") invocationTimes.set(process, time);
     if (type !== "ok" || revision === null) continue;
-    if (f === "read" && one.isSerializable === isSerializable) {
-      const asked = askedAt.get(process) ?? time;
+    if (f === "read" && operation.isSerializable === isSerializable) {
+      const invokedAt = invocationTimes.get(process) ?? time;
       const newer = observations.find((observation) => observation.revision > revision);
       reads += 1;
-      if (newer !== undefined && newer.time < asked) {
+      if (newer !== undefined && newer.time < invokedAt) {
         stale += 1;
-        maxStalenessMs = Math.max(maxStalenessMs, (asked - newer.time) / 1e6);
+        maxStalenessMs = Math.max(maxStalenessMs, (invokedAt - newer.time) / 1e6);
       }
     }
     if (revision > (observations.at(-1)?.revision ?? 0)) observations.push({ time, revision });
@@ -182,21 +187,21 @@ function analyzeReads(
 
 /** Formats all writes and one kind of read as JSON Lines, for Knossos, Elle or Porcupine. */
 export const formatClientHistory = (
-  history: readonly ClientOperation[],
+  history: readonly ClientHistoryEntry[],
   isSerializable: boolean,
 ): string =>
   history
-    .filter(({ f, isSerializable: isOther }) => f === "write" || isOther === isSerializable)
+    .filter((operation) => operation.f === "write" || operation.isSerializable === isSerializable)
     .map((operation) => `${JSON.stringify(operation)}\n`)
     .join("");
 
 /** Counts the acknowledged writes, and the operations that were refused or timed out. */
-export function countOperations(history: readonly ClientOperation[]): {
+export function countClientOperationOutcomes(history: readonly ClientHistoryEntry[]): {
   writes: number;
   failedWrites: number;
   failedReads: number;
 } {
-  const count = (f: ClientOperation["f"], type: ClientOperation["type"]): number =>
+  const count = (f: ClientHistoryEntry["f"], type: ClientHistoryEntry["type"]): number =>
     history.filter((operation) => operation.f === f && operation.type === type).length;
   return {
     writes: count("write", "ok"),
@@ -205,8 +210,11 @@ export function countOperations(history: readonly ClientOperation[]): {
   };
 }
 
-/** Without a successful write and a successful read, no read can be shown to be stale. */
-export const hasInconclusiveClients = ({
+/**
+ * Tests whether the clients lacked a successful write or read, so that a stale read could not have
+ * been detected.
+ */
+export const isStaleReadCheckInconclusive = ({
   clients,
 }: Pick<DrillConfigurationResult, "clients">): boolean =>
   clients?.linearizable.stale === 0 && (clients.writes === 0 || clients.linearizable.reads === 0);

@@ -3,18 +3,18 @@
 import { availableParallelism } from "node:os";
 
 import type { DrillRunMeasurements } from "../../traces/schema/drill.ts";
-import { startClients } from "./clients.ts";
-import type { ClientOperation } from "./clients.ts";
+import { startDrillClients } from "./clients.ts";
+import type { ClientHistoryEntry } from "./clients.ts";
 import type { DrillFault } from "./faults.ts";
 import { drillMemberNames } from "./network.ts";
-import { runFault } from "./nemesis.ts";
+import { injectFaultAndMeasureRecovery } from "./nemesis.ts";
 import { createDrillCluster } from "./servers.ts";
-import type { DrillCluster, EtcdBinary, ServerSettings } from "./servers.ts";
+import type { DrillCluster, EtcdBinary, EtcdServerSettings } from "./servers.ts";
 
 /** A fault and the server settings to test it with. It becomes one row of the report. */
 export interface DrillTask {
   readonly fault: DrillFault;
-  readonly setting: ServerSettings;
+  readonly settings: EtcdServerSettings;
 }
 
 /** The runs of one cluster. Its log files exist until the cluster is closed. */
@@ -23,18 +23,18 @@ export interface DrillTaskResult {
   readonly runs: readonly DrillRunMeasurements[];
   readonly cluster: DrillCluster;
   /** The client history, which is empty if there were no clients. */
-  readonly history: readonly ClientOperation[];
+  readonly history: readonly ClientHistoryEntry[];
 }
 
-export interface DrillClusterOptions {
+interface DrillClusterOptions {
   readonly program: EtcdBinary;
   /** The number of runs per task. */
   readonly runs: number;
   readonly usesNamespaces: boolean;
   readonly hasClients: boolean;
-  /** All clusters that were started; the caller closes them. */
+  /** Receives each cluster that is started. The caller must close them. */
   readonly started: Set<DrillCluster>;
-  readonly onProgress: (what: string) => void;
+  readonly onProgress: (message: string) => void;
 }
 
 /** A cluster uses a few percent of a core. This leaves enough headroom for timely heartbeats. */
@@ -44,44 +44,45 @@ const clientTimeouts = 4;
 /** This limits the length of the logs, and so the time that validation takes. */
 const runsPerCluster = 20;
 
+/** Runs each task `options.runs` times. Returns one result per cluster, in order of completion. */
 export async function runDrillTasks(
-  rows: readonly DrillTask[],
+  tasks: readonly DrillTask[],
   options: DrillClusterOptions,
 ): Promise<readonly DrillTaskResult[]> {
-  const { runs: wanted, onProgress } = options;
-  const clustersAtOnce = clustersPerCore * availableParallelism();
-  const batchSize = Math.min(runsPerCluster, Math.ceil((wanted * rows.length) / clustersAtOnce));
-  const waiting = rows.flatMap((asked) =>
-    Array.from({ length: Math.ceil(wanted / batchSize) }, (_, i) => ({
-      asked,
-      count: Math.min(batchSize, wanted - i * batchSize),
+  const { runs: runsPerTask, onProgress } = options;
+  const concurrency = clustersPerCore * availableParallelism();
+  const batchSize = Math.min(runsPerCluster, Math.ceil((runsPerTask * tasks.length) / concurrency));
+  const batches = tasks.flatMap((task) =>
+    Array.from({ length: Math.ceil(runsPerTask / batchSize) }, (_, i) => ({
+      task,
+      count: Math.min(batchSize, runsPerTask - i * batchSize),
     })),
   );
-  const done: DrillTaskResult[] = [];
+  const results: DrillTaskResult[] = [];
   let runsDone = 0;
-  const serve = async (): Promise<void> => {
-    for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-      const { asked, count } = next;
+  const runBatches = async (): Promise<void> => {
+    for (let next = batches.shift(); next !== undefined; next = batches.shift()) {
+      const { task, count } = next;
       const cluster = await createDrillCluster(
         options.program,
-        asked.setting,
+        task.settings,
         options.usesNamespaces,
       );
       options.started.add(cluster);
       for (const name of drillMemberNames) cluster.start(name);
-      const timeoutMs = clientTimeouts * asked.setting.electionMs;
-      const clients = options.hasClients ? startClients(cluster.socketOf, timeoutMs) : null;
+      const timeoutMs = clientTimeouts * task.settings.electionMs;
+      const clients = options.hasClients ? startDrillClients(cluster.socketOf, timeoutMs) : null;
       const runs: DrillRunMeasurements[] = [];
       while (runs.length < count) {
-        runs.push(await runFault(asked.fault, cluster, asked.setting));
+        runs.push(await injectFaultAndMeasureRecovery(task.fault, cluster, task.settings));
         runsDone += 1;
-        onProgress(`${runsDone} of ${wanted * rows.length} runs done`);
+        onProgress(`${runsDone} of ${runsPerTask * tasks.length} runs done`);
       }
       const history = (await clients?.stop()) ?? [];
       await cluster.stop();
-      done.push({ task: asked, runs, cluster, history });
+      results.push({ task, runs, cluster, history });
     }
   };
-  await Promise.all(Array.from({ length: clustersAtOnce }, serve));
-  return done;
+  await Promise.all(Array.from({ length: concurrency }, runBatches));
+  return results;
 }

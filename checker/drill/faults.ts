@@ -5,19 +5,17 @@ import type { ScenarioFileMember, ScenarioFile } from "../../traces/schema/docum
 export interface DrillFault {
   readonly description: string;
   /** Whether to isolate a follower, cut its link to the leader, or pause the leader. */
-  readonly breaks: "follower" | "link" | "leader";
-  /**
-   * Either until the follower campaigns, or a number of ticks derived from the election timeout.
-   */
-  readonly lasts: "untilCampaign" | ((electionTick: number) => number);
+  readonly target: "follower" | "link" | "leader";
+  /** The fault lasts until the follower campaigns, or for the returned number of ticks. */
+  readonly duration: "untilCampaign" | ((electionTick: number) => number);
   /** With "restarts", the follower is killed, and restarted after the network has healed. */
-  readonly ends: "restarts" | "heals" | "never";
+  readonly recovery: "restarts" | "heals" | "never";
   /** Returns the model's scenario, as a name or as the contents of a file. */
-  readonly start: (preVote: boolean, electionTick: number) => string | ScenarioFile;
+  readonly scenario: (preVote: boolean, electionTick: number) => string | ScenarioFile;
 }
 
-export const faultNames = ["rejoin", "link", "flapping", "pause", "short-pause"] as const;
-export type FaultName = (typeof faultNames)[number];
+export const drillFaultNames = ["rejoin", "link", "flapping", "pause", "short-pause"] as const;
+export type DrillFaultName = (typeof drillFaultNames)[number];
 
 const header = {
   format: "quorate-scenario",
@@ -29,11 +27,11 @@ const header = {
 /** Builds a scenario in which sn-2 leads and mn-1 is the affected follower. */
 const createScenario = (follower: Partial<ScenarioFileMember>): ScenarioFile => {
   const member = { term: 5, log: [{ term: 5, last: 10 }], commit: 10 };
-  const [one, leader] = [
+  const [bystander, leader] = [
     { ...member, name: "mn-0" },
     { ...member, name: "sn-2", role: "leader" } as const,
   ];
-  return { ...header, cluster: [one, { ...member, name: "mn-1", ...follower }, leader] };
+  return { ...header, cluster: [bystander, { ...member, name: "mn-1", ...follower }, leader] };
 };
 
 const createPauseScenario = (pauseTicks: number): ScenarioFile => ({
@@ -48,27 +46,27 @@ const shortPauseTicks = (electionTick: number): number => Math.floor(electionTic
 /** This pause exceeds every randomized election timeout. */
 const longPauseTicks = (electionTick: number): number => 2 * electionTick;
 
-export const drillFaults: Readonly<Record<FaultName, DrillFault>> = {
+export const drillFaults: Readonly<Record<DrillFaultName, DrillFault>> = {
   rejoin: {
     description: "a follower is partitioned, campaigns, is killed, and rejoins with a stale log",
-    breaks: "follower",
-    lasts: "untilCampaign",
-    ends: "restarts",
-    start: (preVote) => (preVote ? "partition" : "rejoin"),
+    target: "follower",
+    duration: "untilCampaign",
+    recovery: "restarts",
+    scenario: (preVote) => (preVote ? "partition" : "rejoin"),
   },
   link: {
     description: "the link between the leader and one follower fails permanently",
-    breaks: "link",
-    lasts: (electionTick) => 6 * electionTick,
-    ends: "never",
-    start: () => ({ ...createScenario({}), broken: ["mn-1--sn-2"] }),
+    target: "link",
+    duration: (electionTick) => 6 * electionTick,
+    recovery: "never",
+    scenario: () => ({ ...createScenario({}), broken: ["mn-1--sn-2"] }),
   },
   flapping: {
     description: "the same link fails, and heals once the follower has campaigned",
-    breaks: "link",
-    lasts: "untilCampaign",
-    ends: "heals",
-    start: (preVote) =>
+    target: "link",
+    duration: "untilCampaign",
+    recovery: "heals",
+    scenario: (preVote) =>
       createScenario({
         lead: null,
         log: [{ term: 5, last: 9 }],
@@ -78,16 +76,16 @@ export const drillFaults: Readonly<Record<FaultName, DrillFault>> = {
   },
   pause: {
     description: "the leader is paused for two election timeouts, as during a disk stall",
-    breaks: "leader",
-    lasts: longPauseTicks,
-    ends: "heals",
-    start: (_preVote, electionTick) => createPauseScenario(longPauseTicks(electionTick)),
+    target: "leader",
+    duration: longPauseTicks,
+    recovery: "heals",
+    scenario: (_preVote, electionTick) => createPauseScenario(longPauseTicks(electionTick)),
   },
   "short-pause": {
     description: "the leader is paused for half an election timeout",
-    breaks: "leader",
-    lasts: shortPauseTicks,
-    ends: "heals",
-    start: (_preVote, electionTick) => createPauseScenario(shortPauseTicks(electionTick)),
+    target: "leader",
+    duration: shortPauseTicks,
+    recovery: "heals",
+    scenario: (_preVote, electionTick) => createPauseScenario(shortPauseTicks(electionTick)),
   },
 };

@@ -1,47 +1,50 @@
 /** Tests whether measured recovery times follow the model's distribution. */
 
+import { sumBy } from "es-toolkit";
+
 import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import type { DrillConfigurationResult, DrillRunMeasurements } from "../../traces/schema/drill.ts";
 import { drillFaults } from "./faults.ts";
 
 /** The probability of rejecting a correct model. */
-export const significanceLevel = 0.01;
+export const ksTestSignificanceLevel = 0.01;
 
 /** With fewer runs, the critical value exceeds 0.3 and the test has little power. */
 export const minRunsForKsTest = 30;
 
 /** Overload affects long runs more often than short ones, so excluding many would bias the test. */
-const maxBusyFraction = 0.1;
+const maxOverloadedFraction = 0.1;
 
-export interface ComparableRuns {
+export interface ComparableDrillRuns {
   /** The runs that match the model's initial state and were not affected by overload. */
   readonly runs: readonly DrillRunMeasurements[];
   /** The number of runs that were excluded only because the machine was overloaded. */
-  readonly busy: number;
+  readonly overloaded: number;
   /** Whether the sample is large and unbiased enough for the test. */
-  readonly isTypical: boolean;
+  readonly isRepresentative: boolean;
 }
 
 /**
  * Selects the runs that match the model's scenario, in which the partitioned member returns with a
  * stale log and at most one term ahead. A real member may have campaigned twice.
  */
-export function selectComparableRuns({
+export function selectComparableDrillRuns({
   fault,
   preVote,
   runs,
-}: Pick<DrillConfigurationResult, "fault" | "preVote" | "runs">): ComparableRuns {
-  const isAway = drillFaults[fault].lasts === "untilCampaign";
-  const alike = runs.filter(
+}: Pick<DrillConfigurationResult, "fault" | "preVote" | "runs">): ComparableDrillRuns {
+  const hasSoloCampaign = drillFaults[fault].duration === "untilCampaign";
+  const matching = runs.filter(
     ({ soloCampaigns, wroteDuringPartition }) =>
-      !isAway || (wroteDuringPartition && soloCampaigns === (preVote ? 0 : 1)),
+      !hasSoloCampaign || (wroteDuringPartition && soloCampaigns === (preVote ? 0 : 1)),
   );
-  const calm = alike.filter(({ hostOverloaded }) => !hostOverloaded);
-  const busy = alike.length - calm.length;
+  const usable = matching.filter(({ hostOverloaded }) => !hostOverloaded);
+  const overloaded = matching.length - usable.length;
   return {
-    runs: calm,
-    busy,
-    isTypical: calm.length >= minRunsForKsTest && busy <= maxBusyFraction * alike.length,
+    runs: usable,
+    overloaded,
+    isRepresentative:
+      usable.length >= minRunsForKsTest && overloaded <= maxOverloadedFraction * matching.length,
   };
 }
 
@@ -63,17 +66,16 @@ export function runKsTest(
   { distribution, tickMs }: RecoveryTimeOdds,
 ): KsTestResult {
   const ticks = runs.map((run) => Math.ceil(run.timeToStableMs / tickMs)).toSorted((a, b) => a - b);
-  const differences = Array.from({ length: (ticks.at(-1) ?? 0) + 1 }, (_, most) => {
-    const share = ticks.filter((tick) => tick <= most).length / ticks.length;
-    const probability = distribution.reduce(
-      (sum, [one, part]) => (one <= most ? sum + part : sum),
-      0,
+  const differences = Array.from({ length: (ticks.at(-1) ?? 0) + 1 }, (_, limit) => {
+    const observed = ticks.filter((tick) => tick <= limit).length / ticks.length;
+    const predicted = sumBy(distribution, ([tick, probability]) =>
+      tick <= limit ? probability : 0,
     );
-    return Math.abs(share - probability);
+    return Math.abs(observed - predicted);
   });
   return {
     ticks,
     difference: Math.max(0, ...differences),
-    criticalValue: Math.sqrt(Math.log(2 / significanceLevel) / (2 * runs.length)),
+    criticalValue: Math.sqrt(Math.log(2 / ksTestSignificanceLevel) / (2 * runs.length)),
   };
 }

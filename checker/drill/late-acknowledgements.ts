@@ -5,19 +5,19 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { createOperationRecorder } from "./clients.ts";
-import type { ClientOperation } from "./clients.ts";
+import { createClientHistoryRecorder } from "./clients.ts";
+import type { ClientHistoryEntry } from "./clients.ts";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName } from "./network.ts";
-import { waitForStableLeader, waitUntil } from "./nemesis.ts";
+import { waitForStableLeader, waitForClusterCondition } from "./nemesis.ts";
 import type { TrafficInterceptor } from "./proxy.ts";
-import type { DrillCluster, ServerSettings } from "./servers.ts";
+import type { DrillCluster, EtcdServerSettings } from "./servers.ts";
 
-/** Long enough for exactly one retry of the ReadIndex request (`readIndexRetryTime`). */
+/** This wait allows exactly one retry of the ReadIndex request (etcd's `readIndexRetryTime`). */
 const retryWaitMs = 750;
-/** Long enough for a server to pass a client's read to Raft. */
+/** This wait allows a server to pass a client's read to Raft. */
 const readWaitMs = 30;
-/** Long enough for the leader to process the released messages. */
+/** This wait allows the leader to process the released messages. */
 const deliveryWaitMs = 150;
 
 interface HeldMessage {
@@ -27,15 +27,15 @@ interface HeldMessage {
 }
 
 /** Holds back messages to the leader, preserving their order. */
-export interface MessageDelayer {
-  readonly gate: TrafficInterceptor;
-  /** Starts to hold back messages after `first` has forwarded a ReadIndex request. */
+interface MessageDelayer {
+  readonly intercept: TrafficInterceptor;
+  /** Starts to hold back messages once `reader` has forwarded a ReadIndex request. */
   readonly delay: (
-    first: DrillMemberName,
+    reader: DrillMemberName,
     leader: DrillMemberName,
     leaderId: string | null,
   ) => void;
-  readonly isBegun: () => boolean;
+  readonly isDelaying: () => boolean;
   /** Releases the messages that `from` sent up to `untilMs`. */
   readonly release: (from: DrillMemberName, untilMs: number) => void;
   /** Releases all messages and stops delaying. */
@@ -43,42 +43,47 @@ export interface MessageDelayer {
 }
 
 export function createMessageDelayer(): MessageDelayer {
-  let waiting: readonly HeldMessage[] = [];
-  let isBegun = false;
-  let late: (from: string, toId: string | null, bytes: Buffer) => boolean = () => false;
-  const sent = (which: (message: HeldMessage) => boolean): void => {
-    const free = waiting.filter(which);
-    waiting = waiting.filter((message) => !free.includes(message));
-    for (const { send } of free) send();
+  let held: readonly HeldMessage[] = [];
+  let isDelaying = false;
+  let shouldHold: (from: string, toId: string | null, bytes: Buffer) => boolean = () => false;
+  const releaseWhere = (predicate: (message: HeldMessage) => boolean): void => {
+    const released = held.filter(predicate);
+    held = held.filter((message) => !released.includes(message));
+    for (const { send } of released) send();
   };
   return {
-    gate: (from, toId, bytes, send) => {
-      if (late(from, toId, bytes)) waiting = [...waiting, { atMs: performance.now(), from, send }];
+    intercept: (from, toId, bytes, send) => {
+      if (shouldHold(from, toId, bytes)) held = [...held, { atMs: performance.now(), from, send }];
       else send();
     },
-    delay: (first, leader, leaderId) => {
-      isBegun = false;
-      late = (from, toId, bytes) => {
+    delay: (reader, leader, leaderId) => {
+      isDelaying = false;
+      shouldHold = (from, toId, bytes) => {
         if (toId !== leaderId || from === leader) return false;
-        if (isBegun) return true;
-        isBegun = from === first && hasReadIndex(bytes);
+        if (isDelaying) return true;
+        isDelaying = from === reader && hasReadIndex(bytes);
         return false;
       };
     },
-    isBegun: () => isBegun,
-    release: (from, untilMs) => sent((message) => message.from === from && message.atMs <= untilMs),
+    isDelaying: () => isDelaying,
+    release: (from, untilMs) =>
+      releaseWhere((message) => message.from === from && message.atMs <= untilMs),
     end: () => {
-      late = () => false;
-      sent(() => true);
+      shouldHold = () => false;
+      releaseWhere(() => true);
     },
   };
 }
 
 /** Detects a MsgReadIndex in a stream: an 8-byte length, then the protobuf fields type and to. */
 function hasReadIndex(bytes: Buffer): boolean {
-  const start = Buffer.from([0x08, 15, 0x10]);
-  for (let at = bytes.indexOf(start); at !== -1; at = bytes.indexOf(start, at + 1)) {
-    if (at >= 8 && bytes.readBigUInt64BE(at - 8) < maxReadIndexBytes) return true;
+  const signature = Buffer.from([0x08, 15, 0x10]);
+  for (
+    let offset = bytes.indexOf(signature);
+    offset !== -1;
+    offset = bytes.indexOf(signature, offset + 1)
+  ) {
+    if (offset >= 8 && bytes.readBigUInt64BE(offset - 8) < maxReadIndexBytes) return true;
   }
   return false;
 }
@@ -86,35 +91,51 @@ function hasReadIndex(bytes: Buffer): boolean {
 /** An upper bound on the size of a MsgReadIndex, which is a few dozen bytes. */
 const maxReadIndexBytes = 1024n;
 
-/** Runs the fault once and returns the client history. */
-export async function runLateAcknowledgementFault(
+/** Runs the schedule once and returns the client history, which may contain a stale read. */
+export async function attemptStaleReadOnCluster(
   cluster: DrillCluster,
-  late: MessageDelayer,
-  setting: ServerSettings,
-): Promise<readonly ClientOperation[]> {
-  const { history, perform } = createOperationRecorder(cluster.socketOf, 6 * setting.electionMs);
+  delayer: MessageDelayer,
+  settings: EtcdServerSettings,
+): Promise<readonly ClientHistoryEntry[]> {
+  const { history, perform } = createClientHistoryRecorder(
+    cluster.socketOf,
+    6 * settings.electionMs,
+  );
   let process = 0;
-  const invoke = (f: ClientOperation["f"], member: DrillMemberName): Promise<ClientOperation> =>
+  const invoke = (
+    f: ClientHistoryEntry["f"],
+    member: DrillMemberName,
+  ): Promise<ClientHistoryEntry> =>
     perform({ process: process++, f, member, isSerializable: false });
-  const old = await waitForStableLeader(cluster, setting);
-  const first = drillMemberNames.find((name) => name !== old) ?? "mn-0";
-  await invoke("write", old);
-  late.delay(first, old, cluster.idOf(old));
-  const early = invoke("read", first);
-  await waitUntil(cluster, setting, `${first} to ask its leader for a read`, late.isBegun);
+  const oldLeader = await waitForStableLeader(cluster, settings);
+  const reader = drillMemberNames.find((name) => name !== oldLeader) ?? "mn-0";
+  await invoke("write", oldLeader);
+  delayer.delay(reader, oldLeader, cluster.idOf(oldLeader));
+  const earlyRead = invoke("read", reader);
+  await waitForClusterCondition(
+    cluster,
+    settings,
+    `${reader} to send a ReadIndex request`,
+    delayer.isDelaying,
+  );
   await sleep(retryWaitMs);
   const pausedAtMs = performance.now();
-  cluster.setPaused(old, true);
-  const leaderNow = (): DrillMemberName | undefined =>
+  cluster.setPaused(oldLeader, true);
+  const currentLeader = (): DrillMemberName | undefined =>
     cluster.raftLines.findLast(({ line }) => line.kind === "becameLeader")?.member;
-  await waitUntil(cluster, setting, "another leader", () => leaderNow() !== old);
-  while ((await invoke("write", leaderNow() ?? first)).type !== "ok") await sleep(readWaitMs);
-  cluster.setPaused(old, false);
-  const read = invoke("read", old);
+  await waitForClusterCondition(
+    cluster,
+    settings,
+    "another leader",
+    () => currentLeader() !== oldLeader,
+  );
+  while ((await invoke("write", currentLeader() ?? reader)).type !== "ok") await sleep(readWaitMs);
+  cluster.setPaused(oldLeader, false);
+  const read = invoke("read", oldLeader);
   await sleep(readWaitMs);
-  late.release(first, pausedAtMs);
+  delayer.release(reader, pausedAtMs);
   await sleep(deliveryWaitMs);
-  late.end();
-  await Promise.all([read, early]);
+  delayer.end();
+  await Promise.all([read, earlyRead]);
   return history;
 }

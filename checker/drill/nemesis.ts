@@ -8,30 +8,30 @@ import type { DrillRunMeasurements } from "../../traces/schema/drill.ts";
 import type { DrillFault } from "./faults.ts";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName } from "./network.ts";
-import type { DrillCluster, ObservedRaftLine, ServerSettings } from "./servers.ts";
+import type { DrillCluster, ObservedRaftLine, EtcdServerSettings } from "./servers.ts";
 import { electionTickOf } from "./servers.ts";
 
 const nsPerMs = 1e6;
 
 /** Thrown when a server exits unexpectedly or the cluster stops making progress. */
-export class DrillFailure extends Error {}
+export class DrillClusterError extends Error {}
 
 /** A member without a leader campaigns within this many election timeouts. */
 const quietTimeouts = 2;
 /** The drill gives up waiting after this many election timeouts. */
 const maxWaitTimeouts = 100;
-/** Time for a new term to reach the disk. It is too short for a second campaign. */
-const heartbeatsUntilStored = 2;
-/** Time, in election timeouts, for the messages of a killed member to drain. */
-const absentTimeouts = 1;
+/** This wait lets a new term reach the disk, but is too short for a second campaign. */
+const persistHeartbeats = 2;
+/** A killed member stays down for this many election timeouts, so that its messages drain. */
+const downtimeTimeouts = 1;
 /** An event loop delay of this many heartbeats indicates that the machine is overloaded. */
-const heartbeatsLate = 2;
+const overloadHeartbeats = 2;
 
 /** A fault and the members that it affects. */
 interface FaultContext {
   readonly fault: DrillFault;
   readonly cluster: DrillCluster;
-  readonly setting: ServerSettings;
+  readonly settings: EtcdServerSettings;
   readonly leader: DrillMemberName;
   readonly follower: DrillMemberName;
 }
@@ -39,59 +39,65 @@ interface FaultContext {
 /**
  * Waits for a stable leader, injects the fault and measures the result. A cluster can be reused.
  *
- * @throws DrillFailure if the cluster does not recover.
+ * @throws DrillClusterError if the cluster does not recover.
  */
-export async function runFault(
+export async function injectFaultAndMeasureRecovery(
   fault: DrillFault,
   cluster: DrillCluster,
-  setting: ServerSettings,
+  settings: EtcdServerSettings,
 ): Promise<DrillRunMeasurements> {
   const { raftLines, serverEvents, network } = cluster;
   await network.heal();
-  const leader = await waitForStableLeader(cluster, setting);
+  const leader = await waitForStableLeader(cluster, settings);
   const followers = drillMemberNames.filter((name) => name !== leader);
-  const follower = followers[Math.floor(Math.random() * followers.length)] ?? "mn-1";
-  const context = { fault, cluster, setting, leader, follower };
+  const follower = followers[Math.floor(Math.random() * followers.length)]!;
+  const context = { fault, cluster, settings, leader, follower };
   const eventsBefore = serverEvents.length;
-  const delay = monitorEventLoopDelay();
-  delay.enable();
-  const broken: LogCursor = { at: raftLines.length, ms: Date.now() };
-  const meanwhile = await injectFault(context, broken);
-  const back = fault.ends === "never" ? broken : await healFault(context);
-  delay.disable();
+  const eventLoopDelay = monitorEventLoopDelay();
+  eventLoopDelay.enable();
+  const injected: LogCursor = { lineIndex: raftLines.length, ms: Date.now() };
+  const duringFault = await injectFault(context, injected);
+  const healed = fault.recovery === "never" ? injected : await healFault(context);
+  eventLoopDelay.disable();
   // A paused leader logs late heartbeats even on an idle machine.
-  const wasLate =
-    fault.breaks !== "leader" &&
+  const hadLateHeartbeat =
+    fault.target !== "leader" &&
     serverEvents.slice(eventsBefore).some(({ kind }) => kind === "heartbeatLate");
-  const hostOverloaded = wasLate || delay.max / nsPerMs > heartbeatsLate * setting.heartbeatMs;
+  const hostOverloaded =
+    hadLateHeartbeat || eventLoopDelay.max / nsPerMs > overloadHeartbeats * settings.heartbeatMs;
   return {
-    ...measureRecovery(raftLines, fault.lasts === "untilCampaign" ? back : broken),
-    ...meanwhile,
+    ...measureRecovery(raftLines, fault.duration === "untilCampaign" ? healed : injected),
+    ...duringFault,
     hostOverloaded,
   };
 }
 
 /** Injects the fault and waits for its duration. */
 async function injectFault(
-  { fault, cluster, setting, leader, follower }: FaultContext,
+  { fault, cluster, settings, leader, follower }: FaultContext,
   since: LogCursor,
 ): Promise<Pick<DrillRunMeasurements, "soloCampaigns" | "wroteDuringPartition">> {
-  const { breaks, lasts } = fault;
-  const { heartbeatMs, preVote } = setting;
+  const { target, duration } = fault;
+  const { heartbeatMs, preVote } = settings;
   const count = (kind: string): number =>
-    filterLines(follower, kind, cluster.raftLines.slice(since.at)).length;
-  if (breaks === "leader") cluster.setPaused(leader, true);
-  else await cluster.network.breakLinks(follower, breaks === "link" ? leader : null);
-  const wroteDuringPartition = breaks !== "leader" && (await cluster.put(leader));
-  if (lasts === "untilCampaign") {
-    const awaited = preVote ? "becamePreCandidate" : "becameCandidate";
-    await waitUntil(cluster, setting, `${follower} to campaign alone`, () => count(awaited) > 0);
+    filterLines(follower, kind, cluster.raftLines.slice(since.lineIndex)).length;
+  if (target === "leader") cluster.setPaused(leader, true);
+  else await cluster.network.breakLinks(follower, target === "link" ? leader : null);
+  const wroteDuringPartition = target !== "leader" && (await cluster.put(leader));
+  if (duration === "untilCampaign") {
+    const campaignKind = preVote ? "becamePreCandidate" : "becameCandidate";
+    await waitForClusterCondition(
+      cluster,
+      settings,
+      `${follower} to campaign`,
+      () => count(campaignKind) > 0,
+    );
     // etcd logs a new term before it persists it.
-    await sleep(heartbeatsUntilStored * heartbeatMs);
-  } else await sleep(lasts(electionTickOf(setting)) * heartbeatMs);
+    await sleep(persistHeartbeats * heartbeatMs);
+  } else await sleep(duration(electionTickOf(settings)) * heartbeatMs);
   return {
     wroteDuringPartition,
-    soloCampaigns: breaks === "leader" ? 0 : count("becameCandidate"),
+    soloCampaigns: target === "leader" ? 0 : count("becameCandidate"),
   };
 }
 
@@ -99,44 +105,52 @@ async function injectFault(
 async function healFault({
   fault,
   cluster,
-  setting,
+  settings,
   leader,
   follower,
 }: FaultContext): Promise<LogCursor> {
   const { raftLines, serverEvents, network } = cluster;
-  const { heartbeatMs, electionMs } = setting;
-  if (fault.ends === "restarts") {
+  const { heartbeatMs, electionMs } = settings;
+  if (fault.recovery === "restarts") {
     await cluster.kill(follower);
     await network.reboot(follower);
     // Randomize the phase of its clock relative to the other members.
-    await sleep(absentTimeouts * electionMs + Math.random() * heartbeatMs);
+    await sleep(downtimeTimeouts * electionMs + Math.random() * heartbeatMs);
   }
-  const healed: LogCursor = { at: raftLines.length, ms: Date.now() };
-  const begun = (): ObservedRaftLine | undefined =>
-    filterLines(follower, "newRaft", raftLines.slice(healed.at))[0];
-  if (fault.breaks === "leader") cluster.setPaused(leader, false);
+  const healed: LogCursor = { lineIndex: raftLines.length, ms: Date.now() };
+  const findRestartLine = (): ObservedRaftLine | undefined =>
+    filterLines(follower, "newRaft", raftLines.slice(healed.lineIndex))[0];
+  if (fault.target === "leader") cluster.setPaused(leader, false);
   else await network.heal();
-  if (fault.ends === "restarts") {
+  if (fault.recovery === "restarts") {
     cluster.start(follower);
-    await waitUntil(cluster, setting, `${follower} to start again`, () => begun() !== undefined);
+    await waitForClusterCondition(
+      cluster,
+      settings,
+      `${follower} to restart`,
+      () => findRestartLine() !== undefined,
+    );
   }
-  await waitForStableLeader(cluster, setting);
-  const first = begun();
-  if (first === undefined) return healed;
+  await waitForStableLeader(cluster, settings);
+  const restartLine = findRestartLine();
+  if (restartLine === undefined) return healed;
   // In the model, peers connect immediately. From 3.1.13 on, a server advances its timer only after
   // they connect, so the measurement starts there.
-  const ready = serverEvents.findLast(
+  const tickAdvance = serverEvents.findLast(
     ({ kind, member }) => kind === "tickAdvance" && member === follower,
   );
-  return { at: raftLines.indexOf(first), ms: Math.max(first.atMs, ready?.atMs ?? 0) };
+  return {
+    lineIndex: raftLines.indexOf(restartLine),
+    ms: Math.max(restartLine.atMs, tickAdvance?.atMs ?? 0),
+  };
 }
 
 const filterLines = (
   name: DrillMemberName,
   kind: string,
-  among: readonly ObservedRaftLine[],
+  lines: readonly ObservedRaftLine[],
 ): readonly ObservedRaftLine[] =>
-  among.filter(({ member, line }) => member === name && line.kind === kind);
+  lines.filter(({ member, line }) => member === name && line.kind === kind);
 
 const electionLines: ReadonlySet<string> = new Set([
   "startingElection",
@@ -147,18 +161,23 @@ const electionLines: ReadonlySet<string> = new Set([
   "newRaft",
 ]);
 
+/**
+ * Waits until there is a leader and no election has been logged for two election timeouts.
+ *
+ * @throws DrillClusterError if a server exits or the wait times out.
+ */
 export async function waitForStableLeader(
   cluster: DrillCluster,
-  setting: ServerSettings,
+  settings: EtcdServerSettings,
 ): Promise<DrillMemberName> {
-  const quietMs = quietTimeouts * setting.electionMs;
-  await waitUntil(
+  const quietMs = quietTimeouts * settings.electionMs;
+  await waitForClusterCondition(
     cluster,
-    setting,
+    settings,
     "a stable leader",
     () => findLeader(cluster.raftLines, quietMs) !== null,
   );
-  return findLeader(cluster.raftLines, 0) ?? "mn-0";
+  return findLeader(cluster.raftLines, 0)!;
 }
 
 /** Returns the current leader, or null if there is none or an election was logged in `quietMs`. */
@@ -176,23 +195,23 @@ function findLeader(
 
 /** A point in time, and the number of Raft lines received before it. */
 interface LogCursor {
-  readonly at: number;
+  readonly lineIndex: number;
   readonly ms: number;
 }
 
 function measureRecovery(
   raftLines: readonly ObservedRaftLine[],
-  { at: from, ms }: LogCursor,
+  { lineIndex: from, ms }: LogCursor,
 ): Omit<DrillRunMeasurements, "soloCampaigns" | "wroteDuringPartition" | "hostOverloaded"> {
   const since = raftLines.slice(from);
   const count = (kind: string): number => since.filter(({ line }) => line.kind === kind).length;
   const elected = since.findLast(({ line }) => line.kind === "becameLeader");
-  const leads = new Set<string>();
+  const leaders = new Set<string>();
   let stepDowns = 0;
   for (const [i, { member, line }] of raftLines.entries()) {
-    if (line.kind === "becameFollower" && leads.has(member) && i >= from) stepDowns += 1;
-    if (line.kind === "becameLeader") leads.add(member);
-    else if (electionLines.has(line.kind)) leads.delete(member);
+    if (line.kind === "becameFollower" && leaders.has(member) && i >= from) stepDowns += 1;
+    if (line.kind === "becameLeader") leaders.add(member);
+    else if (electionLines.has(line.kind)) leaders.delete(member);
   }
   return {
     campaigns: count("becameCandidate"),
@@ -208,22 +227,23 @@ const pollIntervalMs = 10;
 /**
  * Polls a condition until it is true.
  *
- * @throws DrillFailure if a server exits or the wait times out.
+ * @throws DrillClusterError if a server exits or the wait times out.
  */
-export async function waitUntil(
+export async function waitForClusterCondition(
   cluster: DrillCluster,
-  { electionMs }: ServerSettings,
-  what: string,
+  { electionMs }: EtcdServerSettings,
+  description: string,
   condition: () => boolean,
 ): Promise<void> {
-  const beganMs = performance.now();
+  const startMs = performance.now();
   while (!condition()) {
     const failure = cluster.failure();
-    if (failure !== null) throw new DrillFailure(`while the drill waited for ${what}, ${failure}`);
-    const waitedMs = performance.now() - beganMs;
+    if (failure !== null)
+      throw new DrillClusterError(`while the drill waited for ${description}, ${failure}`);
+    const waitedMs = performance.now() - startMs;
     if (waitedMs > maxWaitTimeouts * electionMs) {
-      throw new DrillFailure(
-        `timed out after ${Math.round(waitedMs / 1000)} s waiting for ${what}.`,
+      throw new DrillClusterError(
+        `timed out after ${Math.round(waitedMs / 1000)} s waiting for ${description}.`,
       );
     }
     await sleep(pollIntervalMs);

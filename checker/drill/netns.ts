@@ -28,21 +28,21 @@ export interface NamespaceNetwork extends DrillNetwork {
 export async function createNamespaceNetwork(
   names: readonly string[] = drillMemberNames,
 ): Promise<NamespaceNetwork> {
-  const held: ChildProcess[] = [];
-  const hold = async (command: readonly string[], script: string): Promise<number> => {
+  const holders: ChildProcess[] = [];
+  const createNamespace = async (command: readonly string[], script: string): Promise<number> => {
     const holder = await spawnHolder([...command, "sh", "-ec", `${script}\necho ready\nexec cat`]);
-    held.push(holder);
-    return holder.pid ?? 0;
+    holders.push(holder);
+    return holder.pid!;
   };
   const close = (): void => {
-    for (const holder of held) holder.kill("SIGKILL");
+    for (const holder of holders) holder.kill("SIGKILL");
   };
   try {
-    const bridge = await hold(
+    const bridge = await createNamespace(
       ["unshare", "--map-root-user", "--net"],
       "ip link add hub address 02:00:00:00:00:fe type bridge\nip addr add 10.0.0.254/24 dev hub\nip link set hub up",
     );
-    return { ...(await createHosts(names, bridge, hold)), close };
+    return { ...(await createHosts(names, bridge, createNamespace)), close };
   } catch (error) {
     close();
     throw error;
@@ -50,52 +50,60 @@ export async function createNamespaceNetwork(
 }
 
 /** The two ends of a broken link. A second element of null isolates the member completely. */
-type Broken = readonly [string, string | null];
+type BrokenLink = readonly [string, string | null];
 
 /**
  * Creates a namespace for each member and attaches it to the bridge.
  *
  * @param bridge - The pid that holds the bridge's namespace.
- * @param hold - Starts a process that holds a new namespace, and returns its pid.
+ * @param createNamespace - Starts a process that holds a new namespace, and returns its pid.
  */
 async function createHosts(
   names: readonly string[],
   bridge: number,
-  hold: (command: readonly string[], script: string) => Promise<number>,
+  createNamespace: (command: readonly string[], script: string) => Promise<number>,
 ): Promise<Omit<NamespaceNetwork, "close">> {
   const numberOf = (member: string): number => names.indexOf(member) + 1;
   const portOf = (member: string): string => `port${numberOf(member)}`;
   const addressOf = (member: string): string => `10.0.0.${numberOf(member)}`;
   const urlOf = (member: string): string => `http://${addressOf(member)}:2380`;
-  const machines = new Map<string, number>();
+  const holderPids = new Map<string, number>();
+  const pidOf = (member: string): number => {
+    const pid = holderPids.get(member);
+    if (pid === undefined) throw new Error(`unknown member "${member}"`);
+    return pid;
+  };
   /** Runs all commands in one shell, because spawning a process blocks the event loop. */
   const run = (lines: readonly string[]): Promise<void> =>
     runCommand([...nsenterPrefix(bridge), "sh", "-ec", lines.join("\n")]);
-  const on = (member: string, line: string): string =>
-    `nsenter --target ${machines.get(member)} --net ${line}`;
-  const plug = async (member: string, state: "up" | "down"): Promise<void> => {
-    const machine = await hold([...nsenterPrefix(bridge), "unshare", "--net"], "ip link set lo up");
-    machines.set(member, machine);
+  const inNamespace = (member: string, line: string): string =>
+    `nsenter --target ${pidOf(member)} --net ${line}`;
+  const createHost = async (member: string, state: "up" | "down"): Promise<void> => {
+    const holderPid = await createNamespace(
+      [...nsenterPrefix(bridge), "unshare", "--net"],
+      "ip link set lo up",
+    );
+    holderPids.set(member, holderPid);
     await run([
-      `ip link add ${portOf(member)} type veth peer name eth0 netns ${machine}`,
+      `ip link add ${portOf(member)} type veth peer name eth0 netns ${holderPid}`,
       `ip link set ${portOf(member)} master hub up`,
       // The MAC address must survive a reboot, because peers cache it.
-      on(member, `ip link set eth0 address 02:00:00:00:00:0${numberOf(member)}`),
-      on(member, `ip addr add ${addressOf(member)}/24 dev eth0`),
-      on(member, `ip link set eth0 ${state}`),
+      inNamespace(member, `ip link set eth0 address 02:00:00:00:00:0${numberOf(member)}`),
+      inNamespace(member, `ip addr add ${addressOf(member)}/24 dev eth0`),
+      inNamespace(member, `ip link set eth0 ${state}`),
     ]);
   };
   /** Toggles a member's interface, or the isolation of two bridge ports. */
-  const setLinks = ([member, other]: Broken, isUp: boolean): Promise<void> =>
+  const setLinks = ([member, other]: BrokenLink, isUp: boolean): Promise<void> =>
     run(
       other === null
-        ? [on(member, `ip link set eth0 ${isUp ? "up" : "down"}`)]
+        ? [inNamespace(member, `ip link set eth0 ${isUp ? "up" : "down"}`)]
         : [member, other].map(
-            (one) => `bridge link set dev ${portOf(one)} isolated ${isUp ? "off" : "on"}`,
+            (end) => `bridge link set dev ${portOf(end)} isolated ${isUp ? "off" : "on"}`,
           ),
     );
-  let broken: Broken | null = null;
-  await Promise.all(names.map((member) => plug(member, "up")));
+  let broken: BrokenLink | null = null;
+  await Promise.all(names.map((member) => createHost(member, "up")));
   return {
     addressOf,
     commandOnBridge: (command) => [...nsenterPrefix(bridge), ...command],
@@ -103,7 +111,7 @@ async function createHosts(
     setAttached: (member, isAttached) =>
       run([`ip link set ${portOf(member)} ${isAttached ? "master hub" : "nomaster"}`]),
     urlsOf: (member) => ({ listen: urlOf(member), peer: urlOf(member) }),
-    commandOn: (member, command) => [...nsenterPrefix(machines.get(member) ?? 0), ...command],
+    commandOn: (member, command) => [...nsenterPrefix(pidOf(member)), ...command],
     breakLinks: async (member, other) => setLinks((broken = [member, other]), false),
     heal: async () => {
       if (broken !== null) await setLinks(broken, true);
@@ -111,8 +119,8 @@ async function createHosts(
     },
     reboot: async (member) => {
       await run([`ip link del ${portOf(member)}`]);
-      process.kill(machines.get(member) ?? 0, "SIGKILL");
-      await plug(member, "down");
+      process.kill(pidOf(member), "SIGKILL");
+      await createHost(member, "down");
     },
   };
 }
@@ -129,9 +137,9 @@ const nsenterPrefix = (pid: number): readonly string[] => [
 
 /** Runs a command. If it fails, rejects with the first line of its standard error. */
 const runCommand = ([program = "", ...args]: readonly string[]): Promise<void> =>
-  new Promise((done, failed) => {
+  new Promise((resolve, reject) => {
     execFile(program, args, (error, _out, stderr) =>
-      error === null ? done() : failed(new Error(firstLineOf(stderr) || error.message)),
+      error === null ? resolve() : reject(new Error(firstLineOf(stderr) || error.message)),
     );
   });
 
@@ -142,9 +150,9 @@ function spawnHolder([program = "", ...args]: readonly string[]): Promise<ChildP
   const holder = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"] });
   let stderr = "";
   holder.stderr.on("data", (text: Buffer) => (stderr += text.toString()));
-  return new Promise((ready, failed) => {
-    holder.stdout.once("data", () => ready(holder));
-    holder.on("error", () => failed(new Error(`${program} is not installed`)));
-    holder.on("close", () => failed(new Error(firstLineOf(stderr))));
+  return new Promise((resolve, reject) => {
+    holder.stdout.once("data", () => resolve(holder));
+    holder.on("error", () => reject(new Error(`${program} is not installed`)));
+    holder.on("close", () => reject(new Error(firstLineOf(stderr))));
   });
 }

@@ -31,11 +31,11 @@ export type TrafficInterceptor = (
 export async function createProxyNetwork(
   idOf: (member: DrillMemberName) => string | null,
   socketOf: (member: DrillMemberName) => string,
-  gate: TrafficInterceptor | null = null,
+  intercept: TrafficInterceptor | null = null,
 ): Promise<DrillNetwork> {
-  const { relay, breakLinks, heal, close } = createTcpProxies(gate);
+  const { listen, breakLinks, heal, close } = createTcpProxies(intercept);
   const ports = new Map<DrillMemberName, number>();
-  for (const name of drillMemberNames) ports.set(name, await relay(name, socketOf(name)));
+  for (const name of drillMemberNames) ports.set(name, await listen(name, socketOf(name)));
   return {
     urlsOf: (member) => ({
       listen: `unix://${basename(socketOf(member))}`,
@@ -45,7 +45,8 @@ export async function createProxyNetwork(
     breakLinks: async (member, other) => {
       const id = idOf(member);
       const otherId = other === null ? null : idOf(other);
-      // etcd's health prober does not identify its member.
+      // Isolation also drops anonymous connections, because etcd's health prober sends no member
+      // id.
       breakLinks((from, to) =>
         other === null
           ? from === null || from === id || to === member
@@ -64,11 +65,11 @@ export async function createProxyNetwork(
  */
 export type BrokenLinkPredicate = (from: string | null, to: string) => boolean;
 
-const isNever: BrokenLinkPredicate = () => false;
+const noBrokenLinks: BrokenLinkPredicate = () => false;
 
 export interface TcpProxies {
   /** Starts a proxy to a member's Unix socket and returns its loopback port. */
-  readonly relay: (to: string, socketPath: string) => Promise<number>;
+  readonly listen: (to: string, socketPath: string) => Promise<number>;
   /** Replaces the set of cut links and closes their connections. */
   readonly breakLinks: (isBroken: BrokenLinkPredicate) => void;
   readonly heal: () => void;
@@ -82,24 +83,24 @@ interface Connection {
 }
 
 /** Creates an empty set of proxies. Without an interceptor, they forward data immediately. */
-export function createTcpProxies(gate: TrafficInterceptor | null = null): TcpProxies {
+export function createTcpProxies(intercept: TrafficInterceptor | null = null): TcpProxies {
   const servers: Listener[] = [];
-  const open = new Set<Connection>();
-  let isBroken = isNever;
+  const connections = new Set<Connection>();
+  let isBroken = noBrokenLinks;
   const accept = (to: string, socketPath: string, caller: Socket): void => {
-    const ends = [caller];
-    const end = (): void => ends.forEach((socket) => socket.destroy());
+    const sockets = [caller];
+    const end = (): void => sockets.forEach((socket) => socket.destroy());
     caller.on("error", end);
-    readHeader(caller, (from, first) => {
+    readHeader(caller, (from, head) => {
       if (isBroken(from, to)) return end();
       const connection: Connection = { to, from, end };
-      open.add(connection);
+      connections.add(connection);
       const member = connect(socketPath);
-      ends.push(member);
-      for (const socket of ends) {
+      sockets.push(member);
+      for (const socket of sockets) {
         socket.on("error", end);
         socket.on("close", () => {
-          open.delete(connection);
+          connections.delete(connection);
           end();
         });
       }
@@ -108,40 +109,40 @@ export function createTcpProxies(gate: TrafficInterceptor | null = null): TcpPro
         connection.from = parseCallerId(chunk);
         if (isBroken(connection.from, to)) end();
       });
-      member.write(first);
+      member.write(head);
       caller.pipe(member);
-      forwardResponses(gate, connection, member, caller);
+      forwardResponses(intercept, connection, member, caller);
     });
   };
   return {
-    relay: (to, socketPath) =>
-      new Promise((listening, failed) => {
+    listen: (to, socketPath) =>
+      new Promise((resolve, reject) => {
         const server = createServer((caller) => accept(to, socketPath, caller));
         servers.push(server);
-        server.on("error", failed);
-        server.listen(0, "127.0.0.1", () => listening((server.address() as AddressInfo).port));
+        server.on("error", reject);
+        server.listen(0, "127.0.0.1", () => resolve((server.address() as AddressInfo).port));
       }),
-    breakLinks: (which) => {
-      isBroken = which;
-      for (const { from, to, end } of open) if (isBroken(from, to)) end();
+    breakLinks: (predicate) => {
+      isBroken = predicate;
+      for (const { from, to, end } of connections) if (isBroken(from, to)) end();
     },
-    heal: () => (isBroken = isNever),
+    heal: () => (isBroken = noBrokenLinks),
     close: () => {
-      for (const { end } of open) end();
+      for (const { end } of connections) end();
       for (const server of servers) server.close();
     },
   };
 }
 
 function forwardResponses(
-  gate: TrafficInterceptor | null,
+  intercept: TrafficInterceptor | null,
   connection: Connection,
   member: Socket,
   caller: Socket,
 ): void {
-  if (gate === null) return void member.pipe(caller);
+  if (intercept === null) return void member.pipe(caller);
   member.on("data", (bytes: Buffer) =>
-    gate(connection.to, connection.from, bytes, () => caller.write(bytes)),
+    intercept(connection.to, connection.from, bytes, () => caller.write(bytes)),
   );
   member.on("end", () => caller.end());
 }
@@ -150,15 +151,15 @@ function forwardResponses(
 const maxHeaderBytes = 16_384;
 
 /** Reads the HTTP header, then calls back with the caller's id and the bytes consumed. */
-function readHeader(socket: Socket, then: (from: string | null, first: Buffer) => void): void {
-  let read = Buffer.alloc(0);
+function readHeader(socket: Socket, onHeader: (from: string | null, head: Buffer) => void): void {
+  let buffered = Buffer.alloc(0);
   const onData = (chunk: Buffer): void => {
-    read = Buffer.concat([read, chunk]);
-    const end = read.indexOf("\r\n\r\n");
-    if (end === -1 && read.length < maxHeaderBytes) return;
+    buffered = Buffer.concat([buffered, chunk]);
+    const end = buffered.indexOf("\r\n\r\n");
+    if (end === -1 && buffered.length < maxHeaderBytes) return;
     socket.off("data", onData);
     socket.pause();
-    then(parseCallerId(read.subarray(0, end === -1 ? undefined : end)), read);
+    onHeader(parseCallerId(buffered.subarray(0, end === -1 ? undefined : end)), buffered);
   };
   socket.on("data", onData);
 }

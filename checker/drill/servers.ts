@@ -35,7 +35,7 @@ export interface EtcdBinary {
 export const isOlderThanEtcd34 = ({ version }: EtcdBinary): boolean => /^3\.[0-3]\./.test(version);
 
 /** The configuration that all servers of a cluster share. */
-export interface ServerSettings {
+export interface EtcdServerSettings {
   /** The name of the model variant for this version and these settings. */
   readonly variant: string;
   readonly heartbeatMs: number;
@@ -46,7 +46,7 @@ export interface ServerSettings {
 }
 
 /** Returns the election timeout in ticks. One tick is one heartbeat interval. */
-export const electionTickOf = ({ electionMs, heartbeatMs }: ServerSettings): number =>
+export const electionTickOf = ({ electionMs, heartbeatMs }: EtcdServerSettings): number =>
   Math.floor(electionMs / heartbeatMs);
 
 /** A Raft log line of a running server. */
@@ -58,7 +58,7 @@ export interface ObservedRaftLine {
 }
 
 /** An event that a server logged outside Raft. */
-export interface ObservedServerEvent extends Omit<ObservedRaftLine, "line"> {
+interface ObservedServerEvent extends Omit<ObservedRaftLine, "line"> {
   readonly kind: ServerEvent["kind"];
 }
 
@@ -81,7 +81,7 @@ export interface DrillCluster {
   readonly put: (member: DrillMemberName) => Promise<boolean>;
   /** Describes a server that exited unexpectedly, or returns null if none did. */
   readonly failure: () => string | null;
-  /** Stops every server; their logs are complete afterwards. */
+  /** Stops every server. The log files are complete afterward. */
   readonly stop: () => Promise<void>;
   /** Synchronously kills every server, closes the network and removes the folder. */
   readonly close: () => void;
@@ -91,13 +91,13 @@ export interface DrillCluster {
  * Creates the network and the folder of a cluster, without starting its servers.
  *
  * @param usesNamespaces - Whether to use network namespaces (netns.ts) or proxies (proxy.ts).
- * @param gate - Intercepts peer traffic. It applies only to proxies.
+ * @param intercept - Intercepts peer traffic. It applies only to proxies.
  */
 export async function createDrillCluster(
   program: EtcdBinary,
-  setting: ServerSettings,
+  settings: EtcdServerSettings,
   usesNamespaces: boolean,
-  gate: TrafficInterceptor | null = null,
+  intercept: TrafficInterceptor | null = null,
 ): Promise<DrillCluster> {
   const folder = join(tmpdir(), `quorate-drill-${randomUUID().slice(0, 8)}`);
   const logFile = (name: DrillMemberName): string => join(folder, "logs", `${name}.log`);
@@ -107,7 +107,7 @@ export async function createDrillCluster(
     : await createProxyNetwork(
         (member) => findMemberId(raftLines, member),
         (member) => join(folder, peerSocket(member)),
-        gate,
+        intercept,
       );
   // Nothing is awaited below, so the caller has the cluster before a signal handler can run.
   const removeFolder = createSelfCleaningFolder(folder);
@@ -117,7 +117,7 @@ export async function createDrillCluster(
   const kill = async (member: DrillMemberName): Promise<void> => {
     const server = running.get(member);
     running.delete(member);
-    if (server === undefined || server.ended() !== null) return;
+    if (server === undefined || server.exitStatus() !== null) return;
     server.process.kill("SIGKILL");
     await once(server.process, "close");
   };
@@ -131,11 +131,18 @@ export async function createDrillCluster(
       // A killed server leaves its sockets behind, and etcd refuses to listen on them again.
       for (const socket of [peerSocket, clientSocket])
         rmSync(join(folder, socket(member)), { force: true });
-      const args = argumentsFor(member, join(folder, member), network, token, program, setting);
+      const args = buildServerArguments(
+        member,
+        join(folder, member),
+        network,
+        token,
+        program,
+        settings,
+      );
       const command = network.commandOn(member, [program.path, ...args]);
       running.set(
         member,
-        spawnServer(command, folder, (text) => {
+        spawnServerWithWatchdog(command, folder, (text) => {
           // A killed server's last lines can arrive after its log directory has been removed.
           if (!isClosed) onLine(member, text);
         }),
@@ -145,12 +152,12 @@ export async function createDrillCluster(
       running.get(member)?.process.kill(isPaused ? "SIGSTOP" : "SIGCONT"),
     idOf: (member) => findMemberId(raftLines, member),
     socketOf: (member) => join(folder, clientSocket(member)),
-    put: (member) => put(join(folder, clientSocket(member)), program, setting.electionMs),
+    put: (member) => put(join(folder, clientSocket(member)), program, settings.electionMs),
     failure: () => {
-      const found = [...running].find(([, server]) => server.ended() !== null);
-      return found === undefined
+      const exited = [...running].find(([, server]) => server.exitStatus() !== null);
+      return exited === undefined
         ? null
-        : `${found[0]} exited unexpectedly: ${found[1].ended() ?? ""}`;
+        : `${exited[0]} exited unexpectedly: ${exited[1].exitStatus()}`;
     },
     stop: async () => {
       await Promise.all([...running.keys()].map(kill));
@@ -169,16 +176,16 @@ export async function createDrillCluster(
  * removes the folder if this process is killed.
  */
 export function createSelfCleaningFolder(folder: string): () => void {
-  const guard = spawn("/bin/sh", ["-c", 'read -r over; sleep 1; rm -rf -- "$FOLDER"'], {
+  const watchdog = spawn("/bin/sh", ["-c", 'read -r over; sleep 1; rm -rf -- "$FOLDER"'], {
     env: { ...process.env, FOLDER: folder },
     stdio: ["pipe", "ignore", "ignore"],
   });
   // If there is no shell, starting a server reports the error.
-  guard.on("error", () => undefined).unref();
+  watchdog.on("error", () => undefined).unref();
   mkdirSync(join(folder, "logs"), { recursive: true, mode: 0o700 });
   return () => {
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
-    guard.kill("SIGKILL");
+    watchdog.kill("SIGKILL");
   };
 }
 
@@ -193,8 +200,8 @@ function createLogCollector(logFile: (name: DrillMemberName) => string): Pick<
   const serverEvents: ObservedServerEvent[] = [];
   const onLine = (member: DrillMemberName, text: string): void => {
     appendFileSync(logFile(member), `${text}\n`);
-    for (const { parsed, events, wrappers: around } of extractLogMessages(text)) {
-      const atMs = parseLogLineOrigin(around).timestamp?.ms ?? Date.now();
+    for (const { parsed, events, wrappers } of extractLogMessages(text)) {
+      const atMs = parseLogLineOrigin(wrappers).timestamp?.ms ?? Date.now();
       if (parsed !== null) raftLines.push({ atMs, member, line: parsed });
       for (const { kind } of events) serverEvents.push({ atMs, member, kind });
     }
@@ -206,22 +213,22 @@ function findMemberId(
   raftLines: readonly ObservedRaftLine[],
   member: DrillMemberName,
 ): string | null {
-  const found = raftLines.find(
+  const startLine = raftLines.find(
     (observed) => observed.member === member && observed.line.kind === "newRaft",
   );
-  return found === undefined ? null : loggingMemberIdOf(found.line);
+  return startLine === undefined ? null : loggingMemberIdOf(startLine.line);
 }
 
 const peerSocket = (name: DrillMemberName): string => `${name}:1`;
 const clientSocket = (name: DrillMemberName): string => `${name}:2`;
 
-function argumentsFor(
+function buildServerArguments(
   member: DrillMemberName,
   dataFolder: string,
   { urlsOf }: DrillNetwork,
   token: string,
   program: EtcdBinary,
-  { heartbeatMs, electionMs, preVote, tickAdvance, logger }: ServerSettings,
+  { heartbeatMs, electionMs, preVote, tickAdvance, logger }: EtcdServerSettings,
 ): readonly string[] {
   const { listen, peer } = urlsOf(member);
   const client = `unix://${clientSocket(member)}`;
@@ -250,7 +257,7 @@ function argumentsFor(
 export interface ServerProcess {
   readonly process: ChildProcess;
   /** Returns the exit status and the most relevant log line, or null while the server runs. */
-  readonly ended: () => string | null;
+  readonly exitStatus: () => string | null;
 }
 
 /**
@@ -267,7 +274,7 @@ exec "$@" 3<&-
 const fatalLinePattern = /"level":"(fatal|panic)"|not defined|invalid value|\b(fatal|panic)\b/i;
 
 /** Runs `command` in `folder`, and passes each line of its output to the callback. */
-export function spawnServer(
+export function spawnServerWithWatchdog(
   command: readonly string[],
   folder: string,
   onLine: (text: string) => void,
@@ -279,43 +286,48 @@ export function spawnServer(
     env: { ...Object.fromEntries(environment), TZ: "UTC" },
     stdio: ["ignore", "pipe", "pipe", "pipe"],
   });
-  let [ended, last]: [string | null, string] = [null, ""];
+  let [exitStatus, lastLine]: [string | null, string] = [null, ""];
   for (const stream of [child.stdout, child.stderr]) {
     if (stream === null) continue;
     createInterface({ input: stream }).on("line", (text) => {
       onLine(text);
-      if (text.trim() !== "" && (!fatalLinePattern.test(last) || fatalLinePattern.test(text)))
-        last = text;
+      if (text.trim() !== "" && (!fatalLinePattern.test(lastLine) || fatalLinePattern.test(text)))
+        lastLine = text;
     });
   }
-  const guard = child.stdio[3] as Writable;
-  guard.on("error", () => undefined);
-  child.on("error", (error) => (ended ??= error.message));
+  const watchdog = child.stdio[3] as Writable;
+  watchdog.on("error", () => undefined);
+  child.on("error", (error) => (exitStatus ??= error.message));
   child.on("exit", (code, signal) => {
-    guard.end("over\n");
-    ended ??= signal ?? `exit code ${code ?? "unknown"}`;
+    watchdog.end("over\n");
+    exitStatus ??= signal ?? `exit code ${code ?? "unknown"}`;
   });
   return {
     process: child,
-    ended: () => (ended === null ? null : `${ended}. Its last line: ${last}`),
+    exitStatus: () => (exitStatus === null ? null : `${exitStatus}. Last log line: ${lastLine}`),
   };
 }
 
 /** Writes a key. Before 3.4 this uses the v2 API, as the v3 gateway fails on a Unix socket. */
 function put(socketPath: string, program: EtcdBinary, timeoutMs: number): Promise<boolean> {
   const base64 = (text: string): string => Buffer.from(text).toString("base64");
-  const isOld = isOlderThanEtcd34(program);
-  const [method, path, body] = isOld
+  const usesV2Api = isOlderThanEtcd34(program);
+  const [method, path, body] = usesV2Api
     ? ["PUT", "/v2/keys/drill", "value=drill"]
     : ["POST", "/v3/kv/put", JSON.stringify({ key: base64("drill"), value: base64("drill") })];
-  const headers = isOld ? { "Content-Type": "application/x-www-form-urlencoded" } : {};
-  return new Promise((done) => {
-    const asked = request({ socketPath, path, method, headers, timeout: timeoutMs }, (answer) => {
-      answer.resume();
-      answer.on("end", () => done(answer.statusCode === 200 || answer.statusCode === 201));
-    });
-    asked.on("timeout", () => asked.destroy());
-    asked.on("error", () => done(false));
-    asked.end(body);
+  const headers = usesV2Api ? { "Content-Type": "application/x-www-form-urlencoded" } : {};
+  return new Promise((resolve) => {
+    const outgoing = request(
+      { socketPath, path, method, headers, timeout: timeoutMs },
+      (response) => {
+        response.resume();
+        response.on("end", () =>
+          resolve(response.statusCode === 200 || response.statusCode === 201),
+        );
+      },
+    );
+    outgoing.on("timeout", () => outgoing.destroy());
+    outgoing.on("error", () => resolve(false));
+    outgoing.end(body);
   });
 }

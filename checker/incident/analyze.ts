@@ -11,7 +11,7 @@ import type { SearchContext } from "../check/search-context.ts";
 import { resolveSetup } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { resolveProperties } from "../check/user-files.ts";
-import { createJob } from "../sweep/jobs.ts";
+import { createAnalysisJob } from "../sweep/jobs.ts";
 import { createJobThread } from "../sweep/threads.ts";
 import { splitIntoEpisodes } from "../validate/episodes.ts";
 import type { LogEpisode } from "../validate/episodes.ts";
@@ -60,11 +60,11 @@ export async function analyzeIncident(
   if (episode === undefined) throw new Error("the incident's log contains no rejoin");
 
   // The largest search runs on a second core while this thread does the rest.
-  const thread = createJobThread({ share: 0.5 });
+  const thread = createJobThread({ memoryFraction: 0.5 });
   signal.addEventListener("abort", thread.interrupt, { once: true });
   try {
     const safety = thread.run(
-      createJob("safety", original.variant.name, { scenario: "rejoin", network: "sync" }),
+      createAnalysisJob("safety", original.variant.name, { scenario: "rejoin", network: "sync" }),
     );
     run.progress.note("Reproducing the log");
     const limits = { maxStates: defaultMaxStatesPerEpisode, isTimeUp: run.isInterrupted };

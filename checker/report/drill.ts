@@ -10,13 +10,13 @@ import type {
 import {
   runKsTest,
   passesKsTest,
-  selectComparableRuns,
+  selectComparableDrillRuns,
   minRunsForKsTest,
-  significanceLevel,
+  ksTestSignificanceLevel,
 } from "../drill/ks-test.ts";
 import type { KsTestResult } from "../drill/ks-test.ts";
 import { pluralize } from "../../traces/util/format.ts";
-import { hasInconclusiveClients } from "../drill/clients.ts";
+import { isStaleReadCheckInconclusive } from "../drill/clients.ts";
 import { formatTerminalTable } from "./table.ts";
 import type { Table } from "./table.ts";
 
@@ -30,7 +30,9 @@ export const listFailedDrillChecks = ({ rows }: Pick<DrillReport, "rows">): read
 
 export function formatDrillReport(document: DrillReport): string {
   const { etcd, heartbeatMs, electionMs, relayReason, rows } = document;
-  const many = rows.filter((row) => row.model.odds !== null && selectComparableRuns(row).isTypical);
+  const many = rows.filter(
+    (row) => row.model.odds !== null && selectComparableDrillRuns(row).isRepresentative,
+  );
   const few = rows.filter((row) => !many.includes(row));
   const network =
     relayReason === null
@@ -57,9 +59,9 @@ export function formatDrillReport(document: DrillReport): string {
 function verdictOf(rows: readonly DrillConfigurationResult[]): readonly string[] {
   const failed = listFailedDrillChecks({ rows });
   if (failed.length > 0) return ["Servers and model differ:", ...failed];
-  if (rows.some(hasInconclusiveClients))
+  if (rows.some(isStaleReadCheckInconclusive))
     return ["Inconclusive: reads were not checked, because no write or no read succeeded."];
-  const fewest = Math.min(...rows.map((row) => selectComparableRuns(row).runs.length));
+  const fewest = Math.min(...rows.map((row) => selectComparableDrillRuns(row).runs.length));
   if (fewest === 0)
     return ["Not everything could be compared with the model, see below; the rest agrees."];
   const runs = `${pluralize(fewest, "run")}${rows.length === 1 ? "" : " of each kind"}`;
@@ -67,7 +69,7 @@ function verdictOf(rows: readonly DrillConfigurationResult[]): readonly string[]
 }
 
 function leftOut(row: DrillConfigurationResult): readonly string[] {
-  const { runs, busy } = selectComparableRuns(row);
+  const { runs, overloaded: busy } = selectComparableDrillRuns(row);
   const what = `${row.fault}, ${row.variant}`;
   const different = row.runs.length - runs.length - busy;
   const lines: string[] = [];
@@ -111,7 +113,7 @@ function readLines({ fault, variant, clients }: DrillConfigurationResult): reado
 
 function measuredLines(row: DrillConfigurationResult): readonly string[] {
   const { fault, variant, model } = row;
-  const { runs } = selectComparableRuns(row);
+  const { runs } = selectComparableDrillRuns(row);
   if (model.odds === null) return [];
   const agreement = runKsTest(runs, model.odds);
   const points = (share: number): string => (100 * share).toFixed(1);
@@ -128,7 +130,7 @@ function measuredLines(row: DrillConfigurationResult): readonly string[] {
     "",
     `The shares differ by up to ${points(agreement.difference)} percentage points. ` +
       `Chance alone gives up to ${points(agreement.criticalValue)},`,
-    `${then} (Kolmogorov-Smirnov test, level ${100 * significanceLevel} %).`,
+    `${then} (Kolmogorov-Smirnov test, level ${100 * ksTestSignificanceLevel} %).`,
   ];
 }
 
@@ -203,7 +205,7 @@ export function buildDrillTable(rows: readonly DrillConfigurationResult[]): Tabl
     return {
       fault,
       variant,
-      compared: `${selectComparableRuns(row).runs.length} of ${runs.length}`,
+      compared: `${selectComparableDrillRuns(row).runs.length} of ${runs.length}`,
       "leader replaced": `${runs.filter(({ elections }) => elections > 0).length} of ${runs.length} (${describeLeaderOutcome(model)})`,
       campaigns: `${mean((run) => run.campaigns).toFixed(1)} (${odds?.expectedCampaigns?.toFixed(1) ?? bound(model.maxCampaigns)})`,
       "step-downs": `${mean((run) => run.stepDowns).toFixed(1)} (${bound(model.maxStepDowns)})`,

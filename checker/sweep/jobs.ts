@@ -27,11 +27,11 @@ import { toCliArguments } from "../check/flags.ts";
 import { summarizeNetwork } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
-import { canonicalJson, contentHash } from "./store.ts";
+import { toCanonicalJson, computeContentHash } from "./store.ts";
 import { isVariantModulePath, ensureVariantModuleLoaded } from "../modules/load.ts";
 
-/** A serializable request. It contains the variant's rules, so any worker can run it. */
-export interface Job {
+/** A request for one analysis of one model. It is serializable, so any worker can run it. */
+export interface AnalysisJob {
   /** A hash of the setup, the limits and `analysis`. */
   readonly id: string;
   /** "compare", "progress" (a comparison without safety), "odds", or comma-separated properties. */
@@ -50,11 +50,11 @@ const limitNames = ["maxStates", "maxSeconds"];
  *
  * @throws UsageError if the options are invalid or do not apply to `analysis`.
  */
-export function createJob(
+export function createAnalysisJob(
   analysis: string,
   variant: string,
   options: ModelOptions & LimitOptions,
-): Job {
+): AnalysisJob {
   const model = pickModelOptions(options);
   const limits: LimitOptions = pickDefined(options, limitNames);
   const models = resolveJobModels(analysis, variant, model);
@@ -71,7 +71,7 @@ export function createJob(
     .map((word) => (/^[\w.,:+=/@-]+$/.test(word) ? word : `"${word}"`))
     .join(" ");
   return {
-    id: contentHash(canonicalJson({ analysis, ...models, limits })),
+    id: computeContentHash(toCanonicalJson({ analysis, ...models, limits })),
     analysis,
     ...models,
     limits,
@@ -83,14 +83,14 @@ function resolveJobModels(
   analysis: string,
   variant: string,
   options: ModelOptions,
-): Pick<Job, "setup" | "asyncSafety"> {
+): Pick<AnalysisJob, "setup" | "asyncSafety"> {
   if (analysis === "odds") {
     const initialState = pickDefined(options, Object.keys(oddsOptionSchemas));
     const setup = resolveModel(variant, initialState);
     assertOddsApply(setup);
     if (isJsonEqual(setup, resolveModel(variant, options))) return { setup };
     throw new UsageError(
-      `odds take no network or search options: exclude the cell with ${toCliArguments(options).join(" ")}.`,
+      `the odds analysis accepts no network or search options; exclude the cell with ${toCliArguments(options).join(" ")}.`,
     );
   }
   const properties = resolveProperties(
@@ -106,29 +106,29 @@ function resolveJobModels(
   );
 }
 
-export interface RunJobOptions {
+export interface AnalysisJobOptions {
   /** The folder for traces. If it is absent, none are written. */
   readonly out?: string | undefined;
-  /** The share of this machine's memory that the search may use. */
-  readonly share?: number;
+  /** The fraction of this machine's memory that the search may use. */
+  readonly memoryFraction?: number;
 }
 
 /** Runs a job and returns the document that its command prints with `--format json`. */
-export async function runJob(
-  { analysis, setup, asyncSafety, limits }: Job,
-  run: SearchContext,
-  { out, share = 1 }: RunJobOptions = {},
+export async function runAnalysisJob(
+  { analysis, setup, asyncSafety, limits }: AnalysisJob,
+  context: SearchContext,
+  { out, memoryFraction = 1 }: AnalysisJobOptions = {},
 ): Promise<SweepJobResult> {
   ensureVariantModuleLoaded(setup.variant);
   if (analysis === "odds") return computeOdds(setup, { maxStates: limits.maxStates });
   const { maxBytes, ...others } = resolveLimits(limits);
-  const own = { ...run, limits: { ...others, maxBytes: maxBytes * share } };
-  const write = out === undefined ? null : createTraceWriter(out, folderFor(setup));
+  const limitedContext = { ...context, limits: { ...others, maxBytes: maxBytes * memoryFraction } };
+  const writeTrace = out === undefined ? null : createTraceWriter(out, traceFolderName(setup));
   if (analysis === "compare" || analysis === "progress") {
     const row = await (analysis === "compare" ? computeComparisonRow : computeProgressRow)(
       setup,
-      own,
-      write,
+      limitedContext,
+      writeTrace,
     );
     return { format: "quorate-comparison", version: 2, rows: [row] };
   }
@@ -137,7 +137,7 @@ export async function runJob(
     asked: resolveProperties(analysis.split(",")),
     ...(asyncSafety && { asyncSafety }),
   };
-  const sections = await runCheck(check, own, write ?? (() => null));
+  const sections = await runCheck(check, limitedContext, writeTrace ?? (() => null));
   return {
     format: "quorate-report",
     version: 2,
@@ -148,7 +148,7 @@ export async function runJob(
 }
 
 /** Names a folder after the network settings, which a trace's file name does not include. */
-const folderFor = ({ searchConfig, scenario }: ModelSetup): string =>
+const traceFolderName = ({ searchConfig, scenario }: ModelSetup): string =>
   sanitizeFileName(
     `${summarizeNetwork(searchConfig)}, election tick ${scenario.electionTick}`.replaceAll(
       ", ",
@@ -160,15 +160,17 @@ const folderFor = ({ searchConfig, scenario }: ModelSetup): string =>
 export function cartesianProduct<Values extends Readonly<Record<string, readonly unknown[]>>>(
   values: Values,
 ): readonly { readonly [Name in keyof Values]: Values[Name][number] }[] {
-  let found: readonly object[] = [{}];
-  for (const [name, each] of Object.entries(values)) {
-    found = found.flatMap((one) => each.map((value) => ({ ...one, [name]: value })));
+  let combinations: readonly object[] = [{}];
+  for (const [name, options] of Object.entries(values)) {
+    combinations = combinations.flatMap((combination) =>
+      options.map((value) => ({ ...combination, [name]: value })),
+    );
   }
-  return found as ReturnType<typeof cartesianProduct<Values>>;
+  return combinations as ReturnType<typeof cartesianProduct<Values>>;
 }
 
 /** A job that belongs to a sweep plan. */
-export interface SweepJob extends Job {
+interface SweepJob extends AnalysisJob {
   /** The parameter values of this cell. */
   readonly parameters: SweepParameters;
 }
@@ -176,6 +178,11 @@ export interface SweepJob extends Job {
 /** All jobs are created up front, so their number is limited to bound memory. */
 const maxCells = 100_000;
 
+/**
+ * Reads a plan file and expands it into jobs.
+ *
+ * @throws UsageError if the file cannot be read, or the plan is invalid.
+ */
 export function readSweepPlan(path: string): {
   readonly plan: SweepPlan;
   readonly cells: readonly SweepJob[];
@@ -196,17 +203,24 @@ export function readSweepPlan(path: string): {
  */
 export function expandSweepPlan(plan: SweepPlan, folder: string): readonly SweepJob[] {
   const { limits = {}, overrides = [] } = plan;
-  const found = (name: string): string =>
+  const resolvePath = (name: string): string =>
     (name.endsWith(".json") || isVariantModulePath(name)) && !isAbsolute(name)
       ? join(folder, name)
       : name;
-  const cells = expandMatrix(plan).map((fields): SweepJob => {
-    const { variant = "", analysis = "compare", scenario, ...others } = fields;
-    const options = { ...others, ...(scenario === undefined ? {} : { scenario: found(scenario) }) };
-    const own = overrides.findLast(({ match }) => matchesFilter(fields, match))?.limits ?? limits;
+  const cells = expandMatrix(plan).map((parameters): SweepJob => {
+    const { variant = "", analysis = "compare", scenario, ...others } = parameters;
+    const options = {
+      ...others,
+      ...(scenario === undefined ? {} : { scenario: resolvePath(scenario) }),
+    };
+    const cellLimits =
+      overrides.findLast(({ match }) => matchesFilter(parameters, match))?.limits ?? limits;
     return {
-      ...createJob(analysis, found(variant), { ...options, ...own } as ModelOptions),
-      parameters: fields,
+      ...createAnalysisJob(analysis, resolvePath(variant), {
+        ...options,
+        ...cellLimits,
+      } as ModelOptions),
+      parameters,
     };
   });
   if (cells.length === 0) throw new UsageError("the plan has no cells; check its exclude list.");
@@ -219,14 +233,16 @@ function expandMatrix({
   include = [],
 }: SweepPlan): readonly SweepParameters[] {
   if (matrix.variant === undefined)
-    throw new UsageError('matrix: missing required field "variant"; name one or more.');
+    throw new UsageError('matrix: missing required field "variant".');
   const axes = Object.entries(matrix).map(
     ([name, values]) => [name, values.flatMap(expandRange)] as const,
   );
   const count = axes.reduce((product, [, values]) => product * values.length, 1);
   if (count > maxCells) {
-    const most = maxCells.toLocaleString("en");
-    throw new UsageError(`matrix: has ${count.toLocaleString("en")} cells; give at most ${most}.`);
+    const limit = maxCells.toLocaleString("en");
+    throw new UsageError(
+      `matrix: ${count.toLocaleString("en")} cells exceed the limit of ${limit}.`,
+    );
   }
   const all: readonly SweepParameters[] = cartesianProduct(Object.fromEntries(axes));
   return [
@@ -241,14 +257,14 @@ function expandRange(value: SweepParameterValue): readonly SweepParameterValue[]
   if (ends === null) return [value];
   const [from, to] = [Number(ends[1]), Number(ends[2])];
   if (to < from)
-    throw new UsageError(`"${value}": the end of a range must not be below its start.`);
+    throw new UsageError(`"${value}": the end of a range must not be less than its start.`);
   if (to - from >= maxCells)
     throw new UsageError(`"${value}": the range exceeds the maximum number of cells.`);
   return Array.from({ length: to - from + 1 }, (_, i) => from + i);
 }
 
 const matchesFilter = (cell: SweepParameters, match: SweepCellFilter): boolean =>
-  Object.entries(match).every(([name, wanted]) => {
-    const own = cell[name as SweepParameterName];
-    return own !== undefined && [wanted].flat().flatMap(expandRange).includes(own);
+  Object.entries(match).every(([name, accepted]) => {
+    const value = cell[name as SweepParameterName];
+    return value !== undefined && [accepted].flat().flatMap(expandRange).includes(value);
   });

@@ -11,120 +11,128 @@ import type * as BullMQ from "bullmq";
 
 import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { UsageError } from "../usage-error.ts";
-import type { Job } from "./jobs.ts";
-import { isReusable, parseJobResult } from "./store.ts";
+import type { AnalysisJob } from "./jobs.ts";
+import { isCacheableJobResult, parseJobResult } from "./store.ts";
 import { createJobThread } from "./threads.ts";
 import type { JobExecutor, JobOutcome } from "./threads.ts";
 
-export interface QueueOptions {
-  /** redis://:PASSWORD@HOST:PORT/DB */
+interface QueueOptions {
+  /** The Redis URL, such as redis://:PASSWORD@HOST:PORT/DB. */
   readonly url: string;
   /** The version of the sources, which names the queue. */
   readonly sourceVersion: string;
   readonly log: (text: string) => void;
 }
 
-const secondsOfDay = 24 * 60 * 60;
+const secondsPerDay = 24 * 60 * 60;
 /** Results are kept for a day, so that an interrupted sweep can resume. Failures expire sooner. */
-const retention = { removeOnComplete: { age: secondsOfDay }, removeOnFail: { age: 60 } };
+const retention = { removeOnComplete: { age: secondsPerDay }, removeOnFail: { age: 60 } };
 
 /** The maximum number of jobs that a sweep keeps in the queue. */
-const jobsInQueue = 500;
+const maxQueuedJobs = 500;
 const pollIntervalMs = 250;
 
 /**
  * Creates an executor that uses the queue. It resubmits lost jobs, so it survives Redis restarts.
  */
-export const createQueueExecutor =
+export const createRedisQueueExecutor =
   ({ url, sourceVersion, log }: QueueOptions): JobExecutor =>
   async (jobs, onOutcome, signal) => {
     const { Queue } = await loadBullMq(url);
-    const queue = new Queue<Job, JobOutcome>(sourceVersion, connectionOptions(url));
+    const queue = new Queue<AnalysisJob, JobOutcome>(sourceVersion, connectionOptions(url));
     logConnectionChanges(queue, log);
-    let isAlone = false;
+    let hasNoWorker = false;
     /** The jobs that this sweep has seen unfinished. Any other result was left by an earlier sweep. */
-    const awaited = new Set<Job>();
-    const poll = async (waiting: readonly Job[]): Promise<readonly Job[]> => {
-      const known = await Promise.all(waiting.map(({ id }) => queue.getJob(id)));
-      const missing = waiting.filter((_, i) => known[i] === undefined);
+    const seenUnfinished = new Set<AnalysisJob>();
+    const poll = async (waiting: readonly AnalysisJob[]): Promise<readonly AnalysisJob[]> => {
+      const queued = await Promise.all(waiting.map(({ id }) => queue.getJob(id)));
+      const missing = waiting.filter((_, i) => queued[i] === undefined);
       await queue.addBulk(
         missing.map((data) => ({ name: "job", data, opts: { ...retention, jobId: data.id } })),
       );
-      const done: Job[] = [];
+      const done: AnalysisJob[] = [];
       for (const [i, job] of waiting.entries()) {
-        const one = known[i];
-        if (one?.finishedOn === undefined) awaited.add(job);
-        if (one?.finishedOn === undefined || signal.aborted) continue;
-        const { processedOn = one.finishedOn, returnvalue, failedReason } = one;
+        const queuedJob = queued[i];
+        if (queuedJob?.finishedOn === undefined) seenUnfinished.add(job);
+        if (queuedJob?.finishedOn === undefined || signal.aborted) continue;
+        const { processedOn = queuedJob.finishedOn, returnvalue, failedReason } = queuedJob;
         const outcome = validateJobOutcome(job, returnvalue ?? { error: failedReason });
-        if (outcome.result === null || !isReusable(outcome.result)) {
-          await one.remove().catch(() => undefined);
-          if (!awaited.has(job)) continue;
+        if (outcome.result === null || !isCacheableJobResult(outcome.result)) {
+          await queuedJob.remove().catch(() => undefined);
+          if (!seenUnfinished.has(job)) continue;
         }
         done.push(job);
-        onOutcome(job, outcome, one.finishedOn - processedOn);
+        onOutcome(job, outcome, queuedJob.finishedOn - processedOn);
       }
-      const wasAlone = isAlone;
-      isAlone = done.length === 0 && (await queue.getWorkersCount()) === 0;
-      if (isAlone && !wasAlone)
+      const hadNoWorker = hasNoWorker;
+      hasNoWorker = done.length === 0 && (await queue.getWorkersCount()) === 0;
+      if (hasNoWorker && !hadNoWorker)
         log(
           `waiting for a worker: no "quorate worker" of source version ${sourceVersion} is connected`,
         );
       return done;
     };
-    const all = async (): Promise<void> => {
+    const runAll = async (): Promise<void> => {
       const pending = new Set(jobs);
       while (pending.size > 0 && !signal.aborted) {
-        const done = await poll([...pending].slice(0, jobsInQueue));
+        const done = await poll([...pending].slice(0, maxQueuedJobs));
         for (const job of done) pending.delete(job);
         if (done.length === 0) await sleep(pollIntervalMs);
       }
     };
     try {
-      await Promise.race([all(), waitForAbort(signal)]);
+      await Promise.race([runAll(), waitForAbort(signal)]);
     } finally {
-      await Promise.race([queue.close(), sleep(closeMs)]);
+      await Promise.race([queue.close(), sleep(closeTimeoutMs)]);
       await queue.disconnect();
     }
   };
 
 /** Validates a result from Redis, which is untrusted, against its schema and the job's variant. */
-export function validateJobOutcome({ setup }: Pick<Job, "setup">, returned: unknown): JobOutcome {
+export function validateJobOutcome(
+  { setup }: Pick<AnalysisJob, "setup">,
+  returned: unknown,
+): JobOutcome {
   const { result = null, error } = Object(returned) as { result?: unknown; error?: unknown };
   if (result === null)
-    return { result, error: typeof error === "string" ? error : "its worker gave no reason" };
-  const read = parseJobResult(JSON.stringify(result));
-  const isOwn =
-    read !== null && listVariantNames(read).every((name) => name === setup.variant.name);
-  return isOwn ? { result: read } : { result: null, error: "Redis returned an invalid result" };
+    return {
+      result,
+      error: typeof error === "string" ? error : "the worker reported no error message",
+    };
+  const parsed = parseJobResult(JSON.stringify(result));
+  const matchesJob =
+    parsed !== null && listVariantNames(parsed).every((name) => name === setup.variant.name);
+  return matchesJob
+    ? { result: parsed }
+    : { result: null, error: "Redis returned an invalid result" };
 }
 
-const listVariantNames = (answer: SweepJobResult): readonly string[] => {
-  if (answer.format === "quorate-odds") return [answer.variant];
-  const rows = answer.format === "quorate-report" ? answer.explorations : answer.rows;
+const listVariantNames = (result: SweepJobResult): readonly string[] => {
+  if (result.format === "quorate-odds") return [result.variant];
+  const rows = result.format === "quorate-report" ? result.explorations : result.rows;
   return rows.map(({ variant }) => variant);
 };
 
 /** Runs queued jobs until `signal` is aborted. Unfinished jobs then go to other workers. */
-export async function runQueueWorker(
+export async function runRedisQueueWorker(
   { url, sourceVersion, log }: QueueOptions,
   threadCount: number,
   signal: AbortSignal,
 ): Promise<void> {
   const { Worker } = await loadBullMq(url);
-  const free = Array.from({ length: threadCount }, () =>
-    createJobThread({ share: 1 / threadCount }),
+  const idle = Array.from({ length: threadCount }, () =>
+    createJobThread({ memoryFraction: 1 / threadCount }),
   );
-  const threads = [...free];
-  const answer = async ({ data }: BullMQ.Job<Job, JobOutcome>): Promise<JobOutcome> => {
-    const thread = free.pop();
+  const threads = [...idle];
+  const processJob = async ({ data }: BullMQ.Job<AnalysisJob, JobOutcome>): Promise<JobOutcome> => {
+    const thread = idle.pop();
     if (thread === undefined) throw new Error("more jobs than threads");
     const outcome = await thread.run(data);
-    free.push(thread);
+    idle.push(thread);
     // Discard a result that the shutdown interrupted. The lock expires and the job is reassigned.
     return signal.aborted ? new Promise(() => undefined) : outcome;
   };
-  const worker = new Worker<Job, JobOutcome>(sourceVersion, answer, {
+  const worker = new Worker<AnalysisJob, JobOutcome>(sourceVersion, processJob, {
     ...connectionOptions(url),
     name: `${hostname()}:${process.pid}`,
     concurrency: threadCount,
@@ -136,11 +144,11 @@ export async function runQueueWorker(
   logConnectionChanges(worker, log);
   await waitForAbort(signal);
   await Promise.all(threads.map((thread) => thread.end()));
-  await Promise.race([worker.close(true), sleep(closeMs)]);
+  await Promise.race([worker.close(true), sleep(closeTimeoutMs)]);
 }
 
 /** The time limit for closing a connection, in case Redis is unreachable. */
-const closeMs = 1_000;
+const closeTimeoutMs = 1_000;
 
 const waitForAbort = (signal: AbortSignal): Promise<void> =>
   new Promise((resolve) => {
@@ -155,15 +163,15 @@ const connectionOptions = (url: string) => ({
 });
 
 /** Logs each disconnection and reconnection once. The client itself reports every retry. */
-function logConnectionChanges(client: BullMQ.QueueBase, say: (text: string) => void): void {
-  let isAway = false;
+function logConnectionChanges(client: BullMQ.QueueBase, log: (text: string) => void): void {
+  let isDisconnected = false;
   client.on("error", ({ message }: Error) => {
-    if (!isAway) say(`Redis is unreachable (${message}); retrying`);
-    isAway = true;
+    if (!isDisconnected) log(`Redis is unreachable (${message}); retrying`);
+    isDisconnected = true;
   });
   client.getBackend().on("ready", () => {
-    if (isAway) say("reconnected to Redis");
-    isAway = false;
+    if (isDisconnected) log("reconnected to Redis");
+    isDisconnected = false;
   });
 }
 
@@ -173,8 +181,8 @@ function logConnectionChanges(client: BullMQ.QueueBase, say: (text: string) => v
  * @throws UsageError if BullMQ is missing, the URL is invalid or Redis is unreachable.
  */
 async function loadBullMq(url: string): Promise<typeof BullMQ> {
-  const found = await import("bullmq").catch(() => null);
-  if (found === null) {
+  const bullMq = await import("bullmq").catch(() => null);
+  if (bullMq === null) {
     throw new UsageError(
       "a queue needs BullMQ, which is not installed: npm install bullmq ioredis",
     );
@@ -182,22 +190,22 @@ async function loadBullMq(url: string): Promise<typeof BullMQ> {
   const { protocol, host } = URL.canParse(url) ? new URL(url) : { protocol: "", host: "" };
   if (!/^rediss?:$/.test(protocol) || host === "") {
     throw new UsageError(
-      "--queue: give an address such as redis://HOST:6379 or rediss://:PASSWORD@HOST:6379/1.",
+      "--queue: expected a URL such as redis://HOST:6379 or rediss://:PASSWORD@HOST:6379/1.",
     );
   }
-  const queue = new found.Queue("first-look", {
+  const queue = new bullMq.Queue("connection-test", {
     connection: { url, retryStrategy: () => null, connectTimeout: 5_000 },
   });
   queue.on("error", () => undefined);
   try {
     await queue.waitUntilReady();
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const reason = error instanceof Error ? error.message : String(error);
     throw new UsageError(
-      `--queue ${protocol}//${host}: cannot connect to Redis (${why}). Check the address and the password.`,
+      `--queue ${protocol}//${host}: cannot connect to Redis (${reason}). Check the address and the password.`,
     );
   } finally {
     await queue.disconnect().catch(() => undefined);
   }
-  return found;
+  return bullMq;
 }

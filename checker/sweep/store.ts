@@ -11,11 +11,11 @@ import { parseDocument } from "../../traces/schema/read.ts";
 import { writeFileAtomic } from "../../traces/schema/write.ts";
 import { unwrap } from "../usage-error.ts";
 
-export interface ResultCache {
+interface ResultCache {
   /** Returns null if the result is missing or unreadable. */
   readonly get: (id: string) => SweepJobResult | null;
   /** Stores a result, unless its search was stopped by time, memory or a signal. */
-  readonly put: (id: string, answer: SweepJobResult) => void;
+  readonly put: (id: string, result: SweepJobResult) => void;
 }
 
 /** Returns the default location, inside the user's cache folder. */
@@ -27,18 +27,18 @@ export function openResultCache(
   folder: string = defaultCacheFolder(),
   sourceVersion: string,
 ): ResultCache {
-  const own = join(folder, sourceVersion);
+  const versionFolder = join(folder, sourceVersion);
   return {
     get: (id) => {
       try {
-        return parseJobResult(readFileSync(join(own, `${id}.json`), "utf8"));
+        return parseJobResult(readFileSync(join(versionFolder, `${id}.json`), "utf8"));
       } catch {
         return null;
       }
     },
-    put: (id, answer) => {
-      if (!isReusable(answer)) return;
-      unwrap(writeFileAtomic(own, `${id}.json`, JSON.stringify(answer)), "--store");
+    put: (id, result) => {
+      if (!isCacheableJobResult(result)) return;
+      unwrap(writeFileAtomic(versionFolder, `${id}.json`, JSON.stringify(result)), "--store");
     },
   };
 }
@@ -46,47 +46,50 @@ export function openResultCache(
 /** Parses an untrusted job result. Returns null if it matches no result schema. */
 export function parseJobResult(text: string): SweepJobResult | null {
   for (const format of ["quorate-comparison", "quorate-report", "quorate-odds"] as const) {
-    const read = parseDocument(format, text);
-    if (read.ok) return read.value;
+    const parsed = parseDocument(format, text);
+    if (parsed.ok) return parsed.value;
   }
   return null;
 }
 
-/** Tests whether a rerun would give the same answer: no search was stopped by time, memory or a signal. */
-export function isReusable(answer: SweepJobResult): boolean {
-  if (answer.format === "quorate-odds") return true;
-  const searches = answer.format === "quorate-report" ? answer.explorations : answer.rows;
+/**
+ * Tests whether a rerun would give the same result, which requires that no search was stopped by a
+ * time limit, a memory limit or a signal.
+ */
+export function isCacheableJobResult(result: SweepJobResult): boolean {
+  if (result.format === "quorate-odds") return true;
+  const searches = result.format === "quorate-report" ? result.explorations : result.rows;
   return searches.every(({ stopReason }) => stopReason === null || stopReason === "states");
 }
 
 /** Returns the reason why a result is incomplete, or null if it is complete. */
-export function stopReasonOf(answer: SweepJobResult): string | null {
-  switch (answer.format) {
+export function jobStopReasonOf(result: SweepJobResult): string | null {
+  switch (result.format) {
     case "quorate-comparison":
-      return answer.rows[0]?.stopReason ?? null;
+      return result.rows[0]?.stopReason ?? null;
     case "quorate-report":
-      return answer.explorations.find(({ stopReason }) => stopReason !== null)?.stopReason ?? null;
+      return result.explorations.find(({ stopReason }) => stopReason !== null)?.stopReason ?? null;
     case "quorate-odds":
-      if ((answer.approximations ?? []).length > 0) return "approximate";
-      return answer.truncatedProbability <= 1e-9 ? null : "states";
+      if ((result.approximations ?? []).length > 0) return "approximate";
+      return result.truncatedProbability <= 1e-9 ? null : "states";
   }
 }
 
 /** Serializes with sorted keys, so that equal values have equal hashes. */
-export const canonicalJson = (value: unknown): string =>
+export const toCanonicalJson = (value: unknown): string =>
   JSON.stringify(value, (_key, inner: unknown) =>
     typeof inner !== "object" || inner === null || Array.isArray(inner)
       ? inner
       : Object.fromEntries(Object.entries(inner).sort(([a], [b]) => (a < b ? -1 : 1))),
   );
 
-const digits = 24;
+const hashHexDigits = 24;
 
 /** Returns a 96-bit hash. Among a billion values, a collision has a probability below 1e-11. */
-export const contentHash = (text: string): string =>
-  createHash("sha256").update(text).digest("hex").slice(0, digits);
+export const computeContentHash = (text: string): string =>
+  createHash("sha256").update(text).digest("hex").slice(0, hashHexDigits);
 
-/** Set by the build (esbuild's `define`); absent if quorate runs from its sources. */
+/** The build sets this with esbuild's `define`. It is undefined when quorate runs from source. */
 declare const QUORATE_RULES_VERSION: string | undefined;
 
 /**
@@ -105,5 +108,5 @@ export function hashSourceFiles(): string {
       .sort()
       .map((name) => readFileSync(join(root, folder, name), "latin1").replaceAll("\r\n", "\n")),
   );
-  return contentHash(texts.join("\u0000"));
+  return computeContentHash(texts.join("\u0000"));
 }

@@ -4,24 +4,24 @@ import { parentPort, workerData } from "node:worker_threads";
 
 import { noSearchLimits } from "../explore/explore.ts";
 import { formatProgress, createSilentContext } from "../check/search-context.ts";
-import { runJob } from "./jobs.ts";
-import type { Job } from "./jobs.ts";
-import type { ThreadData } from "./threads.ts";
+import { runAnalysisJob } from "./jobs.ts";
+import type { AnalysisJob } from "./jobs.ts";
+import type { JobThreadData } from "./threads.ts";
 
-const { interrupted, ...options } = workerData as ThreadData;
+const { interrupted, ...options } = workerData as JobThreadData;
 const note = (text: string): void => parentPort?.postMessage(text);
-const run = {
+const context = {
   ...createSilentContext(noSearchLimits),
   progress: {
     note,
     say: () => undefined,
     done: () => undefined,
-    show: (label: string, now: Parameters<typeof formatProgress>[0]) =>
-      note(`${label}: ${formatProgress(now)}`),
+    show: (label: string, progress: Parameters<typeof formatProgress>[0]) =>
+      note(`${label}: ${formatProgress(progress)}`),
   },
   isInterrupted: () => Atomics.load(interrupted, 0) === 1,
 };
 
-parentPort?.on("message", (job: Job) => {
-  void runJob(job, run, options).then((answer) => parentPort?.postMessage(answer));
+parentPort?.on("message", (job: AnalysisJob) => {
+  void runAnalysisJob(job, context, options).then((result) => parentPort?.postMessage(result));
 });

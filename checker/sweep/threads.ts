@@ -6,8 +6,8 @@ import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { resolveWorkerUrl } from "./worker-entry.ts";
 import { workerResourceLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
-import { runJob } from "./jobs.ts";
-import type { RunJobOptions, Job } from "./jobs.ts";
+import { runAnalysisJob } from "./jobs.ts";
+import type { AnalysisJobOptions, AnalysisJob } from "./jobs.ts";
 
 /** The result of a job, or the reason why it failed. */
 export interface JobOutcome {
@@ -19,22 +19,26 @@ export interface JobOutcome {
 
 /** Runs jobs. Resolves when all have an outcome, or soon after `signal` is aborted. */
 export type JobExecutor = (
-  jobs: Iterable<Job>,
-  onOutcome: (job: Job, outcome: JobOutcome, elapsedMs: number) => void,
+  jobs: Iterable<AnalysisJob>,
+  onOutcome: (job: AnalysisJob, outcome: JobOutcome, elapsedMs: number) => void,
   signal: AbortSignal,
 ) => Promise<void>;
 
 /** Creates an executor that runs jobs sequentially on the calling thread. */
 export const createInlineExecutor =
-  (run: SearchContext, out: string | undefined): JobExecutor =>
+  (context: SearchContext, out: string | undefined): JobExecutor =>
   async (jobs, onOutcome) => {
     for (const job of jobs) {
       const startMs = performance.now();
-      onOutcome(job, { result: await runJob(job, run, { out }) }, performance.now() - startMs);
+      onOutcome(
+        job,
+        { result: await runAnalysisJob(job, context, { out }) },
+        performance.now() - startMs,
+      );
     }
   };
 
-export interface ThreadOptions extends RunJobOptions {
+interface ThreadOptions extends AnalysisJobOptions {
   /** Receives progress messages. */
   readonly note?: (text: string) => void;
 }
@@ -44,10 +48,10 @@ export const createThreadPoolExecutor =
   (count: number, options: ThreadOptions = {}): JobExecutor =>
   async (jobs, onOutcome, signal) => {
     const threads = Array.from({ length: count }, () =>
-      createJobThread({ ...options, share: 1 / count }),
+      createJobThread({ ...options, memoryFraction: 1 / count }),
     );
-    const waiting: Iterator<Job> = jobs[Symbol.iterator]();
-    const lane = async (thread: JobThread): Promise<void> => {
+    const waiting: Iterator<AnalysisJob> = jobs[Symbol.iterator]();
+    const drainJobs = async (thread: JobThread): Promise<void> => {
       for (
         let next = waiting.next();
         next.done !== true && !signal.aborted;
@@ -62,16 +66,16 @@ export const createThreadPoolExecutor =
     const interrupt = (): void => threads.forEach((thread) => thread.interrupt());
     signal.addEventListener("abort", interrupt, { once: true });
     try {
-      await Promise.all(threads.map(lane));
+      await Promise.all(threads.map(drainJobs));
     } finally {
       signal.removeEventListener("abort", interrupt);
       await Promise.all(threads.map((thread) => thread.end()));
     }
   };
 
-export interface JobThread {
+interface JobThread {
   /** Runs one job at a time. If the thread dies, the job fails and the next gets a new thread. */
-  readonly run: (job: Job) => Promise<JobOutcome>;
+  readonly run: (job: AnalysisJob) => Promise<JobOutcome>;
   /** Stops the current search, which returns a partial result. */
   readonly interrupt: () => void;
   /** Terminates the thread. */
@@ -79,39 +83,42 @@ export interface JobThread {
 }
 
 /** The `workerData` of a job thread. The parent sets `interrupted[0]` to 1 to stop it. */
-export interface ThreadData extends RunJobOptions {
+export interface JobThreadData extends AnalysisJobOptions {
   readonly interrupted: Int32Array;
 }
 
+/** Creates a handle for a worker thread, which is started when it receives its first job. */
 export function createJobThread({ note, ...options }: ThreadOptions): JobThread {
   const interrupted = new Int32Array(new SharedArrayBuffer(4));
-  const workerData: ThreadData = { ...options, interrupted };
+  const workerData: JobThreadData = { ...options, interrupted };
   let worker: Worker | null = null;
   return {
     run: (job) =>
       new Promise((resolve) => {
-        const own = (worker ??= new Worker(resolveWorkerUrl("sweep/sweep-worker"), {
+        const current = (worker ??= new Worker(resolveWorkerUrl("sweep/sweep-worker"), {
           workerData,
           resourceLimits: workerResourceLimits(),
         }));
         const settle = (outcome: JobOutcome): void => {
-          for (const event of ["message", "error", "exit"]) own.removeAllListeners(event);
+          for (const event of ["message", "error", "exit"]) current.removeAllListeners(event);
           if (outcome.result === null) worker = null;
           resolve(outcome);
         };
-        own.on("message", (message: string | SweepJobResult) => {
+        current.on("message", (message: string | SweepJobResult) => {
           if (typeof message === "string") note?.(message);
           else settle({ result: message });
         });
-        own.on("error", (error) =>
+        current.on("error", (error) =>
           settle({
             result: null,
             error: String(error.message),
             isUsageError: error.name === "UsageError",
           }),
         );
-        own.on("exit", () => settle({ result: null, error: "its thread was terminated" }));
-        own.postMessage(job);
+        current.on("exit", () =>
+          settle({ result: null, error: "the worker thread was terminated" }),
+        );
+        current.postMessage(job);
       }),
     interrupt: () => void Atomics.store(interrupted, 0, 1),
     end: async () => {

@@ -5,7 +5,7 @@
  * each one directly into `dist/`.
  */
 
-export type WorkerName = `${string}-worker`;
+type WorkerName = `${string}-worker`;
 
 /** True under tsx, and false in the installed package. */
 export const isRunningFromSource = import.meta.url.endsWith(".ts");
@@ -13,7 +13,7 @@ export const isRunningFromSource = import.meta.url.endsWith(".ts");
 /** Returns the URL to pass to `new Worker`, for a name such as "sweep/sweep-worker". */
 export function resolveWorkerUrl(name: WorkerName): URL {
   return isRunningFromSource
-    ? throughTsx(name)
+    ? createTsxLoaderUrl(name)
     : new URL(`./${name.replace(/^.*\//, "")}.js`, import.meta.url);
 }
 
@@ -21,7 +21,7 @@ export function resolveWorkerUrl(name: WorkerName): URL {
  * Returns a data URL that registers tsx and imports the entry point. In Node 20, threads do not
  * inherit `--import` hooks. A data URL cannot resolve package names, so the parent resolves tsx.
  */
-function throughTsx(name: WorkerName): URL {
+function createTsxLoaderUrl(name: WorkerName): URL {
   const entry = JSON.stringify(new URL(`../${name}.ts`, import.meta.url).href);
   const tsx = JSON.stringify(import.meta.resolve("tsx/esm/api"));
   const code = `import { register } from ${tsx}; register(); await import(${entry});`;

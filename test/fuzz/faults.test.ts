@@ -1,4 +1,4 @@
-/** Full disks, unwritable folders, closed pipes and signals, tested on real processes. */
+/** Tests how real processes handle full disks, unwritable folders, closed pipes and signals. */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -23,22 +23,22 @@ import { quorate } from "../checker/commands/in-process.ts";
 import {
   bundledCliCommand,
   spawnQuorate,
-  spawnScript,
+  spawnTypeScriptSnippet,
   pollUntil,
 } from "../checker/sweep/processes.ts";
 import { toyLassoTrace } from "../traces/toy-traces.ts";
 import { isSlowSuite, slowTest } from "../support/suite.ts";
 
-const quoted = (words: readonly string[]): string => words.map((word) => `'${word}'`).join(" ");
+const shellQuote = (words: readonly string[]): string => words.map((word) => `'${word}'`).join(" ");
 
-interface Ended {
+interface ProcessResult {
   readonly status: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
 /** Runs a bash script in which `$quorate` is the CLI. The timeout only guards against hangs. */
-function bash(script: string): Ended {
+function bash(script: string): ProcessResult {
   const options = {
     cwd: repositoryRoot,
     encoding: "utf8",
@@ -47,22 +47,19 @@ function bash(script: string): Ended {
   } as const;
   return spawnSync(
     "bash",
-    [
-      "-c",
-      `quorate="${quoted(bundledCliCommand)}"; ${script.replaceAll("$quorate", quoted(bundledCliCommand))}`,
-    ],
+    ["-c", script.replaceAll("$quorate", shellQuote(bundledCliCommand))],
     options,
   );
 }
 
-function folder(context: TestContext): string {
+function createTempFolder(context: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), "quorate-faults-"));
   context.after(() => rmSync(path, { recursive: true, force: true }));
   return path;
 }
 
 /** The arguments of a check that writes a trace. */
-const violated = [
+const failingCheck = [
   "check",
   "mutant:minority-quorum",
   "--property",
@@ -71,13 +68,13 @@ const violated = [
   "--out",
 ] as const;
 
-const oneError = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Choose [^\n]+\.\n$/;
+const writeErrorPattern = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Choose [^\n]+\.\n$/;
 
 test("reports a full disk and leaves no partial file", (context) => {
-  const out = folder(context);
+  const out = createTempFolder(context);
   // A file size limit, with its signal ignored, simulates a full disk.
-  const limited = bash(`trap '' XFSZ; ulimit -f 1; $quorate ${violated.join(" ")} ${out}`);
-  assert.match(limited.stderr, oneError);
+  const limited = bash(`trap '' XFSZ; ulimit -f 1; $quorate ${failingCheck.join(" ")} ${out}`);
+  assert.match(limited.stderr, writeErrorPattern);
   assert.equal(limited.status, 2);
   assert.deepEqual(readdirSync(out), []);
 });
@@ -92,22 +89,22 @@ if (process.platform === "linux") {
 }
 
 test("reports a partial write to standard output", (context) => {
-  const page = join(folder(context), "page.html");
+  const page = join(createTempFolder(context), "page.html");
   const log = "test/traces/logs/samples/incident.txt";
-  const half = bash(
+  const truncated = bash(
     `trap '' XFSZ; ulimit -f 40; $quorate explain ${log} --quiet --format html > ${page}`,
   );
-  assert.match(half.stderr, /^quorate: standard output: cannot be written \(EFBIG[^\n]+\n$/);
-  assert.equal(half.status, 2);
+  assert.match(truncated.stderr, /^quorate: standard output: cannot be written \(EFBIG[^\n]+\n$/);
+  assert.equal(truncated.status, 2);
 });
 
 test("keeps the exit code when the output pipe is closed", () => {
   const list = bash("$quorate list | head -0; echo ${PIPESTATUS[0]}");
   assert.deepEqual([list.stdout, list.stderr], ["0\n", ""]);
-  const cut = bash(
+  const incomplete = bash(
     "$quorate check etcd-3.4 --max-states 50 --quiet | head -0; echo ${PIPESTATUS[0]}",
   );
-  assert.deepEqual([cut.stdout, cut.stderr], ["3\n", ""]);
+  assert.deepEqual([incomplete.stdout, incomplete.stderr], ["3\n", ""]);
 });
 
 test("writes no colours to a pipe, even if CI is set", () => {
@@ -117,8 +114,8 @@ test("writes no colours to a pipe, even if CI is set", () => {
 });
 
 test("rejects a folder that cannot be created", () => {
-  for (const place of ["/proc/quorate", "/proc/a/b", "/dev/null/x"]) {
-    const written = writeFileAtomic(place, "x.json", "{}");
+  for (const path of ["/proc/quorate", "/proc/a/b", "/dev/null/x"]) {
+    const written = writeFileAtomic(path, "x.json", "{}");
     assert.ok(!written.ok);
     assert.match(
       written.error,
@@ -128,23 +125,23 @@ test("rejects a folder that cannot be created", () => {
 });
 
 test("creates nested folders and rejects a dangling symlink", (context) => {
-  const top = folder(context);
-  ensureDirectory(join(top, "a", "b", "c"));
-  ensureDirectory(join(top, "a", "b"));
-  assert.deepEqual(readdirSync(join(top, "a")), ["b"]);
-  symlinkSync(join(top, "nowhere"), join(top, "link"));
-  assert.ok(!writeFileAtomic(join(top, "link"), "x", "x").ok);
+  const parent = createTempFolder(context);
+  ensureDirectory(join(parent, "a", "b", "c"));
+  ensureDirectory(join(parent, "a", "b"));
+  assert.deepEqual(readdirSync(join(parent, "a")), ["b"]);
+  symlinkSync(join(parent, "nowhere"), join(parent, "link"));
+  assert.ok(!writeFileAtomic(join(parent, "link"), "x", "x").ok);
 });
 
 test("reports an unwritable output path once", async (context) => {
-  const place = join(folder(context), "taken");
-  writeFileSync(place, "kept");
-  for (const out of [place, join(place, "below")]) {
-    const { code, err } = await quorate(...violated, out);
-    assert.match(err, oneError);
+  const path = join(createTempFolder(context), "taken");
+  writeFileSync(path, "kept");
+  for (const out of [path, join(path, "below")]) {
+    const { code, err } = await quorate(...failingCheck, out);
+    assert.match(err, writeErrorPattern);
     assert.equal(code, 2);
   }
-  assert.equal(readFileSync(place, "utf8"), "kept");
+  assert.equal(readFileSync(path, "utf8"), "kept");
 });
 
 /** The first variant fails quickly and writes a trace. The second would take minutes. */
@@ -162,9 +159,9 @@ const twoChecks = [
 ];
 
 /** Sends the signal during the second search, once the first trace exists. */
-async function runAndSignal(signal: NodeJS.Signals, out: string): Promise<Ended> {
+async function runAndSignal(signal: NodeJS.Signals, out: string): Promise<ProcessResult> {
   const run = spawnQuorate([...twoChecks, "--out", out]);
-  await pollUntil("the first trace is written", 60, () => listJsonFiles(out).length > 0);
+  await pollUntil("the first trace", 60, () => listJsonFiles(out).length > 0);
   run.child.kill(signal);
   return { status: await run.ended, stdout: run.out(), stderr: run.err() };
 }
@@ -180,10 +177,10 @@ function assertValidTraces(out: string): void {
   }
 }
 
-/** cli.test.ts interrupts a search as well. */
+// The fast suite skips SIGINT, which cli.test.ts also covers.
 for (const signal of isSlowSuite ? (["SIGINT", "SIGTERM"] as const) : (["SIGTERM"] as const)) {
   test(`${signal} stops a search with a partial report and valid files`, async (context) => {
-    const out = folder(context);
+    const out = createTempFolder(context);
     const { status, stdout, stderr } = await runAndSignal(signal, out);
     // A violation takes precedence over an unknown verdict.
     assert.deepEqual([status, stderr], [1, ""]);
@@ -193,25 +190,25 @@ for (const signal of isSlowSuite ? (["SIGINT", "SIGTERM"] as const) : (["SIGTERM
 }
 
 slowTest("SIGKILL leaves only valid files", async (context) => {
-  const out = folder(context);
+  const out = createTempFolder(context);
   assert.equal((await runAndSignal("SIGKILL", out)).status, null);
   assertValidTraces(out);
 });
 
 test("an atomic write is never torn by SIGKILL", async (context) => {
-  const out = folder(context);
+  const out = createTempFolder(context);
   const text = JSON.stringify(toyLassoTrace);
   const script = `import { writeFileAtomic } from "./traces/schema/write.ts"; import { readFileSync } from "node:fs";
     const text = readFileSync(0, "utf8"); console.log("on");
     for (;;) writeFileAtomic(${JSON.stringify(out)}, "a.json", text);`;
-  for (const times of isSlowSuite ? [0, 1, 2, 3, 4] : [1, 4]) {
-    const child = await spawnScript(script);
+  for (const delayRounds of isSlowSuite ? [0, 1, 2, 3, 4] : [1, 4]) {
+    const child = await spawnTypeScriptSnippet(script);
     child.stdin.end(text);
     await once(child.stdout, "data");
-    for (let turn = 0; turn < 20 * times; turn += 1) await new Promise(setImmediate);
+    for (let turn = 0; turn < 20 * delayRounds; turn += 1) await new Promise(setImmediate);
     child.kill("SIGKILL");
     await once(child, "close");
-    const found = readdirSync(out).filter((name) => name === "a.json");
-    for (const name of found) assert.equal(readFileSync(join(out, name), "utf8"), text);
+    const targets = readdirSync(out).filter((name) => name === "a.json");
+    for (const name of targets) assert.equal(readFileSync(join(out, name), "utf8"), text);
   }
 });

@@ -1,4 +1,4 @@
-/** A sample of the cases of `npm run fuzz`, and regression tests for its findings. */
+/** Runs a sample of the cases of `npm run fuzz`, and regression tests for its findings. */
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
@@ -15,17 +15,17 @@ import {
   sampleMemberId,
   formatZapLine,
 } from "../traces/logs/fixtures.ts";
-import { createFuzzFolder, runFuzzCase } from "./run.ts";
+import { createFuzzRootFolder, runFuzzCase } from "./run.ts";
 
 const [seed, cases] = [4711, 80];
 
 test("malformed inputs cause no crash or injection", async () => {
-  const top = createFuzzFolder();
+  const root = createFuzzRootFolder();
   for (let number = 0; number < cases; number += 1) {
-    const found = await runFuzzCase(seed, number, top);
-    assert.equal(found, null, `seed ${seed}, case ${number}: ${found?.violation ?? ""}`);
+    const failure = await runFuzzCase(seed, number, root);
+    assert.equal(failure, null, `seed ${seed}, case ${number}: ${failure?.violation ?? ""}`);
   }
-  rmSync(top, { recursive: true });
+  rmSync(root, { recursive: true });
 });
 
 test("ignores a Raft line whose term is not a safe integer", async () => {

@@ -12,7 +12,7 @@ import { rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { createFuzzFolder, runFuzzCase } from "./run.ts";
+import { createFuzzRootFolder, runFuzzCase } from "./run.ts";
 import type { FuzzFailure } from "./run.ts";
 
 interface Shard {
@@ -24,12 +24,12 @@ interface Shard {
 }
 
 type WorkerMessage =
-  | { readonly kind: "begun"; readonly number: number }
-  | { readonly kind: "found"; readonly found: FuzzFailure }
+  | { readonly kind: "started"; readonly number: number }
+  | { readonly kind: "failed"; readonly failure: FuzzFailure }
   /** Heap usage in bytes, after garbage collection. */
   | { readonly kind: "heap"; readonly used: number };
 
-const casesBetweenHeaps = 2000;
+const casesPerHeapSample = 2000;
 /** Caches fill during the first cases. Later growth beyond this is reported as a leak. */
 const maxHeapGrowth = 48 * 2 ** 20;
 const hangMs = 180_000;
@@ -41,107 +41,109 @@ const { values } = parseArgs({
     seed: { type: "string" },
     case: { type: "string" },
     jobs: { type: "string", default: "2" },
-    share: { type: "string" },
+    shard: { type: "string" },
   },
 });
 
 async function main(): Promise<number> {
   const seed = Number(values.seed ?? Date.now() % 2 ** 31);
   process.stdout.write(`seed ${seed}\n`);
-  if (values.case !== undefined) return runOne(seed, Number(values.case));
+  if (values.case !== undefined) return runSingleCase(seed, Number(values.case));
   const [cases, jobs] = [Number(values.cases), Number(values.jobs)];
-  const tally = { begun: 0, found: [] as string[] };
-  const beganMs = Date.now();
-  const line = setInterval(() => {
-    const rate = Math.round((1000 * tally.begun) / (Date.now() - beganMs));
+  const tally = { started: 0, failures: [] as string[] };
+  const startMs = Date.now();
+  const progressTimer = setInterval(() => {
+    const rate = Math.round((1000 * tally.started) / (Date.now() - startMs));
     process.stdout.write(
-      `${tally.begun} of ${cases} cases, ${rate}/s, ${tally.found.length} found\n`,
+      `${tally.started} of ${cases} cases, ${rate}/s, ${tally.failures.length} failed\n`,
     );
   }, 10_000);
-  const shares = Array.from({ length: jobs }, (_, from) => ({ seed, from, cases, jobs }));
-  await Promise.all(shares.map((share) => superviseShard(share, tally)));
-  clearInterval(line);
-  const minutes = ((Date.now() - beganMs) / 60_000).toFixed(1);
+  const shards = Array.from({ length: jobs }, (_, from) => ({ seed, from, cases, jobs }));
+  await Promise.all(shards.map((shard) => superviseShard(shard, tally)));
+  clearInterval(progressTimer);
+  const minutes = ((Date.now() - startMs) / 60_000).toFixed(1);
   process.stdout.write(
-    `${tally.begun} cases, seed ${seed}: ${tally.found.length} found, ${minutes} min\n`,
+    `${tally.started} cases, seed ${seed}: ${tally.failures.length} failed, ${minutes} min\n`,
   );
-  return tally.found.length === 0 && tally.begun === cases ? 0 : 1;
+  return tally.failures.length === 0 && tally.started === cases ? 0 : 1;
 }
 
-async function runOne(seed: number, number: number): Promise<number> {
-  const top = createFuzzFolder();
-  const found = await runFuzzCase(seed, number, top);
+async function runSingleCase(seed: number, number: number): Promise<number> {
+  const root = createFuzzRootFolder();
+  const failure = await runFuzzCase(seed, number, root);
   process.stdout.write(
-    `${found === null ? "all is well" : `${found.kind}: ${found.violation}\nits input: ${top}`}\n`,
+    `${failure === null ? "passed" : `${failure.target}: ${failure.violation}\ninput: ${root}`}\n`,
   );
-  return found === null ? 0 : 1;
+  return failure === null ? 0 : 1;
 }
 
 /** Runs one shard in a child process and records its failures. */
 async function superviseShard(
-  share: Shard,
-  tally: { begun: number; found: string[] },
+  shard: Shard,
+  tally: { started: number; failures: string[] },
 ): Promise<void> {
-  const child = startWorker(share);
-  const report = (what: string): void => {
-    tally.found.push(what);
-    process.stdout.write(`FOUND ${what}\n`);
-    if (tally.found.length >= maxFailures) child.kill("SIGKILL");
+  const child = startWorker(shard);
+  const report = (description: string): void => {
+    tally.failures.push(description);
+    process.stdout.write(`FAIL ${description}\n`);
+    if (tally.failures.length >= maxFailures) child.kill("SIGKILL");
   };
   let number = -1;
-  const heaps: number[] = [];
-  const isHung = (): void => {
-    report(`case ${number}: no end after ${hangMs / 1000} s`);
+  const heapSamples: number[] = [];
+  const onHang = (): void => {
+    report(`case ${number}: timed out after ${hangMs / 1000} s`);
     child.kill("SIGKILL");
   };
-  let alarm = setTimeout(isHung, hangMs);
+  let hangTimer = setTimeout(onHang, hangMs);
   child.on("message", (message: WorkerMessage) => {
-    clearTimeout(alarm);
-    alarm = setTimeout(isHung, hangMs);
-    if (message.kind === "heap") heaps.push(message.used);
-    if (message.kind === "found")
-      report(`case ${message.found.number}, ${message.found.kind}: ${message.found.violation}`);
-    if (message.kind !== "begun") return;
+    clearTimeout(hangTimer);
+    hangTimer = setTimeout(onHang, hangMs);
+    if (message.kind === "heap") heapSamples.push(message.used);
+    if (message.kind === "failed")
+      report(
+        `case ${message.failure.number}, ${message.failure.target}: ${message.failure.violation}`,
+      );
+    if (message.kind !== "started") return;
     number = message.number;
-    tally.begun += 1;
+    tally.started += 1;
   });
   const [code] = (await once(child, "exit")) as [number | null];
-  clearTimeout(alarm);
-  if (code !== 0) report(`case ${number}: the process ended with ${code}`);
-  const grown = (heaps.at(-1) ?? 0) - (heaps[0] ?? 0);
+  clearTimeout(hangTimer);
+  if (code !== 0) report(`case ${number}: the process exited with code ${code}`);
+  const growth = (heapSamples.at(-1) ?? 0) - (heapSamples[0] ?? 0);
   process.stdout.write(
-    `heap: ${heaps.map((used) => `${Math.round(used / 2 ** 20)}`).join(" ")} MiB\n`,
+    `heap: ${heapSamples.map((used) => `${Math.round(used / 2 ** 20)}`).join(" ")} MiB\n`,
   );
-  if (grown > maxHeapGrowth) report(`the heap grew by ${Math.round(grown / 2 ** 20)} MiB`);
+  if (growth > maxHeapGrowth) report(`the heap grew by ${Math.round(growth / 2 ** 20)} MiB`);
 }
 
-const startWorker = (share: Shard): ChildProcess =>
-  fork(fileURLToPath(import.meta.url), ["--share", JSON.stringify(share)], {
+const startWorker = (shard: Shard): ChildProcess =>
+  fork(fileURLToPath(import.meta.url), ["--shard", JSON.stringify(shard)], {
     execArgv: [...process.execArgv, "--expose-gc"],
     env: { ...process.env, NO_COLOR: "1" },
   });
 
-async function work({ seed, from, cases, jobs }: Shard): Promise<void> {
+async function runShard({ seed, from, cases, jobs }: Shard): Promise<void> {
   const send = (message: WorkerMessage): void => void process.send?.(message);
-  let top = createFuzzFolder();
+  let root = createFuzzRootFolder();
   for (let number = from, done = 0; number < cases; number += jobs, done += 1) {
-    send({ kind: "begun", number });
-    const found = await runFuzzCase(seed, number, top);
-    if (found !== null) {
+    send({ kind: "started", number });
+    const failure = await runFuzzCase(seed, number, root);
+    if (failure !== null) {
       send({
-        kind: "found",
-        found: { ...found, violation: `${found.violation}\n  its input: ${top}` },
+        kind: "failed",
+        failure: { ...failure, violation: `${failure.violation}\n  input: ${root}` },
       });
-      top = createFuzzFolder();
+      root = createFuzzRootFolder();
     }
-    if (done % casesBetweenHeaps === casesBetweenHeaps - 1) {
+    if (done % casesPerHeapSample === casesPerHeapSample - 1) {
       globalThis.gc?.();
       send({ kind: "heap", used: process.memoryUsage().heapUsed });
     }
   }
-  rmSync(top, { recursive: true });
+  rmSync(root, { recursive: true });
   process.disconnect();
 }
 
-if (values.share !== undefined) await work(JSON.parse(values.share) as Shard);
+if (values.shard !== undefined) await runShard(JSON.parse(values.shard) as Shard);
 else process.exitCode = await main();

@@ -1,19 +1,19 @@
-/** Random mutations of valid inputs. */
+/** Applies random mutations to valid inputs. */
 
 import type { SeededRandom } from "../../checker/check/simulate.ts";
 
-export const pickRandom = <Value>(random: SeededRandom, values: readonly Value[]): Value => {
+export const pickRandomElement = <Value>(random: SeededRandom, values: readonly Value[]): Value => {
   const value = values[random.below(values.length)];
-  if (value === undefined) throw new Error("nothing to choose from");
+  if (value === undefined) throw new Error("cannot pick from an empty list");
   return value;
 };
 
 /** This payload must never appear unescaped in HTML or XML. */
 export const htmlInjectionPayload = "</script><img src=x onerror=alert(1)><!--";
-const escapes = "\u001b]0;owned\u0007\u001b[2J\u009b31m\u001b[?25l\u202e\u0000";
+const terminalEscapes = "\u001b]0;owned\u0007\u001b[2J\u009b31m\u001b[?25l\u202e\u0000";
 
 /** Strings that have a special meaning to some parser, shell or terminal. */
-export const hostileStrings: readonly string[] = [
+export const injectionStrings: readonly string[] = [
   "__proto__",
   "constructor",
   "prototype",
@@ -34,7 +34,7 @@ export const hostileStrings: readonly string[] = [
   "$(id)",
   "`id`",
   htmlInjectionPayload,
-  escapes,
+  terminalEscapes,
   "%s%n",
   "{{x}}",
   "${x}",
@@ -63,7 +63,7 @@ export const hostileStrings: readonly string[] = [
   "[a-z]+",
 ];
 
-const strangeNumbers: readonly number[] = [
+const edgeCaseNumbers: readonly number[] = [
   0,
   -0,
   -1,
@@ -82,7 +82,7 @@ const strangeNumbers: readonly number[] = [
   255,
 ];
 
-const strangeValues: readonly unknown[] = [
+const edgeCaseValues: readonly unknown[] = [
   null,
   true,
   false,
@@ -92,73 +92,73 @@ const strangeValues: readonly unknown[] = [
   [null],
   { length: 1e9 },
   { toString: 1 },
-  ...hostileStrings,
-  ...strangeNumbers,
+  ...injectionStrings,
+  ...edgeCaseNumbers,
 ];
 
-/** Returns a copy, because later mutations may change it. */
-const strange = (random: SeededRandom): unknown =>
-  structuredClone(pickRandom(random, strangeValues));
+/** Picks an edge-case value. It returns a copy, because later mutations may change it. */
+const pickEdgeCase = (random: SeededRandom): unknown =>
+  structuredClone(pickRandomElement(random, edgeCaseValues));
 
 const maxBytes = 400_000;
 
 /** Applies one to five random byte-level mutations. */
 export function mutateBytes(bytes: Buffer, random: SeededRandom): Buffer {
   let changed = bytes;
-  for (let times = 1 + random.below(5); times > 0; times -= 1)
+  for (let count = 1 + random.below(5); count > 0; count -= 1)
     changed = mutateOnce(changed, random);
   return changed.subarray(0, maxBytes);
 }
 
 function mutateOnce(bytes: Buffer, random: SeededRandom): Buffer {
-  const [at, length] = [random.below(bytes.length + 1), 1 + random.below(1 << random.below(9))];
-  const head = bytes.subarray(0, at);
-  const [piece, tail] = [bytes.subarray(at, at + length), bytes.subarray(at + length)];
+  const [offset, length] = [random.below(bytes.length + 1), 1 + random.below(1 << random.below(9))];
+  const head = bytes.subarray(0, offset);
+  const [slice, tail] = [bytes.subarray(offset, offset + length), bytes.subarray(offset + length)];
   switch (random.below(9)) {
     case 0:
-      return Buffer.concat([head, Buffer.from([random.below(256)]), bytes.subarray(at + 1)]);
+      return Buffer.concat([head, Buffer.from([random.below(256)]), bytes.subarray(offset + 1)]);
     case 1:
       return Buffer.concat([head, tail]);
     case 2:
       return Buffer.from(head);
     case 3:
-      return Buffer.concat([head, piece, piece, tail]);
+      return Buffer.concat([head, slice, slice, tail]);
     case 4:
-      return Buffer.concat([tail, piece, head]);
+      return Buffer.concat([tail, slice, head]);
     case 5:
       return Buffer.concat([
         head,
-        Buffer.from(pickRandom(random, hostileStrings)),
-        bytes.subarray(at),
+        Buffer.from(pickRandomElement(random, injectionStrings)),
+        bytes.subarray(offset),
       ]);
     case 6: {
-      const times = 1 + random.below(Math.ceil(200_000 / Math.max(1, piece.length)));
-      const copies = Array.from({ length: random.below(8) === 0 ? times : 3 }, () => piece);
+      const count = 1 + random.below(Math.ceil(200_000 / Math.max(1, slice.length)));
+      const copies = Array.from({ length: random.below(8) === 0 ? count : 3 }, () => slice);
       return Buffer.concat([head, ...copies, tail]);
     }
     case 7:
-      return withNumber(bytes, at, random);
+      return replaceNumber(bytes, offset, random);
     default:
-      return withLinesMoved(bytes, random);
+      return moveLines(bytes, random);
   }
 }
 
-/** Replaces the first number after offset `at`. */
-function withNumber(bytes: Buffer, at: number, random: SeededRandom): Buffer {
+/** Replaces the first number after `offset` with an edge case. */
+function replaceNumber(bytes: Buffer, offset: number, random: SeededRandom): Buffer {
   const text = bytes.toString("latin1");
-  const found = /\d+/.exec(text.slice(at));
-  if (found === null) return bytes;
-  const from = at + found.index;
-  const number = pickRandom(random, [
-    ...strangeNumbers.map(String),
+  const match = /\d+/.exec(text.slice(offset));
+  if (match === null) return bytes;
+  const from = offset + match.index;
+  const number = pickRandomElement(random, [
+    ...edgeCaseNumbers.map(String),
     "9".repeat(40),
     "9".repeat(400),
     "",
   ]);
-  return Buffer.from(text.slice(0, from) + number + text.slice(from + found[0].length), "latin1");
+  return Buffer.from(text.slice(0, from) + number + text.slice(from + match[0].length), "latin1");
 }
 
-function withLinesMoved(bytes: Buffer, random: SeededRandom): Buffer {
+function moveLines(bytes: Buffer, random: SeededRandom): Buffer {
   const lines = bytes.toString("latin1").split("\n");
   const [from, to] = [random.below(lines.length), random.below(lines.length)];
   const moved = lines.splice(from, 1 + random.below(10));
@@ -170,56 +170,63 @@ function withLinesMoved(bytes: Buffer, random: SeededRandom): Buffer {
 /** Mutates one to four values, keys or items of a JSON document. */
 export function mutateJson(text: string, random: SeededRandom): string {
   const box: { value: unknown } = { value: JSON.parse(text) };
-  for (let times = 1 + random.below(4); times > 0; times -= 1) changeWithin(box, random);
+  for (let count = 1 + random.below(4); count > 0; count -= 1) mutateRandomNode(box, random);
   const changed = JSON.stringify(box.value) ?? "null";
-  return random.below(20) === 0 ? withDeepValue(changed, random) : withOwnKeys(changed);
+  return random.below(20) === 0 ? insertDeepNesting(changed, random) : restoreProtoKeys(changed);
 }
 
 /** Assignment cannot create a `__proto__` key, so a placeholder is replaced in the text. */
-const withOwnKeys = (text: string): string => text.replaceAll('"~proto~":', '"__proto__":');
+const restoreProtoKeys = (text: string): string => text.replaceAll('"~proto~":', '"__proto__":');
 
-function withDeepValue(text: string, random: SeededRandom): string {
+function insertDeepNesting(text: string, random: SeededRandom): string {
   const depth = 20_000;
-  const [open, close] = pickRandom(random, [
+  const [open, close] = pickRandomElement(random, [
     ["[", "]"],
     ['{"a":', "}"],
   ] as const);
-  const places = [...text.matchAll(/:(?=["\d[{tfn])/g)].map(({ index }) => index + 1);
-  const at = pickRandom(random, [0, ...places]);
-  const end = /^(?:"(?:[^"\\]|\\.)*"|[\d.eE+-]+|true|false|null)/.exec(text.slice(at))?.[0].length;
+  const valueOffsets = [...text.matchAll(/:(?=["\d[{tfn])/g)].map(({ index }) => index + 1);
+  const offset = pickRandomElement(random, [0, ...valueOffsets]);
+  const end = /^(?:"(?:[^"\\]|\\.)*"|[\d.eE+-]+|true|false|null)/.exec(text.slice(offset))?.[0]
+    .length;
   if (end === undefined) return open.repeat(depth) + "1" + close.repeat(depth);
-  return text.slice(0, at) + open.repeat(depth) + "1" + close.repeat(depth) + text.slice(at + end);
+  return (
+    text.slice(0, offset) +
+    open.repeat(depth) +
+    "1" +
+    close.repeat(depth) +
+    text.slice(offset + end)
+  );
 }
 
-const strangeKeys = ["~proto~", "constructor", "toString", "x", "kind"];
+const edgeCaseKeys = ["~proto~", "constructor", "toString", "x", "kind"];
 
-type Bag = Record<string, unknown>;
+type JsonContainer = Record<string, unknown>;
 
-function changeWithin(box: { value: unknown }, random: SeededRandom): void {
-  let [holder, key]: [Bag, string] = [box, "value"];
+function mutateRandomNode(box: { value: unknown }, random: SeededRandom): void {
+  let [parent, key]: [JsonContainer, string] = [box, "value"];
   for (let depth = random.below(8); depth > 0; depth -= 1) {
-    const inner = holder[key];
+    const inner = parent[key];
     if (typeof inner !== "object" || inner === null) break;
     const keys = Object.keys(inner);
     if (keys.length === 0) break;
-    [holder, key] = [inner as Bag, pickRandom(random, keys)];
+    [parent, key] = [inner as JsonContainer, pickRandomElement(random, keys)];
   }
-  const inner = holder[key];
+  const inner = parent[key];
   const kind = random.below(6);
-  if (Array.isArray(holder) && kind < 3) {
+  if (Array.isArray(parent) && kind < 3) {
     const from = Number(key);
-    if (kind === 0) holder.splice(from, 1);
+    if (kind === 0) parent.splice(from, 1);
     else
-      holder.splice(
+      parent.splice(
         from,
         0,
         ...Array.from({ length: kind === 1 ? 1 : 40 }, () => structuredClone(inner)),
       );
-  } else if (kind === 0 && holder !== box) delete holder[key];
-  else if (kind === 1) holder[pickRandom(random, strangeKeys)] = strange(random);
+  } else if (kind === 0 && parent !== box) delete parent[key];
+  else if (kind === 1) parent[pickRandomElement(random, edgeCaseKeys)] = pickEdgeCase(random);
   else if (kind === 2 && typeof inner === "number")
-    holder[key] = inner + pickRandom(random, [1, -1, 0.5, 1e9]);
+    parent[key] = inner + pickRandomElement(random, [1, -1, 0.5, 1e9]);
   else if (kind === 3 && typeof inner === "string")
-    holder[key] = inner + pickRandom(random, hostileStrings);
-  else holder[key] = strange(random);
+    parent[key] = inner + pickRandomElement(random, injectionStrings);
+  else parent[key] = pickEdgeCase(random);
 }

@@ -1,21 +1,21 @@
-/** The conditions that a command's output must satisfy for any input. */
+/** Checks the conditions that a command's output must satisfy for any input. */
 
 import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { htmlInjectionPayload } from "./mutate.ts";
 
 /** The outcome of a command that ran in this process. */
-export interface CommandOutcome {
+interface CommandOutcome {
   /** The exit code, which is 2 for a `UsageError`. */
   readonly exit: number;
   readonly out: string;
   readonly error: string;
 }
 
-export type OutputFormat = "terminal" | "json" | "html" | "file" | "xml";
+type OutputFormat = "terminal" | "json" | "html" | "file" | "xml";
 
 /** Runs a command and captures its output. Errors other than `UsageError` propagate. */
-export async function captureOutcome(
+export async function captureCommandOutcome(
   run: (out: (text: string) => void) => number | void | Promise<number | void>,
 ): Promise<CommandOutcome> {
   const lines: string[] = [];
@@ -33,7 +33,7 @@ export async function captureOutcome(
 
 const types = [Object, Array, Function, String, Number, Map, Promise];
 const prototypes = types.map((type) => type.prototype as object);
-const own = prototypes.map((one) => Reflect.ownKeys(one).length);
+const prototypeKeyCounts = prototypes.map((prototype) => Reflect.ownKeys(prototype).length);
 
 /**
  * Describes the first violated condition, or returns null. `exits` lists the allowed exit codes.
@@ -41,43 +41,46 @@ const own = prototypes.map((one) => Reflect.ownKeys(one).length);
 export function findOutputViolation(
   { exit, out, error }: CommandOutcome,
   exits: readonly number[],
-  shape: OutputFormat,
+  format: OutputFormat,
 ): string | null {
-  if (prototypes.some((one, at) => Reflect.ownKeys(one).length !== own[at]))
-    return "a prototype was changed";
-  if (![...exits, 2].includes(exit)) return `the exit code is ${exit}`;
+  if (
+    prototypes.some((prototype, i) => Reflect.ownKeys(prototype).length !== prototypeKeyCounts[i])
+  )
+    return "a built-in prototype was modified";
+  if (![...exits, 2].includes(exit)) return `unexpected exit code ${exit}`;
   if (exit === 2) return checkError(error);
-  if (out.trim() === "") return "it succeeded and said nothing";
-  return checkText(out, shape);
+  if (out.trim() === "") return "the command succeeded without output";
+  return checkText(out, format);
 }
 
 function checkError(error: string): string | null {
-  if (!/^\S[^\n]+$/.test(error))
-    return `the error is not one sentence on one line: ${quoted(error)}`;
+  if (!/^\S[^\n]+$/.test(error)) return `the error is not a single line: ${excerpt(error)}`;
   return error.length > 3000 ? `the error has ${error.length} characters` : null;
 }
 
-// eslint-disable-next-line no-control-regex -- these are the characters that are meant
-const notText = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/;
+// eslint-disable-next-line no-control-regex -- the pattern detects control characters
+const controlCharacter = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/;
 /** XML 1.0, production 2. */
-const notXml = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/u;
+const invalidXmlCharacter = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/u;
 
-const quoted = (text: string): string => JSON.stringify(text.slice(0, 400));
+const excerpt = (text: string): string => JSON.stringify(text.slice(0, 400));
 
 /** Detects control characters, injected markup and invalid JSON. */
-function checkText(text: string, shape: OutputFormat): string | null {
-  const control = (shape === "xml" ? notXml : notText).exec(text);
+function checkText(text: string, format: OutputFormat): string | null {
+  const control = (format === "xml" ? invalidXmlCharacter : controlCharacter).exec(text);
   if (control !== null) {
-    return `a control character comes out: ${quoted(text.slice(Math.max(0, control.index - 60)))}`;
+    return `the output contains a control character: ${excerpt(text.slice(Math.max(0, control.index - 60)))}`;
   }
-  switch (shape) {
+  switch (format) {
     case "json":
       JSON.parse(text);
       return null;
     case "html":
     case "xml": {
-      const at = text.indexOf(htmlInjectionPayload.slice(9));
-      return at === -1 ? null : `markup comes out: ${quoted(text.slice(Math.max(0, at - 60)))}`;
+      const offset = text.indexOf(htmlInjectionPayload.slice(9));
+      return offset === -1
+        ? null
+        : `the output contains injected markup: ${excerpt(text.slice(Math.max(0, offset - 60)))}`;
     }
     default:
       return null;

@@ -11,7 +11,7 @@ import type { FuzzTargetName } from "./targets.ts";
 
 export interface FuzzFailure {
   readonly number: number;
-  readonly kind: string;
+  readonly target: string;
   readonly violation: string;
 }
 
@@ -19,7 +19,7 @@ export interface FuzzFailure {
 const maxCpuSeconds = 15;
 
 /** The relative frequency of each target. */
-const shares: Readonly<Record<FuzzTargetName, number>> = {
+const weights: Readonly<Record<FuzzTargetName, number>> = {
   log: 4,
   "generated log": 3,
   "compressed log": 2,
@@ -32,30 +32,29 @@ const shares: Readonly<Record<FuzzTargetName, number>> = {
   report: 1,
 };
 
-const names = (Object.keys(shares) as FuzzTargetName[]).flatMap((name) =>
-  Array.from({ length: shares[name] }, () => name),
+const names = (Object.keys(weights) as FuzzTargetName[]).flatMap((name) =>
+  Array.from({ length: weights[name] }, () => name),
 );
 
-/** Runs a case in a new folder under `top`. Returns its failure, or null. */
+/** Runs a case in a new folder under `root`. Returns its failure, or null if it passes. */
 export async function runFuzzCase(
   seed: number,
   number: number,
-  top: string,
+  root: string,
 ): Promise<FuzzFailure | null> {
-  const name = names[number % names.length] ?? "log";
+  const name = names[number % names.length]!;
   const random = createSeededRandom(seed * 2 ** 21 + number);
-  const folder = mkdtempSync(join(top, "case-"));
+  const folder = mkdtempSync(join(root, "case-"));
   const before = process.cpuUsage();
-  const breach = await runTarget(name, random, folder);
+  const targetViolation = await runTarget(name, random, folder);
   const used = process.cpuUsage(before);
   const seconds = (used.user + used.system) / 1e6;
-  const outside = readdirSync(top).find((entry) => join(top, entry) !== folder);
-  const found =
-    breach ??
-    (seconds > maxCpuSeconds ? `it took ${seconds.toFixed(1)} s of a processor` : null) ??
-    (outside === undefined ? null : `it wrote ${outside} outside its folder`);
-  if (found === null) rmSync(folder, { recursive: true });
-  return found === null ? null : { number, kind: name, violation: found };
+  const outside = readdirSync(root).find((entry) => join(root, entry) !== folder);
+  let violation = targetViolation;
+  if (seconds > maxCpuSeconds) violation ??= `the case used ${seconds.toFixed(1)} s of CPU time`;
+  if (outside !== undefined) violation ??= `the case wrote ${outside} outside its folder`;
+  if (violation === null) rmSync(folder, { recursive: true });
+  return violation === null ? null : { number, target: name, violation };
 }
 
 async function runTarget(
@@ -66,9 +65,9 @@ async function runTarget(
   try {
     return await fuzzTargets[name](random, folder);
   } catch (error) {
-    return `it threw ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`;
+    return `uncaught exception: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`;
   }
 }
 
 /** Creates the parent of the cases' folders. */
-export const createFuzzFolder = (): string => mkdtempSync(join(tmpdir(), "quorate-hostile-"));
+export const createFuzzRootFolder = (): string => mkdtempSync(join(tmpdir(), "quorate-fuzz-"));

@@ -11,7 +11,7 @@ import { serializeDocument } from "../../traces/schema/write.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { toyLassoTrace } from "../traces/toy-traces.ts";
 
-const fromHere = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+const resolvePath = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 /** Logs are truncated to this length to keep cases fast. */
 const maxCharacters = 12_000;
@@ -19,34 +19,39 @@ const maxCharacters = 12_000;
 const id = "8296553e8d2c027d";
 
 /** Formatters that wrap a Raft line in each supported log format. */
-const wrapped: readonly ((line: string, at: number) => string)[] = [
+const lineFormats: readonly ((line: string, i: number) => string)[] = [
   (line) => line,
-  (line, at) => `Mar 13 05:51:${two(at)} mn-1 etcd[813]: ${line}`,
-  (line, at) => `2017-03-13 05:51:${two(at)}.000001 I | raft: ${line}`,
-  (line, at) => `raft2017/03/13 05:51:${two(at)} INFO: ${line}`,
-  (line, at) => zap(line, at),
-  (line, at) => `2024-01-01T00:00:${two(at)}.000Z\tinfo\traft/raft.go:1\t${line}`,
-  (line, at) => `[pod/etcd-0/etcd] ${zap(line, at)}`,
-  (line, at) => `etcd-0  | ${zap(line, at)}`,
-  (line, at) => `time="2024-01-01T00:00:${two(at)}Z" level=info msg=${JSON.stringify(line)}`,
-  (line, at) =>
-    JSON.stringify({ log: `${line}\n`, stream: "stderr", time: `2024-01-01T00:00:${two(at)}Z` }),
-  (line, at) =>
+  (line, i) => `Mar 13 05:51:${formatSeconds(i)} mn-1 etcd[813]: ${line}`,
+  (line, i) => `2017-03-13 05:51:${formatSeconds(i)}.000001 I | raft: ${line}`,
+  (line, i) => `raft2017/03/13 05:51:${formatSeconds(i)} INFO: ${line}`,
+  (line, i) => zap(line, i),
+  (line, i) => `2024-01-01T00:00:${formatSeconds(i)}.000Z\tinfo\traft/raft.go:1\t${line}`,
+  (line, i) => `[pod/etcd-0/etcd] ${zap(line, i)}`,
+  (line, i) => `etcd-0  | ${zap(line, i)}`,
+  (line, i) =>
+    `time="2024-01-01T00:00:${formatSeconds(i)}Z" level=info msg=${JSON.stringify(line)}`,
+  (line, i) =>
+    JSON.stringify({
+      log: `${line}\n`,
+      stream: "stderr",
+      time: `2024-01-01T00:00:${formatSeconds(i)}Z`,
+    }),
+  (line, i) =>
     JSON.stringify({
       MESSAGE: line,
       _PID: "7",
       _HOSTNAME: "mn-0",
-      __REALTIME_TIMESTAMP: `17000000${two(at)}000000`,
+      __REALTIME_TIMESTAMP: `17000000${formatSeconds(i)}000000`,
     }),
 ];
 
-const two = (at: number): string => String(at % 60).padStart(2, "0");
-const zap = (line: string, at: number): string =>
-  `{"level":"info","ts":"2024-01-01T00:00:${two(at)}.000Z","caller":"raft/raft.go:765","msg":${JSON.stringify(line)}}`;
+const formatSeconds = (i: number): string => String(i % 60).padStart(2, "0");
+const zap = (line: string, i: number): string =>
+  `{"level":"info","ts":"2024-01-01T00:00:${formatSeconds(i)}.000Z","caller":"raft/raft.go:765","msg":${JSON.stringify(line)}}`;
 
-const incident = readFileSync(fromHere("../traces/logs/samples/incident.txt"), "utf8");
+const incident = readFileSync(resolvePath("../traces/logs/samples/incident.txt"), "utf8");
 
-const ofServer = [
+const serverLines = [
   zap(`newRaft ${id} [peers: [], term: 1, commit: 0, applied: 0, lastindex: 0, lastterm: 0]`, 0),
   '{"level":"info","ts":1.5,"msg":"Running: ","args":["etcd","--name","mn-0","--election-timeout=1500","--heartbeat-interval","300"]}',
   `{"level":"info","ts":1,"msg":"published local member to cluster through raft","local-member-id":"${id}","local-member-attributes":"{Name:mn-0 ClientURLs:[http://x]}"}`,
@@ -57,8 +62,8 @@ const ofServer = [
 ].join("\n");
 
 const raftLines = incident.split("\n").flatMap((line) => {
-  const found = /etcd\[\d+\]: (?:raft: )?(.*)$/.exec(line)?.[1];
-  return found === undefined ? [] : [found];
+  const message = /etcd\[\d+\]: (?:raft: )?(.*)$/.exec(line)?.[1];
+  return message === undefined ? [] : [message];
 });
 
 const budgets = {
@@ -78,33 +83,33 @@ const setup = resolveSetup("etcd-3.1.4", {
 const machine = createStateMachine(createCluster(setup));
 const steps = randomWalk(machine, 5);
 const path = Array.from({ length: 40 }, () => steps.next().value ?? []).flat();
-const header = { ...setup, kind: "walk", property: "none", reason: "It shows nothing." } as const;
+const header = { ...setup, kind: "walk", property: "none", reason: "A random walk." } as const;
 const walk = recordTrace(header, machine, path);
 
-export const seedLogs: readonly string[] = [
+export const fuzzSeedLogs: readonly string[] = [
   incident,
-  ...wrapped.map((wrap) => `${raftLines.slice(0, 40).map(wrap).join("\n")}\n`),
+  ...lineFormats.map((wrap) => `${raftLines.slice(0, 40).map(wrap).join("\n")}\n`),
   raftLines
     .slice(0, 60)
-    .map((line, at) => (wrapped[at % wrapped.length] ?? String)(line, at))
+    .map((line, i) => (lineFormats[i % lineFormats.length] ?? String)(line, i))
     .join("\n"),
-  `${ofServer}\n${raftLines.slice(0, 20).map(zap).join("\n")}\n`,
-  `${ofServer}\n${ofServer}\n`,
+  `${serverLines}\n${raftLines.slice(0, 20).map(zap).join("\n")}\n`,
+  `${serverLines}\n${serverLines}\n`,
   formatTraceAsLogLines(walk),
 ].map((text) => text.slice(0, maxCharacters));
 
-export const seedTraces: readonly string[] = [toyLassoTrace, walk].map(serializeDocument);
+export const fuzzSeedTraces: readonly string[] = [toyLassoTrace, walk].map(serializeDocument);
 
-export const seedRecording: string = readFileSync(
-  fromHere("../checker/conformance/sample.jsonl"),
+export const fuzzSeedRecording: string = readFileSync(
+  resolvePath("../checker/conformance/sample.jsonl"),
   "utf8",
 );
 
-export const seedPlan: string = JSON.stringify({
+export const fuzzSeedSweepPlan: string = JSON.stringify({
   format: "quorate-sweep-plan",
   version: 2,
   name: "Mine",
-  description: "Mine.",
+  description: "A fuzzing seed.",
   matrix: {
     variant: ["etcd-3.1.4", "etcd-3.4"],
     electionTick: ["3..5", 9],
@@ -118,30 +123,30 @@ export const seedPlan: string = JSON.stringify({
   overrides: [{ match: { variant: ["etcd-3.4"] }, limits: { maxStates: 200 } }],
 });
 
-export const seedVariant: string = JSON.stringify({
+export const fuzzSeedVariant: string = JSON.stringify({
   format: "quorate-variant",
   version: 2,
   name: "mine",
-  description: "Mine.",
+  description: "A fuzzing seed.",
   extends: "etcd-3.4",
   rules: { preVote: true, checkQuorum: false },
 });
 
-export const seedScenario: string = JSON.stringify({
+export const fuzzSeedScenario: string = JSON.stringify({
   format: "quorate-scenario",
   version: 2,
   name: "mine",
-  description: "Mine.",
+  description: "A fuzzing seed.",
   extends: "rejoin",
   members: 3,
   electionTick: 4,
   tickMs: 100,
   budgets: { crashes: 1 },
   targets: ["mn-0"],
-  cluster: ["mn-0", "mn-1", "sn-2"].map((name, at) => ({
+  cluster: ["mn-0", "mn-1", "sn-2"].map((name, i) => ({
     name,
-    role: at === 0 ? "leader" : "follower",
-    term: 3 - (at % 2),
+    role: i === 0 ? "leader" : "follower",
+    term: 3 - (i % 2),
     commit: 1,
     log: [{ term: 1, last: 1 }],
   })),

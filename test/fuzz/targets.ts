@@ -1,4 +1,6 @@
-/** The fuzz targets: an input generator and the command that reads it. */
+/**
+ * Defines the fuzz targets. Each pairs an input generator with the command that reads the input.
+ */
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -19,56 +21,61 @@ import { formatResult, formatSavedFiles } from "../../checker/report/check.ts";
 import { formatGithub } from "../../checker/report/github.ts";
 import { formatJunit } from "../../checker/report/junit.ts";
 import type { CheckReport } from "../../traces/schema/documents.ts";
-import { findOutputViolation, captureOutcome } from "./oracle.ts";
-import { mutateBytes, mutateJson, pickRandom, hostileStrings } from "./mutate.ts";
+import { findOutputViolation, captureCommandOutcome } from "./oracle.ts";
+import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
 import * as seeds from "./seeds.ts";
 
 /** Writes an input to `folder` and runs a command on it. Returns the failure, or null. */
-export type FuzzTarget = (random: SeededRandom, folder: string) => Promise<string | null>;
+type FuzzTarget = (random: SeededRandom, folder: string) => Promise<string | null>;
 
 export const fuzzTargets = {
   log: (random: SeededRandom, folder: string) =>
-    fuzzExplain(put(folder, "mn-0.log", mutateBytes(logOf(random), random)), random),
+    fuzzExplain(writeInput(folder, "mn-0.log", mutateBytes(pickSeedLog(random), random)), random),
   "generated log": (random: SeededRandom, folder: string) =>
-    fuzzExplain(put(folder, "mn-0.log", generatedLog(random)), random),
+    fuzzExplain(writeInput(folder, "mn-0.log", generateLog(random)), random),
   "compressed log": (random: SeededRandom, folder: string) =>
-    fuzzExplain(put(folder, "mn-0.log.gz", zippedLog(random)), random),
+    fuzzExplain(writeInput(folder, "mn-0.log.gz", generateGzipLog(random)), random),
   "validated log": (random: SeededRandom, folder: string) =>
-    fuzzValidate(put(folder, "mn-0.log", mutateBytes(logOf(random), random)), random),
+    fuzzValidate(writeInput(folder, "mn-0.log", mutateBytes(pickSeedLog(random), random)), random),
   trace: (random: SeededRandom, folder: string) =>
     fuzzTrace(
-      put(folder, "a.trace.json", mutatedDocument(pickRandom(random, seeds.seedTraces), random)),
+      writeInput(
+        folder,
+        "a.trace.json",
+        mutateDocument(pickRandomElement(random, seeds.fuzzSeedTraces), random),
+      ),
       random,
     ),
   recording: (random: SeededRandom, folder: string) =>
-    fuzzConform(put(folder, "a.jsonl", mutatedRecording(random))),
+    fuzzConform(writeInput(folder, "a.jsonl", mutateRecording(random))),
   variant: (random: SeededRandom, folder: string) =>
-    variantRead(put(folder, "a.json", mutatedDocument(seeds.seedVariant, random))),
+    fuzzVariantFile(writeInput(folder, "a.json", mutateDocument(seeds.fuzzSeedVariant, random))),
   scenario: (random: SeededRandom, folder: string) =>
-    scenarioRead(put(folder, "a.json", mutatedDocument(seeds.seedScenario, random))),
+    fuzzScenarioFile(writeInput(folder, "a.json", mutateDocument(seeds.fuzzSeedScenario, random))),
   plan: (random: SeededRandom, folder: string) =>
-    planRead(put(folder, "a.json", mutatedDocument(seeds.seedPlan, random))),
+    fuzzSweepPlan(writeInput(folder, "a.json", mutateDocument(seeds.fuzzSeedSweepPlan, random))),
   report: (random: SeededRandom) => fuzzReport(random),
 } as const satisfies Readonly<Record<string, FuzzTarget>>;
 
 export type FuzzTargetName = keyof typeof fuzzTargets;
 
-function put(folder: string, name: string, content: Buffer | string): string {
+function writeInput(folder: string, name: string, content: Buffer | string): string {
   const path = join(folder, name);
   writeFileSync(path, content);
   return path;
 }
 
-const logOf = (random: SeededRandom): Buffer => Buffer.from(pickRandom(random, seeds.seedLogs));
+const pickSeedLog = (random: SeededRandom): Buffer =>
+  Buffer.from(pickRandomElement(random, seeds.fuzzSeedLogs));
 
 /** Generates lines in etcd's formats with extreme values. */
-function generatedLog(random: SeededRandom): string {
+function generateLog(random: SeededRandom): string {
   const [sample = []] = fc.sample(logLines, { seed: random.below(2 ** 31), numRuns: 1 });
   return sample.join("\n");
 }
 
 const word = fc.oneof(
-  fc.constantFrom(...hostileStrings),
+  fc.constantFrom(...injectionStrings),
   fc.string({ unit: "binary", maxLength: 30 }),
 );
 const number = fc.oneof(
@@ -101,7 +108,7 @@ const raftMessage = fc.oneof(
     ),
   word,
 );
-const stamp = fc.oneof(
+const timestamp = fc.oneof(
   fc.constantFrom("2024-01-01T00:00:00Z", "1.5", "9999999999999", "2024-13-45T99:99:99Z"),
   word,
 );
@@ -109,7 +116,7 @@ const object = fc
   .record(
     {
       level: word,
-      ts: fc.oneof(stamp, fc.double()),
+      ts: fc.oneof(timestamp, fc.double()),
       caller: word,
       logger: word,
       msg: raftMessage,
@@ -127,96 +134,98 @@ const object = fc
 const line = fc.oneof(
   raftMessage,
   object,
-  fc.tuple(stamp, raftMessage).map(([at, text]) => `${at} I | raft: ${text}`),
+  fc.tuple(timestamp, raftMessage).map(([time, text]) => `${time} I | raft: ${text}`),
   fc
-    .tuple(raftMessage, stamp)
+    .tuple(raftMessage, timestamp)
     .map(
-      ([text, at]) =>
-        `{"level":"info","ts":${JSON.stringify(at)},"logger":"raft","msg":${JSON.stringify(text)}}`,
+      ([text, time]) =>
+        `{"level":"info","ts":${JSON.stringify(time)},"logger":"raft","msg":${JSON.stringify(text)}}`,
     ),
   fc.tuple(word, raftMessage).map(([host, text]) => `Mar 13 05:51:08 ${host} etcd[813]: ${text}`),
   fc.json(),
 );
 const logLines = fc.array(line, { minLength: 1, maxLength: 30 });
 
-function zippedLog(random: SeededRandom): Buffer {
-  const zipped = gzipSync(mutateBytes(logOf(random), random), { level: 1 });
+function generateGzipLog(random: SeededRandom): Buffer {
+  const zipped = gzipSync(mutateBytes(pickSeedLog(random), random), { level: 1 });
   return random.below(2) === 0 ? zipped : mutateBytes(zipped, random);
 }
 
-const mutatedDocument = (text: string, random: SeededRandom): Buffer | string =>
+const mutateDocument = (text: string, random: SeededRandom): Buffer | string =>
   random.below(3) === 0 ? mutateBytes(Buffer.from(text), random) : mutateJson(text, random);
 
-function mutatedRecording(random: SeededRandom): Buffer | string {
-  if (random.below(3) === 0) return mutateBytes(Buffer.from(seeds.seedRecording), random);
-  const lines = seeds.seedRecording.trimEnd().split("\n");
-  const at = random.below(3) === 0 ? 0 : random.below(lines.length);
-  return lines.map((text, place) => (place === at ? mutateJson(text, random) : text)).join("\n");
+function mutateRecording(random: SeededRandom): Buffer | string {
+  if (random.below(3) === 0) return mutateBytes(Buffer.from(seeds.fuzzSeedRecording), random);
+  const lines = seeds.fuzzSeedRecording.trimEnd().split("\n");
+  const target = random.below(3) === 0 ? 0 : random.below(lines.length);
+  return lines.map((text, i) => (i === target ? mutateJson(text, random) : text)).join("\n");
 }
 
 async function fuzzExplain(path: string, random: SeededRandom): Promise<string | null> {
-  const format = pickRandom(random, ["text", "text", "json"] as const);
+  const format = pickRandomElement(random, ["text", "text", "json"] as const);
   const options = { format, member: [], model: false, quiet: true } as const;
-  const ended = await captureOutcome((out) => runExplainCommand([path], options, out));
-  return findOutputViolation(ended, [0, 1, 3], format === "text" ? "terminal" : "json");
+  const outcome = await captureCommandOutcome((out) => runExplainCommand([path], options, out));
+  return findOutputViolation(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
 
 async function fuzzValidate(path: string, random: SeededRandom): Promise<string | null> {
-  const format = pickRandom(random, ["text", "json"] as const);
+  const format = pickRandomElement(random, ["text", "json"] as const);
   const options = {
-    variant: pickRandom(random, ["auto", "etcd-3.1.4"]),
+    variant: pickRandomElement(random, ["auto", "etcd-3.1.4"]),
     member: [],
     format,
     quiet: true,
     maxSeconds: 0.05,
   };
-  const ended = await captureOutcome((out) => runValidateCommand([path], options, out));
-  return findOutputViolation(ended, [0, 1, 3], format === "text" ? "terminal" : "json");
+  const outcome = await captureCommandOutcome((out) => runValidateCommand([path], options, out));
+  return findOutputViolation(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
 
 async function fuzzTrace(path: string, random: SeededRandom): Promise<string | null> {
   const exporter = traceExporters[random.below(traceExporters.length + 1)];
   if (exporter === undefined) {
     return findOutputViolation(
-      await captureOutcome((out) => runReplayCommand(path, out)),
+      await captureCommandOutcome((out) => runReplayCommand(path, out)),
       [0, 1],
       "terminal",
     );
   }
   const { name: to } = exporter;
-  const shape = to === "html" ? "html" : "file";
+  const format = to === "html" ? "html" : "file";
   return findOutputViolation(
-    await captureOutcome(async (out) => out(await exportTrace(readTraceFile(path), to, path))),
+    await captureCommandOutcome(async (out) =>
+      out(await exportTrace(readTraceFile(path), to, path)),
+    ),
     [0],
-    shape,
+    format,
   );
 }
 
 async function fuzzConform(path: string): Promise<string | null> {
   return findOutputViolation(
-    await captureOutcome((out) => runConformCommand([path], out)),
+    await captureCommandOutcome((out) => runConformCommand([path], out)),
     [0, 1],
     "terminal",
   );
 }
 
-const variantRead = async (path: string): Promise<string | null> =>
+const fuzzVariantFile = async (path: string): Promise<string | null> =>
   findOutputViolation(
-    await captureOutcome((out) => out(`read ${readVariantFile(path).name}`)),
+    await captureCommandOutcome((out) => out(`read ${readVariantFile(path).name}`)),
     [0],
     "terminal",
   );
 
-const scenarioRead = async (path: string): Promise<string | null> =>
+const fuzzScenarioFile = async (path: string): Promise<string | null> =>
   findOutputViolation(
-    await captureOutcome((out) => out(`read ${readScenarioFile(path).name}`)),
+    await captureCommandOutcome((out) => out(`read ${readScenarioFile(path).name}`)),
     [0],
     "terminal",
   );
 
-const planRead = async (path: string): Promise<string | null> =>
+const fuzzSweepPlan = async (path: string): Promise<string | null> =>
   findOutputViolation(
-    await captureOutcome((out) => out(`${readSweepPlan(path).cells.length} cells`)),
+    await captureCommandOutcome((out) => out(`${readSweepPlan(path).cells.length} cells`)),
     [0],
     "terminal",
   );
@@ -224,7 +233,7 @@ const planRead = async (path: string): Promise<string | null> =>
 /** Reports can contain untrusted text from user properties and file names. */
 async function fuzzReport(random: SeededRandom): Promise<string | null> {
   const text = (): string =>
-    pickRandom(random, hostileStrings) + pickRandom(random, hostileStrings);
+    pickRandomElement(random, injectionStrings) + pickRandomElement(random, injectionStrings);
   const result = {
     variant: text(),
     scenario: text(),
@@ -246,7 +255,7 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
   const rows = github.split(/[\r\n]/);
   const commands = rows.filter((row) => !/^::(?:error|warning|notice) title=[^,:]*::/.test(row));
   if (commands.length > 0)
-    return `a line of the report is a command of its own: ${JSON.stringify(commands)}`;
+    return `the report contains an injected workflow command: ${JSON.stringify(commands)}`;
   const xml = findOutputViolation(
     { exit: 0, out: escapeControlCharacters(formatJunit(report)), error: "" },
     [0],

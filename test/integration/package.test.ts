@@ -46,15 +46,15 @@ test("installs without the optional Redis clients and prints its version", () =>
 
 test("loads little code at start-up", () => {
   const reached = new Set<string>();
-  const waiting = ["cli.js"];
-  for (const name of waiting) {
+  const queue = ["cli.js"];
+  for (const name of queue) {
     if (reached.has(name)) continue;
     reached.add(name);
     const text = readFileSync(join(dist, name), "utf8");
-    waiting.push(...[...text.matchAll(/(?:import|from)"\.\/([^"]+)"/g)].map(([, to = ""]) => to));
+    queue.push(...[...text.matchAll(/(?:import|from)"\.\/([^"]+)"/g)].map(([, to = ""]) => to));
   }
   const bytes = [...reached].reduce((sum, name) => sum + readFileSync(join(dist, name)).length, 0);
-  assert.ok(reached.size > 1, "the imports are found");
+  assert.ok(reached.size > 1, "the entry point should import other chunks");
   assert.ok(bytes < 110_000, `${bytes} bytes in ${[...reached].join(", ")}`);
 });
 
@@ -81,18 +81,18 @@ test("the console examples in the READMEs match the output", () => {
     const [, ...printed] = quorate(...words.map((word) => word.replaceAll('"', "")))
       .trimEnd()
       .split("\n");
-    assert.ok(shows(printed, expected), `${line}\n${printed.join("\n")}`);
+    assert.ok(matchesOutput(printed, expected), `${line}\n${printed.join("\n")}`);
   }
 });
 
 /** Matches output against expected lines. "…" matches any lines, or the rest of a line. */
-function shows(printed: readonly string[], [first, ...rest]: readonly string[]): boolean {
+function matchesOutput(printed: readonly string[], [first, ...rest]: readonly string[]): boolean {
   if (first === undefined) return printed.length === 0;
   if (first === "…")
-    return rest.length === 0 || printed.some((_, at) => shows(printed.slice(at), rest));
+    return rest.length === 0 || printed.some((_, i) => matchesOutput(printed.slice(i), rest));
   const [line = ""] = printed;
-  const isShown = first.endsWith("…") ? line.startsWith(first.slice(0, -1)) : line === first;
-  return isShown && shows(printed.slice(1), rest);
+  const isMatch = first.endsWith("…") ? line.startsWith(first.slice(0, -1)) : line === first;
+  return isMatch && matchesOutput(printed.slice(1), rest);
 }
 
 test("supports HTML reports and threads, and names the packages that a queue needs", () => {
@@ -113,7 +113,7 @@ test("supports HTML reports and threads, and names the packages that a queue nee
   );
 });
 
-test("the driver of etcd's library is built from the package", () => {
+test("builds the driver for etcd's Raft library from the installed package", () => {
   const options = ["--scenario", "partition", "--election-tick", "3", "--quiet"];
   assert.match(quorate("check", "etcd-library+prevote", ...options), /^exit 0\n/);
 });
@@ -143,8 +143,8 @@ test("each example program prints what its comments say", () => {
 });
 
 test("the examples compile against the published types", () => {
-  const names = programs.map((_, at) => `example-${at}.mts`);
-  programs.forEach((program, at) => writeFileSync(join(folder, names[at] ?? ""), program));
+  const names = programs.map((_, i) => `example-${i}.mts`);
+  programs.forEach((program, i) => writeFileSync(join(folder, names[i] ?? ""), program));
   cpSync(join(examples, "variants", "backoff.variant.ts"), join(folder, "backoff.mts"));
   names.push("backoff.mts");
   const tsc = join(repositoryRoot, "node_modules", "typescript", "bin", "tsc");

@@ -1,71 +1,81 @@
-/** Analysis of client histories, tested without servers. */
+/** Tests the analysis of client histories and the message delayer, without servers. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
 
 import { summarizeStaleReadDrill } from "../../../checker/commands/drill-reads.ts";
 import {
-  countOperations,
+  countClientOperationOutcomes,
   countStaleReads,
-  hasInconclusiveClients,
+  isStaleReadCheckInconclusive,
 } from "../../../checker/drill/clients.ts";
-import type { ClientOperation } from "../../../checker/drill/clients.ts";
+import type { ClientHistoryEntry } from "../../../checker/drill/clients.ts";
 import { createMessageDelayer } from "../../../checker/drill/late-acknowledgements.ts";
 import type { DrillMemberName } from "../../../checker/drill/network.ts";
 
 test("a read is stale if a newer revision was observed before its invocation", () => {
-  const at = (
+  const operation = (
     process: number,
-    f: ClientOperation["f"],
+    f: ClientHistoryEntry["f"],
     [from, to]: readonly [number, number],
     revision: number,
   ) => {
-    const one = { process, f, value: null, member: "mn-0", isSerializable: f === "read" } as const;
+    const common = {
+      process,
+      f,
+      value: null,
+      member: "mn-0",
+      isSerializable: f === "read",
+    } as const;
     return [
-      { ...one, type: "invoke", time: from * 1e6, revision: null },
-      { ...one, type: "ok", time: to * 1e6, revision },
+      { ...common, type: "invoke", time: from * 1e6, revision: null },
+      { ...common, type: "ok", time: to * 1e6, revision },
     ] as const;
   };
-  const seen = (...operations: readonly (readonly ClientOperation[])[]) =>
-    countStaleReads([operations.flat().toSorted((one, other) => one.time - other.time)], true);
-  const written = at(0, "write", [0, 10], 2);
-  assert.deepEqual(seen(written, at(1, "read", [15, 20], 1)), {
+  const analyze = (...operations: readonly (readonly ClientHistoryEntry[])[]) =>
+    countStaleReads([operations.flat().toSorted((a, b) => a.time - b.time)], true);
+  const written = operation(0, "write", [0, 10], 2);
+  assert.deepEqual(analyze(written, operation(1, "read", [15, 20], 1)), {
     reads: 1,
     stale: 1,
     maxStalenessMs: 5,
   });
-  assert.equal(seen(written, at(1, "read", [5, 20], 1)).stale, 0);
-  assert.equal(seen(written, at(1, "read", [15, 20], 2)).stale, 0);
+  assert.equal(analyze(written, operation(1, "read", [5, 20], 1)).stale, 0);
+  assert.equal(analyze(written, operation(1, "read", [15, 20], 2)).stale, 0);
   // Another read can observe the revision before the write completes.
   assert.equal(
-    seen(at(0, "write", [0, 90], 2), at(1, "read", [5, 20], 2), at(2, "read", [30, 40], 1)).stale,
+    analyze(
+      operation(0, "write", [0, 90], 2),
+      operation(1, "read", [5, 20], 2),
+      operation(2, "read", [30, 40], 1),
+    ).stale,
     1,
   );
 });
 
 test("delays messages after the first ReadIndex request, and releases them in order", () => {
-  const { gate, delay, isBegun, release, end } = createMessageDelayer();
+  const { intercept, delay, isDelaying, release, end } = createMessageDelayer();
   const arrived: string[] = [];
-  const sent = (from: DrillMemberName, toId: string, name: string, bytes = Buffer.from("other")) =>
-    gate(from, toId, bytes, () => arrived.push(name));
+  const send = (from: DrillMemberName, toId: string, name: string, bytes = Buffer.from("other")) =>
+    intercept(from, toId, bytes, () => arrived.push(name));
   const readIndex = Buffer.from([0, 0, 0, 0, 0, 0, 0, 3, 0x08, 15, 0x10]);
   delay("mn-0", "sn-2", "c2");
-  sent("mn-0", "c2", "before");
-  sent("mn-1", "c2", "of another", readIndex);
-  assert.equal(isBegun(), false);
-  sent("mn-0", "c2", "request", readIndex);
-  assert.equal(isBegun(), true);
-  for (const name of ["first", "second"]) sent("mn-0", "c2", name);
-  sent("mn-1", "c2", "late too");
-  sent("mn-1", "a0", "to another");
-  assert.deepEqual(arrived.splice(0), ["before", "of another", "request", "to another"]);
+  send("mn-0", "c2", "before");
+  send("mn-1", "c2", "other sender", readIndex);
+  assert.equal(isDelaying(), false);
+  send("mn-0", "c2", "request", readIndex);
+  assert.equal(isDelaying(), true);
+  for (const name of ["first", "second"]) send("mn-0", "c2", name);
+  send("mn-1", "c2", "other delayed");
+  send("mn-1", "a0", "other receiver");
+  assert.deepEqual(arrived.splice(0), ["before", "other sender", "request", "other receiver"]);
   release("mn-0", performance.now());
   assert.deepEqual(arrived.splice(0), ["first", "second"]);
   end();
-  assert.deepEqual(arrived, ["late too"]);
+  assert.deepEqual(arrived, ["other delayed"]);
 });
 
-test("reads prove nothing unless a write succeeded, also on a version without a model", () => {
+test("the stale-read check is inconclusive without a successful write, even for an unmodelled version", () => {
   const common = {
     process: 0,
     value: null,
@@ -83,8 +93,12 @@ test("reads prove nothing unless a write succeeded, also on a version without a 
       { ...common, f: "read", type: "ok" },
     ] as const;
     const reads = countStaleReads([history], false);
-    const clients = { linearizable: reads, serializable: reads, ...countOperations(history) };
-    assert.equal(hasInconclusiveClients({ clients }), isInconclusive);
+    const clients = {
+      linearizable: reads,
+      serializable: reads,
+      ...countClientOperationOutcomes(history),
+    };
+    assert.equal(isStaleReadCheckInconclusive({ clients }), isInconclusive);
     const { exitCode, text } = summarizeStaleReadDrill("3.7.1", true, [history]);
     assert.equal(exitCode, isInconclusive ? 3 : 0);
     assert.match(text, /In 0 of 1 runs.*PreVote on.*\nThere is no model of etcd 3\.7\.1/);

@@ -1,4 +1,4 @@
-/** The drill's checks, report, options and proxies, tested without etcd. */
+/** Tests the drill's checks, report, options and proxies, without etcd. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -19,7 +19,7 @@ import { resolveSetup } from "../../../checker/check/setup.ts";
 import { runKsTest, passesKsTest } from "../../../checker/drill/ks-test.ts";
 import { compareDrillWithModel, predictDrillOutcome } from "../../../checker/drill/checks.ts";
 import { drillFaults } from "../../../checker/drill/faults.ts";
-import type { FaultName } from "../../../checker/drill/faults.ts";
+import type { DrillFaultName } from "../../../checker/drill/faults.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import {
   validateDrillTiming,
@@ -34,7 +34,7 @@ import {
 import { formatMarkdownTable } from "../../../traces/util/format.ts";
 import { createTcpProxies } from "../../../checker/drill/proxy.ts";
 import type { BrokenLinkPredicate, TcpProxies } from "../../../checker/drill/proxy.ts";
-import type { ServerSettings } from "../../../checker/drill/servers.ts";
+import type { EtcdServerSettings } from "../../../checker/drill/servers.ts";
 import type {
   DrillReport,
   DrillPrediction,
@@ -44,9 +44,9 @@ import type {
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
 import { seededFastCheckOptions } from "../../support/seeded.ts";
-import { spawnScript, pollUntil } from "../sweep/processes.ts";
+import { spawnTypeScriptSnippet, pollUntil } from "../sweep/processes.ts";
 
-const setting: ServerSettings = {
+const settings: EtcdServerSettings = {
   variant: "etcd-3.4",
   heartbeatMs: 100,
   electionMs: 500,
@@ -80,7 +80,7 @@ const logs: DrillLogAnalysis = {
 };
 
 /** A run without an election. */
-const stayed: DrillRunMeasurements = {
+const quietRun: DrillRunMeasurements = {
   ...run,
   campaigns: 0,
   elections: 0,
@@ -89,7 +89,7 @@ const stayed: DrillRunMeasurements = {
   soloCampaigns: 0,
 };
 
-/** Half of the times are 0.8 s, half 1.0 s. */
+/** A prediction in which recovery takes 0.8 s or 1.0 s with equal probability. */
 const model: DrillPrediction = {
   scenario: "rejoin",
   odds: {
@@ -118,7 +118,7 @@ const model: DrillPrediction = {
   maxTicks: "unbounded",
 };
 
-const never: DrillPrediction = {
+const quietModel: DrillPrediction = {
   ...model,
   odds: null,
   maxCampaigns: 0,
@@ -131,27 +131,27 @@ const never: DrillPrediction = {
 const listFailedChecks = (
   runs: readonly DrillRunMeasurements[],
   expected: DrillPrediction,
-  asked = setting,
-  judged: readonly DrillLogAnalysis[] = [logs],
+  serverSettings = settings,
+  analyses: readonly DrillLogAnalysis[] = [logs],
 ): readonly string[] =>
   compareDrillWithModel(
-    { ...asked, fault: "rejoin", runs, logs: judged, model: expected },
+    { ...serverSettings, fault: "rejoin", runs, logs: analyses, model: expected },
     100,
   ).flatMap(({ description, holds }) => (holds ? [] : [description]));
 
 test("accepts runs that the model allows", () => {
   assert.deepEqual(listFailedChecks([run, { ...run, timeToStableMs: 750 }], model), []);
-  assert.deepEqual(listFailedChecks([stayed], never, { ...setting, preVote: true }), []);
+  assert.deepEqual(listFailedChecks([quietRun], quietModel, { ...settings, preVote: true }), []);
 });
 
 test("fails the matching check for a run that the model does not allow", () => {
-  const wrong: readonly (readonly [string, Partial<DrillRunMeasurements>])[] = [
+  const cases: readonly (readonly [string, Partial<DrillRunMeasurements>])[] = [
     ["the leader is replaced", { elections: 0 }],
     ["step-downs: at most 1", { stepDowns: 2 }],
     ["each time is possible in the model", { timeToStableMs: 650 }],
     ["each time is possible in the model", { timeToStableMs: 1250 }],
   ];
-  for (const [text, change] of wrong) {
+  for (const [text, change] of cases) {
     assert.deepEqual(
       listFailedChecks([run, { ...run, ...change }], model),
       [text],
@@ -161,7 +161,7 @@ test("fails the matching check for a run that the model does not allow", () => {
 });
 
 test("fails the matching check for nonconforming logs", () => {
-  const wrong: readonly (readonly [string, Partial<DrillLogAnalysis>])[] = [
+  const cases: readonly (readonly [string, Partial<DrillLogAnalysis>])[] = [
     ["every Raft line conforms to the model", { verdict: "nonconforming" }],
     ["every Raft line conforms to the model", { verdict: "unknown" }],
     ["every line is parsed, and no invariant is violated", { unparsed: 1 }],
@@ -169,30 +169,33 @@ test("fails the matching check for nonconforming logs", () => {
     ["every episode has a cause", { episodesWithoutCause: 1 }],
     ["the logs identify the variant", { inferredVariant: "etcd-3.4+prevote" }],
   ];
-  for (const [text, change] of wrong) {
-    assert.deepEqual(listFailedChecks([run], model, setting, [logs, { ...logs, ...change }]), [
+  for (const [text, change] of cases) {
+    assert.deepEqual(listFailedChecks([run], model, settings, [logs, { ...logs, ...change }]), [
       text,
     ]);
   }
 });
 
 test("rejects any campaign when the model predicts none", () => {
-  const moved = { ...stayed, campaigns: 1, timeToStableMs: 5 };
-  const found = listFailedChecks([stayed, moved], never, { ...setting, preVote: true });
-  assert.deepEqual(found, ["campaigns: at most 0", "stable within 0 ticks"]);
+  const campaigned = { ...quietRun, campaigns: 1, timeToStableMs: 5 };
+  const result = listFailedChecks([quietRun, campaigned], quietModel, {
+    ...settings,
+    preVote: true,
+  });
+  assert.deepEqual(result, ["campaigns: at most 0", "stable within 0 ticks"]);
 });
 
 test("excludes runs with two solo campaigns or an overloaded machine", () => {
-  const twice = { ...run, soloCampaigns: 2, depositions: 2, timeToStableMs: 9000 };
-  assert.deepEqual(listFailedChecks([run, twice], model), []);
-  const slow = { ...run, depositions: 2, hostOverloaded: true };
+  const twoCampaigns = { ...run, soloCampaigns: 2, stepDowns: 2, timeToStableMs: 9000 };
+  assert.deepEqual(listFailedChecks([run, twoCampaigns], model), []);
+  const overloaded = { ...run, stepDowns: 2, hostOverloaded: true };
   assert.deepEqual(
-    listFailedChecks([run, slow], model),
+    listFailedChecks([run, overloaded], model),
     [],
-    "nor one in which the machine was too busy",
+    "a run on an overloaded machine should be excluded",
   );
   assert.equal(
-    listFailedChecks([run, twice], model, setting, [{ ...logs, unparsed: 1 }]).length,
+    listFailedChecks([run, twoCampaigns], model, settings, [{ ...logs, unparsed: 1 }]).length,
     1,
   );
 });
@@ -205,40 +208,47 @@ const runsOf = (counts: Readonly<Record<number, number>>): readonly DrillRunMeas
     Array.from({ length: count }, () => ({ ...run, timeToStableMs: (Number(ticks) - 0.4) * 100 })),
   );
 
-const notSpread = ["the times follow the model's distribution"];
+const distributionFailure = ["the times follow the model's distribution"];
 
 test("rejects a different distribution even if each time is possible", () => {
   assert.deepEqual(listFailedChecks(runsOf({ 8: 200, 10: 200 }), model), []);
-  assert.deepEqual(listFailedChecks(runsOf({ 8: 180, 10: 220 }), model), [], "so much is chance");
-  assert.deepEqual(listFailedChecks(runsOf({ 8: 140, 10: 260 }), model), notSpread);
-  assert.deepEqual(listFailedChecks(runsOf({ 11: 400 }), model), notSpread);
+  assert.deepEqual(
+    listFailedChecks(runsOf({ 8: 180, 10: 220 }), model),
+    [],
+    "a small deviation should be accepted",
+  );
+  assert.deepEqual(listFailedChecks(runsOf({ 8: 140, 10: 260 }), model), distributionFailure);
+  assert.deepEqual(listFailedChecks(runsOf({ 11: 400 }), model), distributionFailure);
   assert.deepEqual(
     listFailedChecks(runsOf({ 8: 7, 10: 13 }), model),
     [],
-    "20 runs show nothing of the kind",
+    "20 runs are too few for the test",
   );
-  const busy = runsOf({ 8: 60 }).map((one) => ({ ...one, hostOverloaded: true }));
+  const overloaded = runsOf({ 8: 60 }).map((sample) => ({ ...sample, hostOverloaded: true }));
   assert.deepEqual(
-    listFailedChecks([...runsOf({ 10: 400 }), ...busy], model),
+    listFailedChecks([...runsOf({ 10: 400 }), ...overloaded], model),
     [],
-    "those left out may be the short ones",
+    "the test should be skipped if many runs were excluded",
   );
 });
 
 test("the recorded rejoins of real servers follow the model's distribution", () => {
   const file = new URL("../../golden/rejoins.json", import.meta.url);
-  const { heartbeatMs, rejoins, ticks } = JSON.parse(readFileSync(file, "utf8")) as Rejoins;
+  const { heartbeatMs, rejoins, ticks } = JSON.parse(readFileSync(file, "utf8")) as RecordedRejoins;
   const odds = computeOdds(resolveSetup("etcd-3.1.4", { electionTick: 5, tickMs: heartbeatMs }));
-  const runs = Object.entries(ticks).flatMap(([at, count]) =>
-    Array.from({ length: count }, () => ({ ...run, timeToStableMs: Number(at) * heartbeatMs })),
+  const runs = Object.entries(ticks).flatMap(([bucket, count]) =>
+    Array.from({ length: count }, () => ({ ...run, timeToStableMs: Number(bucket) * heartbeatMs })),
   );
   assert.equal(runs.length, rejoins);
   assert.ok(passesKsTest(runKsTest(runs, odds)));
-  const slower = runs.map((one) => ({ ...one, timeToStableMs: one.timeToStableMs + heartbeatMs }));
-  assert.ok(!passesKsTest(runKsTest(slower, odds)), "one tick more shows");
+  const slower = runs.map((sample) => ({
+    ...sample,
+    timeToStableMs: sample.timeToStableMs + heartbeatMs,
+  }));
+  assert.ok(!passesKsTest(runKsTest(slower, odds)), "a shift of one tick should be detected");
 });
 
-interface Rejoins {
+interface RecordedRejoins {
   readonly heartbeatMs: number;
   readonly rejoins: number;
   readonly ticks: Readonly<Record<string, number>>;
@@ -247,11 +257,11 @@ interface Rejoins {
 test("rarely rejects samples from the model's own distribution", (context) => {
   const { odds } = model;
   assert.ok(odds !== null);
-  const drawn = fc.sample(
+  const samples = fc.sample(
     fc.array(fc.boolean(), { minLength: 50, maxLength: 50 }),
     seededFastCheckOptions(context, 1000),
   );
-  const failed = drawn.filter((isShort) => {
+  const failed = samples.filter((isShort) => {
     const short = isShort.filter(Boolean).length;
     return !passesKsTest(runKsTest(runsOf({ 8: short, 10: 50 - short }), odds));
   });
@@ -260,22 +270,22 @@ test("rarely rejects samples from the model's own distribution", (context) => {
 
 test("predicts the outcome of each fault", async () => {
   const silent = createSilentContext(noSearchLimits);
-  const most = async (fault: FaultName, preVote: boolean) => {
+  const predictBounds = async (fault: DrillFaultName, preVote: boolean) => {
     const variant = preVote ? "etcd-3.4+prevote" : "etcd-3.4";
-    const found = await predictDrillOutcome(
+    const result = await predictDrillOutcome(
       drillFaults[fault],
-      { ...setting, variant, preVote },
+      { ...settings, variant, preVote },
       silent,
     );
-    return [found.minElections, found.maxElections, found.maxCampaigns];
+    return [result.minElections, result.maxElections, result.maxCampaigns];
   };
   assert.deepEqual(
-    await most("link", false),
+    await predictBounds("link", false),
     [0, 0, "unbounded"],
-    "one is locked out, the leader stays",
+    "the follower should campaign forever without deposing the leader",
   );
-  assert.deepEqual(await most("flapping", true), [0, 0, 0]);
-  assert.deepEqual(await most("short-pause", false), [0, 0, 0]);
+  assert.deepEqual(await predictBounds("flapping", true), [0, 0, 0]);
+  assert.deepEqual(await predictBounds("short-pause", false), [0, 0, 0]);
 });
 
 const drill: DrillReport = {
@@ -295,7 +305,7 @@ const drill: DrillReport = {
       runs: [run, { ...run, soloCampaigns: 2 }],
       logs: [{ ...logs, raftLines: 120 }],
       model,
-      checks: [{ description: "all is well", holds: false }],
+      checks: [{ description: "example check", holds: false }],
     },
   ],
   assumptions: ["none"],
@@ -303,13 +313,13 @@ const drill: DrillReport = {
 
 test("validates a report against its schema", () => {
   assert.ok(parseDocument("quorate-drill", JSON.stringify(drill)).ok);
-  const without = parseDocument("quorate-drill", JSON.stringify({ ...drill, etcd: 3 }));
-  assert.ok(!without.ok && without.error.includes("etcd"));
-  const lacking = parseDocument(
+  const wrongType = parseDocument("quorate-drill", JSON.stringify({ ...drill, etcd: 3 }));
+  assert.ok(!wrongType.ok && wrongType.error.includes("etcd"));
+  const missingFields = parseDocument(
     "quorate-drill",
     JSON.stringify({ ...drill, rows: [{ ...drill.rows[0], runs: [{}] }] }),
   );
-  assert.ok(!lacking.ok && lacking.error.includes("rows"));
+  assert.ok(!missingFields.ok && missingFields.error.includes("rows"));
 });
 
 test("prints a row per setting and lists the failed checks", () => {
@@ -318,7 +328,9 @@ test("prints a row per setting and lists the failed checks", () => {
     row,
     "| rejoin | etcd-3.4 | 1 of 2 | 2 of 2 (always) | 2.0 (2.0) | 1.0 (at most 1) | 0.9 (0.9) |",
   );
-  assert.deepEqual(listFailedDrillChecks(drill), ["rejoin, etcd-3.4: does not hold: all is well"]);
+  assert.deepEqual(listFailedDrillChecks(drill), [
+    "rejoin, etcd-3.4: does not hold: example check",
+  ]);
 });
 
 test("prints the distribution of many runs and the test's resolution", () => {
@@ -326,10 +338,10 @@ test("prints the distribution of many runs and the test's resolution", () => {
   assert.ok(row !== undefined);
   const textOf = (runs: readonly DrillRunMeasurements[]): string =>
     formatDrillReport({ ...drill, rows: [{ ...row, runs, checks: [] }] });
-  const agreed = textOf(runsOf({ 8: 104, 10: 96 }));
-  assert.match(agreed, /within 0\.8 s +52 % +50 %/);
-  assert.match(agreed, /^Servers and model agree, as far as 200 runs can show\.\n/);
-  assert.match(agreed, /so a smaller difference would not show/);
+  const agreement = textOf(runsOf({ 8: 104, 10: 96 }));
+  assert.match(agreement, /within 0\.8 s +52 % +50 %/);
+  assert.match(agreement, /^Servers and model agree, as far as 200 runs can show\.\n/);
+  assert.match(agreement, /so a smaller difference would not show/);
   assert.match(textOf(runsOf({ 8: 20, 10: 180 })), /so this is a real difference/);
   assert.match(textOf([run]), /^Servers and model agree, as far as 1 run can show\.\n/);
   const other = textOf([{ ...run, soloCampaigns: 2 }]);
@@ -349,7 +361,7 @@ test("rejects invalid timing before starting a server", () => {
 });
 
 /** Creates a fake executable with the given version output. */
-function program(context: TestContext, text: string): string {
+function createFakeEtcd(context: TestContext, text: string): string {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "etcd");
@@ -359,26 +371,29 @@ function program(context: TestContext, text: string): string {
 }
 
 test("rejects an executable that is missing, not etcd, or too old", (context) => {
-  const refused = (path: string, why: RegExp): void => {
+  const assertRejected = (path: string, expected: RegExp): void => {
     assert.throws(
       () => inspectEtcdBinary(path),
       (error: unknown) => {
         assert.ok(error instanceof UsageError);
-        assert.match(error.message, why);
+        assert.match(error.message, expected);
         assert.doesNotMatch(error.message, /\n/);
         return true;
       },
     );
   };
-  refused("/no/such/etcd", /no etcd: cannot run .*it is not there.*--etcd PATH/);
-  refused(program(context, "hello"), /is not an etcd executable/);
-  refused(program(context, "etcd Version: 2.3.8"), /version 2\.3\.8; .* 3\.1 or newer/);
-  const path = program(context, "etcd Version: 3.5.16");
+  assertRejected("/no/such/etcd", /no etcd: cannot run .*it is not there.*--etcd PATH/);
+  assertRejected(createFakeEtcd(context, "hello"), /is not an etcd executable/);
+  assertRejected(
+    createFakeEtcd(context, "etcd Version: 2.3.8"),
+    /version 2\.3\.8; .* 3\.1 or newer/,
+  );
+  const path = createFakeEtcd(context, "etcd Version: 3.5.16");
   assert.deepEqual(inspectEtcdBinary(relative(".", path)), { path, version: "3.5.16" });
 });
 
 test("maps each version to its variants and rejects unsupported options", () => {
-  const asked = {
+  const options = {
     heartbeatMs: 100,
     electionMs: 500,
     preVote: "both",
@@ -388,11 +403,13 @@ test("maps each version to its variants and rejects unsupported options", () => 
   } as const;
   const variantsFor = (
     version: string,
-    more: Partial<Parameters<typeof resolveServerSettings>[0]> = {},
+    overrides: Partial<Parameters<typeof resolveServerSettings>[0]> = {},
   ) =>
-    resolveServerSettings({ ...asked, ...more }, { path: "etcd", version }, drillFaults.rejoin).map(
-      ({ variant }) => variant,
-    );
+    resolveServerSettings(
+      { ...options, ...overrides },
+      { path: "etcd", version },
+      drillFaults.rejoin,
+    ).map(({ variant }) => variant);
   assert.deepEqual(variantsFor("3.1.12"), ["etcd-3.1.4"]);
   assert.deepEqual(variantsFor("3.2.26"), ["etcd-3.1.4+late-tick-advance"]);
   assert.deepEqual(variantsFor("3.5.9", { tickAdvance: "on" }), [
@@ -413,55 +430,59 @@ test("maps each version to its variants and rejects unsupported options", () => 
 
 /* The TCP proxies. */
 
-interface Fake {
-  readonly net: TcpProxies;
+interface FakeCluster {
+  readonly proxies: TcpProxies;
   /** The port through which each member is reached. */
   readonly ports: Readonly<Record<string, number>>;
 }
 
 /** Starts fake members that respond with their own name. */
-async function startFakeMembers(context: TestContext, names: readonly string[]): Promise<Fake> {
+async function startFakeMembers(
+  context: TestContext,
+  names: readonly string[],
+): Promise<FakeCluster> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-  const net = createTcpProxies();
+  const proxies = createTcpProxies();
   const ports: Record<string, number> = {};
   const servers: Server[] = [];
   for (const name of names) {
-    const server = createServer((_, answer) => answer.end(name));
+    const server = createServer((_, response) => response.end(name));
     servers.push(server);
-    await new Promise<void>((listening) => server.listen(join(folder, name), listening));
-    ports[name] = await net.relay(name, join(folder, name));
+    await new Promise<void>((resolve) => server.listen(join(folder, name), resolve));
+    ports[name] = await proxies.listen(name, join(folder, name));
   }
   context.after(() => {
-    net.close();
+    proxies.close();
     for (const server of servers) server.close();
     rmSync(folder, { recursive: true });
   });
-  return { net, ports };
+  return { proxies, ports };
 }
 
 /** Isolates the member "one", whose id is 1. */
-const cutOff: BrokenLinkPredicate = (from, to) => from === null || from === "1" || to === "one";
+const isolateMemberOne: BrokenLinkPredicate = (from, to) =>
+  from === null || from === "1" || to === "one";
 
 /** Sends a request as member `from`. Returns the response, or null on failure. */
 const sendRequest = (port: number | undefined, from: string | null): Promise<string | null> =>
-  new Promise((done) => {
+  new Promise((resolve) => {
     const headers = from === null ? {} : { "X-Server-From": from };
-    const call = request({ host: "127.0.0.1", port, headers, agent: false }, (answer) => {
-      answer.on("data", (data) => done(String(data)));
+    const call = request({ host: "127.0.0.1", port, headers, agent: false }, (response) => {
+      response.on("data", (data) => resolve(String(data)));
     });
-    call.on("error", () => done(null));
+    call.on("error", () => resolve(null));
     call.end();
   });
 
 test("isolates a member in both directions until the partition heals", async (context) => {
-  const { net, ports } = await startFakeMembers(context, ["one", "two"]);
+  const { proxies, ports } = await startFakeMembers(context, ["one", "two"]);
   assert.equal(await sendRequest(ports["two"], "1"), "two");
-  net.breakLinks(cutOff);
-  assert.equal(await sendRequest(ports["two"], "1"), null, "from the one that is cut off");
-  assert.equal(await sendRequest(ports["one"], "2"), null, "to the one that is cut off");
-  assert.equal(await sendRequest(ports["two"], null), null, "from one that does not say who it is");
-  assert.equal(await sendRequest(ports["two"], "3"), "two", "from another");
-  net.heal();
+  proxies.breakLinks(isolateMemberOne);
+  assert.equal(await sendRequest(ports["two"], "1"), null, "from the isolated member");
+  assert.equal(await sendRequest(ports["one"], "2"), null, "to the isolated member");
+  assert.equal(await sendRequest(ports["two"], null), null, "from an anonymous caller");
+  assert.equal(await sendRequest(ports["two"], "3"), "two", "between other members");
+  proxies.heal();
   assert.equal(await sendRequest(ports["two"], "1"), "two");
   assert.equal(await sendRequest(ports["one"], "2"), "one");
   assert.equal(await sendRequest(ports["one"], null), "one");
@@ -472,46 +493,46 @@ function openConnection(port: number | undefined): (from: string | null) => Prom
   const socket = connect(port ?? 0, "127.0.0.1");
   socket.on("error", () => undefined);
   return (from) =>
-    new Promise((done) => {
-      if (socket.destroyed) return done(null);
-      socket.once("data", (data) => done(String(data).split("\r\n\r\n").at(1) ?? ""));
-      socket.once("close", () => done(null));
+    new Promise((resolve) => {
+      if (socket.destroyed) return resolve(null);
+      socket.once("data", (data) => resolve(String(data).split("\r\n\r\n").at(1) ?? ""));
+      socket.once("close", () => resolve(null));
       const text = from === null ? "" : `X-Server-From: ${from}\r\n`;
       socket.write(`GET / HTTP/1.1\r\nHost: x\r\n${text}\r\n`);
     });
 }
 
 test("closes only the connections of a cut link", async (context) => {
-  const { net, ports } = await startFakeMembers(context, ["one", "two"]);
+  const { proxies, ports } = await startFakeMembers(context, ["one", "two"]);
   const [cut, other] = [openConnection(ports["two"]), openConnection(ports["two"])];
   assert.deepEqual([await cut("1"), await other("3")], ["two", "two"]);
-  net.breakLinks(cutOff);
+  proxies.breakLinks(isolateMemberOne);
   assert.deepEqual([await cut("1"), await other("3")], [null, "two"]);
 });
 
-test("a prober's connection is cut once a member uses it", async (context) => {
-  const { net, ports } = await startFakeMembers(context, ["two"]);
-  net.breakLinks((from) => from === "1");
-  const ask = openConnection(ports["two"]);
-  assert.deepEqual([await ask(null), await ask("1")], ["two", null]);
+test("closes a prober's connection once a cut link starts to use it", async (context) => {
+  const { proxies, ports } = await startFakeMembers(context, ["two"]);
+  proxies.breakLinks((from) => from === "1");
+  const send = openConnection(ports["two"]);
+  assert.deepEqual([await send(null), await send("1")], ["two", null]);
 });
 
 /* Clean-up. */
 
 /** Kills a process that has started a fake server, and returns the server's pid. */
-async function killedWithServer(folder: string): Promise<number> {
+async function killDrillWithServer(folder: string): Promise<number> {
   const script = `
-    import { createSelfCleaningFolder, spawnServer } from "./checker/drill/servers.ts";
+    import { createSelfCleaningFolder, spawnServerWithWatchdog } from "./checker/drill/servers.ts";
     createSelfCleaningFolder(${JSON.stringify(folder)});
-    spawnServer(["/bin/sh", "-c", "echo $$; exec sleep 60"], ${JSON.stringify(folder)}, console.log);
+    spawnServerWithWatchdog(["/bin/sh", "-c", "echo $$; exec sleep 60"], ${JSON.stringify(folder)}, console.log);
   `;
-  const drill = await spawnScript(script);
-  const [said] = (await once(drill.stdout, "data")) as [Buffer];
+  const drill = await spawnTypeScriptSnippet(script);
+  const [output] = (await once(drill.stdout, "data")) as [Buffer];
   drill.kill("SIGKILL");
-  return Number(said.toString());
+  return Number(output.toString());
 }
 
-const runs = (pid: number): boolean => {
+const isRunning = (pid: number): boolean => {
   try {
     return process.kill(pid, 0);
   } catch {
@@ -521,7 +542,7 @@ const runs = (pid: number): boolean => {
 
 test("stops the servers and removes the folder when the drill is killed", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-drill-"));
-  const pid = await killedWithServer(folder);
-  await pollUntil("the server ends", 10, () => !runs(pid));
-  await pollUntil("its folder is removed", 10, () => !existsSync(folder));
+  const pid = await killDrillWithServer(folder);
+  await pollUntil("the server to exit", 10, () => !isRunning(pid));
+  await pollUntil("the folder to be removed", 10, () => !existsSync(folder));
 });

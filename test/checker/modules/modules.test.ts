@@ -12,7 +12,7 @@ import { computeComparisonRow } from "../../../checker/check/comparison.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { createCluster, resolveSetup, resolveVariant } from "../../../checker/check/setup.ts";
-import { createJob } from "../../../checker/sweep/jobs.ts";
+import { createAnalysisJob } from "../../../checker/sweep/jobs.ts";
 import { createJobThread } from "../../../checker/sweep/threads.ts";
 import { slowTest } from "../../support/suite.ts";
 import { quorate } from "../commands/in-process.ts";
@@ -253,7 +253,7 @@ test("the id of a job changes with the files that its module imports", () => {
   );
   const [first, changed, restored] = [true, false, true].map((value) => {
     writeFile(`export const isMute: boolean = ${value};`, "flag.ts");
-    return createJob("odds", file, {}).id;
+    return createAnalysisJob("odds", file, {}).id;
   });
   assert.notEqual(first, changed);
   assert.equal(first, restored);
@@ -299,7 +299,7 @@ test("a trace replays only with its own module, and never loads one", async () =
 });
 
 slowTest("a job runs on a thread only if its module was loaded before", async (context) => {
-  const job = createJob("odds", writeModule(""), { electionTick: 2 });
+  const job = createAnalysisJob("odds", writeModule(""), { electionTick: 2 });
   const thread = createJobThread({});
   context.after(thread.end);
   assert.equal((await thread.run(job)).result?.format, "quorate-odds");

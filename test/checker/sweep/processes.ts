@@ -18,7 +18,7 @@ const folder = mkdtempSync(join(repositoryRoot, "node_modules", ".quorate-"));
 process.once("exit", () => rmSync(folder, { recursive: true }));
 await bundleEntryPoints(folder);
 
-/** The bundled CLI, which starts ten times faster than the sources. */
+/** The command that runs the bundled CLI, which starts much faster than the sources. */
 export const bundledCliCommand = [process.execPath, join(folder, "cli.js")] as const;
 
 export async function findFreePort(): Promise<number> {
@@ -30,7 +30,7 @@ export async function findFreePort(): Promise<number> {
   return port;
 }
 
-export interface RedisServer {
+interface RedisServer {
   readonly url: string;
   /** Sends SIGKILL. */
   readonly kill: () => Promise<void>;
@@ -41,26 +41,28 @@ export interface RedisServer {
 /** Starts Redis with an append-only file in `folder` and any additional arguments. */
 export async function startRedisServer(
   folder: string,
-  more: readonly string[] = [],
+  extraArgs: readonly string[] = [],
 ): Promise<RedisServer> {
   const port = await findFreePort();
   let server: ChildProcess | null = null;
   const start = async (): Promise<void> => {
-    const bound = ["--port", String(port), "--bind", "127.0.0.1", "--dir", folder, "--save", ""];
-    server = spawn("redis-server", [...bound, "--appendonly", "yes", ...more], { stdio: "ignore" });
-    await pollUntil("Redis listens", 30, () => isListening(port));
+    const baseArgs = ["--port", String(port), "--bind", "127.0.0.1", "--dir", folder, "--save", ""];
+    server = spawn("redis-server", [...baseArgs, "--appendonly", "yes", ...extraArgs], {
+      stdio: "ignore",
+    });
+    await pollUntil("Redis to listen", 30, () => isListening(port));
   };
   await start();
   return {
     url: `redis://127.0.0.1:${port}`,
     start,
     kill: async () => {
-      const ended =
+      const exited =
         server === null || server.exitCode !== null || server.signalCode !== null
           ? null
           : once(server, "exit");
       server?.kill("SIGKILL");
-      await ended;
+      await exited;
     },
   };
 }
@@ -74,7 +76,7 @@ const isListening = (port: number): Promise<boolean> =>
     socket.on("error", () => resolve(false));
   });
 
-export interface QuorateProcess {
+interface QuorateProcess {
   readonly child: ChildProcess;
   /** The exit code, or null if the process was killed by a signal. */
   readonly ended: Promise<number | null>;
@@ -82,6 +84,7 @@ export interface QuorateProcess {
   readonly err: () => string;
 }
 
+/** Starts the bundled CLI in the repository root, and captures its output. */
 export function spawnQuorate(
   args: readonly string[],
   env: Readonly<Record<string, string>> = {},
@@ -102,7 +105,9 @@ export function spawnQuorate(
 }
 
 /** Runs TypeScript source in a new process. Imports are relative to the repository root. */
-export async function spawnScript(contents: string): Promise<ChildProcessWithoutNullStreams> {
+export async function spawnTypeScriptSnippet(
+  contents: string,
+): Promise<ChildProcessWithoutNullStreams> {
   const outfile = join(folder, "script.mjs");
   const stdin = { contents, resolveDir: repositoryRoot, loader: "ts" } as const;
   await build({
@@ -118,13 +123,14 @@ export async function spawnScript(contents: string): Promise<ChildProcessWithout
 
 /** Polls a condition, and throws if it is not true within `seconds`. */
 export async function pollUntil(
-  what: string,
+  description: string,
   seconds: number,
   condition: () => Promise<boolean> | boolean,
 ): Promise<void> {
   const deadline = Date.now() + seconds * 1000;
   while (!(await condition())) {
-    if (Date.now() > deadline) throw new Error(`not within ${seconds} s: ${what}`);
+    if (Date.now() > deadline)
+      throw new Error(`timed out after ${seconds} s waiting for ${description}`);
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
 }

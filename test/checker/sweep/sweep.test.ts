@@ -1,4 +1,4 @@
-/** Sweep plans, the result cache, and the stored sweep of election timeouts. */
+/** Tests sweep plans, the result cache, and the stored sweep of election timeouts. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import type { TestContext } from "node:test";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { buildSweepTable } from "../../../checker/commands/sweep.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import { runJob, expandSweepPlan, readSweepPlan } from "../../../checker/sweep/jobs.ts";
+import { runAnalysisJob, expandSweepPlan, readSweepPlan } from "../../../checker/sweep/jobs.ts";
 import { validateJobOutcome } from "../../../checker/sweep/queue.ts";
 import { openResultCache } from "../../../checker/sweep/store.ts";
 import type { SweepReport, SweepPlan } from "../../../traces/schema/sweep.ts";
@@ -18,15 +18,15 @@ import { parseDocument } from "../../../traces/schema/read.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 import { quorate } from "../commands/in-process.ts";
 
-function folderFor(context: TestContext): string {
+function createTempFolder(context: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(folder, { recursive: true }));
   return folder;
 }
 
 test("returns the same results as the equivalent commands, and runs only new jobs", async (context) => {
-  const folder = folderFor(context);
-  const swept = async (matrix: object): Promise<SweepReport> => {
+  const folder = createTempFolder(context);
+  const runSweep = async (matrix: object): Promise<SweepReport> => {
     const path = join(folder, "plan.json");
     const head = {
       format: "quorate-sweep-plan",
@@ -48,19 +48,19 @@ test("returns the same results as the equivalent commands, and runs only new job
       "--jobs",
       "1",
     );
-    assert.equal(code, 3, `${err} its searches are cut`);
+    assert.equal(code, 3, `the searches should hit the state limit: ${err}`);
     const read = parseDocument("quorate-sweep", out);
     assert.ok(read.ok, read.ok ? "" : read.error);
     return read.value;
   };
-  const first = await swept({ electionTick: [3], analysis: ["compare", "odds", "safety"] });
+  const first = await runSweep({ electionTick: [3], analysis: ["compare", "odds", "safety"] });
   assert.equal(first.run?.["asked"], 3);
-  for (const { command, result: answer } of first.cells) {
+  for (const { command, result } of first.cells) {
     const { out } = await quorate(...command.split(" "), "--format", "json");
     const printed = JSON.parse(out) as object;
-    assert.deepEqual({ ...answer, run: null }, { ...printed, run: null }, command);
+    assert.deepEqual({ ...result, run: null }, { ...printed, run: null }, command);
   }
-  const second = await swept({ electionTick: [3, 4], analysis: ["compare"] });
+  const second = await runSweep({ electionTick: [3, 4], analysis: ["compare"] });
   assert.equal(second.run?.["asked"], 1);
   assert.deepEqual(second.cells[0], first.cells[0]);
 });
@@ -70,16 +70,23 @@ const plan = readSweepPlan(
 );
 
 test("does not reuse a corrupt or timed-out result", async (context) => {
-  const folder = folderFor(context);
+  const folder = createTempFolder(context);
   const store = openResultCache(folder, "rules");
   const [cell, other] = plan.cells;
   assert.ok(cell !== undefined && other !== undefined);
-  const answer = await runJob({ ...cell, analysis: "odds" }, createSilentContext(noSearchLimits));
-  store.put(cell.id, answer);
-  assert.deepEqual(store.get(cell.id), JSON.parse(JSON.stringify(answer)));
-  assert.equal(openResultCache(folder, "others").get(cell.id), null, "other rules, other answers");
+  const result = await runAnalysisJob(
+    { ...cell, analysis: "odds" },
+    createSilentContext(noSearchLimits),
+  );
+  store.put(cell.id, result);
+  assert.deepEqual(store.get(cell.id), JSON.parse(JSON.stringify(result)));
+  assert.equal(
+    openResultCache(folder, "others").get(cell.id),
+    null,
+    "another source version should not see the result",
+  );
   const [file = ""] = readdirSync(join(folder, "rules"));
-  writeFileSync(join(folder, "rules", file), JSON.stringify(answer).slice(0, 300));
+  writeFileSync(join(folder, "rules", file), JSON.stringify(result).slice(0, 300));
   assert.equal(store.get(cell.id), null);
   const explorations = [
     {
@@ -93,33 +100,33 @@ test("does not reuse a corrupt or timed-out result", async (context) => {
     },
   ];
   store.put(other.id, { format: "quorate-report", version: 2, results: [], explorations });
-  assert.equal(store.get(other.id), null);
+  assert.deepEqual(readdirSync(join(folder, "rules")), [file], "the result should not be stored");
   assert.throws(
-    () => openResultCache("/dev/null/x", "rules").put(cell.id, answer),
+    () => openResultCache("/dev/null/x", "rules").put(cell.id, result),
     /cannot be written .* Choose a writable directory/,
   );
 });
 
-test("rejects an invalid or foreign result from Redis", async () => {
+test("rejects a result from Redis that is invalid or belongs to another variant", async () => {
   const [cell] = plan.cells;
   assert.ok(cell !== undefined);
-  const answer = await runJob({ ...cell, analysis: "odds" }, createSilentContext(noSearchLimits));
-  assert.deepEqual(
-    validateJobOutcome(cell, { result: answer }).result,
-    JSON.parse(JSON.stringify(answer)),
+  const result = await runAnalysisJob(
+    { ...cell, analysis: "odds" },
+    createSilentContext(noSearchLimits),
   );
-  const foreign = { ...answer, variant: "raft-basic" };
+  assert.deepEqual(validateJobOutcome(cell, { result }).result, JSON.parse(JSON.stringify(result)));
+  const foreign = { ...result, variant: "raft-basic" };
   for (const returned of [
     null,
     7,
     "x",
     {},
     { result: "x" },
-    { result: { ...answer, mean: "x" } },
+    { result: { ...result, meanTicks: "x" } },
     { result: foreign },
   ]) {
-    const { result: read, error: failed } = validateJobOutcome(cell, returned);
-    assert.deepEqual([read, typeof failed], [null, "string"], JSON.stringify(returned));
+    const { result: read, error } = validateJobOutcome(cell, returned);
+    assert.deepEqual([read, typeof error], [null, "string"], JSON.stringify(returned));
   }
 });
 
@@ -136,20 +143,20 @@ const [head = [], ...rows] = readFileSync(
     ),
   );
 
-const stored = rows.map((row) => new Map(head.map((title, at) => [title, row[at] ?? ""])));
+const stored = rows.map((row) => new Map(head.map((title, i) => [title, row[i] ?? ""])));
 
 test("recomputes two cells of the stored sweep", async () => {
   assert.equal(stored.length, plan.cells.length);
-  const quick = plan.cells.filter(({ parameters: fields, setup }) => {
-    const { electionTick, loss } = fields;
+  const cheapCells = plan.cells.filter(({ parameters, setup }) => {
+    const { electionTick, loss } = parameters;
     return electionTick === 3 && loss === 0 && setup.variant.rules.preVote;
   });
-  assert.equal(quick.length, 2);
-  for (const cell of quick) {
-    const { id, parameters: fields, command } = cell;
-    const answer = await runJob(cell, createSilentContext(noSearchLimits));
-    const cells = [{ id, parameters: fields, command, result: answer }];
-    const found = {
+  assert.equal(cheapCells.length, 2);
+  for (const cell of cheapCells) {
+    const { id, parameters, command } = cell;
+    const result = await runAnalysisJob(cell, createSilentContext(noSearchLimits));
+    const cells = [{ id, parameters, command, result }];
+    const report = {
       format: "quorate-sweep",
       version: 2,
       name: "",
@@ -159,38 +166,40 @@ test("recomputes two cells of the stored sweep", async () => {
     const {
       head: titles,
       rows: [row = []],
-    } = buildSweepTable(found);
-    const isSame = (one: ReadonlyMap<string, string>): boolean =>
-      one.get("variant") === fields.variant &&
-      one.get("electionTick") === "3" &&
-      one.get("loss") === "0";
-    const known = stored.find(isSame);
-    for (const [at, title] of titles.entries()) {
-      if (title !== "states") assert.equal(row[at], known?.get(title), `${command}: ${title}`);
+    } = buildSweepTable(report);
+    const isSame = (storedRow: ReadonlyMap<string, string>): boolean =>
+      storedRow.get("variant") === parameters.variant &&
+      storedRow.get("electionTick") === "3" &&
+      storedRow.get("loss") === "0";
+    const expected = stored.find(isSame);
+    for (const [i, title] of titles.entries()) {
+      if (title !== "states") assert.equal(row[i], expected?.get(title), `${command}: ${title}`);
     }
   }
 });
 
 test("with PreVote, recovery takes at most two timeouts, or four minus two ticks with one loss", () => {
-  for (const row of stored.filter((one) => one.get("variant")?.includes("+prevote"))) {
+  for (const row of stored.filter((storedRow) => storedRow.get("variant")?.includes("+prevote"))) {
     const electionTick = Number(row.get("electionTick"));
     if (row.get("loss") === "0")
       assert.equal(row.get("recovery, worst (s)"), (electionTick / 5).toFixed(1));
     else if (row.get("TimeToStableLeader") !== "unknown")
       assert.equal(row.get("TimeToStableLeader"), String(4 * electionTick - 2));
   }
-  const without = stored.filter((row) => /^etcd-3\.4(?!\+prevote)/.test(row.get("variant") ?? ""));
-  for (const row of without.filter((one) => one.get("loss") === "0"))
+  const withoutPreVote = stored.filter((row) =>
+    /^etcd-3\.4(?!\+prevote)/.test(row.get("variant") ?? ""),
+  );
+  for (const row of withoutPreVote.filter((storedRow) => storedRow.get("loss") === "0"))
     assert.equal(row.get("recovery, worst (s)"), "unbounded");
 });
 
 /* Plan expansion. */
 
-const planOf = (more: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan => ({
+const createPlan = (overrides: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan => ({
   format: "quorate-sweep-plan",
   version: 2,
   name: "test",
-  ...more,
+  ...overrides,
 });
 
 const commandsOf = (plan: SweepPlan): readonly string[] =>
@@ -199,7 +208,7 @@ const commandsOf = (plan: SweepPlan): readonly string[] =>
 test("expands a matrix in order, with inclusive ranges", () => {
   assert.deepEqual(
     commandsOf(
-      planOf({
+      createPlan({
         matrix: { variant: ["etcd-3.4", "etcd-3.1.4"], electionTick: ["3..4"], delay: ["sync"] },
       }),
     ),
@@ -213,7 +222,7 @@ test("expands a matrix in order, with inclusive ranges", () => {
 });
 
 test("omits excluded cells and appends included ones", () => {
-  const plan = planOf({
+  const plan = createPlan({
     matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"], loss: [0, 1] },
     exclude: [{ electionTick: "4..9", loss: 1 }, { electionTick: [5, 6] }],
     include: [{ variant: "raft-basic", analysis: "odds", electionTick: 5 }],
@@ -227,7 +236,7 @@ test("omits excluded cells and appends included ones", () => {
 });
 
 test("takes a cell's limits from the last matching override", () => {
-  const plan = planOf({
+  const plan = createPlan({
     matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"] },
     limits: { maxStates: 10 },
     overrides: [
@@ -240,9 +249,9 @@ test("takes a cell's limits from the last matching override", () => {
 });
 
 test("gives equal ids to equivalent cells only", () => {
-  const ids = (more: object): readonly string[] =>
+  const ids = (overrides: object): readonly string[] =>
     expandSweepPlan(
-      planOf({ matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...more } }),
+      createPlan({ matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...overrides } }),
       repositoryRoot,
     ).map(({ id }) => id);
   const changes = [
@@ -255,17 +264,20 @@ test("gives equal ids to equivalent cells only", () => {
   ];
   const all = changes.flatMap(ids);
   assert.equal(new Set(all).size, all.length);
-  assert.deepEqual(ids({}), ids({ electionTick: [5], tickMs: [300] }), "defaults may be named");
-  assert.throws(() => ids({ analysis: ["odds"], delay: [0] }), /odds take no network/);
+  assert.deepEqual(
+    ids({}),
+    ids({ electionTick: [5], tickMs: [300] }),
+    "explicit defaults should not change the id",
+  );
+  assert.throws(() => ids({ analysis: ["odds"], delay: [0] }), /odds analysis accepts no network/);
 });
 
 test("includes the contents of a variant file in the id", (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(folder, { recursive: true }));
+  const folder = createTempFolder(context);
   const path = join(folder, "plan.json");
   writeFileSync(
     path,
-    JSON.stringify(planOf({ matrix: { variant: ["mine.json"], electionTick: [3] } })),
+    JSON.stringify(createPlan({ matrix: { variant: ["mine.json"], electionTick: [3] } })),
   );
   const idWith = (preVote: boolean): string | undefined => {
     const variant = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
@@ -276,7 +288,7 @@ test("includes the contents of a variant file in the id", (context) => {
 });
 
 test("reports the location of an error in a plan", () => {
-  const plan = planOf({ matrix: { variant: ["etcd-3.4"] } });
+  const plan = createPlan({ matrix: { variant: ["etcd-3.4"] } });
   const cases: readonly (readonly [unknown, RegExp])[] = [
     [{ ...plan, matrix: { variant: ["etcd-9"] } }, /unknown variant "etcd-9"/],
     [{ ...plan, matrix: { electionTick: [3] } }, /matrix: missing required field "variant"/],
@@ -304,7 +316,7 @@ test("reports the location of an error in a plan", () => {
     [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cells/],
     [
       { ...plan, matrix: { ...plan.matrix, term: ["1..1000"], tickMs: ["1..1000"] } },
-      /1,000,000 cells; give at most 100,000/,
+      /1,000,000 cells exceed the limit of 100,000/,
     ],
     [{ ...plan, format: "quorate-sweep" }, /expected "quorate-sweep-plan", got "quorate-sweep"/],
   ];
@@ -312,10 +324,10 @@ test("reports the location of an error in a plan", () => {
     const read = parseDocument("quorate-sweep-plan", JSON.stringify(document));
     if (!read.ok) return read.error;
     try {
-      return `no error, but ${expandSweepPlan(read.value, repositoryRoot).length} cells`;
+      return `no error; the plan has ${expandSweepPlan(read.value, repositoryRoot).length} cells`;
     } catch (error) {
       return String(error);
     }
   };
-  for (const [wrong, expected] of cases) assert.match(errorOf(wrong), expected);
+  for (const [invalid, expected] of cases) assert.match(errorOf(invalid), expected);
 });

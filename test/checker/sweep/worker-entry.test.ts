@@ -1,4 +1,4 @@
-/** Starting worker threads from the TypeScript sources. */
+/** Tests how worker threads are started from the TypeScript sources. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-/** `quorate drill` against real etcd servers. */
+/** Tests `quorate drill` against real etcd servers. */
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

@@ -1,4 +1,6 @@
-/** The drill's network namespaces. Needs Linux, iproute2 and permission to create them. */
+/**
+ * Tests the drill's network namespaces. Needs Linux, iproute2 and permission to create namespaces.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -9,52 +11,52 @@ import { createNamespaceNetwork } from "../../../checker/drill/netns.ts";
 import type { DrillMemberName, DrillNetwork } from "../../../checker/drill/network.ts";
 
 /** Connects from one namespace to another and returns the response, or "" on failure. */
-const readFrom = (net: DrillNetwork, from: DrillMemberName, to: DrillMemberName): string => {
-  const { hostname, port } = new URL(net.urlsOf(to).peer);
+const readFrom = (network: DrillNetwork, from: DrillMemberName, to: DrillMemberName): string => {
+  const { hostname, port } = new URL(network.urlsOf(to).peer);
   const script = `
-    const call = require("net").connect(${port}, "${hostname}", () => clearTimeout(late));
-    const late = setTimeout(() => process.exit(1), 300);
+    const call = require("net").connect(${port}, "${hostname}", () => clearTimeout(timer));
+    const timer = setTimeout(() => process.exit(1), 300);
     call.on("error", () => process.exit(1)).pipe(process.stdout);
   `;
-  const [program = "", ...args] = net.commandOn(from, [process.execPath, "-e", script]);
+  const [program = "", ...args] = network.commandOn(from, [process.execPath, "-e", script]);
   return spawnSync(program, args, { encoding: "utf8" }).stdout;
 };
 
 test("isolates, disconnects and reboots a host, and restores it", async (context) => {
-  const net = await createNamespaceNetwork();
+  const network = await createNamespaceNetwork();
   const servers: ChildProcess[] = [];
   context.after(() => {
     for (const server of servers) server.kill();
-    net.close();
+    network.close();
   });
   const serve = async (name: DrillMemberName): Promise<void> => {
-    const { hostname, port } = new URL(net.urlsOf(name).listen);
+    const { hostname, port } = new URL(network.urlsOf(name).listen);
     const script = `require("net").createServer((call) => call.end("${name}"))
       .listen(${port}, "${hostname}", () => console.log("ready"))`;
-    const [program = "", ...args] = net.commandOn(name, [process.execPath, "-e", script]);
+    const [program = "", ...args] = network.commandOn(name, [process.execPath, "-e", script]);
     const server = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
     servers.push(server);
     await once(server.stdout, "data");
   };
   await Promise.all((["mn-0", "mn-1"] as const).map(serve));
-  const heard = (): readonly string[] => [
-    readFrom(net, "sn-2", "mn-0"),
-    readFrom(net, "sn-2", "mn-1"),
-    readFrom(net, "mn-1", "mn-0"),
+  const probeLinks = (): readonly string[] => [
+    readFrom(network, "sn-2", "mn-0"),
+    readFrom(network, "sn-2", "mn-1"),
+    readFrom(network, "mn-1", "mn-0"),
   ];
-  const all = ["mn-0", "mn-1", "mn-0"];
-  assert.deepEqual(heard(), all);
-  await net.breakLinks("mn-0", null);
-  assert.deepEqual(heard(), ["", "mn-1", ""]);
-  await net.heal();
-  await net.breakLinks("mn-0", "mn-1");
-  assert.deepEqual(heard(), ["mn-0", "mn-1", ""]);
-  await net.heal();
-  assert.deepEqual(heard(), all);
-  await net.breakLinks("mn-0", null);
-  await net.reboot("mn-0");
-  await net.heal();
-  assert.deepEqual(heard(), ["", "mn-1", ""], "its server is gone");
+  const allReachable = ["mn-0", "mn-1", "mn-0"];
+  assert.deepEqual(probeLinks(), allReachable);
+  await network.breakLinks("mn-0", null);
+  assert.deepEqual(probeLinks(), ["", "mn-1", ""]);
+  await network.heal();
+  await network.breakLinks("mn-0", "mn-1");
+  assert.deepEqual(probeLinks(), ["mn-0", "mn-1", ""]);
+  await network.heal();
+  assert.deepEqual(probeLinks(), allReachable);
+  await network.breakLinks("mn-0", null);
+  await network.reboot("mn-0");
+  await network.heal();
+  assert.deepEqual(probeLinks(), ["", "mn-1", ""], "the rebooted host should have no server");
   await serve("mn-0");
-  assert.deepEqual(heard(), all);
+  assert.deepEqual(probeLinks(), allReachable);
 });

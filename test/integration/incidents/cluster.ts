@@ -11,7 +11,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { createNamespaceNetwork } from "../../../checker/drill/netns.ts";
 import type { NamespaceNetwork } from "../../../checker/drill/netns.ts";
-import { createSelfCleaningFolder, spawnServer } from "../../../checker/drill/servers.ts";
+import {
+  createSelfCleaningFolder,
+  spawnServerWithWatchdog,
+} from "../../../checker/drill/servers.ts";
 import type { ServerProcess } from "../../../checker/drill/servers.ts";
 import type { Log } from "./recording.ts";
 import type { Schedule } from "./schedule.ts";
@@ -112,7 +115,11 @@ export async function createCluster(schedule: Schedule): Promise<Cluster> {
     String(httpPorts[product]),
     ...names.map(network.addressOf),
   ];
-  const forwarder = spawnServer(network.commandOnBridge(forward), folder, () => undefined);
+  const forwarder = spawnServerWithWatchdog(
+    network.commandOnBridge(forward),
+    folder,
+    () => undefined,
+  );
   const running = new Map<string, ServerProcess>();
   const logs = new Map<string, string[]>();
   const journal: string[] = [];
@@ -142,7 +149,9 @@ export async function createCluster(schedule: Schedule): Promise<Cluster> {
       ];
       running.set(
         member,
-        spawnServer(network.commandOn(member, command), folder, (line) => lines.push(line)),
+        spawnServerWithWatchdog(network.commandOn(member, command), folder, (line) =>
+          lines.push(line),
+        ),
       );
     },
     signal(member, signal) {
@@ -150,7 +159,7 @@ export async function createCluster(schedule: Schedule): Promise<Cluster> {
       running.get(member)?.process.kill(signal);
     },
     async waitForExit(member) {
-      await retry(`${member} exits`, () => running.get(member)?.ended() !== null);
+      await retry(`${member} exits`, () => running.get(member)?.exitStatus() !== null);
       running.delete(member);
     },
     async terminate(member, signal) {
@@ -160,8 +169,8 @@ export async function createCluster(schedule: Schedule): Promise<Cluster> {
     listRunning: () => [...running.keys()].sort(),
     assertNoCrash() {
       for (const [member, server] of running) {
-        if (server.ended() !== null)
-          throw new AmbiguousRunError(`${member} exited by itself: ${server.ended()}`);
+        if (server.exitStatus() !== null)
+          throw new AmbiguousRunError(`${member} exited by itself: ${server.exitStatus()}`);
       }
     },
     async call<Reply>(member: string, method: string, path: string, body?: object, headers = {}) {

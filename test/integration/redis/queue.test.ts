@@ -1,4 +1,4 @@
-/** Sweeps through a real Redis server. */
+/** Tests sweeps that are distributed through a real Redis server. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -34,11 +34,13 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
     ["sweep", plan, "--store", join(folder, "store"), "--format", "csv"],
     env,
   );
-  await pollUntil("the sweep waiting for a worker", 60, () =>
+  await pollUntil("the sweep to request a worker", 60, () =>
     sweep.err().includes("waiting for a worker"),
   );
   await redis.kill();
-  await pollUntil("the sweep misses Redis", 60, () => sweep.err().includes("Redis is unreachable"));
+  await pollUntil("the sweep to lose Redis", 60, () =>
+    sweep.err().includes("Redis is unreachable"),
+  );
   await redis.start();
   const worker = spawnQuorate(["worker", "--jobs", "1"], env);
   context.after(() => worker.child.kill("SIGKILL"));
@@ -46,7 +48,7 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
   assert.match(sweep.out(), /^electionTick,mean s.*\n3,.*\n4,.*\n$/);
 
   await redis.kill();
-  await pollUntil("the worker misses Redis", 60, () =>
+  await pollUntil("the worker to lose Redis", 60, () =>
     worker.err().includes("Redis is unreachable"),
   );
   await new Promise((resolve) => setTimeout(resolve, 2_500));
@@ -98,7 +100,7 @@ test("does not reuse a timed-out result in the next sweep", async (context) => {
 
   const second = startSweep();
   context.after(() => second.child.kill("SIGKILL"));
-  await pollUntil("the second sweep waiting for a worker", 120, () =>
+  await pollUntil("the second sweep to request a worker", 120, () =>
     second.err().includes("waiting for a worker"),
   );
 });
