@@ -16,6 +16,7 @@ import type { ExpectedLogLine } from "./expected-lines.ts";
 /** An input to the member whose log is being matched. */
 export type MemberStepInput = Extract<NodeInput, { readonly kind: "tick" | "deliver" | "restart" }>;
 
+/** A step that may have printed a log line. The name is unrelated to the Raft role. */
 export interface CandidateStep {
   readonly before: StepPrecondition;
   readonly input: MemberStepInput;
@@ -40,16 +41,19 @@ export interface StepPrecondition {
   readonly pendingMembership?: Membership;
   /** True if a membership change is committed but the server has not applied it. */
   readonly hasUnappliedChange?: boolean;
-  /** The ticks on the election timer. If absent, a follower's lease has expired. */
+  /** The elapsed ticks of the election timer. If it is absent, a follower's lease has expired. */
   readonly elapsed?: number;
   /** The vote responses received so far, excluding that of `responder`. */
   readonly voteCounts?: { readonly granted: number; readonly rejected: number };
+  /** The member whose vote response the step delivers. */
   readonly responder?: NodeId;
+  /** True if the candidate is one vote short of a quorum. */
   readonly needsOneMoreVote?: boolean;
   /** True for a leader that has heard from no peer since its last quorum check. */
   readonly hasNoActivePeer?: boolean;
 }
 
+/** The term and index of an entry in a Raft log. */
 export interface RaftLogPosition {
   readonly term: number;
   readonly index: number;
@@ -145,11 +149,11 @@ function takeStepLines(
   return end === -1 ? rest : rest.slice(0, end);
 }
 
-/** A campaign prints one line per peer, and etcd recommends at most seven members. */
+/** This limit covers a campaign, which prints one line per peer, in a cluster of seven members. */
 const maxLinesPerStep = 16;
 
 interface StepEvidence {
-  /** What the step's lines reveal about the preceding state. */
+  /** The constraints that the step's lines place on the preceding state. */
   readonly before: StepPrecondition;
   readonly lead: ExpectedLogLine | undefined;
   /** The member's response to a vote request. */
@@ -210,13 +214,10 @@ function listStepsForLine(
     case "startingElection":
     case "becamePreCandidate":
       return [createTimeoutStep(term, context)];
-    case "changeNotApplied":
-      return [
-        {
-          ...createTimeoutStep(term, context),
-          before: { ...createTimeoutStep(term, context).before, hasUnappliedChange: true },
-        },
-      ];
+    case "changeNotApplied": {
+      const { before, input } = createTimeoutStep(term, context);
+      return [{ before: { ...before, hasUnappliedChange: true }, input }];
+    }
     case "becameCandidate":
       return listCandidacySteps(term, context);
     case "sentVoteRequest":
@@ -450,9 +451,7 @@ function createSnapshotStep(
   const sender = lead === undefined ? peer : nodeOf(getStringLogField(lead, "lead"));
   const membership = configuration === undefined ? {} : { membership: configuration };
   return {
-    before: {
-      ...(line.kind === "restoringSnapshot" ? { commit: getNumericLogField(line, "commit") } : {}),
-    },
+    before: line.kind === "restoringSnapshot" ? { commit: getNumericLogField(line, "commit") } : {},
     input: createDelivery(context, "MsgSnap", sender, 0, { index, logTerm, ...membership }),
   };
 }
@@ -523,7 +522,7 @@ function listBecomeFollowerSteps(
   ];
 }
 
-/** Lists the steps that change the known leader when no preceding line shows the cause. */
+/** Lists the steps that can change the known leader, for when no preceding line shows the cause. */
 function listLeaderChangeSteps(
   line: ExpectedLogLine,
   evidence: StepEvidence,

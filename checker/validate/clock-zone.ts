@@ -55,10 +55,12 @@ export class ClockZone {
     }
   }
 
+  /** Tests whether every assignment in `other` is also in this zone. */
   includes(other: ClockZone): boolean {
     return this.bounds.every((bound, i) => bound >= other.bounds[i]!);
   }
 
+  /** Requires `a - b <= max`, and tightens all bounds that follow from it. */
   private tighten(a: number, b: number, max: number): void {
     if (max >= this.max(a, b)) return;
     for (let i = 0; i < this.size; i += 1) {

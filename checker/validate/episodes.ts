@@ -41,19 +41,20 @@ export interface LoggedMemberState {
   readonly lead?: string;
 }
 
-export interface EpisodeLine extends ExpectedLogLine {
+interface EpisodeLine extends ExpectedLogLine {
   /** The line's position in the causal order of all members' lines. */
   readonly position: number;
 }
 
+/** A member's log lines and known state during one episode. */
 export interface EpisodeMember extends MemberSeenInLogs {
   /** The election lines of this episode, or null if the member's log was not given. */
   readonly lines: readonly EpisodeLine[] | null;
   /** The state shown by the member's earlier lines. */
   readonly before: LoggedMemberState;
-  /** The lines that Raft printed while this member restarted, if that begins the episode. */
+  /** The Raft lines of this member's restart. It is empty unless that restart begins the episode. */
   readonly restartLines: readonly ExpectedLogLine[];
-  /** What the member's log continues with after the episode. */
+  /** Whether the episode is followed in this member's log by more lines, a restart, or nothing. */
   readonly followedBy: "lines" | "restart" | "nothing";
   /** The offset to add to this member's timestamps to get the reference member's time. */
   readonly clockOffset: { readonly estimateMs: number; readonly errorMs: number };
@@ -68,13 +69,13 @@ export interface LogEpisode {
   readonly members: readonly EpisodeMember[];
 }
 
-/** A member prints these lines on its own initiative. */
+/** The kinds of line that can start a disruption: a campaign, a failed quorum check or a transfer. */
 const triggerKinds = new Set(["startingElection", "quorumNotActive", "startedElectionForTransfer"]);
 
-/** Where no message relates two clocks, they are assumed to differ by at most this. */
+/** The maximum difference that is assumed between two clocks if no message bounds it. */
 const maxClockErrorMs = 1000;
 
-/** A late reply belongs to the preceding election unless the logs were quiet for this long. */
+/** A late response belongs to the preceding election, unless nothing was logged for this long. */
 const quietMs = 5000;
 
 /**
@@ -104,7 +105,7 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
     const latestTerm = Math.max(
       ...readers.map(({ state: { term = 0, lead = "0" } }) => (lead === "0" ? 0 : term)),
     );
-    // A member whose process logs nothing more may have stopped, so it need not agree.
+    // A member whose process logs nothing more may have stopped, so its view of the leader is ignored.
     const states = readers
       .filter((reader) => continuation(reader) === "lines")
       .map(({ state }) => state);
@@ -145,7 +146,7 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
       return {
         ...member,
         ...current[i]!,
-        // A member that no line names still needs an identity in the trace.
+        // A member that no line mentions still needs an identity in the trace.
         ...(member.id === "" && { id: String(i + 1), name: `unknown-${i + 1}` }),
         node: asNodeId(i + 1),
         lines: member.lines === null ? null : current[i]!.lines,
@@ -233,7 +234,10 @@ export const findRestartedMember = ({ members }: LogEpisode): EpisodeMember | un
 const isBootstrap = (episode: LogEpisode): boolean =>
   findRestartedMember(episode)?.before.term === 0;
 
-/** Raft prints "became follower" and then "newRaft" when it starts. An excerpt may omit the latter. */
+/**
+ * Returns true if `lines[i]` belongs to a restart. The Raft library prints "became follower" and then
+ * "newRaft" when it starts, but an excerpt may omit the second line.
+ */
 function isRestartLine(lines: readonly ExpectedLogLine[], i: number, history: History): boolean {
   const expected = lines[i]!;
   if (expected.kind === "newRaft") return true;

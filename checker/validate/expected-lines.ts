@@ -19,13 +19,14 @@ export interface ExpectedLogLine {
   readonly beginsProcess: boolean;
 }
 
+/** A member of the cluster, with the lines of its log if that was provided. */
 export interface MemberSeenInLogs {
   /** The member's number, from 1. Like etcd, validation orders members by ID. */
   readonly node: NodeId;
   readonly name: string;
   /** The hexadecimal ID, or "" if no line mentions this member. */
   readonly id: string;
-  /** Null if the member's log was not given, which leaves its behaviour unconstrained. */
+  /** The lines to validate, or null if the log was not provided. The member is then unconstrained. */
   readonly lines: readonly ExpectedLogLine[] | null;
   /** The number of Raft lines whose kind is not in `validatedLineKinds`. */
   readonly ignored: number;
@@ -103,7 +104,7 @@ const listConfiguredIds = ({ parsed }: RaftLine): readonly string[] =>
     : [];
 
 /**
- * Detects a member that wins with only its own vote. Any other cluster is assumed to have at least
+ * Returns true if the member wins with only its own vote. Any other cluster is assumed to have at least
  * three members.
  */
 const isSoleVoter = ({ raft }: MemberHistory): boolean =>
@@ -231,9 +232,8 @@ export function withMembership(node: NodeState, membership: Membership | undefin
 }
 
 /**
- * Gives a node a committed but unapplied change that results in the membership `to`. `isKnown` is
- * false if that takes more than one change, in which case the earlier changes are missing from the
- * log.
+ * Adds to a node's log a committed but unapplied change that results in the membership `to`. If more
+ * than one change is needed, the lines of the earlier ones are missing and `isKnown` is false.
  */
 export function withPendingConfChange(
   node: NodeState,

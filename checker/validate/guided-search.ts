@@ -1,11 +1,12 @@
 /**
  * Searches the cluster model for an execution that prints the lines of an episode.
  *
- * A step is taken only if it prints its member's next lines, or nothing, at a time that the
+ * A step is explored only if it prints its member's next lines or prints nothing, at a time that the
  * timestamps allow. The search starts with a synchronous network and no faults, and then allows one
  * more deviation from that at a time, as in delay-bounded scheduling (Emmi, Qadeer and Rakamarić,
- * 2011). It moves on to more deviations when it stops making progress, and returns later, so a trace
- * has few deviations but not always the fewest. Failing to find a trace proves nothing.
+ * 2011). When it stops matching new lines, it raises the bound and resumes the lower bounds in a later
+ * pass, so a trace has few deviations but not always the fewest. The search is incomplete: a trace may
+ * exist even if none is found.
  */
 
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
@@ -33,14 +34,14 @@ import { listLoggedLastEntries, undoLatestWrites } from "./initial-state.ts";
 import type { EpisodeTimingConstraints, EpisodeMatchProgress } from "./timing.ts";
 import type { ClockZone } from "./clock-zone.ts";
 
-/** The end of an execution that prints a prefix of each member's lines. */
+/** The last state of an execution that prints a prefix of each member's lines. */
 export interface GuidedSearchNode extends EpisodeMatchProgress {
   /** The scenario whose initial state the execution starts from. */
   readonly scenario: Scenario;
   readonly state: MachineState;
   readonly zone: ClockZone;
   readonly matchedLines: number;
-  /** The ticks of all members since the last matched line. */
+  /** The total number of ticks of all members since the last matched line. */
   readonly silentTicks: number;
   /** The members that have ticked, the least recent first. */
   readonly tickOrder: readonly number[];
@@ -52,18 +53,18 @@ export interface GuidedSearchLimits {
   readonly isTimeUp: () => boolean;
 }
 
-export interface GuidedSearchResult {
+interface GuidedSearchResult {
   /** The execution that matches the most lines. */
   readonly best: GuidedSearchNode;
   readonly states: number;
-  /** Why the search gave up, or null if `best` matches every line. */
+  /** The reason why the search stopped, or null if `best` matches every line. */
   readonly stopReason: "states" | "time" | "exhausted" | null;
 }
 
 /** The search counts deviations itself, so the model's budgets must never run out. */
 const unlimited = 1_000_000;
 
-/** The network in which the search runs. It is FIFO so that inboxes keep the order of sending. */
+/** The network and bounds of the search. Links are FIFO, so that inboxes keep the order of sending. */
 export const guidedSearchConfig: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
   delay: "async",
   skew: "async",
@@ -71,7 +72,10 @@ export const guidedSearchConfig: SearchConfig = overrideSearchConfig(defaultSear
   capacity: 256,
 });
 
-/** Without a leader, a member logs a campaign within two election timeouts. */
+/**
+ * The maximum number of election timeouts without a matched line. A member without a leader logs a
+ * campaign within two.
+ */
 const maxSilentTimeouts = 3;
 
 /** The number of states without a newly matched line after which one more deviation is allowed. */
@@ -81,18 +85,22 @@ const faultyPatience = 1500;
 /** A pass of the search allows this many more deviations than its best execution has. */
 const deviationsPerPass = 4;
 
-/** Writes are not deviations, so pursuing an index that is out of reach would starve the search. */
+/**
+ * The maximum number of client writes that are tried in order to reach a logged index. Writes do not
+ * count as deviations, so without a limit they could use up the whole state budget.
+ */
 const maxWritesPerTerm = 2000;
 
 /** A successor that is computed only when the search reaches it. */
 type PendingNode = () => GuidedSearchNode | null;
 
+/** A single-use search for an execution that prints the lines of one episode. */
 export class LogGuidedSearch {
   private readonly episode: LogEpisode;
   private readonly timing: EpisodeTimingConstraints;
   private readonly scenario: Scenario;
   private readonly cluster: ClusterTransitionSystem;
-  /** The index of the member whose failure most likely began the episode, if it needs one. */
+  /** The index of the member whose failure most likely began the episode, or null if none failed. */
   private readonly suspect: number | null;
   /** The highest index that a line mentions for each term. Client writes are tried up to it. */
   private readonly lastIndexByTerm = new Map<number, number>();
@@ -186,7 +194,7 @@ export class LogGuidedSearch {
   private enqueueRoots(): void {
     const { scenario } = this;
     const isRejoin = findRestartedMember(this.episode) !== undefined;
-    // The time since the leader's last quorum check matters only if the leader's first line depends on it.
+    // The leader's election timer is varied only if the leader's first line depends on it.
     const leader = this.episode.members.find((_, i) => scenario.cluster?.[i]?.role === "leader");
     const isTimerLogged = ["leaseNotExpired", "quorumNotActive"].includes(
       leader?.lines?.[0]?.kind ?? "",
@@ -228,7 +236,8 @@ export class LogGuidedSearch {
       const consider = (transition: MemberTransition, cost: number | null): void => {
         const printed = cost === null ? null : this.countMatches(node, i, transition);
         if (cost === null || printed === null) return;
-        // Faults at the start are few and explain a lot, so they precede other steps that print nothing.
+        // Few faults are possible in the initial state and they often cause the episode, so they are
+        // tried before the other steps that print nothing.
         const bonus =
           node.previous === null && (transition.kind === "crash" || transition.kind === "isolate")
             ? 1
@@ -243,7 +252,10 @@ export class LogGuidedSearch {
     }
   }
 
-  /** Returns the deliveries in which a message overtakes others. etcd has several streams per peer. */
+  /**
+   * Returns the deliveries in which a message overtakes earlier ones from the same sender. This can
+   * happen because etcd uses several streams per peer.
+   */
   private reorderedDeliveries(i: number, member: Member): MemberTransition[] {
     const { inbox } = member;
     return inbox.flatMap((envelope, position) => {
@@ -262,8 +274,8 @@ export class LogGuidedSearch {
   }
 
   /**
-   * Returns the number of deviations from a healthy synchronous cluster, or null to skip the
-   * transition.
+   * Returns the number of deviations from a healthy synchronous cluster that a transition adds, or null
+   * if the transition should not be explored.
    */
   private countDeviations(
     node: GuidedSearchNode,
@@ -300,7 +312,7 @@ export class LogGuidedSearch {
       case "crash": {
         const hasLoggedAll = followedBy !== "lines" && node.cursors[i] === (lines?.length ?? 0);
         if (!hasLoggedAll || member.isolated) return null;
-        // Later on, a late or lost message is a more likely reason for silence.
+        // After the first tick, a late or lost message is a more likely cause of silence than a crash.
         return isStart ? faultCost : 3;
       }
       case "propose": {
@@ -316,7 +328,8 @@ export class LogGuidedSearch {
   /** Tests whether the next line of some member reports a message to or from member `i`. */
   private expectsContact({ cursors }: GuidedSearchNode, i: number): boolean {
     const { members } = this.episode;
-    // A suspect stays partitioned until some line shows it, and any member until its last solitary campaign.
+    // The partition of the suspected member does not heal before the first line is matched. No
+    // partition heals before the last campaign that the member starts in isolation.
     const pending = members[i]!.lines?.slice(cursors[i]) ?? [];
     if (i === this.suspect && cursors.every((cursor) => cursor === 0)) return false;
     const horizon =
@@ -331,8 +344,8 @@ export class LogGuidedSearch {
   }
 
   /**
-   * Returns how many of the member's next lines a transition prints, or null if it prints any
-   * other.
+   * Returns how many of the member's next lines a transition prints, or null if it prints a different
+   * line or panics.
    */
   private countMatches(
     node: GuidedSearchNode,
@@ -360,6 +373,7 @@ export class LogGuidedSearch {
     return events.length;
   }
 
+  /** Applies a transition. Returns null if it is disabled or contradicts the timestamps. */
   private take(
     node: GuidedSearchNode,
     i: number,
@@ -395,8 +409,8 @@ export class LogGuidedSearch {
 
 /**
  * Returns the index of the member whose failure most likely began the episode, or null if no
- * failure is needed. If no peer reacts to the first campaign before its candidate campaigns again,
- * the candidate is partitioned. Otherwise the leader has failed.
+ * failure is needed. If no peer responds to the first campaign before the candidate campaigns again,
+ * the candidate is assumed to be partitioned. Otherwise the leader is assumed to have failed.
  */
 function findSuspect(episode: LogEpisode, { cluster = [] }: Scenario): number | null {
   const leader = cluster.findIndex(({ role }) => role === "leader");

@@ -1,7 +1,7 @@
 /**
- * Derives the cluster's state at the start of an episode from the logs. Whatever the logs do not
- * show is taken from a healthy cluster: the member follows the leader and has the leader's log.
- * A wrong guess can make the search fail, but never makes it accept a line that it did not print.
+ * Derives the cluster's state at the start of an episode from the logs. Fields that the logs do not
+ * show default to those of a healthy cluster, in which every member follows the leader and has the
+ * leader's log. A wrong default can make the search fail, but cannot cause a false match.
  */
 
 import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
@@ -16,6 +16,7 @@ interface LogEnd {
   readonly last: number;
 }
 
+/** Returns the initial state of each member, in the order of `episode.members`. */
 export function deriveEpisodeInitialState(episode: LogEpisode): InitialMemberSpec[] {
   const { members } = episode;
   const states = members.map((member) => ({
@@ -93,7 +94,7 @@ export function undoLatestWrites(
   );
 }
 
-/** Returns every end of a member's Raft log that a line of the episode mentions, in order. */
+/** Returns the last log entry of a member for each line of the episode that reports one, in order. */
 export function listLoggedLastEntries(
   episode: LogEpisode,
 ): (LogEnd & { readonly member: string })[] {
@@ -131,7 +132,10 @@ function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
   return runs.filter(({ last }) => last > 0);
 }
 
-/** If a reply from a member without a log begins the episode, that member already had the higher term. */
+/**
+ * Infers the state of a member whose log is missing. If the episode begins with a MsgAppResp of a
+ * higher term from that member, it had already campaigned in that term.
+ */
 function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode): LoggedMemberState {
   const [first] = listEpisodeLines(episode);
   if (lines !== null || first?.kind !== "higherTerm") return {};

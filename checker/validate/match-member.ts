@@ -22,7 +22,7 @@ import { listCandidateStepsForLogLine } from "./candidate-steps.ts";
 import type { MemberStepInput, CandidateStepContext, CandidateStep } from "./candidate-steps.ts";
 
 /** A step that prints the lines from `from` (inclusive) to `to` (exclusive). */
-export interface MatchedStep {
+interface MatchedStep {
   readonly from: number;
   readonly to: number;
   readonly input: MemberStepInput;
@@ -30,7 +30,7 @@ export interface MatchedStep {
   readonly state: InferredMemberState;
   readonly previous: MatchedStep | null;
   /**
-   * The first line of the step that the log lacks, as a near miss, or null if the log has them all.
+   * Describes the first line that the step prints but the log lacks. It is null if no line is missing.
    */
   readonly nearMiss: RejectedCandidateStep | null;
 }
@@ -42,7 +42,7 @@ export interface RejectedCandidateStep {
   readonly from: number;
   /** The index of the first line at which the step disagrees with the log. */
   readonly to: number;
-  /** Why the step is impossible, or null if it is possible but prints other lines. */
+  /** The reason why the step is impossible, or null if it is possible but prints other lines. */
   readonly reason: string | null;
   /** The event that the step prints at the first disagreement, if any. */
   readonly mismatchedEvent: RaftEvent | null;
@@ -55,6 +55,7 @@ export interface MemberLogMatchResult {
   readonly lastStep: MatchedStep | null;
   /** The steps that come closest to printing the first unmatched line. */
   readonly closestRejections: readonly RejectedCandidateStep[];
+  /** The number of candidate steps that were tried. */
   readonly steps: number;
 }
 
@@ -67,7 +68,8 @@ export interface LogMatchContext {
 const maxStatesPerLine = 8;
 
 /**
- * Returns how many lines a log may lack: twice as many as a log shipper with a 2% loss rate drops.
+ * Returns the number of lines that may be missing from a log: two, plus 4% of its length. This leaves a
+ * margin for a log shipper that drops 2% of the lines.
  */
 const maxMissingLines = (lines: number): number => 2 + Math.floor(lines / 25);
 
@@ -151,7 +153,7 @@ export function matchMemberLogAgainstModel(
   };
 }
 
-/** Keeps the rejected steps that agree with the log the longest. */
+/** Adds a rejected step to the list, keeping only the steps that match the most lines. */
 function keepClosest(
   closest: readonly RejectedCandidateStep[],
   step: RejectedCandidateStep,
@@ -198,7 +200,8 @@ function undoLastStep({ state, lastStep }: SearchNode): readonly SearchNode[] {
 }
 
 /**
- * Assumes that the line of a membership change is missing if a campaign reveals different voters.
+ * If a campaign reveals different voters than the known membership, returns a state with those voters
+ * and counts the unlogged change as a missing line.
  */
 function assumeMembershipChange(
   { state, lastStep }: SearchNode,
@@ -242,6 +245,7 @@ const keyOf = ({ node, knowledge }: InferredMemberState): string => {
   return [knowledge, term, vote, lead, role, responses, commit, voters, learners].join(" ");
 };
 
+/** Runs a candidate step on the model and compares its output with the lines from `lineIndex` on. */
 function tryStep(
   { state, lastStep, isUnpersisted }: SearchNode,
   { before: precondition, input }: CandidateStep,
@@ -308,6 +312,7 @@ const resetVolatileState = ({
   missing,
 });
 
+/** Fills in the message fields that the log does not show, so that the member accepts the message. */
 function completeInput(input: MemberStepInput, node: NodeState): MemberStepInput {
   if (input.kind !== "deliver") return input;
   const { message } = input;

@@ -21,9 +21,9 @@ import { getNumericLogField, getStringLogField } from "./expected-lines.ts";
 
 /** A step of the model that almost prints a log line. */
 export interface NearMissStep {
-  /** Describes the step. */
+  /** A description of the step. */
   readonly action: string;
-  /** Describes the rule or state that prevents the step from printing the line. */
+  /** A description of the rule or state that prevents the step from printing the line. */
   readonly guard: string;
 }
 

@@ -1,6 +1,6 @@
-/** The text report of `quorate validate`. */
+/** Formats the text report of `quorate validate`. */
 
-import { wrapText } from "../../traces/util/format.ts";
+import { formatCount, wrapText } from "../../traces/util/format.ts";
 import type {
   EpisodeMatchSummary,
   Trace,
@@ -9,9 +9,10 @@ import type {
 import { describeNetwork } from "../check/network.ts";
 import type { EpisodeReproduction } from "./reproduce.ts";
 
-const formatQuantity = (count: number, noun: string, plural = `${noun}s`): string =>
-  `${count.toLocaleString("en")} ${count === 1 ? noun : plural}`;
+const formatQuantity = (count: number, noun: string): string =>
+  `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
 
+/** Formats a sentence as a wrapped paragraph that starts with "Note:". */
 export const formatReportNote = (note: string): string =>
   wrapText(`Note: ${note}.`, "", "  ", 79).join("\n");
 
@@ -39,17 +40,16 @@ export function formatValidationReport(validation: LogValidationReport): string 
       output.push("Closest steps of the model, and why they do not match:");
     for (const { action, guard } of nearMisses) output.push(`  ${action}: ${guard}.`);
     output.push(
-      refutedBy === "others"
+      refutedBy === "otherLog"
         ? `The log of ${member} conforms on its own, but another member's log contradicts it.`
         : `No sequence of messages makes ${member} print this line.`,
     );
   }
   if (verdict !== "conforming") {
     output.push("Longest conforming prefix:");
-    for (const { member, lines: matched, of, last } of validation.longestPrefix) {
-      output.push(
-        `  ${member}: ${matched} of ${of} lines${last === null ? "" : `, up to line ${last}`}`,
-      );
+    for (const { member, matchedLines, totalLines, lastLine } of validation.longestPrefix) {
+      const end = lastLine === null ? "" : `, up to line ${lastLine}`;
+      output.push(`  ${member}: ${matchedLines} of ${totalLines} lines${end}`);
     }
   }
   if (otherConformingVariants.length > 0) {
@@ -63,13 +63,13 @@ export function formatValidationReport(validation: LogValidationReport): string 
 const stopReasons: Record<NonNullable<EpisodeMatchSummary["stopReason"]>, string> = {
   states: "reached --max-states",
   time: "reached --max-seconds",
-  exhausted: "found no way to continue from the derived initial state",
+  exhausted: "ran out of executions from the inferred initial state",
 };
 
 /**
  * Formats the result of the search for one episode.
  *
- * @param timerSource - Where the heartbeat interval and the election timeout were taken from.
+ * @param timerSource - The source of the heartbeat interval and the election timeout.
  * @param files - The paths under which the trace was saved.
  */
 export function formatEpisodeReproduction(
@@ -111,7 +111,7 @@ export function formatEpisodeReproduction(
   add("Assumed", describeAssumptions(trace));
   if (match.membersWithoutLog.length > 0) {
     const names = match.membersWithoutLog.join(", ");
-    add("No log", `${names}: the search chose their steps, including any election rounds`);
+    add("No log", `${names}: their steps, including any election rounds, are assumed`);
   }
   add(
     "Timers",
@@ -123,7 +123,7 @@ export function formatEpisodeReproduction(
   return output.join("\n");
 }
 
-/** Lists the steps of a trace that the logs do not show but the match needs. */
+/** Lists the steps of a trace that the logs do not show but that the match depends on. */
 function describeAssumptions({ steps }: Trace): string {
   const assumptions: string[] = [];
   for (const { action, member } of steps) {

@@ -26,6 +26,7 @@ export type TimerSettings = Pick<Scenario, "tickMs" | "electionTick">;
 /** The default limit on the states of one episode's search. */
 export const defaultMaxStatesPerEpisode = 50_000;
 
+/** The result of searching for an execution that prints the lines of an episode. */
 export interface EpisodeReproduction {
   readonly match: Omit<EpisodeMatchSummary, "trace">;
   /** An execution that prints all lines of the episode, or else the longest prefix that was found. */
@@ -142,7 +143,7 @@ function locateMatchedLines({ members }: LogEpisode, nodes: readonly GuidedSearc
     );
 }
 
-/** Returns the smallest fault budgets and the most orderly network that allow a sequence of actions. */
+/** Returns the smallest fault budgets and the strictest network that allow a sequence of actions. */
 function findStrictestSetup(
   variant: RaftVariant,
   searched: Scenario,
@@ -206,7 +207,7 @@ function recordRoundsCounterexample(
   actions: readonly ClusterAction[],
   rounds: number,
 ): Trace {
-  // The model counts campaigns only where they are bounded.
+  // The model counts campaigns only if `maxCampaigns` is set.
   const setup = {
     ...given,
     searchConfig: overrideSearchConfig(given.searchConfig, { maxCampaigns: rounds }),

@@ -3,8 +3,8 @@
  *
  * Each member ticks periodically with an unknown phase, and writes timestamps from a clock with an
  * unknown constant offset. Every tick and every matched line bounds the difference between the
- * current time and one of these unknowns. A zone holds all solutions, so nothing has to be guessed.
- * All times are whole milliseconds.
+ * current time and one of these unknowns. A clock zone represents all solutions of these constraints
+ * symbolically. All times are integer milliseconds.
  */
 
 import type { ExpectedLogLine } from "./expected-lines.ts";
@@ -20,7 +20,7 @@ const firstTick = (member: number): number => 2 + 2 * member;
 /** The variable for the time at which a member's clock reads zero. */
 const clockZero = (member: number): number => 3 + 2 * member;
 
-/** How far an execution has advanced, by member index. */
+/** The progress of an execution. Both arrays are indexed by member. */
 export interface EpisodeMatchProgress {
   /** The number of ticks so far. */
   readonly ticks: readonly number[];
@@ -28,8 +28,9 @@ export interface EpisodeMatchProgress {
   readonly cursors: readonly number[];
 }
 
+/** Constrains the times of an execution's steps by the tick interval and the log timestamps. */
 export class EpisodeTimingConstraints {
-  /** How late a busy server may process a tick or write a line. */
+  /** The maximum delay with which a busy server may process a tick or write a line. */
   readonly toleranceMs: number;
   private readonly members: LogEpisode["members"];
   private readonly tickMs: number;
@@ -40,7 +41,10 @@ export class EpisodeTimingConstraints {
     this.toleranceMs = Math.max(25, Math.round(tickMs / 6));
   }
 
-  /** Returns the zone before the first step, at most `startupMs` after the restart, if there is one. */
+  /**
+   * Returns the zone before the first step. If a restart begins the episode, the execution starts at
+   * most `startupMs` after it.
+   */
   initialZone(startupMs: number): ClockZone {
     const zone = ClockZone.unconstrained(2 + 2 * this.members.length);
     zone.constrain(now, start, 0, 0);
@@ -73,7 +77,7 @@ export class EpisodeTimingConstraints {
     const next = zone.clone();
     next.advance(now);
     for (const [i, { lines }] of this.members.entries()) {
-      // Time cannot pass the next tick or the next line of any member.
+      // The step cannot happen after the deadline of any member's next tick or next line.
       const dueMs = before.ticks[i]! * this.tickMs;
       const minMs = after.ticks[i] === before.ticks[i] ? -Infinity : dueMs;
       if (isRunning(i) && !next.constrain(now, firstTick(i), minMs, dueMs + this.toleranceMs))
@@ -134,7 +138,7 @@ export class EpisodeTimingConstraints {
     return { stepTimesMs, clockStartMs: Object.fromEntries(clocks) };
   }
 
-  /** Returns when the step that printed a line can have happened, on the member's own clock. */
+  /** Returns the interval, on the member's own clock, in which a line's step may have happened. */
   private window(expected: ExpectedLogLine | undefined): [earliest: number, latest: number] {
     const timestamp = expected?.line.timestamp ?? null;
     if (timestamp === null) return [-Infinity, Infinity];

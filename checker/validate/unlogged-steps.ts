@@ -1,6 +1,6 @@
 /**
  * Infers what happened to a member between two lines of its log. Appends, commits and ticks are not
- * logged, so they are assumed to be whatever the next line requires. Changes of term, vote, leader
+ * logged, so any that the next line requires are assumed. Changes of term, vote, leader
  * and role are logged, so each one that has to be assumed counts as a missing line.
  */
 
@@ -19,11 +19,15 @@ import { nonLeaderRoles } from "./candidate-steps.ts";
 import type { StepPrecondition, RaftLogPosition } from "./candidate-steps.ts";
 
 /**
- * How much of a member's state is known: only what the lines have revealed since the log began,
- * everything except what a missing line would have revealed, or everything.
+ * Describes how much of a member's state is known.
+ *
+ * - "sinceLogStart": only the fields that the lines have revealed so far.
+ * - "afterMissingLine": all fields except those that a missing line would have revealed.
+ * - "complete": all fields.
  */
-export type StateKnowledge = "sinceLogStart" | "afterMissingLine" | "complete";
+type StateKnowledge = "sinceLogStart" | "afterMissingLine" | "complete";
 
+/** A member's state as inferred from a prefix of its log. */
 export interface InferredMemberState {
   readonly node: NodeState;
   readonly knowledge: StateKnowledge;
@@ -137,8 +141,8 @@ function advanceToTerm(
 /**
  * Returns the Raft log that the precondition requires, or the reason why it is impossible.
  *
- * A log never becomes less up to date, because a leader has every committed entry and sends all
- * that it has. A restart, however, recovers only persisted entries, which include the committed
+ * A log never becomes less up to date, because entries are replaced only by those of a
+ * later leader. A restart, however, recovers only persisted entries, which include the committed
  * ones.
  */
 function inferLog(
@@ -188,7 +192,7 @@ function inferLoggedFields(
 ): InferredLoggedFields | string {
   const role = inferRole(node, knowledge, precondition);
   if (role === null)
-    return `it is a ${node.role} of term ${node.term}, not a ${precondition.roles?.[0] ?? ""}`;
+    return `it is a ${node.role} in term ${node.term}, not a ${precondition.roles?.[0] ?? ""}`;
   const vote =
     role === "candidate" || role === "leader" ? node.id : (precondition.vote ?? node.vote);
   if (node.vote !== noNode && vote !== node.vote)
@@ -213,6 +217,7 @@ const nextRolesInTerm: Readonly<Record<Role, readonly Role[]>> = {
   leader: ["follower", "preCandidate"],
 };
 
+/** Returns a role that satisfies the precondition and is reachable in the current term, or null. */
 function inferRole(
   { role, vote, id }: NodeState,
   knowledge: StateKnowledge,
@@ -230,6 +235,7 @@ function inferRole(
   return roles.find(isPossible) ?? null;
 }
 
+/** Returns the leader that the member must know before the step, or null if that is contradictory. */
 function inferLeader(
   node: NodeState,
   isLeaderCertain: boolean,

@@ -21,7 +21,7 @@ import {
   selectVariantForEtcdVersion,
 } from "../../traces/logs/ingest/versions.ts";
 
-export interface ValidationTarget {
+interface ValidationTarget {
   readonly variant: { readonly name: string; readonly rules: VersionRules };
   /** The election timeout, in ticks. */
   readonly electionTick: number;
@@ -38,7 +38,7 @@ interface MemberResult {
 interface Mismatch {
   readonly lineIndex: number;
   readonly misses: readonly NearMissStep[];
-  readonly refutedBy: "member" | "others";
+  readonly refutedBy: "ownLog" | "otherLog";
 }
 
 /**
@@ -76,7 +76,7 @@ export function validateHistory(
       missing: sumBy(results, ({ match }) => match.lastStep?.state.missing ?? 0),
       ignored: sumBy(results, ({ member }) => member.ignored),
     },
-    longestPrefix: results.map((outcome) => summarizePrefix(outcome)),
+    longestPrefix: results.map(summarizePrefix),
     firstImpossibleLine: first === null ? null : citeLine(first.member, first.mismatch.lineIndex),
     nearMisses: first?.mismatch.misses ?? [],
     refutedBy: first?.mismatch.refutedBy ?? null,
@@ -104,12 +104,12 @@ function matchMemberLogs(
         return {
           member,
           match,
-          mismatch: { lineIndex: refuted.line, misses, refutedBy: "others" },
+          mismatch: { lineIndex: refuted.line, misses, refutedBy: "otherLog" },
         };
       }
       if (match.outcome !== "nonconforming") return { member, match, mismatch: null };
       const misses = describeNearMissSteps(match.closestRejections, member.lines ?? [], context);
-      return { member, match, mismatch: { lineIndex: matchedLines, misses, refutedBy: "member" } };
+      return { member, match, mismatch: { lineIndex: matchedLines, misses, refutedBy: "ownLog" } };
     });
 }
 
@@ -131,9 +131,9 @@ const matchedLinesOf = ({ match, mismatch }: MemberResult): number =>
 
 function summarizePrefix(outcome: MemberResult): LogValidationReport["longestPrefix"][number] {
   const { name, lines } = outcome.member;
-  const matched = matchedLinesOf(outcome);
-  const last = lines?.[matched - 1]?.line.place.line ?? null;
-  return { member: name, lines: matched, of: lines?.length ?? 0, last };
+  const matchedLines = matchedLinesOf(outcome);
+  const lastLine = lines?.[matchedLines - 1]?.line.place.line ?? null;
+  return { member: name, matchedLines, totalLines: lines?.length ?? 0, lastLine };
 }
 
 function citeLine(
@@ -192,8 +192,8 @@ export function inferElectionTick({ members }: Pick<History, "members">): number
 }
 
 /**
- * Lists the variants that may have written these logs, most likely first. A logged version decides;
- * otherwise the wording of the lines determines the order.
+ * Lists the variants that may have written these logs, most likely first. If a version is logged,
+ * only its variant is listed. Otherwise the wording of the lines determines the order.
  */
 export function rankLikelyVariants({ members }: Pick<History, "members">): readonly string[] {
   const settings = {

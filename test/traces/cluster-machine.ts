@@ -1,4 +1,4 @@
-/** A minimal `StateMachine` adapter for the cluster model, independent of the checker's adapter. */
+/** Adapts the cluster model to `StateMachine` without using the checker's own adapter. */
 
 import { createHash } from "node:crypto";
 
@@ -47,7 +47,7 @@ function tryTransition(
   );
   for (const { to, message } of transition.messages) {
     const receiver = localStates[to];
-    if (receiver === undefined) throw new Error(`no slot ${to}`);
+    if (receiver === undefined) throw new Error(`no member has index ${to}`);
     const { outcomes, refusedBy } = cluster.receive(to, receiver, message);
     if (refusedBy !== null) return { refusedBy };
     for (const { localState } of outcomes) localStates[to] = localState;

@@ -26,6 +26,12 @@ test("summarizes steps without log lines in one sentence", () => {
   ]);
 });
 
+test("shows the recorded step times of a trace that was matched against logs", () => {
+  const stepTimesMs = toyLassoTrace.steps.map((_, i) => 5000 + 100 * i);
+  const history = { matchedLines: 0, toleranceMs: 0, stepTimesMs, clockStartMs: {}, lines: [] };
+  assert.match(formatTraceAsMarkdown({ ...toyLassoTrace, history }), /Tick 3 \(5\.6 s\)/);
+});
+
 test("describes a lost message", () => {
   const path = walkToyMachine(12, (count, i) => (i === 7 ? count - 1 : 0));
   assert.match(
@@ -34,7 +40,7 @@ test("describes a lost message", () => {
   );
 });
 
-test("assigns every step to one passage and every log line to an event", () => {
+test("assigns every step to one summary and every log line to an event", () => {
   const { steps } = buildTraceTimeline(toyLassoTrace);
   const passages = summarizeTimeline(buildTraceTimeline(toyLassoTrace));
   const covered = passages.flatMap(({ firstStep, lastStep }) =>

@@ -3,7 +3,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import type { Result } from "../../traces/schema/read.ts";
+import type { Result } from "../../traces/util/result.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
@@ -62,7 +62,7 @@ test("a schema error gives the location, the problem and the expected value", ()
   assert.match(bug, /^rules: unknown field "bug"; expected one of "checkQuorum", /);
 });
 
-test("an error in a step names the step", () => {
+test("an error in a step includes the step's index", () => {
   const broken = {
     ...toyLassoTrace,
     steps: [{ ...toyLassoTrace.steps[0], action: { kind: "jump" } }],
@@ -86,7 +86,7 @@ test("reports truncated or empty input as invalid JSON", () => {
   );
 });
 
-test("a byte order mark is skipped", () => {
+test("ignores a leading byte order mark", () => {
   assert.ok(parseDocument("quorate-trace", `\ufeff${serializeDocument(toyLassoTrace)}`).ok);
 });
 

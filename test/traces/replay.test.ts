@@ -65,8 +65,8 @@ function perturb(value: Json): Json {
 }
 
 /**
- * Selects the fields that a replay recomputes. The cycle is skipped because it resembles the
- * prefix.
+ * Selects the fields that a replay recomputes. The steps of the cycle are skipped to save time,
+ * because they have the same structure as those of the prefix.
  */
 const isRecomputed = ([first, position]: Path): boolean =>
   ["members", "initial", "loop"].includes(String(first)) ||
@@ -106,7 +106,7 @@ test("rejects a lasso in which any recomputed field was edited", () => {
   }
 });
 
-test("a mismatch names the step, the field, and the recorded and computed values", () => {
+test("a mismatch reports the step, the field, and the recorded and computed values", () => {
   const original = copyOf(toyLassoTrace);
   const position: Path = ["steps", 6];
   const term: Path = [...position, "changes", "members", "mn-0", "term"];
@@ -135,7 +135,7 @@ test("a mismatch names the step, the field, and the recorded and computed values
   }
 });
 
-test("compares a disabled action with the closest enabled one", () => {
+test("reports how a disabled action differs from the closest enabled one", () => {
   const original = copyOf(toyLassoTrace);
   const position = toyLassoTrace.steps.findIndex(({ action }) => action.kind === "deliver");
   const action: Path = ["steps", position, "action"];
@@ -166,7 +166,7 @@ test("rejects a lasso whose cycle does not close or in which a member never tick
     unclosed.error,
     /^loop: after iteration 1 \(steps\[28\]\) the cluster has not returned/,
   );
-  const still: StateMachine = { ...toyMachine, canonicalKey: () => "the same" };
+  const still: StateMachine = { ...toyMachine, canonicalKey: () => "constant" };
   const short = replayTraceSteps(
     recordTrace(toyLassoHeader, still, toyLassoPath.slice(0, 4), 0),
     still,

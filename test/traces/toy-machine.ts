@@ -1,5 +1,5 @@
 /**
- * A toy three-member state machine that does not use the Raft model. mn-0 campaigns when its timer
+ * Defines a toy three-member state machine that does not use the Raft model. mn-0 campaigns when its timer
  * expires, wins every vote, and steps down two ticks later. This repeats forever with increasing
  * terms.
  */
@@ -110,7 +110,7 @@ interface NodeResult {
   readonly sent: readonly Message[];
 }
 
-/** A member may tick only if no other member's clock is behind its own. */
+/** Returns the member's tick, which is enabled only if no other member's clock is behind its own. */
 function listTicks(state: MachineState, processIndex: number): readonly MachineStep[] {
   const localState = partAt(state, processIndex);
   const clocks = state.shared.clocks.map((clock, other) =>
@@ -234,6 +234,6 @@ function createStep(
 
 function partAt({ localStates }: MachineState, processIndex: number): Member {
   const localState = localStates[processIndex];
-  if (localState === undefined) throw new Error(`the toy has no slot ${processIndex}`);
+  if (localState === undefined) throw new Error(`no member has index ${processIndex}`);
   return localState;
 }

@@ -1,4 +1,4 @@
-/** Traces of the toy machine: its election cycle as a lasso, and arbitrary walks. */
+/** Records traces of the toy machine: its election cycle as a lasso, and arbitrary walks. */
 
 import { defaultSearchConfig } from "../../model/cluster/config.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
@@ -14,7 +14,7 @@ const rules: VersionRules = { ...etcd314Rules, checkQuorum: false };
 
 function getRejoinScenario(): Scenario {
   const found = builtInScenarios.find(({ name }) => name === "rejoin");
-  if (found === undefined) throw new Error("no scenario rejoin");
+  if (found === undefined) throw new Error('the scenario "rejoin" does not exist');
   return found;
 }
 

@@ -1,6 +1,4 @@
-/**
- * The JSON Schemas of the documents that quorate reads and writes, and the types derived from them.
- */
+/** Defines the JSON Schemas of the documents that quorate reads and writes, and derives their types. */
 
 import Type from "typebox";
 import type { Static } from "typebox";
@@ -34,7 +32,6 @@ import {
   stateHashSchema,
   nameSchema,
   nullableNameSchema,
-  pairSchema,
   probabilitySchema,
   runTimingsSchema,
   textSchema,
@@ -47,32 +44,33 @@ import type { InferReadonly } from "./shared-types.ts";
 
 const optional = Type.Optional;
 
-/** What a step changed, as [before, after]; unchanged fields are absent. */
+/** The changes that one step makes to each member and to the environment. */
 export interface TraceStateChanges {
   readonly members: Readonly<Record<string, FieldChanges<TraceMemberState>>>;
   readonly environment: FieldChanges<TraceEnvironmentState>;
 }
 
+/** Maps each changed field to its old and new values. Unchanged fields are absent. */
 export type FieldChanges<Fields> = {
   readonly [Field in keyof Fields]?: readonly [before: Fields[Field], after: Fields[Field]];
 };
 
-const object = Type.Object({});
+const anyObject = Type.Object({});
 
 /**
- * One step of a trace. The schema can be lenient, because a replay recomputes and compares every
- * field.
+ * Describes one step of a trace. The schema is lenient, because a replay recomputes and compares
+ * every field.
  */
 const traceStep = strictObject({
-  /** The model's input, with members as numbers and with every message field. */
+  /** The action, as the model represents it: members are numbers, and messages have all fields. */
   action: actionSchema,
   /** The name of the member that takes the step. */
   member: nameSchema,
   /** The lines that etcd prints at level "info" and above. */
   log: Type.Array(textSchema),
-  changes: Type.Unsafe<TraceStateChanges>(object),
+  changes: Type.Unsafe<TraceStateChanges>(anyObject),
   /** All messages sent, including those dropped by a broken link. */
-  sent: Type.Unsafe<readonly TraceMessage[]>(Type.Array(object)),
+  sent: Type.Unsafe<readonly TraceMessage[]>(Type.Array(anyObject)),
   /** A hash of the entire state after the step. */
   hash: stateHashSchema,
 });
@@ -100,12 +98,12 @@ export const traceSchema = createDocumentSchema(
     scenarioSettings: scenarioSchema,
     ...searchConfigFieldSchemas,
     property: nameSchema,
-    /** The file that defines a user's property. It is needed for a replay. */
+    /** The file that defines the property, if it is user-defined. A replay needs this file. */
     propertyFile: optional(nameSchema),
     /** Why the last state violates the property, or what a lasso, witness or walk shows. */
     reason: textSchema,
     members: Type.Array(memberIdentitySchema, { minItems: 1, maxItems: 7 }),
-    initial: Type.Unsafe<TraceInitialState>(object),
+    initial: Type.Unsafe<TraceInitialState>(anyObject),
     steps: Type.Array(traceStep),
     /**
      * For a lasso, the index at which the cycle starts. The remaining steps are `loopIterations`
@@ -115,11 +113,11 @@ export const traceSchema = createDocumentSchema(
     loopIterations: optional(Type.Literal(2)),
     /** For a counterexample that continues after the violation: the index of the violating step. */
     violatedAt: optional(countSchema),
-    /** For a trace that `validate` found: how it relates to the logs. */
+    /** Relates the steps to log lines and timestamps. Only traces found by `validate` have it. */
     history: optional(
       strictObject({
         matchedLines: countSchema,
-        /** How late a tick or a log line was allowed to be. */
+        /** The maximum delay that was allowed for a tick or a log line. */
         toleranceMs: countSchema,
         /** The time of each step since the initial state. */
         stepTimesMs: Type.Array(countSchema),
@@ -146,7 +144,7 @@ const worst = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], 
  */
 export type WorstCaseValue = Static<typeof worst>;
 
-/** The over-approximation that gave a result. Absent for the exact search. */
+/** The over-approximation that produced a result. It is absent for an exact search. */
 const method = optional(Type.Union([Type.Literal("term-by-term"), Type.Literal("absent-member")]));
 
 const resultFields = {
@@ -191,14 +189,14 @@ const exploration = strictObject({
   frontier: optional(countSchema),
   /** True if the search stopped because every property was already violated. */
   endedEarly: optional(Type.Boolean()),
-  /** Which limit was reached, if `stopReason` is "memory". */
+  /** The limit that was reached, if `stopReason` is "memory". */
   memoryLimit: optional(stringEnum("machine", "heap", "kernel")),
-  /** Why the search stopped early, or null. */
+  /** The reason why the search stopped early, or null if it was complete. */
   stopReason: nullableTextSchema,
 });
 export type SearchStatistics = InferReadonly<typeof exploration>;
 
-/** The header of a text report. */
+/** The assumptions of a check, worded as in the header of the text report. */
 const assumptions = strictObject({
   model: textSchema,
   scenario: textSchema,
@@ -208,7 +206,7 @@ const assumptions = strictObject({
   /** The faults and client requests that may occur. */
   faults: Type.Array(textSchema),
   excludedFaults: Type.Array(textSchema),
-  /** Null if no checked property depends on fairness. */
+  /** The fairness assumption, or null if no checked property depends on one. */
   fairness: nullableTextSchema,
 });
 export type CheckAssumptions = InferReadonly<typeof assumptions>;
@@ -221,12 +219,13 @@ const checkSummary = strictObject({
   network: searchConfigFieldSchemas.network,
   bounds: searchConfigFieldSchemas.bounds,
   /**
-   * An over-approximation covers more than the three fields above, as described in `assumptions`.
+   * If this is set, the check covers more executions than `scenarioSettings`, `network` and `bounds`
+   * allow. `assumptions` describes them.
    */
   method,
-  /** The term-by-term search's only bound: the number of entries in each log. */
+  /** The maximum number of entries per log, which is the only bound of the term-by-term search. */
   maxEntries: optional(countSchema),
-  /** What was not checked or not verified, and why. */
+  /** Explanations of anything that was skipped or could not be verified. */
   notes: optional(Type.Array(textSchema)),
   assumptions,
   /** Whether every search visited every state within the bounds. */
@@ -291,7 +290,7 @@ const comparisonRow = strictObject({
   tickMs: countSchema,
   /** The steps with which an operator replaces a member. */
   steps: optional(textSchema),
-  /** How often a member with a stale log deposes a leader that has its quorum. */
+  /** The number of times that a member with a stale log deposes a leader that has a quorum. */
   disruptions: worst,
   /** For each worst case that is null, the largest value found. */
   lowerBounds: countsByNameSchema,
@@ -303,7 +302,7 @@ const comparisonRow = strictObject({
   stableStates: countSchema,
   transitions: countSchema,
   depth: countSchema,
-  /** Why the search stopped early, or null. */
+  /** The reason why the search stopped early, or null if it was complete. */
   stopReason: nullableTextSchema,
   /** The name of the trace file for each finding. */
   traces: Type.Record(Type.String(), nameSchema),
@@ -326,7 +325,7 @@ const linksRow = Type.Object(
     variant: nameSchema,
     /** The broken links, such as "mn-0--sn-2" (both ways) or "mn-0->sn-2" (one way). */
     broken: Type.Array(nameSchema, { maxItems: 20 }),
-    /** Whether the leader is undisturbed, a stable leader emerges, or no leader is ever stable. */
+    /** Whether the leader keeps its role, a new stable leader is elected, or none is ever stable. */
     outcome: stringEnum("noDisruption", "recovers", "neverStable"),
     /** The members that have two-way links to a quorum, counting themselves. */
     possibleLeaders: Type.Array(nameSchema),
@@ -336,9 +335,7 @@ const linksRow = Type.Object(
      * The worst-case number of ticks until the last election, followed by its mean and 99th
      * percentile. Each is null if it is unknown or the cluster never stabilizes.
      */
-    worst: Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
-      description: 'a non-negative integer, "unbounded" or null',
-    }),
+    worst,
     meanTicks: nullableNumberSchema,
     p99Ticks: nullableNumberSchema,
     states: countSchema,
@@ -383,9 +380,15 @@ export const recoveryTimeOddsSchema = createDocumentSchema(
     term: optional(countSchema),
     electionTick: countSchema,
     tickMs: countSchema,
-    /** Pairs of ticks and probability, in ascending order of ticks. */
+    /** The probability of each recovery time, as [ticks, probability] in ascending order of ticks. */
     distribution: Type.Array(
-      pairSchema(countSchema, probabilitySchema, "a pair of ticks and their probability"),
+      Type.Unsafe<[ticks: number, probability: number]>({
+        description: "a pair of a tick count and its probability",
+        type: "array",
+        prefixItems: [countSchema, probabilitySchema],
+        minItems: 2,
+        items: false,
+      }),
     ),
     /**
      * The mean and the quantiles are null if too much probability was truncated to determine them.
@@ -419,7 +422,7 @@ export const recoveryTimeOddsSchema = createDocumentSchema(
     /** The total number of states in all Markov chains. */
     states: optional(countSchema),
     assumptions: optional(Type.Array(textSchema)),
-    /** Why the figures are approximate. If empty, they are exact up to `truncatedProbability`. */
+    /** The approximations made. Without any, the figures are exact up to `truncatedProbability`. */
     approximations: optional(Type.Array(textSchema)),
     run: optional(runTimingsSchema),
   },
@@ -437,7 +440,7 @@ const citedLine = strictObject({
 const episodeMatch = strictObject({
   /** The member whose restart begins the episode, or null. */
   restarted: nullableNameSchema,
-  /** The members whose steps no log confirms. */
+  /** The members whose logs were not provided. The search chooses their steps freely. */
   membersWithoutLog: Type.Array(nameSchema),
   firstLine: citedLine,
   lines: countSchema,
@@ -447,12 +450,12 @@ const episodeMatch = strictObject({
   tickMs: countSchema,
   electionTick: countSchema,
   electionRounds: countSchema,
-  /** The time until `leader` was elected or, without such an election, until the last step. */
+  /** The time until `leader` was elected, or until the last step if it was not elected in the trace. */
   durationMs: countSchema,
   /** The leader at the end of the execution, unless it is stopped or partitioned. */
   leader: Type.Union([strictObject({ member: nameSchema, term: countSchema }), Type.Null()]),
   states: countSchema,
-  /** Why the search gave up, or null if it matched every line. */
+  /** The reason why the search stopped, or null if it matched every line. */
   stopReason: Type.Union([stringEnum("states", "time", "exhausted"), Type.Null()]),
   /** The name of the trace file. */
   trace: nameSchema,
@@ -479,26 +482,26 @@ export const logValidationReportSchema = createDocumentSchema(
       missing: countSchema,
       ignored: countSchema,
     }),
-    /** Each member's conforming prefix. `last` is the line number in the file at which it ends. */
+    /** The conforming prefix of each member's log. `lastLine` is the line number of its end. */
     longestPrefix: Type.Array(
       strictObject({
         member: nameSchema,
-        lines: countSchema,
-        of: countSchema,
-        last: nullableCountSchema,
+        matchedLines: countSchema,
+        totalLines: countSchema,
+        lastLine: nullableCountSchema,
       }),
     ),
     /** The first impossible line, or null if none was found. */
     firstImpossibleLine: Type.Union([citedLine, Type.Null()]),
     nearMisses: Type.Array(strictObject({ action: textSchema, guard: textSchema })),
     /**
-     * "member" if the member's log is impossible on its own, or "others" if another member's log
-     * contradicts it.
+     * This is "ownLog" if the member's log is impossible on its own, "otherLog" if another member's
+     * log contradicts it, and null if no line is impossible.
      */
-    refutedBy: Type.Unsafe<"member" | "others" | null>({ enum: ["member", "others", null] }),
+    refutedBy: Type.Unsafe<"ownLog" | "otherLog" | null>({ enum: ["ownLog", "otherLog", null] }),
     /** The other variants to which the logs conform. */
     otherConformingVariants: Type.Array(nameSchema),
-    /** Present with `--out`. */
+    /** The result of the trace search for each episode. It is present only with `--out`. */
     episodes: optional(Type.Array(episodeMatch)),
     /** The number of candidate steps tried for this variant. */
     steps: countSchema,
@@ -558,8 +561,9 @@ export const scenarioFileSchema = createDocumentSchema(
       }),
     ),
     oneEntryPerAppend: optional(Type.Boolean()),
-    /** `broken` links fail from the start; `flappingLinks` fail and heal any number of times. */
+    /** The links that are broken from the start. */
     broken: optional(linksInFile),
+    /** The links that may break and heal any number of times. */
     flappingLinks: optional(linksInFile),
     /** Pauses a target for this many ticks instead of partitioning it. */
     pauseTicks: optional(pauseTicksSchema),
@@ -572,8 +576,8 @@ export const scenarioFileSchema = createDocumentSchema(
     /** The names of the voters before the first log entry. The other members are learners. */
     voters: optional(Type.Array(nameSchema, { minItems: 1, maxItems: 5 })),
     /**
-     * The steps by which an operator replaces the member listed before the leader with the last
-     * member.
+     * The steps with which an operator replaces a member. The member listed before the leader is
+     * removed, and the last member is added.
      */
     changes: optional(Type.Array(replacementStepSchema)),
     /**
@@ -601,7 +605,7 @@ const simulationResult = strictObject({
 });
 export type SimulatedPropertyResult = InferReadonly<typeof simulationResult>;
 
-/** The results of random walks. They prove nothing, so the verdict is never "holds". */
+/** Random walks cannot verify a property, so the verdict of a simulation is never "holds". */
 export const simulationReportSchema = createDocumentSchema(
   "quorate-simulation",
   "simulation",
@@ -620,7 +624,7 @@ export const simulationReportSchema = createDocumentSchema(
     walks: countSchema,
     steps: countSchema,
     results: Type.Array(simulationResult),
-    /** Why the simulation stopped early, or null. */
+    /** The reason why the simulation stopped early, or null if it ran every walk. */
     stopReason: Type.Unsafe<"time" | "interrupted" | null>({ enum: ["time", "interrupted", null] }),
     run: optional(runTimingsSchema),
   },

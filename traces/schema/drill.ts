@@ -17,13 +17,14 @@ import type { InferReadonly } from "./shared-types.ts";
 
 /** The results of `explain` and `validate` on the members' logs. */
 const logAnalysis = Type.Object({
-  /** The variant that models the servers. `inferredVariant` is the variant inferred from their logs. */
+  /** The variant that models the servers. */
   variant: nameSchema,
+  /** The most likely variant according to the logs alone. */
   inferredVariant: nullableNameSchema,
   verdict: stringEnum("conforming", "nonconforming", "unknown"),
   raftLines: countSchema,
   unmatchedLines: countSchema,
-  /** The first impossible line, or null. */
+  /** The text of the first line that the model cannot print, or null if there is none. */
   firstImpossibleLine: nullableTextSchema,
   /** The number of Raft lines that could not be parsed. */
   unparsed: countSchema,
@@ -44,11 +45,9 @@ const drillRun = Type.Object({
   elections: countSchema,
   stepDowns: countSchema,
   timeToStableMs: Type.Number({ description: "a non-negative number", minimum: 0 }),
-  /**
-   * The member's campaigns during the partition. `wroteDuringPartition` is true if its peers accepted
-   * writes then.
-   */
+  /** The number of campaigns that the member started while it was partitioned. */
   soloCampaigns: countSchema,
+  /** True if its peers accepted writes during the partition. */
   wroteDuringPartition: Type.Boolean(),
   /**
    * True if CPU or disk contention delayed the leader or the drill, which amounts to an extra
@@ -65,10 +64,10 @@ const bound = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], 
 /** The model's predictions. A value is null if it is unknown. */
 const drillModel = Type.Object({
   scenario: nameSchema,
-  /** Null unless a member restarts one term ahead of its peers. */
+  /** The recovery time distribution, or null unless a member restarts one term ahead of its peers. */
   odds: Type.Union([recoveryTimeOddsSchema, Type.Null()]),
   maxCampaigns: bound,
-  /** 0 if the leader may keep its role, or 1 if it is deposed in every execution. */
+  /** This is 0 if the leader may keep its role, and 1 if it is deposed in every execution. */
   minElections: nullableNumberSchema,
   maxElections: bound,
   maxStepDowns: bound,
@@ -103,19 +102,19 @@ const drillRow = Type.Object({
   tickAdvance: Type.Boolean(),
   logger: stringEnum("zap", "capnslog"),
   runs: Type.Array(drillRun),
-  /** Present with `--clients`. */
+  /** Statistics on client operations. They are present only with `--clients`. */
   clients: Type.Optional(
     Type.Object({
       linearizable: readStatistics,
       serializable: readStatistics,
       /** The number of acknowledged writes. */
       writes: countSchema,
-      /** An operation fails if it is rejected or times out. */
+      /** The numbers of writes and reads that were rejected or timed out. */
       failedWrites: countSchema,
       failedReads: countSchema,
     }),
   ),
-  /** One entry per cluster started. A cluster serves several runs. */
+  /** The log analysis of each cluster that was started. One cluster is used for several runs. */
   logs: Type.Array(logAnalysis),
   model: drillModel,
   checks: Type.Array(drillCheck),
@@ -131,7 +130,8 @@ export const drillReportSchema = createDocumentSchema(
     heartbeatMs: countSchema,
     electionMs: countSchema,
     /**
-     * Why the members were connected through relays, or null if each had its own network namespace.
+     * The reason why the members were connected through TCP proxies, or null if each had its own
+     * network namespace.
      */
     relayReason: nullableTextSchema,
     rows: Type.Array(drillRow),

@@ -3,6 +3,7 @@
  * its type, so extending a type without updating its schema is a compile error.
  */
 
+import { mapValues } from "es-toolkit";
 import Type from "typebox";
 import type { TSchema } from "typebox";
 
@@ -33,7 +34,6 @@ import {
   noAdditionalProperties,
   countSchema,
   nullableCountSchema,
-  mapKeysToConstant,
   createIntegerSchema,
   nameSchema,
   textSchema,
@@ -49,7 +49,7 @@ const exactEnum = <Value extends string>(values: Readonly<Record<Value, true>>) 
 
 const boolean = Type.Boolean();
 const optional = Type.Optional;
-/** The maximum cluster size. */
+
 export const maxClusterSize = 7;
 const node = createIntegerSchema(`a member number from 1 to ${maxClusterSize}`, 1, maxClusterSize);
 
@@ -84,18 +84,12 @@ export const searchConfigFieldSchemas = {
 const toRuleSchema = ({ description, values }: RuleDefinition): TSchema =>
   typeof values[0] === "boolean" ? boolean : Type.Unsafe({ title: description, enum: [...values] });
 
-const mapRules = <Name extends string>(
-  rules: Readonly<Record<Name, RuleDefinition>>,
-  schemaOf: (rule: RuleDefinition) => TSchema,
-): Record<Name, TSchema> =>
-  Object.fromEntries(
-    Object.entries<RuleDefinition>(rules).map(([name, rule]) => [name, schemaOf(rule)]),
-  ) as Record<Name, TSchema>;
+export const electionTickSchema = createIntegerSchema("an integer from 2 to 100000", 2, 100_000);
 
-/** The rules that a variant file may set, which exclude mutations and modules. */
+/** The rules that a variant file may set. Mutations and modules are excluded. */
 export const ruleFieldSchemas: Fields<Omit<VersionRules, "bug" | "module">> = {
-  ...mapRules(requiredRuleDefinitions, toRuleSchema),
-  ...mapRules(optionalRuleDefinitions, (rule) => optional(toRuleSchema(rule))),
+  ...mapValues(requiredRuleDefinitions, toRuleSchema),
+  ...mapValues(optionalRuleDefinitions, (rule) => optional(toRuleSchema(rule))),
 };
 
 export const versionRulesSchema = exactObject<VersionRules>({
@@ -110,16 +104,16 @@ export const memberOverridesSchema = Type.Unsafe<MemberRuleOverrides>(
   Type.Partial(
     Type.Object({
       ...ruleFieldSchemas,
-      electionTick: createIntegerSchema("an integer from 2 to 100000", 2, 100_000),
+      electionTick: electionTickSchema,
     }),
     noAdditionalProperties,
   ),
 );
 
 export const budgetFieldSchemas: Fields<FaultBudgets> = {
-  ...mapKeysToConstant(faultBudgetDescriptions, countSchema),
+  ...mapValues(faultBudgetDescriptions, () => countSchema),
   soloCampaigns: optional(countSchema),
-  ...mapKeysToConstant(readBudgetDescriptions, optional(countSchema)),
+  ...mapValues(readBudgetDescriptions, () => optional(countSchema)),
 };
 
 const change = exactObject<ConfChange>({
@@ -164,7 +158,6 @@ const startingMember = exactObject<InitialMemberSpec>({
   electionElapsed: optional(countSchema),
 });
 
-export const electionTickSchema = createIntegerSchema("an integer from 2 to 100000", 2, 100_000);
 export const tickMsSchema = createIntegerSchema(
   "an integer from 1 to 1000000000",
   1,
@@ -202,7 +195,7 @@ export const scenarioSchema = exactObject<Scenario>({
     reads: true,
   }),
   description: textSchema,
-  members: createIntegerSchema("an integer from 2 to 7", 2, maxClusterSize),
+  members: clusterSizeSchema,
   term: countSchema,
   electionTick: electionTickSchema,
   tickMs: tickMsSchema,
@@ -230,6 +223,7 @@ export const memberIdentitySchema = exactObject<MemberIdentity>({
 
 type NumericField = "term" | "logTerm" | "index" | "commit" | "rejectHint";
 
+/** A message as a trace records it, with member names and without zero or empty fields. */
 export interface TraceMessage extends Readonly<Partial<Record<NumericField, number>>> {
   readonly type: MessageType;
   readonly from: string;
@@ -239,7 +233,7 @@ export interface TraceMessage extends Readonly<Partial<Record<NumericField, numb
   readonly context?: string;
 }
 
-/** Checks only the outline of an action, because a replay checks every field. */
+/** This schema checks only the basic shape of an action, because a replay checks every field. */
 export const actionSchema = Type.Unsafe<ClusterAction>(
   Type.Object({
     kind: nameSchema,
@@ -281,5 +275,6 @@ export type TraceMemberState = Unbranded<
 > &
   DisplayFields;
 
+/** The state that the members share, including the remaining fault budgets, as a flat record. */
 export type TraceEnvironmentState = Readonly<Omit<ClusterEnvironment, "remainingBudget">> &
   RemainingBudget;

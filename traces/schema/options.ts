@@ -40,9 +40,12 @@ export interface InitialStateOptions {
 export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets> {
   /** Default: "sync", or "async" in the scenario "reads". */
   readonly network?: "sync" | "async";
-  /** Bounded delay in ticks of the receiver, instead of `network`. Also accepts the values of `network`. */
+  /**
+   * The maximum message delay, in ticks of the receiver. It is an alternative to `network`, and
+   * accepts the same values too.
+   */
   readonly delay?: number | "sync" | "async";
-  /** Delivery order on each link. Default: "fifo". */
+  /** The delivery order on each link. Default: "fifo". */
   readonly order?: "fifo" | "any";
   /** The number of messages that may be lost. Default: 0. */
   readonly loss?: number;
@@ -60,19 +63,25 @@ export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets>
   readonly pauseTicks?: number;
   /** The steps that replace a member, in the scenarios that replace one. */
   readonly changes?: readonly MemberReplacementStep[];
-  /** Search bound: messages per channel. Default: 8. */
+  /** The maximum number of messages per channel. Default: 8. */
   readonly capacity?: number;
-  /** Search bound: campaigns per execution. Default: unlimited, or 4 without term normalization. */
+  /** The maximum number of campaigns. Default: unlimited, or 4 without term normalization. */
   readonly maxCampaigns?: number;
-  /** "eager" draws each random timeout at its reset, which enlarges the search. Default: "lazy". */
+  /**
+   * With "eager", each random timeout is drawn when the timer is reset, which enlarges the state
+   * space. Default: "lazy".
+   */
   readonly timeouts?: "lazy" | "eager";
-  /** False disables this reduction and true requires it. By default it is used wherever it is sound. */
+  /**
+   * Controls term normalization: false disables it and true requires it. By default, it is used
+   * wherever it is sound.
+   */
   readonly termNormalization?: boolean;
-  /** Partial-order reduction; see `termNormalization` for the values. */
+  /** Controls partial-order reduction, in the same way as `termNormalization`. */
   readonly por?: boolean;
-  /** Symmetry reduction; see `termNormalization` for the values. */
+  /** Controls symmetry reduction, in the same way as `termNormalization`. */
   readonly symmetry?: boolean;
-  /** Property-specific state abstraction; see `termNormalization` for the values. */
+  /** Controls property-specific state abstraction, in the same way as `termNormalization`. */
   readonly abstraction?: boolean;
 }
 
@@ -110,7 +119,7 @@ const reductionOptionSchemas = {
   abstraction: Type.Boolean(),
 };
 
-/** The options with a single value. These can be axes of a sweep. */
+/** The options that take a single value. A sweep can vary any of them. */
 export const scalarOptionSchemas = {
   ...initialStateOptionSchemas,
   network: stringEnum("sync", "async"),
@@ -138,7 +147,10 @@ export const modelOptionSchemas: Record<keyof ModelOptions, TSchema> = {
   changes: listOf(replacementStepSchema, "steps"),
 };
 
-/** Odds exclude faults, so they accept budgets only to let a user set those of a scenario to 0. */
+/**
+ * The options of `quorate odds`. It does not model faults, and accepts fault budgets only so that
+ * those of a scenario can be set to 0.
+ */
 export const oddsOptionSchemas = { ...initialStateOptionSchemas, ...budgetFieldSchemas };
 
 export const searchLimitOptionSchemas = {

@@ -30,7 +30,7 @@ function describeSyntaxError(error: unknown): string {
   return `invalid JSON${position}: ${lowerFirst(problem)}.`;
 }
 
-/** Protects recursive readers and printers. Valid documents are far shallower. */
+/** This limit protects recursive code from stack overflow. Valid documents are far shallower. */
 const maxDepth = 200;
 
 /**
@@ -57,5 +57,5 @@ export function findUnsafeJson(value: unknown): string | null {
   return null;
 }
 
-/** Keeps the end of a very long path. */
+/** Shortens a very long path by removing its beginning. */
 const truncatePath = (path: string): string => (path.length > 200 ? `…${path.slice(-150)}` : path);

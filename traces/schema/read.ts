@@ -39,8 +39,7 @@ import { upgradeFieldName, upgradeVersion1File } from "./upgrade.ts";
 import type { Result } from "../util/result.ts";
 import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
 
-export type { Result } from "../util/result.ts";
-
+/** Any JSON document that quorate reads or writes. The `format` field identifies its type. */
 export type QuorateDocument =
   | Trace
   | CheckReport
@@ -129,13 +128,18 @@ const compiled = new Map<Format, ValidateFunction>();
 
 /** Compiles a validator on first use, because most commands read at most one document. */
 function getValidator(format: Format): ValidateFunction {
-  const known = compiled.get(format);
-  if (known !== undefined) return known;
-  const options = { strict: true, strictRequired: false, allowUnionTypes: true };
-  const ajv = new Ajv2020({ ...options, verbose: true });
-  const found = ajv.compile(schemasByFormat[format]);
-  compiled.set(format, found);
-  return found;
+  let validator = compiled.get(format);
+  if (validator === undefined) {
+    const ajv = new Ajv2020({
+      strict: true,
+      strictRequired: false,
+      allowUnionTypes: true,
+      verbose: true,
+    });
+    validator = ajv.compile(schemasByFormat[format]);
+    compiled.set(format, validator);
+  }
+  return validator;
 }
 
 /** Checks a trace's initial cluster. A replay checks the rest of the trace. */

@@ -1,5 +1,5 @@
 /**
- * Building blocks for document schemas. A TypeBox definition is a JSON Schema, and `InferReadonly`
+ * Provides the building blocks of document schemas. A TypeBox definition is a JSON Schema, and `InferReadonly`
  * derives its type. In error messages, a schema's `description` follows the word "expected".
  */
 
@@ -37,6 +37,7 @@ export const createDocumentSchema = <const Format extends string, Fields extends
     },
   );
 
+/** Creates the schema of an integer within inclusive bounds. */
 export const createIntegerSchema = (
   description: string,
   minimum: number,
@@ -93,32 +94,11 @@ export const stringEnum = <const Values extends readonly string[]>(...values: Va
 
 export const verdictSchema = stringEnum("holds", "violated", "unknown", "vacuous");
 
-/** Creates the schema of a two-element tuple. */
-export const pairSchema = <First extends TSchema, Second extends TSchema = First>(
-  a: First,
-  b: TSchema = a,
-  description = "a pair: before and after",
-) =>
-  Type.Unsafe<[Static<First>, Static<Second>]>({
-    description,
-    type: "array",
-    prefixItems: [a, b],
-    minItems: 2,
-    items: false,
-  });
-
 /**
- * Timing statistics, the only part of a report that differs between two runs of the same search.
+ * Timing statistics are the only part of a report that differs between two runs of the same search.
  */
 export const runTimingsSchema = Type.Record(
   Type.String(),
   Type.Union([Type.Number(), Type.String()], { description: "a number or a string" }),
   { description: "an object with timing statistics" },
 );
-
-/** Returns an object that maps every key of `names` to `value`. */
-export const mapKeysToConstant = <Name extends string, Value>(
-  names: Readonly<Record<Name, unknown>>,
-  value: Value,
-): Record<Name, Value> =>
-  Object.fromEntries(Object.keys(names).map((name) => [name, value])) as Record<Name, Value>;

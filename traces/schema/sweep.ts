@@ -1,4 +1,4 @@
-/** The schemas of a sweep's plan and report. */
+/** Defines the schemas of a sweep's plan and report. A cell is one combination of parameter values. */
 
 import Type from "typebox";
 import type { TSchema } from "typebox";
@@ -43,8 +43,8 @@ const range = Type.String({ pattern: "^\\d{1,9}\\.\\.\\d{1,9}$" });
 
 /** Extends a numeric schema to accept an inclusive range such as "3..20". */
 const allowRanges = (field: TSchema): TSchema => {
-  const isText = !("anyOf" in field) && !("minimum" in field);
-  if (isText) return field;
+  const isNumeric = "anyOf" in field || "minimum" in field;
+  if (!isNumeric) return field;
   const { description = "a non-negative integer" } = field as { description?: string };
   return Type.Union([field, range], { description: `${description}, or a range such as "3..20"` });
 };
@@ -101,7 +101,7 @@ export type SweepPlan = InferReadonly<typeof sweepPlanSchema>;
 export type SweepJobResult = VariantComparison | CheckReport | RecoveryTimeOdds;
 
 const answer = Type.Unsafe<SweepJobResult>({
-  description: "a comparison, a report or odds",
+  description: "the output of compare, check or odds",
   anyOf: [variantComparisonSchema, checkReportSchema, recoveryTimeOddsSchema],
 });
 

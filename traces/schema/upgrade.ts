@@ -29,7 +29,7 @@ const renamedRuleValues = new Map<unknown, string>([
   ["sleepsUntilLed", "hibernatesUntilLeaderMessage"],
 ]);
 
-/** Returns the current spelling of a variant name: "-prevote" became "+no-prevote". */
+/** Converts a version 1 variant name, such as "etcd-3.5-prevote" to "etcd-3.5+no-prevote". */
 export function upgradeVariantName(name: string): string {
   return name.replace(/(?<=\d)-(prevote|check-quorum)/, "+no-$1");
 }
@@ -64,7 +64,10 @@ function upgradeRules(rules: unknown): unknown {
   return mapValues(renameFields(rules), (value) => renamedRuleValues.get(value) ?? value);
 }
 
-/** A field given under both names keeps the old one too, so that the schema rejects the file. */
+/**
+ * Renames version 1 fields. If an object has both the old and the new name, both are kept, so that
+ * schema validation rejects it.
+ */
 function renameFields(object: JsonObject): JsonObject {
   return Object.fromEntries(
     Object.entries(object).map(([name, value]) => {

@@ -8,7 +8,7 @@ import { err } from "../util/result.ts";
 import type { Result } from "../util/result.ts";
 import type { QuorateDocument } from "./read.ts";
 
-/** Serializes a document deterministically. */
+/** Serializes a document as indented JSON with a final newline. */
 export const serializeDocument = (document: QuorateDocument): string =>
   `${JSON.stringify(document, null, 1)}\n`;
 

@@ -58,14 +58,14 @@ export function buildLogTimeline({
     const message = { from, to: member, type, term: term ?? 0, reject: false, isRoutine: false };
     return [{ ...message, outcome, isSendInferred, sentAt: sentIn ?? i, endsAt: i }];
   });
-  const unknown = {
+  const unknownInLogs = {
     electionTick: null,
     tickMs: null,
     hasLeases: false,
     loop: null,
     knownLeaders: new Set<string>(),
   };
-  return { members, steps: timelineSteps, initial: start, arrows, ...unknown };
+  return { members, steps: timelineSteps, initial: start, arrows, ...unknownInLogs };
 }
 
 /** Replaces hexadecimal member IDs in `text` with member names. */
@@ -76,7 +76,7 @@ const replaceIdsWithNames = (text: string, members: ExecutionTimeline["members"]
   );
 
 /**
- * Builds the timeline of a trace. If `since` is given, the steps continue from the end of that
+ * Builds the timeline of a trace. If `prefix` is given, the steps continue from the end of that
  * timeline instead of from the trace's initial state.
  */
 export function buildTraceTimeline(
@@ -172,7 +172,8 @@ function applyChanges(
 }
 
 /**
- * Derives a step's events from its action (faults, operator requests) or else from its log lines.
+ * Derives the events of a step. Faults and operator requests come from its action, and all other
+ * events from its log lines.
  */
 function deriveEvents(
   { members }: Trace,
@@ -201,14 +202,12 @@ function deriveEvents(
     case "change": {
       const { kind, member: target } = action.change;
       const name = createTraceNameLookup(members)(target);
-      const added = kind === "addVoter" ? `make ${name} a voter` : `add ${name} as a learner`;
-      return [
-        {
-          kind: "note",
-          member,
-          text: `is asked to ${kind === "remove" ? `remove ${name}` : added}`,
-        },
-      ];
+      const requests = {
+        addVoter: `make ${name} a voter`,
+        addLearner: `add ${name} as a learner`,
+        remove: `remove ${name}`,
+      };
+      return [{ kind: "note", member, text: `is asked to ${requests[kind]}` }];
     }
     case "transfer":
       return [{ kind: "asked", member, to: createTraceNameLookup(members)(action.to) }];
@@ -294,6 +293,7 @@ function buildArrows(
   return arrows;
 }
 
+/** Returns the fields of an arrow that depend on the step that delivers or loses its message. */
 function classifyDelivery(
   { from, to, type, term, isRoutine }: MessageArrow,
   { index, before, after, traceStep }: TimelineStep,

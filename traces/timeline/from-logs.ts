@@ -13,7 +13,7 @@ import type { StepLogLines, LoggedMessageReceipt } from "./logged-messages.ts";
 import { formatDuration } from "../util/format.ts";
 import type { TimelineEvent, LogLineLocation, TimelineLogLine } from "./timeline.ts";
 
-/** The steps of a set of logs, as plain data that an HTML report can embed. */
+/** An execution reconstructed from logs. It is plain data, so an HTML report can embed it. */
 export interface ExecutionFromLogs {
   readonly members: readonly { readonly name: string; readonly id: string }[];
   /** Each member's state before its first line, by name, as far as the logs reveal it. */
@@ -21,9 +21,9 @@ export interface ExecutionFromLogs {
   readonly steps: readonly LoggedStep[];
 }
 
-export interface LoggedStep {
+interface LoggedStep {
   readonly member: string;
-  /** The skew-corrected time, which never decreases between steps, or null without timestamps. */
+  /** The skew-corrected time, or null if the logs have no timestamps. It never decreases. */
   readonly atMs: number | null;
   readonly events: readonly TimelineEvent[];
   readonly lines: readonly (TimelineLogLine & { readonly place: LogLineLocation })[];
@@ -36,7 +36,7 @@ type Line = HistoryEvent["line"];
 /** Maps a member ID to its name. */
 type NameOf = (id: string) => string;
 
-/** Groups history events, which must be in causal order, into steps with member names for IDs. */
+/** Groups causally ordered history events into steps, and replaces member IDs with names. */
 export function reconstructExecutionFromLogs(
   analysis: LogAnalysis,
   historyEvents: readonly HistoryEvent[],
@@ -58,12 +58,8 @@ export function reconstructExecutionFromLogs(
   );
   let atMs: number | null = null;
   const steps = ordered.map(({ group, received }): LoggedStep => {
-    const [
-      {
-        member: { id },
-        ms,
-      },
-    ] = group;
+    const { id } = group[0].member;
+    const { ms } = group[0];
     // Coarse timestamps and residual skew can contradict the causal order, which takes precedence.
     if (ms !== null) atMs = Math.max(ms, atMs ?? ms);
     const ownDelta = collectStateDelta(group, analysis, ends);
@@ -198,7 +194,7 @@ function continuesStep(group: StepLogLines, historyEvent: HistoryEvent): boolean
   }
 }
 
-/** The first Raft lines of a process belong to its startup step. */
+/** Returns true for the kinds of line that the Raft library prints first when a process starts. */
 const beginsRaft = (kind: Kind): boolean => kind === "newRaft" || kind === "becameFollower";
 
 /**
@@ -255,10 +251,8 @@ function inferInitialStates(
 ): Map<string, PartialMemberState> {
   const initial = new Map<string, PartialMemberState>();
   for (const historyEvent of historyEvents) {
-    const {
-      member: { id },
-      line,
-    } = historyEvent;
+    const { line } = historyEvent;
+    const { id } = historyEvent.member;
     const stateBefore = isStart([historyEvent]) ? {} : interpretations.get(line)?.was;
     if (stateBefore !== undefined && !initial.has(id)) initial.set(id, stateBefore);
   }
@@ -271,7 +265,7 @@ const hasNote = (line: Line): boolean =>
   line.source === "server" &&
   (line.event.kind === "peerActive" || describeServerEvent(line.event, (id) => id) !== null);
 
-/** Describes a server event as a predicate, or returns null if the event is not shown. */
+/** Describes a server event as a verb phrase, or returns null if the event is not shown. */
 function describeServerEvent(event: ServerEvent, name: NameOf): string | null {
   switch (event.kind) {
     case "peerInactive":

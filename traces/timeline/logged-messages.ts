@@ -1,9 +1,10 @@
 /**
  * Pairs the messages that logs show as received with the steps that sent them.
  *
- * The history's causal order links only what terms prove. It leaves pre-votes unlinked, and links a
- * MsgAppResp to the line at which its sender reached the term, which can be long before the request. A
- * sequence diagram needs more, so this module pairs those messages by time.
+ * The causal order of a history contains only the edges that follow from term numbers. It has no
+ * edges for pre-votes, and it connects a MsgAppResp to the line at which its sender reached the term,
+ * which can be long before the request. A sequence diagram needs the actual send, so this module
+ * pairs those messages by their timestamps.
  */
 
 import type { ParsedRaftLine } from "../logs/etcd/raft-lines.ts";
@@ -16,7 +17,7 @@ export type StepLogLines = readonly [HistoryEvent, ...HistoryEvent[]];
 interface LoggedMessage {
   readonly from: string;
   readonly type: string;
-  /** Null if the log line does not contain the message's term. */
+  /** The message's term, or null if the log line does not contain it. */
   readonly term: number | null;
   readonly isIgnored: boolean;
 }
@@ -44,20 +45,23 @@ interface PendingStep {
   index: number | null;
 }
 
-/** A send is paired by time only within this distance of the receipt. It covers one-second timestamps. */
+/**
+ * The maximum time between a send and a receipt that are paired by their timestamps. It allows for
+ * timestamps with a resolution of one second.
+ */
 const pairingWindowMs = 1000;
 /** The number of the sender's upcoming steps that are searched for a send. */
 const maxLookahead = 8;
 
 /**
- * Orders steps so that every message is sent before it is received. Each member's own order and the
- * links in `sentBy` are preserved; otherwise a step moves only to wait for its message.
+ * Orders steps so that every message is sent before it is received. The order of each member's steps
+ * and the edges in `sentBy` are preserved. A step is postponed only until its message has been sent.
  */
 export function orderStepsCausally(
   groups: readonly StepLogLines[],
   sentBy: CausalOrder["sentBy"],
 ): readonly OrderedStep[] {
-  // Each member's remaining steps, with the next one last.
+  // Each stack holds a member's remaining steps, with the next one on top.
   const stacks = new Map<string, PendingStep[]>();
   const stepByLine = new Map<HistoryEvent["line"] | undefined, PendingStep>();
   for (const step of groups.map(toPendingStep).reverse()) {
@@ -66,7 +70,7 @@ export function orderStepsCausally(
     stacks.set(step.member, stack);
     for (const { line } of step.group) stepByLine.set(line, step);
   }
-  // The latest placed step for each "SENDER TYPE RECEIVER" that has not been received yet.
+  // This maps "SENDER TYPE RECEIVER" to the latest step that sent such a message, until it is received.
   const inFlight = new Map<string, PendingStep>();
 
   const findCause = ({ receipt }: PendingStep): PendingStep | undefined =>
@@ -100,7 +104,7 @@ export function orderStepsCausally(
     const heads = [...stacks.values()].flatMap((stack) => stack.slice(-1));
     heads.sort((a, b) => a.group[0].position - b.group[0].position);
     const enabled = heads.filter((head) => findCause(head)?.index !== null);
-    // If every step waits, a pairing by time was wrong or the logs contradict each other.
+    // If every step is blocked, a pairing by timestamps was wrong or the logs contradict each other.
     const step = enabled.find((head) => findSender(head)?.index !== null) ?? enabled[0] ?? heads[0];
     if (step === undefined) return ordered;
 

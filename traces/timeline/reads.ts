@@ -4,9 +4,9 @@ import type { Trace, TraceStep } from "../schema/documents.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { TimelineEvent } from "./timeline.ts";
 
-/** Maps the context of each read request to a letter, in the order of the requests. */
-export type ReadRequestLabels = ReadonlyMap<string, string>;
+type ReadRequestLabels = ReadonlyMap<string, string>;
 
+/** Maps the context of each read request to a letter, in the order of the requests. */
 export function labelReadRequests({ steps }: Trace): ReadRequestLabels {
   const contexts = steps.flatMap(({ action }) => ("context" in action ? [action.context] : []));
   return new Map([...new Set(contexts)].map((id, i) => [id, String.fromCharCode(65 + (i % 26))]));

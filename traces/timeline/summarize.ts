@@ -1,4 +1,6 @@
-/** Describes a timeline in sentences: election events and the routine activity between them. */
+/** Summarizes the election events of a timeline, and the routine steps between them, in sentences. */
+
+import { countBy, sumBy } from "es-toolkit";
 
 import type { Message } from "../../model/raft/message.ts";
 import type { TraceStep } from "../schema/documents.ts";
@@ -11,16 +13,19 @@ import type {
 } from "./timeline.ts";
 import { formatList, pluralize } from "../util/format.ts";
 
-/** One sentence about an inclusive range of steps. Every step belongs to exactly one passage. */
+/** A one-sentence summary of an inclusive range of steps. */
 export interface StepRangeSummary {
-  /** A quiet passage contains nothing that affects the election. */
+  /** A routine range contains no step that affects the election. */
   readonly kind: "event" | "quiet";
   readonly firstStep: number;
   readonly lastStep: number;
   readonly description: string;
 }
 
-/** Splits a timeline into passages. No passage crosses the start of a cycle iteration. */
+/**
+ * Splits a timeline into ranges of related steps and summarizes each. Every step belongs to exactly
+ * one range, and no range crosses the start of a cycle iteration.
+ */
 export function summarizeTimeline(timeline: ExecutionTimeline): readonly StepRangeSummary[] {
   const { steps, loop } = timeline;
   const iterationStarts = loop === null ? [] : [loop.from, loop.from + loop.length];
@@ -59,7 +64,6 @@ export function summarizeTimeline(timeline: ExecutionTimeline): readonly StepRan
 /** In logs, steps further apart than this are never treated as cause and effect. */
 const maxLogEffectDelayMs = 1000;
 
-/** Returns true if the step has a log line or an event. */
 export const hasEventsOrLogLines = ({ lines, events }: TimelineStep): boolean =>
   lines.length + events.length > 0;
 
@@ -76,7 +80,7 @@ function groupEvents(steps: readonly TimelineStep[], pauseMs: number): readonly 
     const { index, events } = step;
     const current = groups.at(-1);
     const atMs = step.atMs ?? 0;
-    // A message that was delayed by more than a tick starts an event of its own.
+    // A message that was delayed by more than `maxGapMs` starts a new group.
     if (
       current === undefined ||
       atMs > current.endsMs + pauseMs ||
@@ -92,7 +96,7 @@ function groupEvents(steps: readonly TimelineStep[], pauseMs: number): readonly 
   return groups;
 }
 
-/** Event kinds that always start a new passage. */
+/** The kinds of event that always start a new group. */
 const triggerKinds: ReadonlySet<TimelineEventKind> = new Set<TimelineEventKind>([
   "campaign",
   "preCampaign",
@@ -108,11 +112,10 @@ const triggerKinds: ReadonlySet<TimelineEventKind> = new Set<TimelineEventKind>(
   "pause",
   "resume",
   "starts",
-  "stops",
   "read",
 ]);
 
-/** Returns true if a step's events start a new passage instead of continuing the current one. */
+/** Returns true if a step's events start a new group instead of continuing the current one. */
 function startsNewGroup(
   [cause]: readonly TimelineEvent[],
   current: readonly TimelineEvent[],
@@ -141,12 +144,12 @@ export function summarizeEvents(events: readonly TimelineEvent[]): string {
   return `${[...new Set([first, ...mergeClauses(others)])].join("; ")}.`;
 }
 
-/** Detects a membership change that a later one by the same member supersedes. */
+/** Returns true for a membership change that the same member follows with another one. */
 const isSuperseded = (event: TimelineEvent, events: readonly TimelineEvent[]): boolean =>
   event.kind === "reconfigured" &&
   events.findLast(({ kind, member }) => kind === event.kind && member === event.member) !== event;
 
-/** Detects votes and followers that the clause about an election already covers. */
+/** Returns true for a vote or a change of leader that an election in the same sentence implies. */
 function isImplied(event: TimelineEvent, events: readonly TimelineEvent[]): boolean {
   const elected = events.filter(({ kind }) => kind === "elected").map(({ member }) => member);
   return (
@@ -168,7 +171,7 @@ const describeOutcomes = (outcomes: readonly TimelineEvent[]): string =>
 
 function describeVoters(voters: readonly string[] | null): string {
   if (voters === null) return "";
-  if (voters.length === 0) return " with its own vote alone";
+  if (voters.length === 0) return " with only its own vote";
   const [first] = voters;
   return voters.length === 1 ? ` with ${first}'s vote` : ` with the votes of ${formatList(voters)}`;
 }
@@ -235,7 +238,6 @@ function describeEvent(event: TimelineEvent, members: readonly string[]): string
     case "note":
     case "read":
     case "starts":
-    case "stops":
       return `${subject} ${event.text}`;
   }
 }
@@ -265,11 +267,11 @@ const faultPhrases = {
   crash: "crashes",
   pause: "is paused",
   resume: "resumes",
-  peersConnect: "connects to its peers, so its server begins to advance its election timer",
+  peersConnect: "connects to its peers and starts to fast-forward its election timer",
 } as const;
 
 const describeTickAdvance = (ticks: number): string =>
-  `and its server advances its election timer by ${pluralize(ticks, "tick")}`;
+  `and fast-forwards its election timer by ${pluralize(ticks, "tick")}`;
 
 function describeStepDownCause({
   by,
@@ -309,9 +311,9 @@ export function describeTraceAction(
   if (action.kind === "propose") return `${member} receives a proposal`;
   if (action.kind === "pause") return `${member} is paused and misses a tick`;
   if (!("message" in action)) {
-    const what = action.kind === "tick" ? "ticks" : "is advanced by one tick";
-    if (state.role === "leader") return `${member} ${what} and sends heartbeats`;
-    return `${member} ${what} (election timer: ${state.electionElapsed ?? 0})`;
+    const verb = action.kind === "tick" ? "ticks" : "fast-forwards one tick";
+    if (state.role === "leader") return `${member} ${verb} and sends heartbeats`;
+    return `${member} ${verb} (election timer: ${state.electionElapsed ?? 0})`;
   }
   const { type, from, term } = action.message;
   const message = `${nameOf(from)}'s ${type}${term === 0 ? "" : ` of term ${term}`}`;
@@ -323,7 +325,7 @@ export function describeTraceAction(
     : `${member} ignores ${message}${copy}`;
 }
 
-/** Detects a message from a stale leader. The response deposes that leader but is not logged. */
+/** Returns true for a message from a stale leader. The response deposes it, but is not logged. */
 const isFromStaleLeader = (
   { type, term }: Pick<Message, "type" | "term">,
   state: PartialMemberState,
@@ -346,8 +348,8 @@ export function summarizeRoutineSteps(
       arrived.push(reject ? "rejection" : (messageNouns[type] ?? type));
     } else others.push(description.slice(0, -1));
   }
-  const arrivals = [...new Set(arrived)].map((noun) =>
-    pluralize(arrived.filter((other) => other === noun).length, noun),
+  const arrivals = Object.entries(countBy(arrived, (noun) => noun)).map(([noun, count]) =>
+    pluralize(count, noun),
   );
   const commits = [...(quiet.at(-1)?.after ?? [])].flatMap(([name, { commit }]) =>
     commit === quiet[0]?.before.get(name)?.commit ? [] : [`${name} has committed up to ${commit}`],
@@ -385,10 +387,7 @@ function describeTicks(
   );
   const counts = up.map((name) => ticks.filter(({ member }) => member === name).length);
   if (Math.max(...counts) - Math.min(...counts) <= 1) {
-    const passed = ticks.reduce(
-      (sum, { index, tick }) => sum + tick - (all[index - 1]?.tick ?? 0),
-      0,
-    );
+    const passed = sumBy(ticks, ({ index, tick }) => tick - (all[index - 1]?.tick ?? 0));
     return passed === 0 ? [] : [`${pluralize(passed, "tick")} pass${passed === 1 ? "es" : ""}`];
   }
   return [...new Set(counts)].flatMap((count) => {

@@ -7,6 +7,7 @@ import { describeTraceConfiguration, buildTraceTimeline, formatTraceTitle } from
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { MemberStatesByName, ExecutionTimeline } from "./timeline.ts";
 
+/** Formats a trace as a numbered list of events, each with its log lines and state changes. */
 export function formatTraceAsMarkdown(trace: Trace): string {
   const timeline = buildTraceTimeline(trace);
   const { initial, steps, loop } = timeline;
@@ -21,7 +22,7 @@ export function formatTraceAsMarkdown(trace: Trace): string {
     const event = formatEvent(
       timeline,
       passage,
-      `**${number}.**${formatTime(trace, timeline, firstStep)}`,
+      `**${number}.**${formatTime(timeline, firstStep)}`,
       formatStateChanges(recorded, after),
     );
     recorded = after;
@@ -90,15 +91,10 @@ function formatEvent(
   ];
 }
 
-/** Formats the time of a step. With free timers, ticks do not measure time, so this returns "". */
-function formatTime(
-  { network, scenarioSettings }: Trace,
-  { steps }: ExecutionTimeline,
-  index: number,
-): string {
-  const tick = steps[index]?.tick ?? 0;
-  const seconds = ((tick * scenarioSettings.tickMs) / 1000).toFixed(1);
-  return network.timers === "free" ? "" : ` Tick ${tick} (${seconds} s):`;
+/** Formats the tick and time of a step, or returns "" if the trace is untimed. */
+function formatTime({ steps }: ExecutionTimeline, index: number): string {
+  const { tick, atMs } = steps[index]!;
+  return atMs === null ? "" : ` Tick ${tick} (${(atMs / 1000).toFixed(1)} s):`;
 }
 
 /** Wraps lines in a code fence that is longer than any run of backticks in them. */
@@ -131,7 +127,7 @@ function formatStateChanges(before: MemberStatesByName, after: MemberStatesByNam
   return changed.length === 0 ? "unchanged" : changed.join(", ");
 }
 
-/** Describes how terms grow in each iteration of the cycle, or returns null without a cycle. */
+/** Describes how terms grow in each iteration of the cycle, or returns null if there is no cycle. */
 function describeCycle({ loop, steps, initial }: ExecutionTimeline): string | null {
   if (loop === null) return null;
   const membersAt = (count: number): MemberStatesByName => steps[count - 1]?.after ?? initial;
@@ -143,7 +139,7 @@ function describeCycle({ loop, steps, initial }: ExecutionTimeline): string | nu
   return `Each iteration of ${loop.length} steps returns the cluster to an equivalent state${terms}.`;
 }
 
-/** Exports a trace as lines such as `tick 12 mn-0: ID became leader at term 152`. */
+/** Formats the log output of a trace as lines such as `tick 12 mn-0: ID became leader at term 152`. */
 export const formatTraceAsLogLines = (trace: Trace): string =>
   buildTraceTimeline(trace)
     .steps.flatMap(({ tick, member, lines }) =>

@@ -1,4 +1,4 @@
-/** The timeline: an execution as a sequence of annotated steps, built from a trace or from logs. */
+/** Defines the timeline: an execution as a sequence of annotated steps, from a trace or from logs. */
 
 import type { TraceStep } from "../schema/documents.ts";
 import type { PartialMemberState, ElectionEvent } from "../logs/history/raft-events.ts";
@@ -14,7 +14,10 @@ export interface ExecutionTimeline {
   readonly initial: MemberStatesByName;
   readonly steps: readonly TimelineStep[];
   readonly arrows: readonly MessageArrow[];
-  /** Every known leader as "TERM NAME", such as "152 mn-0". Used to detect false leaders. */
+  /**
+   * Every known leader as "TERM NAME", such as "152 mn-0". A member that follows anyone else follows
+   * a false leader.
+   */
   readonly knownLeaders: ReadonlySet<string>;
   /** The first step and the length of a lasso's cycle. The timeline contains two iterations. */
   readonly loop: { readonly from: number; readonly length: number } | null;
@@ -27,7 +30,7 @@ export type MemberStatesByName = ReadonlyMap<string, PartialMemberState>;
 export interface TimelineStep {
   readonly index: number;
   readonly member: string;
-  /** The highest tick count of any member after this step. Always 0 for logs. */
+  /** The highest tick count of any member after this step. It is always 0 for logs. */
   readonly tick: number;
   /**
    * Milliseconds since the start of a trace, or the skew-corrected timestamp of a log line. It
@@ -35,7 +38,7 @@ export interface TimelineStep {
    */
   readonly atMs: number | null;
   readonly events: readonly TimelineEvent[];
-  /** Describes the step in one sentence. */
+  /** A one-sentence description of the step. */
   readonly description: string;
   readonly lines: readonly TimelineLogLine[];
   readonly before: MemberStatesByName;
@@ -44,7 +47,7 @@ export interface TimelineStep {
   readonly traceStep: TraceStep | null;
 }
 
-/** A log line; `place` is null if the model printed it. */
+/** A log line. Its `location` is null if the model printed it. */
 export interface TimelineLogLine {
   readonly text: string;
   readonly place: LogLineLocation | null;
@@ -81,20 +84,18 @@ export interface MessageArrow {
 /** An event that is relevant to leader election. */
 export type TimelineEvent =
   | ElectionEvent
-  | ({ readonly member: string } &
-      /** These events occur only in traces, because servers do not log them. */
-      (
-        | { readonly kind: "panicked"; readonly text: string }
-        | { readonly kind: "restarted"; readonly advance: number }
-        | { readonly kind: "crash" | "peersConnect" | "pause" | "resume" }
-        /** `to` is the peer of a single link, or null for all links of the member. */
-        | { readonly kind: "cut" | "heal"; readonly to: string | null }
-        /** Marks the violating step of a counterexample. */
-        | { readonly kind: "violated"; readonly property: string }
-        /** Progress of a client read. The text is a predicate whose subject is the member. */
-        | { readonly kind: "read"; readonly text: string }
-        /** Occurs only in logs. The text is a predicate whose subject is the member. */
-        | { readonly kind: "starts" | "stops"; readonly text: string }
-      ));
+  | ({ readonly member: string } & (
+      | { readonly kind: "panicked"; readonly text: string }
+      | { readonly kind: "restarted"; readonly advance: number }
+      | { readonly kind: "crash" | "peersConnect" | "pause" | "resume" }
+      /** `to` is the peer of a single link, or null for all links of the member. */
+      | { readonly kind: "cut" | "heal"; readonly to: string | null }
+      /** Marks the violating step of a counterexample. */
+      | { readonly kind: "violated"; readonly property: string }
+      /** Progress of a client read. `text` is a verb phrase that follows the member's name. */
+      | { readonly kind: "read"; readonly text: string }
+      /** The start of a process in a log. `text` is a verb phrase, as for "read". */
+      | { readonly kind: "starts"; readonly text: string }
+    ));
 
 export type TimelineEventKind = TimelineEvent["kind"];

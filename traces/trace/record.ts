@@ -45,11 +45,13 @@ export interface StateMachine {
   readonly limitingBounds: (state: MachineState) => readonly string[];
 }
 
+/** The state of the whole cluster. */
 export interface MachineState {
   readonly localStates: readonly Member[];
   readonly shared: ClusterEnvironment;
 }
 
+/** A transition of the cluster, with the events and messages that it produces. */
 export interface MachineStep {
   readonly action: ClusterAction;
   readonly events: readonly RaftEvent[];
@@ -100,6 +102,7 @@ export function recordTrace(
   };
 }
 
+/** Converts the machine's initial state to the trace format. */
 export function recordInitialState({ members, initial, hashOf }: StateMachine): TraceInitialState {
   const nameOf = createMemberNameLookup(members);
   const fields = initial.localStates.map((localState) => [
@@ -113,6 +116,7 @@ export function recordInitialState({ members, initial, hashOf }: StateMachine): 
   };
 }
 
+/** Converts a step to the trace format. `wording` selects the etcd version of the log lines. */
 export function recordStep(
   before: MachineState,
   { action, events, sent, after }: MachineStep,
@@ -161,6 +165,7 @@ function diffFields<Fields extends object>(before: Fields, after: Fields): Field
   return pairs as FieldChanges<Fields>;
 }
 
+/** Returns a function that maps a member's number to its name, and throws for an unknown number. */
 export const createMemberNameLookup =
   (members: readonly MemberIdentity[]): MemberNameLookup =>
   (node) =>
@@ -168,12 +173,13 @@ export const createMemberNameLookup =
 
 function identityOf(members: readonly MemberIdentity[], node: NodeId): MemberIdentity {
   const found = members.find((member) => member.node === node);
-  if (found === undefined) throw new Error(`the machine has no member ${node}`);
+  if (found === undefined) throw new Error(`the cluster has no member ${node}`);
   return found;
 }
 
-export type MemberNameLookup = (node: NodeId) => string;
+type MemberNameLookup = (node: NodeId) => string;
 
+/** Flattens a member's state, replacing member numbers with names and logs with descriptions. */
 export function toTraceMemberState(
   { node, inbox, broken, ...server }: Member,
   nameOf: MemberNameLookup,

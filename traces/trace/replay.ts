@@ -1,5 +1,7 @@
 /** Replays the steps of a trace on a state machine and reports the first mismatch. */
 
+import { maxBy } from "es-toolkit";
+
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { Trace, TraceStep } from "../schema/documents.ts";
@@ -8,9 +10,7 @@ import type { StateMachine, MachineState, MachineStep } from "./record.ts";
 import { recordInitialState, recordStep } from "./record.ts";
 
 export type StepReplayResult =
-  /**
-   * `states` holds the initial state and the state after each step, for re-evaluating the property.
-   */
+  /** `states` holds the initial state and the state after each step. */
   | { readonly ok: true; readonly steps: number; readonly states: readonly MachineState[] }
   | ({ readonly ok: false } & ReplayMismatch);
 
@@ -41,18 +41,23 @@ export function replayTraceSteps(trace: Trace, machine: StateMachine): StepRepla
   return { ok: true, steps: trace.steps.length, states };
 }
 
-/** Returns how `history` contradicts the steps, or null. Reports take their times and titles from it. */
+/**
+ * Checks that `history` is consistent with the steps, because reports show its times and counts.
+ *
+ * @returns An error message, or null if it is consistent or absent.
+ */
 function findHistoryError({ history, steps, members, scenarioSettings }: Trace): string | null {
   if (history === undefined) return null;
   const { matchedLines, lines, stepTimesMs, toleranceMs } = history;
   if (matchedLines !== lines.length)
-    return `history.matchedLines: is ${matchedLines}, but history.lines has ${lines.length} entries.`;
+    return `history.matchedLines: expected ${lines.length} (the length of history.lines), got ${matchedLines}.`;
   const unprinted = lines.findIndex(({ step }) => step >= steps.length);
   if (unprinted !== -1) return `history.lines[${unprinted}].step: the trace has no such step.`;
   if (stepTimesMs.length !== steps.length)
-    return `history.stepTimesMs: has ${stepTimesMs.length} times for ${steps.length} steps.`;
+    return `history.stepTimesMs: expected ${steps.length} entries (one per step), got ${stepTimesMs.length}.`;
   const backwards = stepTimesMs.findIndex((ms, i) => ms < (stepTimesMs[i - 1] ?? 0));
-  if (backwards !== -1) return `history.stepTimesMs[${backwards}]: is before the previous step.`;
+  if (backwards !== -1)
+    return `history.stepTimesMs[${backwards}]: the time is earlier than that of the previous step.`;
   const { tickMs } = scenarioSettings;
   for (const { name } of members) {
     const phases = stepTimesMs
@@ -194,8 +199,7 @@ function describeDisabledAction(
   const ofSameKind = memberActions.filter(({ kind }) => kind === action.kind);
   const message = messageOf(action);
   const why =
-    message !== null &&
-    !ofSameKind.some((other) => findJsonDifference(messageOf(other), message) === null)
+    message !== null && !ofSameKind.some((other) => isJsonEqual(messageOf(other), message))
       ? `${member} has no such ${message.type} to ${action.kind}`
       : `${member} cannot ${action.kind} here`;
   const nearest = describeClosestAction(action, ofSameKind);
@@ -209,10 +213,7 @@ function describeClosestAction(
   action: ClusterAction,
   ofSameKind: readonly ClusterAction[],
 ): string | null {
-  const scored = ofSameKind
-    .map((other) => ({ other, shared: countEqualFields(action, other) }))
-    .sort((a, b) => b.shared - a.shared);
-  const nearest = scored[0]?.other;
+  const nearest = maxBy(ofSameKind, (enabled) => countEqualFields(action, enabled));
   if (nearest === undefined) return null;
   const difference = findJsonDifference(action, nearest);
   if (difference === null) return null;
@@ -221,9 +222,9 @@ function describeClosestAction(
   return ` as recorded; the closest enabled action differs in ${path.slice(1)}: ${values}`;
 }
 
-function countEqualFields(action: ClusterAction, other: ClusterAction): number {
-  const [fields, others] = [flattenAction(action), flattenAction(other)];
-  return [...fields].filter(([name, value]) => others.get(name) === value).length;
+function countEqualFields(a: ClusterAction, b: ClusterAction): number {
+  const fieldsOfB = flattenAction(b);
+  return [...flattenAction(a)].filter(([name, value]) => fieldsOfB.get(name) === value).length;
 }
 
 /** Merges the fields of an action and its message, so that all have the same weight. */

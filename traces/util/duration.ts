@@ -1,8 +1,8 @@
 /** Parses durations in Go's syntax, as etcd's flags and logs write them. */
 
 /**
- * Parses a duration such as "61.15ms" or "1m2s" into milliseconds. Returns null if the text has
- * none.
+ * Parses a duration such as "61.15ms" or "1m2s" into milliseconds. Returns null if the text
+ * contains no duration.
  */
 export function parseGoDurationMs(text: string): number | null {
   let totalMs: number | null = null;

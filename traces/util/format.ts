@@ -9,7 +9,7 @@ export function formatList(items: readonly string[]): string {
     : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
 }
 
-/** The limit is high enough to name every member of a large cluster. */
+/** This limit is high enough for a list to name every member of a large cluster. */
 const maxListedNames = 9;
 
 /** Formats a count with a regular noun: "1 tick", "3 ticks". */

@@ -1,5 +1,4 @@
-/** Groups items by key. */
-
+/** Groups items by key, preserving their order. This replaces `Map.groupBy`, which Node 20 lacks. */
 export function groupToMap<Item, Key>(
   items: readonly Item[],
   keyOf: (item: Item) => Key,

@@ -4,14 +4,15 @@
 export const stripLeadingDot = (path: string): string =>
   path.startsWith(".") ? path.slice(1) : path;
 
-export interface JsonDifference {
+interface JsonDifference {
   /** A path such as `.changes.members["mn-1"].term[1]`, or "" for the root. */
   readonly path: string;
-  /** The value on each side is undefined if the path does not exist there. */
+  /** The two values at the path. A value is undefined if the path does not exist on its side. */
   readonly left: unknown;
   readonly right: unknown;
 }
 
+/** Tests two JSON values for deep equality. Key order is ignored, and undefined equals absent. */
 export const isJsonEqual = (left: unknown, right: unknown): boolean =>
   findJsonDifference(left, right) === null;
 

@@ -19,7 +19,7 @@ export function suggestSimilarNames(name: string, known: readonly string[]): rea
 
 const maxListedNames = 8;
 
-/** Formats the error for an unknown name, with suggestions or else the first few known names. */
+/** Formats the error for an unknown name. It lists similar names, or the first few known names. */
 export function formatUnknownNameError(
   noun: string,
   name: string,

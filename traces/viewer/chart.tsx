@@ -1,4 +1,4 @@
-/** The overview chart: each member's terms and election events on a time axis. */
+/** Draws the overview chart, which shows each member's terms and election events on a time axis. */
 
 import { useMemo } from "preact/hooks";
 
@@ -79,6 +79,7 @@ export function OverviewChart({
 /** Converts an axis position to a CSS length. */
 export const toCssPercent = (fraction: number): string => `${(fraction * 100).toFixed(3)}%`;
 
+/** Draws the time axis with its labels. */
 export function TimeAxis({ marks }: { readonly marks: readonly TimeAxisLabel[] }) {
   return (
     <div class="axis">
@@ -101,7 +102,10 @@ interface BarProps {
   readonly obstacles?: readonly Pick<TimeAxisBreak, "from" | "to">[];
 }
 
-/** Draws an interval, with its label in the widest free part. page.css hides a label that does not fit. */
+/**
+ * Draws an interval and centres its label in the widest part that is free of obstacles. A rule in
+ * page.css hides the label if it does not fit.
+ */
 export function IntervalBar({ kind, from, to, label, obstacles = [] }: BarProps) {
   let widest = { from, to: from };
   let start = from;
@@ -127,7 +131,7 @@ interface StripProps {
   readonly scale: TimeScale;
 }
 
-/** Shows which member led, and in red how long none did. */
+/** Draws the leader of each period. Periods without a leader are red and show their duration. */
 function LeaderStrip({
   timeline,
   scale,
@@ -182,13 +186,16 @@ function CycleStrip({ timeline: { loop }, scale: { positions } }: StripProps) {
 interface MemberStripsProps extends StripProps {
   /** The minimum distance between icons, as a fraction of the axis. */
   readonly iconSpacing: number;
-  /** The events to mark, most important first. By default, all that have an icon. */
+  /** The events to mark, most important first. Default: all events that have an icon. */
   readonly markedKinds?: readonly TimelineEventKind[];
-  /** The position at which the strips end. By default, the end of the axis. */
+  /** The position at which the strips end. Default: the end of the axis. */
   readonly end?: number;
 }
 
-/** Draws one strip per member. Steps at negative positions only determine the state at the left edge. */
+/**
+ * Draws one strip per member, with its terms and event icons. Steps at negative positions are not
+ * drawn, but determine the state at the left edge.
+ */
 export function MemberTermStrips(props: MemberStripsProps) {
   const { timeline, scale, end = 1 } = props;
   const positionOf = (step: number): number =>
@@ -237,7 +244,7 @@ export function MemberTermStrips(props: MemberStripsProps) {
 
 /**
  * Chooses a member's icons, most important kind first, omitting those that would overlap. An election
- * and a step-down that coincide are drawn side by side, because a short-lived leader needs both.
+ * and a step-down that coincide are drawn side by side, so that short-lived leaders are visible.
  */
 function placeIcons(
   { timeline, scale, iconSpacing, markedKinds = eventKindsWithIcons }: MemberStripsProps,

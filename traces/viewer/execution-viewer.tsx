@@ -1,4 +1,4 @@
-/** The viewer for a trace or logs: summary, overview chart, step list and side panel. */
+/** Renders a trace or logs with a summary, an overview chart, a step list and a side panel. */
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
@@ -102,7 +102,7 @@ export function ExecutionViewer({ data, tools }: ViewProps) {
 type Tab = "Summary" | "Step" | "Explore";
 type Navigation = ReturnType<typeof useNavigation>;
 
-/** Holds the selected step, the active tab and the search. Logs open at their main finding. */
+/** Holds the selected step, the active tab and the search. Logs start at the main finding. */
 function useNavigation(timeline: ExecutionTimeline, finding: Explanation["finding"]) {
   const last = timeline.steps.length - 1;
   const first = useMemo(

@@ -1,4 +1,4 @@
-/** The summary tab for logs: episodes, their causes with evidence, and recommended actions. */
+/** Renders the summary tab for logs: episodes, their causes and evidence, and recommended actions. */
 
 import type {
   ExplainedCause,
@@ -20,6 +20,7 @@ interface ExplanationProps {
 
 const maxExpandedEpisodes = 3;
 
+/** Shows the diagnosis, starting with the main episode. Less severe episodes are collapsed. */
 export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
   const steps: StepsByLocation = new Map(
     timeline.steps.flatMap(({ index, lines }) =>
@@ -34,6 +35,7 @@ export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
   const violated = checks.filter(({ holds }) => !holds);
   return (
     <>
+      {/* The page header already shows up to two actions. */}
       {answer.actions.length < 3 ? null : (
         <>
           <h2>Actions</h2>
@@ -58,7 +60,9 @@ export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
       <h2>Safety</h2>
       {violated.length === 0 ? <p>The logs show no safety violation.</p> : null}
       {violated.map(({ name, description }) => (
-        <p key={name} class="warning">{`${name} is violated: ${description}`}</p>
+        <p key={name} class="warning">
+          {escapeInvisibleCharacters(`${name} is violated: ${description}`)}
+        </p>
       ))}
       <h2>Settings</h2>
       <DefinitionList entries={describeSettings(explanation)} />
@@ -79,8 +83,13 @@ function describeSettings({ settings, members }: Explanation): Readonly<Record<s
     ),
     heartbeat: ms(heartbeatMs),
     "election timeout": ms(electionMs),
-    PreVote: preVote === null ? "unknown" : preVote ? "on" : "off",
+    PreVote: formatSwitch(preVote),
   };
+}
+
+function formatSwitch(isOn: boolean | null): string {
+  if (isOn === null) return "unknown";
+  return isOn ? "on" : "off";
 }
 
 /** Maps "FILE:LINE" to the index of the step that contains the line. */
@@ -135,8 +144,8 @@ function CauseText({
       <p>{escapeInvisibleCharacters(message)}</p>
       <details open={evidence.length <= maxExpandedEvidence}>
         <summary>{`Evidence: ${pluralize(evidence.length, "line")}`}</summary>
-        {evidence.map((evidence, i) => (
-          <Evidence key={i} message={evidence.message} place={evidence} steps={steps} />
+        {evidence.map((line, i) => (
+          <Evidence key={i} message={line.message} place={line} steps={steps} />
         ))}
       </details>
     </div>
@@ -149,7 +158,7 @@ interface EvidenceProps {
   readonly steps: StepsByLocation;
 }
 
-/** Shows a piece of evidence with its location, linked to its step if that is displayed. */
+/** Shows a piece of evidence and its location, which links to the step if the page includes it. */
 function Evidence({ message, place: { file, line }, steps }: EvidenceProps) {
   const index = steps.get(`${file}:${line}`);
   const link = index === undefined ? {} : { href: formatStepUrlHash(index) };

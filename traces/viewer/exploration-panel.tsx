@@ -1,4 +1,4 @@
-/** Interactive exploration: the user branches off a trace and chooses each following step. */
+/** Implements interactive exploration, in which the user branches off a trace and chooses each step. */
 
 import { useEffect, useRef, useState } from "preact/hooks";
 
@@ -20,7 +20,7 @@ export interface NextStepsRequest {
   readonly chosen: readonly number[];
 }
 
-/** The model's response. */
+/** The worker's response to a `NextStepsRequest`. */
 export interface NextStepsResponse {
   /** The steps taken after the branch. */
   readonly taken: readonly TraceStep[];
@@ -38,11 +38,15 @@ interface LiveProps {
   readonly selected: number;
 }
 
+/** Shows the enabled steps of the current branch, or the controls for starting a branch. */
 export function InteractiveExplorationPanel({ live, trace, timeline, selected }: LiveProps) {
   const { state, send, end } = live;
   if (trace.rules.module !== undefined) {
     return (
-      <p>This trace was recorded with a variant module, whose code is not part of the page.</p>
+      <p>
+        Exploration is unavailable because this trace uses a variant module, whose code is not
+        embedded in the page.
+      </p>
     );
   }
   if (state === null) return <BranchControls live={live} trace={trace} selected={selected} />;
@@ -129,7 +133,7 @@ function BranchControls({ live, trace, selected }: Omit<LiveProps, "timeline">) 
   );
 }
 
-export interface InteractiveExploration {
+interface InteractiveExploration {
   /** The current branch, or null while the original trace is shown. */
   readonly state: (NextStepsResponse & { readonly request: NextStepsRequest }) | null;
   /** The latest error message, or "". */

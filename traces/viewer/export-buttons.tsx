@@ -41,7 +41,10 @@ export function downloadFile(fileName: string, content: Blob): void {
 
 export function SaveReportButton({ data }: { readonly data: ExecutionPageData }) {
   const save = async (): Promise<void> => {
-    downloadFile("etcd.html", new Blob([await clonePageWithData(data)], { type: "text/html" }));
+    downloadFile(
+      "quorate-report.html",
+      new Blob([await clonePageWithData(data)], { type: "text/html" }),
+    );
   };
   return (
     <ToolbarButton title="Save as a standalone HTML report" onClick={() => void save()}>

@@ -1,4 +1,4 @@
-/** The page that opens logs and traces. Files are processed locally and never uploaded. */
+/** Renders the page on which users open logs and traces. Files are processed locally and never uploaded. */
 
 import { useEffect, useState } from "preact/hooks";
 
@@ -16,6 +16,7 @@ interface OpenData {
   readonly example: { readonly name: string; readonly text: string };
 }
 
+/** Renders the file picker or an execution, depending on the embedded data. */
 export const RootPageComponent = ({ data }: { readonly data: EmbeddedPageData }) =>
   data.kind === "open" ? <OpenView {...data} /> : <ExecutionViewer data={data} />;
 
@@ -35,7 +36,7 @@ type LoadState =
   | { readonly kind: "waiting" }
   | { readonly kind: "reading"; readonly fraction: number }
   | { readonly kind: "failed"; readonly error: string }
-  /** The counter serves as a key, which resets the viewer's state for each set of files. */
+  /** `loadId` is used as a component key, so that each set of files resets the viewer's state. */
   | { readonly kind: "read"; readonly data: ExecutionPageData; readonly number: number };
 
 function OpenView({ example: { name, text } }: OpenData) {
@@ -202,7 +203,7 @@ async function listFiles(entry: FileSystemEntry): Promise<readonly FileWithRelat
   return (await Promise.all(found.map(listFiles))).flat();
 }
 
-/** Messages from the reader: progress as a fraction from 0 to 1, then the result. */
+/** A message from the file reader. It reports progress, from 0 to 1, and then sends the result. */
 export type FileReaderWorkerMessage =
   | { readonly kind: "progress"; readonly fraction: number }
   | { readonly kind: "read"; readonly read: Result<ExecutionPageData> };
@@ -215,7 +216,8 @@ async function readFiles(
   const worker = await startEmbeddedWorker("reader");
   try {
     return await new Promise<Result<ExecutionPageData>>((resolve) => {
-      worker.onerror = ({ message }) => resolve({ ok: false, error: `Reading failed: ${message}` });
+      worker.onerror = ({ message }) =>
+        resolve({ ok: false, error: `Could not read the files: ${message}` });
       worker.onmessage = ({ data }: MessageEvent<FileReaderWorkerMessage>) => {
         if (data.kind === "progress") onProgress(data.fraction);
         else resolve(data.read);

@@ -1,4 +1,4 @@
-/** Event icons, term colours and the legend that explains them. */
+/** Defines the event icons, the term colours and the legend that explains them. */
 
 import type { ComponentChildren } from "preact";
 
@@ -8,7 +8,8 @@ import { DefinitionList } from "./page-helpers.tsx";
 interface Icon {
   readonly label: string;
   /**
-   * An SVG path centred on (0, 0), about 16 px wide, so that meaning never depends on colour alone.
+   * An SVG path centred on (0, 0), about 16 px wide. The shapes let readers tell events apart without
+   * relying on colour.
    */
   readonly path: string;
   readonly tone: "good" | "bad" | "plain";
@@ -28,16 +29,17 @@ const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
   elected: { label: "elected", path: star, tone: "good" },
   falseLead: { label: "false leader", path: diamond, tone: "bad" },
   crash: { label: "crash", path: cross, tone: "bad" },
-  cut: { label: "link cut", path: cross, tone: "bad" },
-  heal: { label: "link healed", path: play, tone: "plain" },
+  cut: { label: "partition", path: cross, tone: "bad" },
+  heal: { label: "partition healed", path: play, tone: "plain" },
   pause: { label: "paused", path: "M-7 -7H7V7H-7Z", tone: "bad" },
   resume: { label: "resumed", path: play, tone: "plain" },
-  restarted: { label: "start", path: play, tone: "plain" },
+  restarted: { label: "restart", path: play, tone: "plain" },
   starts: { label: "start", path: play, tone: "plain" },
   campaign: { label: "campaign", path: flag, tone: "plain" },
   preCampaign: { label: "pre-vote", path: "M-5 0A5 5 0 0 0 5 0A5 5 0 0 0 -5 0Z", tone: "plain" },
 };
 
+/** The kinds of event that have an icon, most important first. */
 export const eventKindsWithIcons = Object.keys(icons) as TimelineEventKind[];
 
 /** Returns the distinct icons of these events, most important first. */
@@ -96,6 +98,7 @@ export const followerBandOpacityPercent = 55;
 export const termCssClassOf = (term: number | null | undefined): string =>
   term == null ? "term-none" : `term-${term % termColours.length}`;
 
+/** Returns the CSS rules for the classes that `termCssClassOf` returns. */
 export const buildTermColourCss = (): string =>
   termColours
     .map(
@@ -105,6 +108,7 @@ export const buildTermColourCss = (): string =>
     )
     .join("");
 
+/** Shows a term number, or `children`, in the colour of the term. */
 export function TermBadge({
   term,
   children,
@@ -115,29 +119,23 @@ export function TermBadge({
   return <span class={`term-chip ${termCssClassOf(term)}`}>{children ?? term ?? "?"}</span>;
 }
 
-const legendEntries: readonly (readonly [means: string, shape: ComponentChildren])[] = [
-  [
-    "follower (the colour and number give the term)",
-    <rect class="band" x="9" width="14" height="18" />,
-  ],
+const legendEntries: readonly (readonly [meaning: string, shape: ComponentChildren])[] = [
+  ["follower, coloured and numbered by term", <rect class="band" x="9" width="14" height="18" />],
   ["leader", <rect class="band leader" x="9" width="14" height="18" />],
   ["candidate", <rect fill="url(#stripes)" x="9" width="14" height="18" />],
   ["lease active: vote requests are ignored", <path class="lead lease" d="M16 0V18" />],
   ["follows a member that was not elected", <path class="lead false" d="M16 0V18" />],
   ["message, coloured by term", <path class="arrow" d="M1 9H30M24 4L30 9L24 14" />],
-  ["ignored", <path class="arrow ignored" d="M1 9H30M24 4L30 9L24 14" />],
+  ["ignored message", <path class="arrow ignored" d="M1 9H30M24 4L30 9L24 14" />],
   ["send time inferred, not logged", <circle class="inferred" cx="16" cy="9" r="3.5" />],
-  ["lost", <path class="arrow lost" d="M1 9H20M15 4L25 14M25 4L15 14" />],
+  ["lost message", <path class="arrow lost" d="M1 9H20M15 4L25 14M25 4L15 14" />],
 ];
 
 const shortcuts = {
   "← →": "previous or next row",
-  e: "switch between events and every step",
+  e: "show every step, or only events",
   "/": "search; Enter selects the next match",
 };
-
-const isFirstWithLabel = (kind: TimelineEventKind, i: number): boolean =>
-  eventKindsWithIcons.findIndex((other) => iconLabelOf(other) === iconLabelOf(kind)) === i;
 
 export function DiagramLegend() {
   return (
@@ -152,7 +150,7 @@ export function DiagramLegend() {
             {meaning}
           </li>
         ))}
-        {eventKindsWithIcons.filter(isFirstWithLabel).map((kind) => (
+        {eventKindsWithIcons.map((kind) => (
           <li key={kind}>
             <EventIcon kind={kind} /> {iconLabelOf(kind)}
           </li>

@@ -1,4 +1,7 @@
-/** The front page of the incident report: cause, timelines, verdicts and bounds. It needs no script. */
+/**
+ * Renders the front page of the incident report, with the cause, timelines, verdicts and bounds. The
+ * page works without JavaScript.
+ */
 
 import type { Explanation } from "../schema/explanation.ts";
 import type { Trace } from "../schema/documents.ts";
@@ -22,7 +25,7 @@ export interface IncidentReport {
   readonly causeSummary: string;
   /** The phases of the outage, in order. `time` is a timestamp or range from the log, or "". */
   readonly cause: readonly { readonly time: string; readonly text: string }[];
-  /** States how far the model reproduces the log. */
+  /** A sentence that states how much of the log the model reproduces. */
   readonly reproduction: string;
   readonly fix: string;
   readonly verdicts: VerdictTable;
@@ -49,7 +52,7 @@ export interface VerdictTable {
 
 export interface VerdictCell {
   readonly text: string;
-  /** Absent for a measurement, which neither passes nor fails. */
+  /** The status is absent for a measurement, which neither passes nor fails. */
   readonly status?: "pass" | "fail" | "unknown";
 }
 
@@ -157,7 +160,7 @@ interface Track {
   readonly links: readonly PageLink[];
 }
 
-/** The log is aligned at the start of the outage, and each trace at its initial state. */
+/** Builds the tracks. Time 0 is the start of the outage in the log, and the initial state in a trace. */
 function buildTracks({
   history,
   explanation,
@@ -228,16 +231,16 @@ function Comparison({ report }: { readonly report: IncidentReport }) {
           <li>
             <i class="swatch" /> no stable leader
           </li>
-          <li>Numbers and colours are terms.</li>
+          <li>Numbers and colours indicate terms.</li>
         </ul>
         <p>
           {
-            "Time counts from the start of the outage in the log, and from the restart in the traces. "
+            "Time is measured from the start of the outage in the log, and from the restart in the traces. "
           }
           {resolutionMs > 0 &&
             `The log's timestamps have a resolution of ${resolutionMs / 1000} s. `}
           {report.preVote !== null &&
-            "The PreVote trace also starts after the term was raised, so it shows recovery, not prevention."}
+            "The PreVote trace starts from the same state, in which the member's term is already higher, so it shows recovery rather than prevention."}
         </p>
       </figcaption>
     </figure>

@@ -15,17 +15,17 @@ export interface DiagramLabel {
   readonly text: string;
   /** CSS classes. */
   readonly kind: string;
-  /** Possible centres, best first. */
+  /** The possible positions of the label's centre, in order of preference. */
   readonly candidates: readonly Point[];
 }
 
-/** Upper bounds for the 10 px monospace font of `.label` in page.css. */
+/** These sizes are upper bounds for the 10 px monospace font of `.label` in page.css. */
 const characterWidth = 6.2;
 const lineHeight = 14;
 
 /**
- * Gives each label, in order, its first position that is inside the diagram and clear of obstacles and
- * earlier labels. A label without such a position is omitted.
+ * Places each label at its first candidate position that is inside the diagram and overlaps no
+ * obstacle or earlier label. A label without such a position is omitted.
  */
 export function placeLabelsWithoutOverlap(
   labels: readonly DiagramLabel[],

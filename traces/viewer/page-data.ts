@@ -1,4 +1,6 @@
-/** The data that an HTML report embeds, and the header derived from it. */
+/** Builds the data that an HTML report embeds, and derives the page header from it. */
+
+import { upperFirst } from "es-toolkit";
 
 import type { Explanation } from "../schema/explanation.ts";
 import { listAnswerParagraphs } from "../logs/diagnosis/render.ts";
@@ -13,6 +15,7 @@ import { pluralize } from "../util/format.ts";
 import type { ExecutionTimeline } from "../timeline/timeline.ts";
 import { describeTraceConfiguration, formatTraceTitle } from "../timeline/build.ts";
 
+/** The content of a page that shows one execution: either a trace, or logs with their diagnosis. */
 export type ExecutionPageData =
   | { readonly kind: "trace"; readonly trace: Trace; readonly frame?: ReportPageOptions }
   | {
@@ -57,16 +60,17 @@ const contextLines = 20;
 function selectLines({ order: { all }, electionEvents }: LogAnalysis): readonly HistoryEvent[] {
   if (all.length <= maxLines) return all;
   const shown = new Set<HistoryEvent>();
-  for (const {
-    event: { position },
-  } of electionEvents) {
+  for (const { position } of electionEvents.map(({ event }) => event)) {
     const context = all.slice(Math.max(0, position - contextLines), position + contextLines);
     for (const event of context.slice(0, maxLines - shown.size)) shown.add(event);
   }
   return all.filter((event) => shown.has(event));
 }
 
-/** Returns the step that contains a log line, or else the nearest earlier line of the same file. */
+/**
+ * Returns the index of the step that contains a log line. If the timeline omits that line, the
+ * nearest earlier line of the same file is used, and if there is none, the result is 0.
+ */
 export function findStepForLogLine(
   { steps }: ExecutionTimeline,
   file: string,
@@ -86,7 +90,7 @@ export interface PageHeader {
   readonly title: string;
   /** The paragraphs below the title. A label may be empty. */
   readonly paragraphs: readonly { readonly label: string; readonly text: string }[];
-  /** Names the source of the data. */
+  /** A line that identifies the source of the data. */
   readonly subtitle: string;
   readonly links?: readonly PageLink[];
 }
@@ -100,7 +104,7 @@ function buildLogHeader(explanation: Explanation): PageHeader {
   const { members } = explanation;
   const [first, ...paragraphs] = listAnswerParagraphs(explanation);
   const names = members.map(({ name, version }) =>
-    version === null ? name : `${name} (etcd ${version})`,
+    version === null ? name : `${name} (version ${version})`,
   );
   return {
     title: first?.text ?? "",
@@ -110,15 +114,14 @@ function buildLogHeader(explanation: Explanation): PageHeader {
 }
 
 function buildTraceHeader(trace: Trace, frame?: ReportPageOptions): PageHeader {
-  const { scenario, steps, reason, property, members } = trace;
-  const { loop } = trace;
+  const { scenario, steps, reason, property, members, loop } = trace;
   const length =
     loop === undefined
       ? pluralize(steps.length, "step")
       : `${pluralize(loop, "step")}, then a cycle of ${pluralize((steps.length - loop) / 2, "step")}`;
   const detail = reason.replace(`${property}: `, "");
-  const isNamed = members.some(({ name }) => detail.startsWith(name));
-  const finding = `${isNamed ? detail.charAt(0) : detail.charAt(0).toUpperCase()}${detail.slice(1)}.`;
+  const startsWithName = members.some(({ name }) => detail.startsWith(name));
+  const finding = `${startsWithName ? detail : upperFirst(detail)}.`;
   const texts = frame?.description === undefined ? [finding] : [frame.description, finding];
   return {
     title: frame?.title ?? formatTraceTitle(trace),

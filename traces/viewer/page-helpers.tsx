@@ -1,4 +1,4 @@
-/** The page layout, and browser helpers for embedded data, the URL, keys and window width. */
+/** Provides the page layout and the helpers for embedded data, the URL, the keyboard and the viewport. */
 
 import type { ComponentChildren, ComponentProps } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -14,6 +14,7 @@ interface ShellProps extends PageHeader {
   readonly isFitted?: boolean;
 }
 
+/** Renders the page header, followed by `children`. */
 export function PageLayout({
   title,
   paragraphs,

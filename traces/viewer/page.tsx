@@ -1,4 +1,4 @@
-/** Renders HTML reports. Each is one self-contained file whose policy forbids network access. */
+/** Renders HTML reports. Each is a self-contained file that blocks all network access. */
 
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
@@ -135,7 +135,7 @@ function buildSecurityPolicy(script: string): string {
   ].join("; ");
 }
 
-/* Index of known bugs. */
+/** A section of the page that lists known bugs. */
 
 export interface KnownBugEntry {
   /** The bug's name, which is also the anchor of its section. */
@@ -173,43 +173,35 @@ const KnownBugsView = ({ bugs, missing }: KnownBugsProps) => (
     {missing.length === 0 ? null : (
       <p class="warning">{`Stopped early. Not checked: ${missing.join(", ")}.`}</p>
     )}
-    {bugs.map(
-      ({
-        name,
-        title,
-        description,
-        source,
-        variantLabel,
-        result,
-        isViolated,
-        fixResult,
-        fixDescription,
-        link,
-        fixLink,
-      }) => (
-        <section key={name} id={name}>
-          <h2>{title}</h2>
-          <p>{description}</p>
-          <p class={isViolated ? "bad" : "good"}>
-            {`${variantLabel}: `}
-            {link === null ? result : <a href={link}>{result}</a>}.
-          </p>
-          <p class="good">
-            {fixResult === null ? "Fix: " : "With the fix: "}
-            {fixLink === null ? fixResult : <a href={fixLink}>{fixResult}</a>}
-            {`${fixResult === null ? "" : ". "}${fixDescription}`}
-          </p>
-          <p class="subtitle">{source}</p>
-        </section>
-      ),
-    )}
+    {bugs.map((bug) => (
+      <KnownBugSection key={bug.name} {...bug} />
+    ))}
   </main>
 );
 
+function KnownBugSection(bug: KnownBugEntry) {
+  const { result, link, fixResult, fixLink } = bug;
+  return (
+    <section id={bug.name}>
+      <h2>{bug.title}</h2>
+      <p>{bug.description}</p>
+      <p class={bug.isViolated ? "bad" : "good"}>
+        {`${bug.variantLabel}: `}
+        {link === null ? result : <a href={link}>{result}</a>}.
+      </p>
+      <p class="good">
+        {fixResult === null ? "Fix: " : "With the fix: "}
+        {fixLink === null ? fixResult : <a href={fixLink}>{fixResult}</a>}
+        {`${fixResult === null ? "" : ". "}${bug.fixDescription}`}
+      </p>
+      <p class="subtitle">{bug.source}</p>
+    </section>
+  );
+}
+
+/** Renders the HTML index of known bugs. */
 export const renderKnownBugsPage = (props: KnownBugsProps): Promise<string> =>
   renderDocument("Known Raft bugs", renderToString(<KnownBugsView {...props} />), "", []);
-
-/* Scripts and style. */
 
 /** The entry point of each bundle, relative to the repository root. */
 const sources = {
@@ -226,7 +218,7 @@ const root = join(here, "../..");
 
 const bundleCache = new Map<BundleName, Promise<string>>();
 
-/** Returns a bundle: prebuilt in the published package, otherwise built on first use. */
+/** Returns a bundle. The published package has prebuilt bundles; a checkout builds them on first use. */
 function loadBundle(name: BundleName): Promise<string> {
   const prebuilt = join(here, "bundles", `${name}.txt`);
   const text =

@@ -1,4 +1,6 @@
-/** The web worker that parses dropped files: either logs, which it diagnoses, or one trace. */
+/** This web worker reads dropped files. It parses a single trace, or parses and diagnoses logs. */
+
+import { sumBy } from "es-toolkit";
 
 import { explain } from "../logs/diagnosis/explain.ts";
 import type { Trace } from "../schema/documents.ts";
@@ -16,7 +18,7 @@ async function read(files: readonly FileWithRelativePath[]): Promise<Result<Exec
   const [first] = files;
   if (first !== undefined && files.length === 1 && (await isTrace(first.file)))
     return parseTrace(first);
-  const totalBytes = files.reduce((sum, { file }) => sum + file.size, 0);
+  const totalBytes = sumBy(files, ({ file }) => file.size);
   let bytesRead = 0;
   const onBytes = (count: number): void => {
     bytesRead += count;
@@ -63,6 +65,6 @@ async function parseTrace({
 
 addEventListener("message", ({ data }: MessageEvent<readonly FileWithRelativePath[]>) => {
   void read(data)
-    .catch((error: unknown) => err(`Reading failed: ${String(error)}`))
+    .catch((error: unknown) => err(`Could not read the files: ${String(error)}`))
     .then((result) => send({ kind: "read", read: result }));
 });

@@ -1,5 +1,5 @@
 /**
- * The sequence diagram: one lane per member and one arrow per message, drawn beside the step list.
+ * Draws the sequence diagram beside the step list, with one lane per member and one arrow per message.
  */
 
 import { isJsonEqual } from "../util/json-diff.ts";
@@ -16,6 +16,7 @@ export interface DiagramGeometry {
   readonly gutter: number;
   /** The distance between the centres of adjacent lanes. */
   readonly lane: number;
+  /** The width of the coloured band in each lane. */
   readonly band: number;
   readonly isNarrow: boolean;
 }
@@ -43,6 +44,7 @@ interface DrawingProps {
   readonly times: readonly { readonly index: number; readonly label: string }[];
 }
 
+/** Draws the lanes, messages, event icons and labels of a range of steps. */
 export function SequenceDiagram(props: DrawingProps) {
   const { timeline, lanes, geometry, from, to, height, y } = props;
   const isShown = (span: StepSpan<unknown>): boolean => span.to >= from && span.from < to;
@@ -239,7 +241,7 @@ function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
   );
 }
 
-/** Requests a term number near the top of each band that is tall enough. */
+/** Creates a term label near the top of each band that is tall enough. */
 function labelTerms({ lanes, geometry, y }: DrawingProps): readonly DiagramLabel[] {
   return lanes.flatMap(({ bands }, lane) =>
     bands.flatMap(({ from, to, value: { term, role, isUp } }) => {
@@ -255,7 +257,7 @@ function labelTerms({ lanes, geometry, y }: DrawingProps): readonly DiagramLabel
 }
 
 /**
- * Requests a label on each selected or non-routine message, selected ones first. Positions are tried
+ * Creates a label for each selected or non-routine message, selected ones first. Positions are tried
  * from the receiver's end, where the arrows of a broadcast are furthest apart.
  */
 function labelArrows(
@@ -269,7 +271,7 @@ function labelArrows(
     .toSorted((a, b) => Number(b.isSelected) - Number(a.isSelected))
     .map(({ arrow, x1, y1, x2, y2 }) => {
       const width = Math.abs(x2 - x1);
-      // A label would hide a short arrow, so it goes above it.
+      // A label would hide a short arrow, so it is placed above the arrow instead.
       const lift = Math.hypot(width, y2 - y1) < 70 ? 12 : 0;
       const gapCentres: number[] = [];
       for (let offset = (lane - band) / 2; offset < width; offset += lane)
@@ -288,27 +290,27 @@ function labelArrows(
     });
 }
 
-export interface SequenceDiagramLane {
+interface SequenceDiagramLane {
   readonly name: string;
   readonly bands: readonly StepSpan<RoleBand>[];
   readonly leads: readonly StepSpan<KnownLeader>[];
 }
 
 /** A value that holds from step `from` (-1 for the initial state) until step `to` changes it. */
-export interface StepSpan<Value> {
+interface StepSpan<Value> {
   readonly from: number;
   readonly to: number;
   readonly value: Value;
 }
 
-export interface RoleBand {
+interface RoleBand {
   readonly term: number | null;
   readonly role: NonNullable<PartialMemberState["role"]> | null;
   readonly isUp: boolean;
   readonly isCut: boolean;
 }
 
-export interface KnownLeader {
+interface KnownLeader {
   /** The member that is believed to be the leader. */
   readonly lead: string;
   /** True if that member was not elected in this term. */
@@ -317,6 +319,7 @@ export interface KnownLeader {
   readonly hasLease: boolean;
 }
 
+/** Computes, for each member, the spans of steps in which its role and its known leader are constant. */
 export const buildSequenceDiagramLanes = (
   timeline: ExecutionTimeline,
 ): readonly SequenceDiagramLane[] =>

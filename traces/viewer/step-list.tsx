@@ -1,4 +1,4 @@
-/** The step list, with the sequence diagram beside it. */
+/** Renders the step list and the sequence diagram beside it. */
 
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
@@ -23,14 +23,14 @@ import { escapeInvisibleCharacters } from "./page-data.ts";
 import { readStepFromUrl, formatStepUrlHash } from "./page-helpers.tsx";
 import { EventBadge, TermBadge, selectIconsForEvents } from "./icons.tsx";
 
-export interface StepListRow extends StepRangeSummary {
+interface StepListRow extends StepRangeSummary {
   readonly icons: readonly TimelineEventKind[];
   readonly place: LogLineLocation | null;
   /** The length of the idle period before this row of a log, or 0 if there was none. */
   readonly pauseMs: number;
 }
 
-/** Builds one row per passage, or one per step if `showsEveryStep` is set. */
+/** Builds one row per range of related steps, or one per step if `showsEveryStep` is set. */
 export function buildStepListRows(
   timeline: ExecutionTimeline,
   showsEveryStep: boolean,
@@ -52,7 +52,7 @@ export function buildStepListRows(
     const ms = timeline.tickMs === null ? msSincePreviousStep(timeline, firstStep) : 0;
     return {
       ...passage,
-      // The sentence already names the campaign.
+      // Campaigns get no badge, because the description already mentions them.
       icons: selectIconsForEvents(rowSteps.flatMap(({ events }) => events)).filter(
         (kind) => kind !== "campaign" && kind !== "preCampaign",
       ),
@@ -74,6 +74,7 @@ interface TimelineProps {
 /** The page size of the list. Rendering more rows at once makes navigation slow. */
 const maxRows = 200;
 
+/** Shows the page of rows that contains the selected step, aligned with the sequence diagram. */
 export function StepListView({
   timeline,
   rows,
@@ -118,7 +119,7 @@ export function StepListView({
           style={{ marginLeft: `${computeDiagramWidth(geometry, lanes.length)}px` }}
         >
           {rows.length === 0 && (
-            <li class="initial-state">There are no steps. This is the initial state.</li>
+            <li class="initial-state">This execution has no steps, only an initial state.</li>
           )}
           {shown.map((row) => (
             <RowItem
@@ -186,8 +187,9 @@ function useStepPositions(
   return heights;
 }
 
-/** The distance from a row's edges to its first and last step. All four values are in pixels. */
+/** The distance from a row's edges to its first and last step, in pixels. */
 const inset = 13;
+/** The vertical space per step, and the limits on the space that a row reserves, in pixels. */
 const stepHeight = 22;
 const maxRowHeight = 340;
 const maxQuietHeight = 64;
@@ -228,6 +230,7 @@ function RowItem({ row, time, selected, found, onSelect }: ItemProps) {
   );
 }
 
+/** Shows a log line's file name and line number, with the full path as a tooltip. */
 export function SourceLocationLabel({ place }: { readonly place: LogLineLocation | null }) {
   if (place === null) return null;
   const name = place.file.split("/").at(-1) ?? place.file;

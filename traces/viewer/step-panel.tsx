@@ -1,4 +1,4 @@
-/** The side panel's tabs for the details of a step and for the summary of a trace. */
+/** Renders the side panel's tabs for the details of a step and for the summary of a trace. */
 
 import type { Trace } from "../schema/documents.ts";
 import { pluralize } from "../util/format.ts";
@@ -24,9 +24,10 @@ interface StepProps {
   readonly lastStep: number;
 }
 
-/** The maximum number of steps described at once. "Every step" gives access to the rest. */
+/** The maximum number of steps described at once. The "Every step" mode shows the others. */
 const maxDescribedSteps = 40;
 
+/** Shows the log lines and messages of a range of steps, and the resulting state. */
 export function StepDetailsPanel({ timeline, firstStep, lastStep }: StepProps) {
   const steps = timeline.steps.slice(firstStep, lastStep + 1);
   const [first, last] = [steps[0], steps.at(-1)];
@@ -279,7 +280,7 @@ function InitialState({ timeline }: { readonly timeline: ExecutionTimeline }) {
 
 interface ReplayProps {
   readonly trace: Trace;
-  /** Where the trace was saved. If undefined, the command refers to the downloaded file. */
+  /** The path of the saved trace. If it is undefined, the command refers to the downloaded file. */
   readonly jsonPath: string | undefined;
 }
 

@@ -1,5 +1,7 @@
 /** Maps the steps of a timeline to positions on a horizontal axis. */
 
+import { sum } from "es-toolkit";
+
 import type { ExecutionTimeline } from "../timeline/timeline.ts";
 
 /** A horizontal axis. Every position is a fraction of its width, from 0 to 1. */
@@ -7,7 +9,7 @@ export interface TimeScale {
   /** The position of each step, in non-decreasing order. */
   readonly positions: readonly number[];
   readonly marks: readonly TimeAxisLabel[];
-  /** Long idle periods, which are drawn shorter than they were. */
+  /** The long idle periods, which are compressed on the axis. */
   readonly breaks: readonly TimeAxisBreak[];
 }
 
@@ -37,7 +39,7 @@ export function createTimeScale(timeline: ExecutionTimeline, maxMarks: number): 
   const isIdle = (gapMs: number): boolean => gapMs > computeIdleGapThresholdMs(timeline);
   const firstMs =
     timeline.tickMs === null ? (steps.find(({ atMs }) => atMs !== null)?.atMs ?? 0) : 0;
-  const activeMs = gapsMs.reduce((sum, gapMs) => (isIdle(gapMs) ? sum : sum + gapMs), 0);
+  const activeMs = sum(gapsMs.filter((gapMs) => !isIdle(gapMs)));
   const breakCount = gapsMs.filter(isIdle).length;
   const usableWidth = 1 - 2 * margin;
   const allBreaksWidth = activeMs === 0 ? usableWidth : Math.min(0.07 * breakCount, 0.4);
@@ -110,8 +112,9 @@ export function msSincePreviousStep({ steps, tickMs }: ExecutionTimeline, index:
 }
 
 /**
- * Returns the gap above which the cluster counts as idle: four election timeouts, of 1 s if unknown.
- * A member without a leader would have campaigned by then.
+ * Returns the gap between steps above which the cluster is considered idle. It is four election
+ * timeouts, because a member without a leader would have campaigned by then. An unknown election
+ * timeout is assumed to be 1 s.
  */
 export function computeIdleGapThresholdMs({ electionTick, tickMs }: ExecutionTimeline): number {
   return 4 * (electionTick === null || tickMs === null ? 1000 : electionTick * tickMs);

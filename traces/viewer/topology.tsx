@@ -3,7 +3,10 @@
 import type { MemberStatesByName } from "../timeline/timeline.ts";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 
-/** Returns true if messages from `from` to `to` are dropped. Either end may record a two-way failure. */
+/**
+ * Returns true if messages from `from` to `to` are dropped. A two-way failure may be stored in the
+ * state of either member.
+ */
 function isBlocked(members: MemberStatesByName, from: string, to: string): boolean {
   const [sender, receiver] = [members.get(from), members.get(to)];
   if (sender?.isolated === true || receiver?.isolated === true) return true;
@@ -13,7 +16,7 @@ function isBlocked(members: MemberStatesByName, from: string, to: string): boole
   );
 }
 
-/** Renders nothing if every link works. */
+/** Draws the members and their links, or nothing if every link works. */
 export function NetworkTopologyDiagram({
   title,
   members,

@@ -1,4 +1,4 @@
-/** `validate` and `replay` must not claim more than they have checked. */
+/** Tests that `validate` and `replay` report only what they have checked. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -34,7 +34,7 @@ test("validate rejects etcd logs without Raft lines", async (context) => {
   assert.match(err, /nothing to validate/);
 });
 
-test("validate names skipped lines and the traces of an earlier run", async (context) => {
+test("validate reports skipped lines and traces left over from an earlier run", async (context) => {
   const { directory, path } = writeInput(context, incidentLines.slice(0, 82).join("\n"));
   writeFileSync(join(directory, "episode-2.trace.json"), "{}");
   const { code, out } = await quorate("validate", path, "--out", directory, ...timers);
@@ -44,7 +44,7 @@ test("validate names skipped lines and the traces of an earlier run", async (con
   assert.match(text, /earlier run: episode-2\.trace\.json\./);
 });
 
-test("validate blames a vote for a request that the candidate did not send", async (context) => {
+test("validate rejects a vote for a request that the candidate did not send", async (context) => {
   const text = incidentLines
     .slice(0, 118)
     .join("\n")
@@ -80,7 +80,7 @@ test("validate reproduces a step-down without the log of the member that caused 
   assert.match(out, /Assumed +no further.*\n +No log .*mn-1/);
 });
 
-test("replay names the violating step and what it did not check", async (context) => {
+test("replay reports the violating step and lists what it did not check", async (context) => {
   const trace = readExample("incident");
   const { out } = await replay(context, trace);
   assert.ok(out.includes(`ElectionRounds:8 is violated at step ${trace.violatedAt! + 1}:`), out);
@@ -92,10 +92,10 @@ test("replay rejects a history that contradicts the steps", async (context) => {
   const trace = readExample("incident");
   const history = trace.history!;
   for (const [forged, expected] of [
-    [{ matchedLines: 9999 }, /matchedLines: is 9999/],
+    [{ matchedLines: 9999 }, /matchedLines: expected 125 .*, got 9999/],
     [{ lines: history.lines.map((line) => ({ ...line, step: 9999 })) }, /no such step/],
-    [{ stepTimesMs: [1, 5] }, /has 2 times/],
-    [{ stepTimesMs: history.stepTimesMs.toReversed() }, /before the previous step/],
+    [{ stepTimesMs: [1, 5] }, /one per step\), got 2\./],
+    [{ stepTimesMs: history.stepTimesMs.toReversed() }, /earlier than that of the previous step/],
     [{ stepTimesMs: history.stepTimesMs.map((ms) => ms * 10) }, /does not tick every 300 ms/],
   ] as const) {
     const { code, out } = await replay(context, { ...trace, history: { ...history, ...forged } });

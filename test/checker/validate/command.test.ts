@@ -59,7 +59,7 @@ test("throws UsageError for unreadable logs and invalid options", async (context
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const empty = join(folder, "empty.log");
-  writeFileSync(empty, "nothing of raft\n");
+  writeFileSync(empty, "not a Raft log\n");
   const cases: readonly (readonly [readonly string[], Partial<ValidateCommandOptions>, RegExp])[] =
     [
       [["nowhere.log"], {}, /nowhere\.log/],

@@ -1,4 +1,4 @@
-/** Helpers for reading histories and validating them without the command line. */
+/** Reads histories and validates them without the command line. */
 
 import { variantsAndMutants } from "../../../checker/check/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
@@ -10,7 +10,7 @@ import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
 
 export function getVariantByName(name: string): RaftVariant {
   const found = variantsAndMutants.find((variant) => variant.name === name);
-  if (found === undefined) throw new Error(`no variant ${name}`);
+  if (found === undefined) throw new Error(`unknown variant ${name}`);
   return found;
 }
 

@@ -1,4 +1,4 @@
-/** Validates the log of the reference incident (events 2 to 13) against several variants. */
+/** Validates an excerpt of the reference incident's log against several variants. */
 
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
@@ -30,7 +30,7 @@ test("the incident conforms to etcd 3.1.4 but not to later versions", () => {
   ]);
 });
 
-test("later versions fail at the false leader's line because of higherTermLead", () => {
+test("versions with the higherTermLead fix cannot print the line that reports a false leader", () => {
   for (const name of ["etcd-3.1.4+lead-fix", "etcd-3.4"]) {
     const result = validateAgainstVariant(incident, name, 5);
     assert.equal(result.verdict, "nonconforming");

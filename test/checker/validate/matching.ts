@@ -1,4 +1,4 @@
-/** Checks a trace against logs without any code of the search that found it. */
+/** Checks a trace against logs, independently of the search that found it. */
 
 import assert from "node:assert/strict";
 import { basename } from "node:path";
@@ -8,7 +8,7 @@ import type { Trace } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 
-/** Asserts that a trace replays, ticks regularly, and prints each line that it cites on time. */
+/** Asserts that a trace replays, ticks regularly, and prints each cited line at its timestamp. */
 export function assertTraceMatchesLogs(trace: Trace, history: History): void {
   assert.ok(parseDocument("quorate-trace", JSON.stringify(trace)).ok);
   assert.ok(replay(trace).ok);

@@ -1,4 +1,4 @@
-/** The search for the execution that produces a history, on logs of real etcd 3.1 servers. */
+/** Tests the search for an execution that produces a history, using logs of real etcd servers. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -59,11 +59,11 @@ test("reproduces the last of several rejoins, which took 13 seconds, without fau
 });
 
 for (const [name, variant, expected] of [
-  ["leader-cut", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
-  ["away-16s-late-link", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
+  ["leader-partitioned", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
+  ["partitioned-16s-late-heal", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
   ["etcd-3.1.16", "etcd-3.1.4+late-tick-advance", { delay: "sync", order: "any", partitions: 0 }],
 ] as const) {
-  test(`finds the network behaviour that ${name} needs`, async () => {
+  test(`infers the network and faults of the recording ${name}`, async () => {
     const { match, trace } = reproduce(await loadHistory(recording(name)), { variant });
     assert.equal(match.stopReason, null);
     const { delay, order } = trace.network;
@@ -74,7 +74,7 @@ for (const [name, variant, expected] of [
   });
 }
 
-test("recovers a constant clock offset", async () => {
+test("infers a constant clock offset", async () => {
   const history = await loadHistory(recording("livelock-13.1s"));
   const { match, trace } = reproduce(
     shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)),
@@ -84,7 +84,7 @@ test("recovers a constant clock offset", async () => {
   assert.ok(Math.abs(clocks["mn-0"]! - clocks["sn-2"]! - 7000) < 50);
 });
 
-test("does not match the right lines at impossible times", async () => {
+test("finds no match if the heartbeat interval contradicts the timestamps", async () => {
   const history = await loadHistory(recording("livelock-13.1s"));
   const maxStates = 1000;
   assert.equal(reproduce(history, { maxStates }).match.stopReason, null);
@@ -105,7 +105,7 @@ test("reproduces an episode when one member's log is missing", async () => {
 test("reports the longest prefix and the blocking line, and exits 3", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
-  // The kernel delivered a vote request of the killed process after its successor had started.
+  // The kernel delivered a vote request from the killed process after the member had restarted.
   const { code, out } = await quorate(
     "validate",
     recording("killed-without-reboot"),
@@ -125,8 +125,11 @@ test("reports the longest prefix and the blocking line, and exits 3", async (con
   ]);
 });
 
-test("rejects options of the search without --out", async () => {
-  assert.equal((await quorate("validate", recording("leader-cut"), "--max-states", "5")).code, 2);
+test("rejects --max-states without --out", async () => {
+  assert.equal(
+    (await quorate("validate", recording("leader-partitioned"), "--max-states", "5")).code,
+    2,
+  );
 });
 
 test("keeps a pre-vote with its campaign when timestamps have one-second resolution", async () => {

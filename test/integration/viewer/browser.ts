@@ -79,7 +79,7 @@ export async function readSelectedStep(page: Page): Promise<number> {
   return Number(/^#step=(\d+)$/.exec(hash)?.[1] ?? Number.NaN);
 }
 
-/** Waits until the URL selects a step. The page's security policy rules out polling with `eval`. */
+/** Waits until the URL selects a step. It avoids `eval`, which the page's security policy blocks. */
 export const waitForStep = (page: Page, step: number): Promise<void> =>
   page.waitForURL(({ hash }) => hash === `#step=${step}`);
 

@@ -78,7 +78,7 @@ async function assertCausalArrows(page: Page): Promise<void> {
         to === response.from &&
         end === response.start,
     );
-    // If the request was not logged, the response must start no earlier than it arrives.
+    // If the request was not logged, the send time is unknown and the arrow is horizontal.
     assert.ok(
       hasRequest || (response.isInferred && response.start === response.end),
       JSON.stringify(response),
@@ -166,7 +166,7 @@ describe("HTML report layout", () => {
     await page.close();
   });
 
-  test("the outage has the same duration everywhere", async () => {
+  test("every page reports the same outage duration", async () => {
     const places = {
       "index.html": ["h1", ".track .outage"],
       "logs.html": ["h1", ".longest", ".episode h2"],

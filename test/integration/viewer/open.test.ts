@@ -71,7 +71,7 @@ describe("file drop page", () => {
 
   test("shows one error for a file that is not a log, and still opens the next file", async () => {
     const { page } = await getSharedPage();
-    await drop(page, encodeFile("notes.txt", "dear diary\nnothing happened today\n"));
+    await drop(page, encodeFile("notes.txt", "This file\nis not a log.\n"));
     await page.waitForSelector("[role=alert]");
     assert.equal(await page.locator("[role=alert]").count(), 1);
     assert.match(
@@ -87,8 +87,8 @@ describe("file drop page", () => {
     const trace = JSON.stringify(toyLassoTrace);
     await drop(page, encodeFile("toy.trace.json", trace));
     await waitForText(page, "h1", /Counterexample: .* in toy/);
-    await drop(page, encodeFile("torn.trace.json", trace.slice(0, trace.length / 2)));
-    await waitForText(page, "[role=alert]", /torn\.trace\.json: invalid or truncated trace/);
+    await drop(page, encodeFile("partial.trace.json", trace.slice(0, trace.length / 2)));
+    await waitForText(page, "[role=alert]", /partial\.trace\.json: invalid or truncated trace/);
   });
 
   test("stays responsive while reading 100 MB", async () => {

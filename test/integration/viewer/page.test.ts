@@ -205,8 +205,8 @@ describe("interactive HTML report", () => {
     const opened = await openHtmlInBrowser(html);
     assert.equal(await opened.page.evaluate("window.wasRun"), undefined);
     assert.ok(opened.errors.some((error) => error.includes("Content Security Policy")));
-    const fetchScript = `fetch("https://example.org/").then(() => "asked", () => "refused")`;
-    assert.equal(await opened.page.evaluate(fetchScript), "refused");
+    const fetchScript = `fetch("https://example.org/").then(() => "allowed", () => "blocked")`;
+    assert.equal(await opened.page.evaluate(fetchScript), "blocked");
     await opened.page.close();
   });
 

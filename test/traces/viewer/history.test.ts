@@ -11,6 +11,8 @@ import { reconstructExecutionFromLogs } from "../../../traces/timeline/from-logs
 import type { TimelineEventKind, ExecutionTimeline } from "../../../traces/timeline/timeline.ts";
 import { buildLogTimeline } from "../../../traces/timeline/build.ts";
 import { createTimeScale, formatStepTime } from "../../../traces/viewer/time-scale.ts";
+import { buildLogPageData, buildPageHeader } from "../../../traces/viewer/page-data.ts";
+import { loadHistory } from "../../checker/validate/helpers.ts";
 import { loadIncidentHistory } from "./incident.ts";
 
 function toTimeline(history: History): ExecutionTimeline {
@@ -51,7 +53,7 @@ test("no message arrives before it is sent, and the time axis is monotonic", asy
   assert.equal(breaks.length, 1, "the logs are idle for 16 s while mn-1 is down");
 });
 
-test("includes every Raft line once, in its member's order", async () => {
+test("includes every Raft line once, in the order of its member's log", async () => {
   const history = await loadIncidentHistory();
   const timeline = toTimeline(history);
   for (const { name, raft } of history.members) {
@@ -92,7 +94,7 @@ test("the timeline and the diagnosis agree on event counts", async () => {
   );
 });
 
-test("infers a leader without a log from the lines of its followers", async () => {
+test("infers the state of a leader whose log is missing from its followers' lines", async () => {
   const text = [
     "2024-05-01 10:00:00.1 I | raft: 1a2b3c4d5e6f7081 is starting a new election at term 4",
     "2024-05-01 10:00:00.1 I | raft: 1a2b3c4d5e6f7081 became candidate at term 5",
@@ -123,6 +125,18 @@ test("the time axis is linear, and time labels are the log's own timestamps in a
   const shown = labels.filter((label) => label !== "");
   assert.deepEqual(shown, shown.toSorted());
   assert.deepEqual([shown[0], shown.at(-1)], ["05:50:52", "05:51:22"]);
+});
+
+test("the page header does not attribute a Consul version to etcd", async () => {
+  const text = [
+    "==> Starting Consul agent...",
+    "           Version: '1.16.2'",
+    '2024-05-01T10:00:00.000Z [INFO]  agent.server.raft: entering candidate state: node="Node at 10.0.0.1:8300 [Candidate]" term=2',
+  ].join("\n");
+  const history = await loadHistory({ name: "server.log", text });
+  const explanation = explain(history, { ask: null });
+  const { subtitle } = buildPageHeader(buildLogPageData(history, explanation));
+  assert.match(subtitle, /\(version 1\.16\.2\)$/);
 });
 
 test("a pre-vote response follows its request when all timestamps are equal", async () => {

@@ -62,7 +62,7 @@ test("a vote request is shown as ignored if and only if it gets no response", as
   }
 });
 
-test("in etcd 3.1.4 the deposed leader treats the rejoined member as a false leader", async () => {
+test("shows that a deposed etcd 3.1.4 leader wrongly follows the rejoined member", async () => {
   const timeline = buildTraceTimeline(await deposed);
   const step = timeline.steps.find(({ events }) => events.length > 0);
   const index = step?.index;
@@ -129,7 +129,7 @@ test("searches log lines case-insensitively", async () => {
   }
 });
 
-test("the colours of neighbouring terms differ forevery kind of colour vision", () => {
+test("the colours of neighbouring terms are distinguishable with each colour vision deficiency", () => {
   const after = (index: number): string => termColours[index % termColours.length] ?? "#000000";
   for (const ground of ["#ffffff", "#14171c"]) {
     for (const [i, colour] of termColours.entries()) {

@@ -1,4 +1,4 @@
-/** Traces for the viewer's tests. */
+/** Provides traces for the viewer's tests. */
 
 import { check } from "../../../checker/api.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
@@ -18,7 +18,7 @@ export async function findCounterexample(variant: string, property: string): Pro
 export function repeatTraceSteps(trace: Trace, count: number): Trace {
   const steps = Array.from({ length: count }, (_, i) => {
     const step = trace.steps[i % trace.steps.length];
-    if (step === undefined) throw new Error("a trace without steps cannot be made longer");
+    if (step === undefined) throw new Error("cannot repeat a trace that has no steps");
     return step;
   });
   return { ...toTraceWithoutVerdict(trace), steps };
