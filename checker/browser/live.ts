@@ -20,12 +20,14 @@ import type { TraceSetup } from "../check/concretize.ts";
 export function listNextSteps({
   trace,
   after,
-  mayFail,
+  allowFaults: allowFaults,
   chosen,
 }: NextStepsRequest): NextStepsResponse {
-  const machine = createStateMachine(createClusterForTrace(mayFail ? withFaults(trace) : trace));
+  const machine = createStateMachine(
+    createClusterForTrace(allowFaults ? withFaults(trace) : trace),
+  );
   const start = replayPrefix(trace, after);
-  let state = mayFail ? refillFaultBudgets(start, trace) : start;
+  let state = allowFaults ? refillFaultBudgets(start, trace) : start;
   const record = (step: MachineStep): TraceStep =>
     recordStep(state, step, machine, trace.rules.wording);
   const taken: TraceStep[] = [];

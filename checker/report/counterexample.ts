@@ -60,7 +60,7 @@ function listEvents(timeline: ExecutionTimeline, isTimed: boolean, includesLogs:
   const rows: Row[] = [];
   const addRow = (first: TimelineStep, last: TimelineStep, text: string): void => {
     const time =
-      isTimed && first.atMs !== null ? (first.atMs / 1000).toFixed(1) : `${first.index + 1}`;
+      isTimed && first.timeMs !== null ? (first.timeMs / 1000).toFixed(1) : `${first.index + 1}`;
     rows.push({ step: first.index, time, text, members: last.after });
   };
   for (const passage of summarizeTimeline({ ...timeline, loop: null })) {

@@ -18,7 +18,7 @@ export type MemberStepInput = Extract<NodeInput, { readonly kind: "tick" | "deli
 
 /** A step that may have printed a log line. The name is unrelated to the Raft role. */
 export interface CandidateStep {
-  readonly before: StepPrecondition;
+  readonly precondition: StepPrecondition;
   readonly input: MemberStepInput;
 }
 
@@ -82,8 +82,8 @@ export function listCandidateStepsForLogLine(
   const term = inferTermAt(lines, lineIndex);
   const termOverride = term === undefined && !termlessKinds.has(line.kind) ? { term } : {};
   const candidates = listStepsForLine(line, term ?? 0, evidence, context);
-  return candidates.map(({ before, input }) => ({
-    before: { ...evidence.before, ...before, ...termOverride },
+  return candidates.map(({ precondition, input }) => ({
+    precondition: { ...evidence.precondition, ...precondition, ...termOverride },
     input,
   }));
 }
@@ -104,8 +104,9 @@ function inferTermAt(lines: readonly ExpectedLogLine[], lineIndex: number): numb
     ({ kind, fields }) => "term" in fields && !termlessKinds.has(kind),
   );
   if (lineWithTerm === undefined) return undefined;
-  const isLater = lineWithTerm !== lines[lineIndex] && lineWithTerm.kind === "becameCandidate";
-  return getNumericLogField(lineWithTerm, "term") - (isLater ? 1 : 0);
+  const isLaterCandidacy =
+    lineWithTerm !== lines[lineIndex] && lineWithTerm.kind === "becameCandidate";
+  return getNumericLogField(lineWithTerm, "term") - (isLaterCandidacy ? 1 : 0);
 }
 
 /** The kinds of line that always begin a step. Other kinds may continue one. */
@@ -154,7 +155,7 @@ const maxLinesPerStep = 16;
 
 interface StepEvidence {
   /** The constraints that the step's lines place on the preceding state. */
-  readonly before: StepPrecondition;
+  readonly precondition: StepPrecondition;
   readonly lead: ExpectedLogLine | undefined;
   /** The member's response to a vote request. */
   readonly voteResponse: ExpectedLogLine | undefined;
@@ -175,9 +176,9 @@ function collectEvidence(
   const voteResponse = find("castVote", "rejectedVote", "leaseNotExpired");
   const lineWithLogEnd = voteResponse ?? find("sentVoteRequest");
   const leadField = lead?.kind === "lostLeader" ? "lead" : "from";
-  const switched = find("switchedConfiguration");
+  const configurationLine = find("switchedConfiguration");
   return {
-    before: {
+    precondition: {
       ...(lead === undefined ? {} : { lead: nodeOf(getStringLogField(lead, leadField)) }),
       ...(lineWithLogEnd === undefined
         ? {}
@@ -195,7 +196,8 @@ function collectEvidence(
     restart: find("newRaft"),
     follower: find("becameFollower"),
     snapshot: find("restoringSnapshot", "restoredSnapshot", "tookSnapshot"),
-    configuration: switched === undefined ? undefined : parseMembershipLine(switched, nodeOf),
+    configuration:
+      configurationLine === undefined ? undefined : parseMembershipLine(configurationLine, nodeOf),
   };
 }
 
@@ -215,8 +217,8 @@ function listStepsForLine(
     case "becamePreCandidate":
       return [createTimeoutStep(term, context)];
     case "changeNotApplied": {
-      const { before, input } = createTimeoutStep(term, context);
-      return [{ before: { ...before, hasUnappliedChange: true }, input }];
+      const { precondition, input } = createTimeoutStep(term, context);
+      return [{ precondition: { ...precondition, hasUnappliedChange: true }, input }];
     }
     case "becameCandidate":
       return listCandidacySteps(term, context);
@@ -262,7 +264,7 @@ function listStepsForLine(
     case "startedElectionForTransfer":
       return [
         {
-          before: { term, roles: ["follower"] },
+          precondition: { term, roles: ["follower"] },
           input: createDelivery(context, "MsgTimeoutNow", from, term),
         },
       ];
@@ -275,7 +277,7 @@ const expiringTick: MemberStepInput = { kind: "tick", fires: true, draws: "open"
 
 /** Returns the step in which the election timeout expires. */
 const createTimeoutStep = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
-  before: { term, roles: nonLeaderRoles, elapsed: rules.electionTick - 1 },
+  precondition: { term, roles: nonLeaderRoles, elapsed: rules.electionTick - 1 },
   input: expiringTick,
 });
 
@@ -292,7 +294,7 @@ const listCandidacySteps = (
 
 /** Returns the step in which a leader's quorum check fails. */
 const createQuorumLossStep = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
-  before: { term, roles: ["leader"], elapsed: rules.electionTick - 1, hasNoActivePeer: true },
+  precondition: { term, roles: ["leader"], elapsed: rules.electionTick - 1, hasNoActivePeer: true },
   input: expiringTick,
 });
 
@@ -319,7 +321,7 @@ function listVoteResponseSteps(
   // A granted pre-vote carries the request's term or, before etcd 3.4, the voter's own term.
   const offsets = isPreVote && isGranted ? [1, 0] : [0];
   return offsets.map((offset) => ({
-    before: { term, ...voteCounts, roles: [role], responder: from },
+    precondition: { term, ...voteCounts, roles: [role], responder: from },
     input: createDelivery(context, type, from, term + offset, { reject: !isGranted }),
   }));
 }
@@ -340,10 +342,14 @@ function listDecidingVoteSteps(
       ),
     )
     .filter(
-      ({ before }) =>
-        (before.voteCounts?.granted ?? 1) >= 1 && (before.voteCounts?.rejected ?? 0) >= 0,
+      ({ precondition }) =>
+        (precondition.voteCounts?.granted ?? 1) >= 1 &&
+        (precondition.voteCounts?.rejected ?? 0) >= 0,
     )
-    .map(({ before, input }) => ({ before: { needsOneMoreVote: true, ...before }, input }));
+    .map(({ precondition, input }) => ({
+      precondition: { needsOneMoreVote: true, ...precondition },
+      input,
+    }));
 }
 
 function listTermMismatchSteps(
@@ -355,7 +361,7 @@ function listTermMismatchSteps(
   const type = getStringLogField(line, "type") as MessageType;
   const from = nodeOf(getStringLogField(line, "from"));
   const messageTerm = getNumericLogField(line, "messageTerm");
-  const before = { term: getNumericLogField(line, "term") };
+  const precondition = { term: getNumericLogField(line, "term") };
   const isRequest = type === "MsgVote" || type === "MsgPreVote";
   // A granted pre-vote never raises the receiver's term, so a MsgPreVoteResp must be a rejection.
   const requestFields =
@@ -363,14 +369,14 @@ function listTermMismatchSteps(
       ? parseRequestFields(voteResponse)
       : { reject: type === "MsgPreVoteResp" };
   const candidates = [
-    { before, input: createDelivery(context, type, from, messageTerm, requestFields) },
+    { precondition, input: createDelivery(context, type, from, messageTerm, requestFields) },
   ];
   if (type !== "MsgVote") return candidates;
   // A vote request for a leadership transfer bypasses the lease.
   const transfer = { ...requestFields, context: "CampaignTransfer" };
   return [
     ...candidates,
-    { before, input: createDelivery(context, type, from, messageTerm, transfer) },
+    { precondition, input: createDelivery(context, type, from, messageTerm, transfer) },
   ];
 }
 
@@ -393,18 +399,20 @@ function listVoteRequestSteps(
     createDelivery(context, type, from, messageTerm, parseRequestFields(line));
   if (line.kind === "leaseNotExpired") {
     const elapsed = rules.electionTick - getNumericLogField(line, "remaining");
-    return [{ before: { term, vote, hasLead: true, elapsed }, input: deliverRequest(term + 1) }];
+    return [
+      { precondition: { term, vote, hasLead: true, elapsed }, input: deliverRequest(term + 1) },
+    ];
   }
   if (type === "MsgPreVote") {
     const terms = [term + 1, term, ...(line.kind === "rejectedVote" ? [term - 1] : [])];
     return terms.map((messageTerm) => ({
-      before: { term, vote },
+      precondition: { term, vote },
       input: deliverRequest(messageTerm),
     }));
   }
-  const inSameTerm = { before: { term, vote }, input: deliverRequest(term) };
+  const inSameTerm = { precondition: { term, vote }, input: deliverRequest(term) };
   return vote === noNode
-    ? [inSameTerm, { before: { termBelow: term }, input: deliverRequest(term) }]
+    ? [inSameTerm, { precondition: { termBelow: term }, input: deliverRequest(term) }]
     : [inSameTerm];
 }
 
@@ -419,11 +427,11 @@ function listConfigurationSteps(
   if (restart !== undefined) return [createRestartStep(restart, evidence, context)];
   const term = follower === undefined ? {} : { term: getNumericLogField(follower, "term") };
   const start: CandidateStep = {
-    before: { membership, ...term },
+    precondition: { membership, ...term },
     input: createRestartStep(line, evidence, context).input,
   };
   const change: CandidateStep = {
-    before: { pendingMembership: membership },
+    precondition: { pendingMembership: membership },
     input: { kind: "tick", fires: false, draws: "open" },
   };
   return [
@@ -451,7 +459,8 @@ function createSnapshotStep(
   const sender = lead === undefined ? peer : nodeOf(getStringLogField(lead, "lead"));
   const membership = configuration === undefined ? {} : { membership: configuration };
   return {
-    before: line.kind === "restoringSnapshot" ? { commit: getNumericLogField(line, "commit") } : {},
+    precondition:
+      line.kind === "restoringSnapshot" ? { commit: getNumericLogField(line, "commit") } : {},
     input: createDelivery(context, "MsgSnap", sender, 0, { index, logTerm, ...membership }),
   };
 }
@@ -464,7 +473,7 @@ function createRestartStep(
   const { electionTick, restartTicks } = rules;
   const advance = restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
   return {
-    before: {
+    precondition: {
       term: getNumericLogField(line, "term"),
       end: {
         term: getNumericLogField(line, "lastTerm"),
@@ -510,15 +519,19 @@ function listBecomeFollowerSteps(
     createDelivery(context, "MsgVote", candidate, term, requestFields),
     rejection,
   ];
-  const lost = { term, roles: ["candidate"], voteCounts: { granted: 1, rejected: 1 } } as const;
+  const lostCampaign = {
+    term,
+    roles: ["candidate"],
+    voteCounts: { granted: 1, rejected: 1 },
+  } as const;
   return [
     ...(line.beginsProcess
-      ? [{ before: { term }, input: createRestartStep(line, evidence, context).input }]
+      ? [{ precondition: { term }, input: createRestartStep(line, evidence, context).input }]
       : []),
-    { before: { term, roles: candidateRoles }, input: heartbeat },
-    { before: { ...lost, responder: peer }, input: rejection },
+    { precondition: { term, roles: candidateRoles }, input: heartbeat },
+    { precondition: { ...lostCampaign, responder: peer }, input: rejection },
     createQuorumLossStep(term, context),
-    ...higherTermInputs.map((input) => ({ before: { termBelow: term }, input })),
+    ...higherTermInputs.map((input) => ({ precondition: { termBelow: term }, input })),
   ];
 }
 
@@ -538,14 +551,14 @@ function listLeaderChangeSteps(
     return [
       ...campaigns,
       createQuorumLossStep(term, context),
-      { before: { termBelow: term }, input: voteRequest },
+      { precondition: { termBelow: term }, input: voteRequest },
     ];
   }
   if (lead === self) return listDecidingVoteSteps(evidence.tally, term, false, context);
   const input = createDelivery(context, "MsgHeartbeat", lead, term);
   return [
-    { before: { term, roles: nonLeaderRoles }, input },
-    { before: { termBelow: term }, input },
+    { precondition: { term, roles: nonLeaderRoles }, input },
+    { precondition: { termBelow: term }, input },
   ];
 }
 

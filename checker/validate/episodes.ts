@@ -51,7 +51,7 @@ export interface EpisodeMember extends MemberSeenInLogs {
   /** The election lines of this episode, or null if the member's log was not given. */
   readonly lines: readonly EpisodeLine[] | null;
   /** The state shown by the member's earlier lines. */
-  readonly before: LoggedMemberState;
+  readonly stateBefore: LoggedMemberState;
   /** The Raft lines of this member's restart. It is empty unless that restart begins the episode. */
   readonly restartLines: readonly ExpectedLogLine[];
   /** Whether the episode is followed in this member's log by more lines, a restart, or nothing. */
@@ -85,7 +85,7 @@ const quietMs = 5000;
 export function splitIntoEpisodes(history: History): LogEpisode[] {
   const { all, clocks } = computeCausalOrder(history);
   const unknownState: LoggedMemberState = {};
-  const readers = listMembersSeenInLogs(history)
+  const cursors = listMembersSeenInLogs(history)
     .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
     .map((member) => ({
       member,
@@ -95,19 +95,19 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
       next: 0,
       state: { ...unknownState },
     }));
-  type Reader = (typeof readers)[number];
+  type Cursor = (typeof cursors)[number];
 
-  const continuation = ({ lines, next }: Reader): EpisodeMember["followedBy"] => {
+  const classifyNextLine = ({ lines, next }: Cursor): EpisodeMember["followedBy"] => {
     if (next === lines.length) return "nothing";
     return isRestartLine(lines, next, history) ? "restart" : "lines";
   };
-  const isSettled = (): boolean => {
+  const membersAgreeOnLeader = (): boolean => {
     const latestTerm = Math.max(
-      ...readers.map(({ state: { term = 0, lead = "0" } }) => (lead === "0" ? 0 : term)),
+      ...cursors.map(({ state: { term = 0, lead = "0" } }) => (lead === "0" ? 0 : term)),
     );
     // A member whose process logs nothing more may have stopped, so its view of the leader is ignored.
-    const states = readers
-      .filter((reader) => continuation(reader) === "lines")
+    const states = cursors
+      .filter((cursor) => classifyNextLine(cursor) === "lines")
       .map(({ state }) => state);
     return states.every(
       ({ term, lead = "0" }) => lead !== "0" && lead === states[0]?.lead && term === latestTerm,
@@ -118,7 +118,7 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
   const precedesItsRequest = ({ kind, fields }: ExpectedLogLine, ms: number | null): boolean => {
     if (ms === null || (fields["type"] !== "MsgPreVote" && kind !== "leaseNotExpired"))
       return false;
-    const sender = readers.find(({ member }) => member.id === fields["from"]);
+    const sender = cursors.find(({ member }) => member.id === fields["from"]);
     const request = sender?.lines[sender.next];
     if (sender === undefined || request?.kind !== "startingElection") return false;
     const { timestamp } = request.line;
@@ -126,18 +126,18 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
       (clocks.msOf(sender.member.id, timestamp) ?? Infinity) - ms <= (timestamp?.resolutionMs ?? 0)
     );
   };
-  const begin = () =>
-    readers.map(({ state }) => ({
-      before: state,
+  const createEmptyEpisode = () =>
+    cursors.map(({ state }) => ({
+      stateBefore: state,
       lines: [] as EpisodeLine[],
       restartLines: [] as ExpectedLogLine[],
     }));
 
   const episodes: LogEpisode[] = [];
-  let current = begin();
-  const finish = (): void => {
-    const members = readers.map((reader, i): EpisodeMember => {
-      const { member } = reader;
+  let current = createEmptyEpisode();
+  const finishEpisode = (): void => {
+    const members = cursors.map((cursor, i): EpisodeMember => {
+      const { member } = cursor;
       const clock = clocks.differences.find((difference) => difference.member === member.id);
       const isReference = clock === undefined && member.lines !== null;
       const errorMs = isReference
@@ -150,7 +150,7 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
         ...(member.id === "" && { id: String(i + 1), name: `unknown-${i + 1}` }),
         node: asNodeId(i + 1),
         lines: member.lines === null ? null : current[i]!.lines,
-        followedBy: continuation(reader),
+        followedBy: classifyNextLine(cursor),
         clockOffset: {
           estimateMs: Math.round(clock?.aheadMs ?? 0),
           errorMs: clock?.aheadMs === null ? Infinity : Math.ceil(errorMs),
@@ -158,41 +158,45 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
       };
     });
     episodes.push({ members });
-    current = begin();
+    current = createEmptyEpisode();
   };
 
-  let wasEarly = false;
+  let previousPrecededRequest = false;
   let previousMs: number | null = null;
   for (const { line, position, ms } of all) {
-    const i = readers.findIndex(({ lines, next }) => lines[next]?.line === line);
-    const reader = readers[i];
-    if (reader === undefined) continue;
-    const expected = reader.lines[reader.next]!;
-    if (continuation(reader) === "restart") {
+    const i = cursors.findIndex(({ lines, next }) => lines[next]?.line === line);
+    const cursor = cursors[i];
+    if (cursor === undefined) continue;
+    const expected = cursor.lines[cursor.next]!;
+    if (classifyNextLine(cursor) === "restart") {
       if (
         expected.beginsProcess ||
         current[i]!.restartLines.length !== 1 ||
         expected.kind !== "newRaft"
       )
-        finish();
+        finishEpisode();
       current[i]!.restartLines.push(expected);
-      reader.state = { ...applyLine(reader.state, expected), lead: "0" };
-      current[i]!.before = reader.state;
+      cursor.state = { ...applyLine(cursor.state, expected), lead: "0" };
+      current[i]!.stateBefore = cursor.state;
     } else {
       const wasQuiet = ms !== null && previousMs !== null && ms - previousMs > quietMs;
-      const isEarly = precedesItsRequest(expected, ms);
-      if ((triggerKinds.has(expected.kind) || wasQuiet || isEarly) && !wasEarly && isSettled()) {
+      const precedesRequest = precedesItsRequest(expected, ms);
+      if (
+        (triggerKinds.has(expected.kind) || wasQuiet || precedesRequest) &&
+        !previousPrecededRequest &&
+        membersAgreeOnLeader()
+      ) {
         // From etcd 3.5 on, a transfer prints two trigger lines in one step.
-        if (current[i]!.lines.at(-1)?.kind !== "startedElectionForTransfer") finish();
+        if (current[i]!.lines.at(-1)?.kind !== "startedElectionForTransfer") finishEpisode();
       }
-      wasEarly = isEarly;
+      previousPrecededRequest = precedesRequest;
       current[i]!.lines.push({ ...expected, position });
-      reader.state = applyLine(reader.state, expected);
+      cursor.state = applyLine(cursor.state, expected);
     }
-    reader.next += 1;
+    cursor.next += 1;
     previousMs = ms;
   }
-  finish();
+  finishEpisode();
 
   const candidates = episodes.filter(
     (episode) => listEpisodeLines(episode).length > 0 && !isBootstrap(episode),
@@ -232,7 +236,7 @@ export const findRestartedMember = ({ members }: LogEpisode): EpisodeMember | un
   members.find(({ restartLines }) => restartLines.length > 0);
 
 const isBootstrap = (episode: LogEpisode): boolean =>
-  findRestartedMember(episode)?.before.term === 0;
+  findRestartedMember(episode)?.stateBefore.term === 0;
 
 /**
  * Returns true if `lines[i]` belongs to a restart. The Raft library prints "became follower" and then

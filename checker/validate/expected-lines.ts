@@ -73,10 +73,12 @@ export function listMembersSeenInLogs(
     /^[0-9a-f]{1,16}$/.test(id),
   );
   const configured = history.members.flatMap(({ raft }) => raft.flatMap(listConfiguredIds));
-  const others = [...new Set(configured)].filter((id) => named.every((member) => member.id !== id));
+  const configuredOnly = [...new Set(configured)].filter((id) =>
+    named.every((member) => member.id !== id),
+  );
   const known: readonly (Pick<MemberHistory, "name" | "id" | "raft"> | MemberWithoutLog)[] = [
     ...named,
-    ...others.map((id) => ({ id, name: null })),
+    ...configuredOnly.map((id) => ({ id, name: null })),
   ];
   const byId = known.toSorted((a, b) => (a.id.padStart(16, "0") < b.id.padStart(16, "0") ? -1 : 1));
   const size = history.clusterSize ?? (history.members.some(isSoleVoter) ? 1 : 3);
@@ -85,11 +87,11 @@ export function listMembersSeenInLogs(
     name: "an unknown member",
     id: "",
   }));
-  return [...byId, ...unnamed].map((member, processIndex) => {
+  return [...byId, ...unnamed].map((member, i) => {
     const raft = "raft" in member ? (member as MemberHistory).raft : null;
     const lines = raft?.filter(({ parsed }) => validatedLineKinds.has(parsed.kind)) ?? null;
     return {
-      node: (processIndex + 1) as NodeId,
+      node: (i + 1) as NodeId,
       name: member.name ?? member.id,
       id: member.id,
       lines: lines?.map(toExpectedLine) ?? null,
@@ -227,8 +229,12 @@ const isConfiguration = (line: ExpectedLogLine | undefined): boolean =>
 export function withMembership(node: NodeState, membership: Membership | undefined): NodeState {
   if (membership === undefined) return node;
   const { base, runs } = node.log;
-  const plain = runs.map(({ term, last }) => ({ term, last }));
-  return { ...node, applied: node.commit, log: { base: { ...base, membership }, runs: plain } };
+  const runsWithoutChanges = runs.map(({ term, last }) => ({ term, last }));
+  return {
+    ...node,
+    applied: node.commit,
+    log: { base: { ...base, membership }, runs: runsWithoutChanges },
+  };
 }
 
 /**
@@ -240,16 +246,16 @@ export function withPendingConfChange(
   to: Membership,
 ): { node: NodeState; isKnown: boolean } {
   const from = node.log.base.membership;
-  const direct = from === undefined ? null : findSingleChange(from, to);
-  const change = direct ?? { kind: "addVoter", member: to.voters[0] ?? node.id };
+  const singleChange = from === undefined ? null : findSingleChange(from, to);
+  const change = singleChange ?? { kind: "addVoter", member: to.voters[0] ?? node.id };
   const { term, last } = node.log.runs.at(-1) ?? node.log.base;
   const changeIndex = Math.max(last, 1);
   const [applied, commit] = [(changeIndex - 1) as LogIndex, changeIndex as LogIndex];
-  const membership = direct === null || from === undefined ? to : from;
+  const membership = singleChange === null || from === undefined ? to : from;
   const log = { base: { term, last: applied, membership }, runs: [{ term, last: commit, change }] };
   return {
     node: { ...node, applied, commit, log },
-    isKnown: from === undefined || direct !== null,
+    isKnown: from === undefined || singleChange !== null,
   };
 }
 

@@ -79,8 +79,8 @@ export const guidedSearchConfig: SearchConfig = overrideSearchConfig(defaultSear
 const maxSilentTimeouts = 3;
 
 /** The number of states without a newly matched line after which one more deviation is allowed. */
-const faultFreePatience = 10_000;
-const faultyPatience = 1500;
+const maxStatesWithoutProgress = 10_000;
+const maxStatesWithoutProgressAfterDeviation = 1500;
 
 /** A pass of the search allows this many more deviations than its best execution has. */
 const deviationsPerPass = 4;
@@ -101,7 +101,7 @@ export class LogGuidedSearch {
   private readonly scenario: Scenario;
   private readonly cluster: ClusterTransitionSystem;
   /** The index of the member whose failure most likely began the episode, or null if none failed. */
-  private readonly suspect: number | null;
+  private readonly suspectedMember: number | null;
   /** The highest index that a line mentions for each term. Client writes are tried up to it. */
   private readonly lastIndexByTerm = new Map<number, number>();
   /** Stacks of pending nodes, by number of deviations and then by number of matched lines. */
@@ -122,7 +122,7 @@ export class LogGuidedSearch {
     const transfers = listEpisodeLines(episode).filter(
       ({ kind }) => kind === "startedElectionForTransfer",
     ).length;
-    this.suspect = transfers > 0 ? null : findSuspect(episode, scenario);
+    this.suspectedMember = transfers > 0 ? null : findSuspectedMember(episode, scenario);
     this.scenario = {
       ...scenario,
       targets: episode.members.map(({ node }) => node),
@@ -150,14 +150,16 @@ export class LogGuidedSearch {
     for (let pass = 1; this.queue.some((stacks) => stacks.length > 0); pass += 1) {
       let maxDeviations = pass * deviationsPerPass;
       for (let deviations = 0; deviations <= maxDeviations; deviations += 1) {
-        const patience = pass * (deviations === 0 ? faultFreePatience : faultyPatience);
-        for (let fruitless = 0; fruitless < patience; fruitless += 1) {
+        const maxStalledStates =
+          pass *
+          (deviations === 0 ? maxStatesWithoutProgress : maxStatesWithoutProgressAfterDeviation);
+        for (let stalledStates = 0; stalledStates < maxStalledStates; stalledStates += 1) {
           const node = this.dequeue(deviations);
           if (node === null) break;
           states += 1;
           if (node.matchedLines > best.matchedLines) {
             best = node;
-            fruitless = 0;
+            stalledStates = 0;
             maxDeviations = Math.max(maxDeviations, deviations + deviationsPerPass);
           }
           if (node.matchedLines === totalLines) return { best, states, stopReason: null };
@@ -233,22 +235,22 @@ export class LogGuidedSearch {
 
   private expand(node: GuidedSearchNode, deviations: number): void {
     for (const [i, member] of node.state.localStates.entries()) {
-      const consider = (transition: MemberTransition, cost: number | null): void => {
+      const enqueueSuccessor = (transition: MemberTransition, cost: number | null): void => {
         const printed = cost === null ? null : this.countMatches(node, i, transition);
         if (cost === null || printed === null) return;
         // Few faults are possible in the initial state and they often cause the episode, so they are
         // tried before the other steps that print nothing.
-        const bonus =
+        const priorityBoost =
           node.previous === null && (transition.kind === "crash" || transition.kind === "isolate")
             ? 1
             : 0;
-        this.enqueue(deviations + cost, node.matchedLines + printed + bonus, () =>
-          this.take(node, i, transition, printed),
+        this.enqueue(deviations + cost, node.matchedLines + printed + priorityBoost, () =>
+          this.createSuccessor(node, i, transition, printed),
         );
       };
       for (const transition of this.cluster.transitions(i, member).transitions)
-        consider(transition, this.countDeviations(node, i, transition));
-      for (const transition of this.reorderedDeliveries(i, member)) consider(transition, 1);
+        enqueueSuccessor(transition, this.countDeviations(node, i, transition));
+      for (const transition of this.reorderedDeliveries(i, member)) enqueueSuccessor(transition, 1);
     }
   }
 
@@ -287,20 +289,17 @@ export class LogGuidedSearch {
     const { lines, followedBy } = this.episode.members[i]!;
     const isIdle = localStates.every(({ inbox }) => inbox.length === 0);
     const isStart = node.ticks.every((ticks) => ticks === 0);
-    const faultCost = i === this.suspect ? 0 : 1;
+    const faultCost = i === this.suspectedMember ? 0 : 1;
     switch (kind) {
       case "tick": {
         if (node.silentTicks > maxSilentTimeouts * this.scenario.electionTick * localStates.length)
           return null;
-        const isAhead = localStates.some(
-          ({ up }, other) => up && node.ticks[other]! < node.ticks[i]!,
-        );
+        const isAhead = localStates.some(({ up }, j) => up && node.ticks[j]! < node.ticks[i]!);
         const awaitsPeers = member.pendingAdvanceTicks > 0 && !member.isolated;
         // Periodic ticks keep their order, unless two phases are within the jitter of each other.
         const isOutOfTurn =
-          isAhead ||
-          (node.ticks[i]! > 0 && node.tickOrder.find((other) => localStates[other]!.up) !== i);
-        const lacksFault = this.suspect !== null && node.previous === null;
+          isAhead || (node.ticks[i]! > 0 && node.tickOrder.find((j) => localStates[j]!.up) !== i);
+        const lacksFault = this.suspectedMember !== null && node.previous === null;
         return isIdle && !isOutOfTurn && !awaitsPeers && !lacksFault ? 0 : 1;
       }
       case "lose":
@@ -331,14 +330,14 @@ export class LogGuidedSearch {
     // The partition of the suspected member does not heal before the first line is matched. No
     // partition heals before the last campaign that the member starts in isolation.
     const pending = members[i]!.lines?.slice(cursors[i]) ?? [];
-    if (i === this.suspect && cursors.every((cursor) => cursor === 0)) return false;
-    const horizon =
+    if (i === this.suspectedMember && cursors.every((cursor) => cursor === 0)) return false;
+    const lastPosition =
       pending.filter(({ kind }) => kind === "startingElection")[1]?.position ?? Infinity;
-    return members.some(({ lines }, other) => {
-      const line = lines?.[cursors[other]!];
+    return members.some(({ lines }, j) => {
+      const line = lines?.[cursors[j]!];
       if (line === undefined) return false;
-      if (line.position > horizon) return false;
-      if (other === i) return line.kind !== "startingElection" && line.kind !== "quorumNotActive";
+      if (line.position > lastPosition) return false;
+      if (j === i) return line.kind !== "startingElection" && line.kind !== "quorumNotActive";
       return (line.fields["from"] ?? line.fields["lead"]) === members[i]!.id;
     });
   }
@@ -364,17 +363,17 @@ export class LogGuidedSearch {
       // A log may end in the middle of a step.
       if (line === undefined) return count > 0 && followedBy !== "lines" ? count : null;
       const candidates = event.kind === "sentVoteRequest" ? requests : [event];
-      const found = candidates.findIndex((candidate) =>
+      const matchIndex = candidates.findIndex((candidate) =>
         eventMatchesLogLine(candidate, line, members),
       );
-      if (found === -1) return null;
-      candidates.splice(found, 1);
+      if (matchIndex === -1) return null;
+      candidates.splice(matchIndex, 1);
     }
     return events.length;
   }
 
   /** Applies a transition. Returns null if it is disabled or contradicts the timestamps. */
-  private take(
+  private createSuccessor(
     node: GuidedSearchNode,
     i: number,
     transition: MemberTransition,
@@ -400,8 +399,7 @@ export class LogGuidedSearch {
       cursors,
       matchedLines: node.matchedLines + printed,
       silentTicks: printed > 0 ? 0 : node.silentTicks + ticked,
-      tickOrder:
-        ticked === 0 ? node.tickOrder : [...node.tickOrder.filter((other) => other !== i), i],
+      tickOrder: ticked === 0 ? node.tickOrder : [...node.tickOrder.filter((j) => j !== i), i],
       previous: { node, action: transition.action },
     };
   }
@@ -412,7 +410,7 @@ export class LogGuidedSearch {
  * failure is needed. If no peer responds to the first campaign before the candidate campaigns again,
  * the candidate is assumed to be partitioned. Otherwise the leader is assumed to have failed.
  */
-function findSuspect(episode: LogEpisode, { cluster = [] }: Scenario): number | null {
+function findSuspectedMember(episode: LogEpisode, { cluster = [] }: Scenario): number | null {
   const leader = cluster.findIndex(({ role }) => role === "leader");
   if (leader === -1 || findRestartedMember(episode) !== undefined) return null;
   if (cluster.some(({ term }) => term > cluster[leader]!.term)) return null;
@@ -422,6 +420,6 @@ function findSuspect(episode: LogEpisode, { cluster = [] }: Scenario): number | 
   const next = lines
     .slice(1)
     .find(({ kind, fields }) => kind === "startingElection" || fields["node"] !== id);
-  const isAlone = next === undefined || next.fields["node"] === id;
-  return isAlone && episode.members[leader]?.lines !== null ? first : leader;
+  const isUnanswered = next === undefined || next.fields["node"] === id;
+  return isUnanswered && episode.members[leader]?.lines !== null ? first : leader;
 }

@@ -20,7 +20,7 @@ interface LogEnd {
 export function deriveEpisodeInitialState(episode: LogEpisode): InitialMemberSpec[] {
   const { members } = episode;
   const states = members.map((member) => ({
-    ...member.before,
+    ...member.stateBefore,
     ...inferFromLaterLines(member),
     ...inferFromFirstReply(member, episode),
   }));
@@ -54,8 +54,8 @@ export function deriveEpisodeInitialState(episode: LogEpisode): InitialMemberSpe
 
   return members.map((member, i) => {
     const term = terms[i]!;
-    const healthy = term === leaderTerm ? leaderId : "0";
-    const { lead = healthy, vote = healthy } = states[i]!;
+    const defaultLeader = term === leaderTerm ? leaderId : "0";
+    const { lead = defaultLeader, vote = defaultLeader } = states[i]!;
     return {
       name: member.name,
       id: member.id,
@@ -123,10 +123,10 @@ function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
   const runs = [{ term: end.term, last: end.last }];
   for (const { term, last } of sorted.toReversed()) {
     if (term >= runs[0]!.term) continue;
-    const newer = [end, ...sorted].filter((other) => other.term > term);
+    const newer = [end, ...sorted].filter((logEnd) => logEnd.term > term);
     runs.unshift({
       term,
-      last: Math.min(last, runs[0]!.last - 1, ...newer.map((other) => other.last - 1)),
+      last: Math.min(last, runs[0]!.last - 1, ...newer.map((logEnd) => logEnd.last - 1)),
     });
   }
   return runs.filter(({ last }) => last > 0);
@@ -143,9 +143,9 @@ function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode):
   return isReply ? { term: getNumericLogField(first, "messageTerm"), vote: id, lead: "0" } : {};
 }
 
-/** Fills the gaps in `member.before` from the first lines of the episode that reveal each field. */
-function inferFromLaterLines({ lines, before }: EpisodeMember): LoggedMemberState {
-  let { term, vote, lead } = before;
+/** Fills the gaps in `member.stateBefore` from the first lines of the episode that reveal each field. */
+function inferFromLaterLines({ lines, stateBefore }: EpisodeMember): LoggedMemberState {
+  let { term, vote, lead } = stateBefore;
   for (const line of lines ?? []) {
     if ("term" in line.fields) term ??= getNumericLogField(line, "term");
     if ("vote" in line.fields && getNumericLogField(line, "term") === term)

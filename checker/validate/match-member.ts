@@ -111,11 +111,11 @@ export function matchMemberLogAgainstModel(
     }
     const candidates = listCandidateStepsForLogLine(lines, i, stepContext);
     const voters = inferVotersFromCampaign(lines, i, member.node, stepContext.nodeOf);
-    const others = current.flatMap((node) => [
+    const alternatives = current.flatMap((node) => [
       ...undoLastStep(node),
       ...assumeMembershipChange(node, voters),
     ]);
-    for (const searchNode of [...current, ...others]) {
+    for (const searchNode of [...current, ...alternatives]) {
       const bootstrap = matchBootstrapStep(searchNode, lines, i);
       if (bootstrap !== null) {
         addToFrontier(frontier, bootstrap);
@@ -178,10 +178,10 @@ function createStepContext(
 function addToFrontier(frontier: Map<number, SearchNode[]>, lastStep: MatchedStep): void {
   const { state } = lastStep;
   const existing = frontier.get(lastStep.to) ?? [];
-  const isSame = (node: SearchNode): boolean => keyOf(node.state) === keyOf(state);
-  const same = existing.find(isSame);
-  if (same !== undefined && same.state.missing <= state.missing) return;
-  const others = existing.filter((node) => node !== same);
+  const isSame = (node: SearchNode): boolean => stateKeyOf(node.state) === stateKeyOf(state);
+  const duplicate = existing.find(isSame);
+  if (duplicate !== undefined && duplicate.state.missing <= state.missing) return;
+  const others = existing.filter((node) => node !== duplicate);
   const all = [...others, { state, lastStep }];
   frontier.set(
     lastStep.to,
@@ -194,9 +194,9 @@ function addToFrontier(frontier: Map<number, SearchNode[]>, lastStep: MatchedSte
  * so a member that is killed in between restarts as if the step had not happened.
  */
 function undoLastStep({ state, lastStep }: SearchNode): readonly SearchNode[] {
-  const saved = lastStep?.previous?.state;
-  if (saved === undefined) return [];
-  return [{ state: { ...saved, missing: state.missing }, lastStep, isUnpersisted: true }];
+  const persisted = lastStep?.previous?.state;
+  if (persisted === undefined) return [];
+  return [{ state: { ...persisted, missing: state.missing }, lastStep, isUnpersisted: true }];
 }
 
 /**
@@ -222,8 +222,8 @@ function matchBootstrapStep(
   lineIndex: number,
 ): MatchedStep | null {
   const [previousLine, line] = [lines[lineIndex - 1], lines[lineIndex]];
-  const starts = previousLine?.kind === "newRaft" || previousLine?.kind === "becameFollower";
-  if (!starts || getNumericLogField(previousLine, "term") !== 0) return null;
+  const isStartup = previousLine?.kind === "newRaft" || previousLine?.kind === "becameFollower";
+  if (!isStartup || getNumericLogField(previousLine, "term") !== 0) return null;
   if (line?.kind !== "becameFollower" || getNumericLogField(line, "term") !== 1) return null;
   const after = { ...state.node, term: 1 as Term };
   const input: MemberStepInput = { kind: "restart", advance: 0, draws: "open" };
@@ -238,7 +238,7 @@ function matchBootstrapStep(
   };
 }
 
-const keyOf = ({ node, knowledge }: InferredMemberState): string => {
+const stateKeyOf = ({ node, knowledge }: InferredMemberState): string => {
   const { term, vote, lead, role, votes, commit, log } = node;
   const { voters = [], learners = [] } = log.base.membership ?? {};
   const responses = votes.map(({ from, granted }) => `${from}${granted ? "+" : "-"}`).join("");
@@ -248,7 +248,7 @@ const keyOf = ({ node, knowledge }: InferredMemberState): string => {
 /** Runs a candidate step on the model and compares its output with the lines from `lineIndex` on. */
 function tryStep(
   { state, lastStep, isUnpersisted }: SearchNode,
-  { before: precondition, input }: CandidateStep,
+  { precondition, input }: CandidateStep,
   lineIndex: number,
   lines: readonly ExpectedLogLine[],
   { rules, members }: LogMatchContext,
@@ -265,9 +265,9 @@ function tryStep(
     return { ...rejection, reason: "only a restart can undo an unpersisted step" };
   const isNewProcess = lines[lineIndex]?.beginsProcess === true && !isRestart;
   const from = isNewProcess ? resetVolatileState(state) : state;
-  const ready = advanceToSatisfyPrecondition(from, precondition, isRestart, rules);
-  if (typeof ready === "string") return { ...rejection, reason: ready };
-  const { node } = ready;
+  const prepared = advanceToSatisfyPrecondition(from, precondition, isRestart, rules);
+  if (typeof prepared === "string") return { ...rejection, reason: prepared };
+  const { node } = prepared;
   const fullInput = completeInput(input, node);
   const result = stepNode(node, fullInput, rules, precondition.hasUnappliedChange);
   if (result.panic !== null) return { ...rejection, reason: `the library panics: ${result.panic}` };
@@ -276,7 +276,7 @@ function tryStep(
     input: fullInput,
     node,
     from: lineIndex,
-    to: match.agreesTo,
+    to: match.agreementEnd,
     reason: null,
     mismatchedEvent: match.mismatchedEvent,
   };
@@ -284,11 +284,11 @@ function tryStep(
   const isKnown = result.node.term !== node.term || isRestart;
   const membership = precondition.pendingMembership ?? result.node.log.base.membership;
   // Only a restart proves that a commit index was persisted.
-  const kept = isRestart ? result.node : { ...result.node, commit: from.node.commit };
+  const nextNode = isRestart ? result.node : { ...result.node, commit: from.node.commit };
   const after: InferredMemberState = {
-    node: withMembership(kept, membership),
-    knowledge: isKnown ? "complete" : ready.knowledge,
-    missing: ready.missing + match.missing,
+    node: withMembership(nextNode, membership),
+    knowledge: isKnown ? "complete" : prepared.knowledge,
+    missing: prepared.missing + match.missing,
   };
   const nearMiss = match.mismatchedEvent === null ? null : mismatch;
   return {
@@ -328,9 +328,9 @@ function completeInput(input: MemberStepInput, node: NodeState): MemberStepInput
 interface LineMatch {
   readonly to: number;
   readonly missing: number;
-  /** The first event that the log lacks, or null. The log agrees with the step up to `agreesTo`. */
+  /** The first event that the log lacks, or null. The log agrees with the step up to `agreementEnd`. */
   readonly mismatchedEvent: RaftEvent | null;
-  readonly agreesTo: number;
+  readonly agreementEnd: number;
 }
 
 const maxMissingLinesPerStep = 2;
@@ -349,28 +349,38 @@ export function matchEventsToLines(
   const mayStartMidStep = lineIndex === 0 || lines[lineIndex]?.beginsProcess === true;
   const voteRequests = printed.filter(({ kind }) => kind === "sentVoteRequest");
   let [to, missing]: [number, number] = [lineIndex, 0];
-  let [mismatchedEvent, agreesTo]: [RaftEvent | null, number] = [null, lineIndex];
+  let [mismatchedEvent, agreementEnd]: [RaftEvent | null, number] = [null, lineIndex];
   let firstSkipped: RaftEvent | null = null;
   for (const event of printed) {
     const line = lines[to];
     if (line === undefined || (to > lineIndex && line.beginsProcess && event.kind !== "newRaft"))
       break;
     // etcd 3.1 sends vote requests in the random order of a Go map.
-    const same = event.kind === "sentVoteRequest" ? voteRequests : [event];
-    const found = same.findIndex((event) => eventMatchesLogLine(event, line, members));
-    if (found !== -1) {
-      same.splice(found, 1);
+    const candidates = event.kind === "sentVoteRequest" ? voteRequests : [event];
+    const matchIndex = candidates.findIndex((event) => eventMatchesLogLine(event, line, members));
+    if (matchIndex !== -1) {
+      candidates.splice(matchIndex, 1);
       to += 1;
     } else if (to === lineIndex && mayStartMidStep) {
       firstSkipped ??= event;
     } else {
-      if (mismatchedEvent === null) [mismatchedEvent, agreesTo] = [event, to];
+      if (mismatchedEvent === null) [mismatchedEvent, agreementEnd] = [event, to];
       missing += 1;
     }
   }
   if (to === lineIndex)
-    return { to, missing, mismatchedEvent: mismatchedEvent ?? firstSkipped, agreesTo: lineIndex };
-  return { to, missing, mismatchedEvent, agreesTo: mismatchedEvent === null ? to : agreesTo };
+    return {
+      to,
+      missing,
+      mismatchedEvent: mismatchedEvent ?? firstSkipped,
+      agreementEnd: lineIndex,
+    };
+  return {
+    to,
+    missing,
+    mismatchedEvent,
+    agreementEnd: mismatchedEvent === null ? to : agreementEnd,
+  };
 }
 
 const memberIdFields = new Set(["node", "from", "to", "lead", "vote"]);

@@ -36,8 +36,8 @@ export function describeNearMissSteps(
   context: LogMatchContext,
 ): readonly NearMissStep[] {
   const misses = new Map<string, NearMissStep>();
-  const printing = rejected.filter(({ mismatchedEvent }) => mismatchedEvent !== null);
-  for (const step of [...printing, ...rejected]) {
+  const withOutput = rejected.filter(({ mismatchedEvent }) => mismatchedEvent !== null);
+  for (const step of [...withOutput, ...rejected]) {
     const action = describeInput(context.members, step.input);
     if (misses.has(action)) continue;
     misses.set(action, { action, guard: step.reason ?? describeGuard(step, lines, context) });
@@ -56,8 +56,8 @@ function describeGuard(
   const printed =
     formatRaftEvent(mismatchedEvent, context.rules.wording, idOf)?.text ?? mismatchedEvent.kind;
   const rule = findBlockingRule(rejected, lines, context);
-  const differs = rule ?? describeFieldDifferences(mismatchedEvent, lines[to], idOf);
-  return `${differs === null ? "" : `${differs}; `}it prints "${printed}" instead`;
+  const explanation = rule ?? describeFieldDifferences(mismatchedEvent, lines[to], idOf);
+  return `${explanation === null ? "" : `${explanation}; `}it prints "${printed}" instead`;
 }
 
 /** The rules that are varied to find a value under which the step would print the line. */
@@ -85,7 +85,7 @@ function findBlockingRule(
     for (const value of values) {
       if (value === current) continue;
       const { events } = stepNode(node, input, { ...rules, [rule]: value });
-      if (matchEventsToLines(events, lines, from, members).agreesTo <= to) continue;
+      if (matchEventsToLines(events, lines, from, members).agreementEnd <= to) continue;
       return `${rule} is ${JSON.stringify(current)}, and only ${JSON.stringify(value)} would print the line`;
     }
   }
@@ -160,27 +160,34 @@ export function findCrossLogContradictions(
       getNumericLogField(line, "term"),
     ];
     if (line.kind === "receivedVote" && type === "MsgVoteResp" && from !== id) {
-      const given = votes.get(`${from} ${term}`) ?? new Map<string, ExpectedLogLine>();
-      const [other] = given;
-      if (other === undefined || given.has(id)) return null;
-      return `${nameOf(from)} voted for ${nameOf(other[0])} in term ${term} (${formatLocation(other[1])})`;
+      const votesCast = votes.get(`${from} ${term}`) ?? new Map<string, ExpectedLogLine>();
+      const [conflicting] = votesCast;
+      if (conflicting === undefined || votesCast.has(id)) return null;
+      return `${nameOf(from)} voted for ${nameOf(conflicting[0])} in term ${term} (${formatLocation(conflicting[1])})`;
     }
     if ((line.kind === "castVote" || line.kind === "rejectedVote") && type === "MsgVote") {
       const sent = requests.get(`${from} ${term}`) ?? new Map<string, ExpectedLogLine>();
-      const [other] = sent;
-      if (other === undefined || sent.has(formatLogEnd(line, "messageLogTerm", "messageIndex")))
+      const [conflicting] = sent;
+      if (
+        conflicting === undefined ||
+        sent.has(formatLogEnd(line, "messageLogTerm", "messageIndex"))
+      )
         return null;
-      return `${nameOf(from)} requested votes with ${other[0]} in term ${term} (${formatLocation(other[1])})`;
+      return `${nameOf(from)} requested votes with ${conflicting[0]} in term ${term} (${formatLocation(conflicting[1])})`;
     }
     const isMessage = line.kind === "higherTerm" && isLeaderMessageType(type);
     if (!isMessage && line.kind !== "becameLeader") return null;
     const leaderTerm = isMessage ? getNumericLogField(line, "messageTerm") : term;
-    const other = [...(leaders.get(leaderTerm) ?? [])].find(
+    const conflicting = [...(leaders.get(leaderTerm) ?? [])].find(
       ([leader]) => leader !== (isMessage ? from : id),
     );
     // If two members became leader of one term, the later line is the contradiction.
-    if (other === undefined || (!isMessage && msOf(other[1]) > msOf(line))) return null;
-    return `${nameOf(other[0])} leads term ${leaderTerm} (${formatLocation(other[1])})`;
+    if (
+      conflicting === undefined ||
+      (!isMessage && timestampMsOf(conflicting[1]) > timestampMsOf(line))
+    )
+      return null;
+    return `${nameOf(conflicting[0])} leads term ${leaderTerm} (${formatLocation(conflicting[1])})`;
   };
   return members.flatMap((member) =>
     (member.lines ?? []).flatMap((line, i) => {
@@ -194,16 +201,16 @@ const formatLogEnd = (line: ExpectedLogLine, termField: string, indexField: stri
   `[logterm: ${getNumericLogField(line, termField)}, index: ${getNumericLogField(line, indexField)}]`;
 
 function recordFirstLine<Key>(
-  all: Map<Key, Map<string, ExpectedLogLine>>,
+  index: Map<Key, Map<string, ExpectedLogLine>>,
   key: Key,
   value: string,
   line: ExpectedLogLine,
 ): void {
-  const known = all.get(key) ?? new Map<string, ExpectedLogLine>();
-  all.set(key, known.set(value, known.get(value) ?? line));
+  const linesByValue = index.get(key) ?? new Map<string, ExpectedLogLine>();
+  index.set(key, linesByValue.set(value, linesByValue.get(value) ?? line));
 }
 
-const msOf = ({ line }: ExpectedLogLine): number => line.timestamp?.ms ?? 0;
+const timestampMsOf = ({ line }: ExpectedLogLine): number => line.timestamp?.ms ?? 0;
 
 const formatLocation = ({ line }: ExpectedLogLine): string =>
   `${line.place.file}:${line.place.line}`;

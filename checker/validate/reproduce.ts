@@ -71,7 +71,7 @@ export function reproduceEpisode(
           path,
         );
 
-  const cite = ({ fields, line }: ExpectedLogLine): EpisodeMatchSummary["firstLine"] => ({
+  const citeLine = ({ fields, line }: ExpectedLogLine): EpisodeMatchSummary["firstLine"] => ({
     member: episode.members.find(({ id }) => id === fields["node"])?.name ?? "unknown",
     ...line.place,
     text: line.text,
@@ -84,7 +84,7 @@ export function reproduceEpisode(
     .map(({ node }) => node)
     .filter(({ role }) => role === "leader")
     .sort((a, b) => b.term - a.term);
-  const electedAt = path.findLastIndex(
+  const electionStep = path.findLastIndex(
     ({ action, events }) =>
       action.member === leader?.id && events.some(({ kind }) => kind === "becameLeader"),
   );
@@ -95,14 +95,14 @@ export function reproduceEpisode(
       membersWithoutLog: episode.members
         .filter((member) => member.lines === null)
         .map(({ name }) => name),
-      firstLine: cite(restarted?.restartLines[0] ?? lines[0]!),
+      firstLine: citeLine(restarted?.restartLines[0] ?? lines[0]!),
       lines: lines.length,
       matchedLines: best.matchedLines,
-      blockingLine: blocking === undefined ? null : cite(blocking),
+      blockingLine: blocking === undefined ? null : citeLine(blocking),
       tickMs: timers.tickMs,
       electionTick: timers.electionTick,
       electionRounds,
-      durationMs: history.stepTimesMs[electedAt] ?? history.stepTimesMs.at(-1) ?? 0,
+      durationMs: history.stepTimesMs[electionStep] ?? history.stepTimesMs.at(-1) ?? 0,
       leader:
         leader === undefined
           ? null
@@ -116,12 +116,11 @@ export function reproduceEpisode(
 function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSettings): Scenario {
   const cluster = deriveEpisodeInitialState(episode);
   const restarted = findRestartedMember(episode);
-  const moment =
-    restarted === undefined ? "before an election" : `after ${restarted.name} restarted`;
+  const when = restarted === undefined ? "before an election" : `after ${restarted.name} restarted`;
   return {
     name: "from-logs",
     start: "rejoin",
-    description: `The state ${moment}, derived from the logs.`,
+    description: `The state ${when}, derived from the logs.`,
     members: cluster.length,
     term: Math.max(...cluster.map(({ term }) => term)),
     electionTick,
@@ -146,7 +145,7 @@ function locateMatchedLines({ members }: LogEpisode, nodes: readonly GuidedSearc
 /** Returns the smallest fault budgets and the strictest network that allow a sequence of actions. */
 function findStrictestSetup(
   variant: RaftVariant,
-  searched: Scenario,
+  searchScenario: Scenario,
   actions: readonly ClusterAction[],
 ): { setup: ModelSetup; path: MachineStep[] } {
   const count = (kind: ClusterAction["kind"]): number =>
@@ -155,7 +154,7 @@ function findStrictestSetup(
     .filter(({ kind }) => kind === "crash" || kind === "isolate")
     .map(({ member }) => member);
   const scenario = {
-    ...searched,
+    ...searchScenario,
     targets: [...new Set(faulty)],
     budgets: {
       ...zeroFaultBudgets,
@@ -203,14 +202,14 @@ function takeActions(
 
 /** Records an execution as a counterexample to the largest bound on election rounds that it exceeds. */
 function recordRoundsCounterexample(
-  given: ModelSetup,
+  baseSetup: ModelSetup,
   actions: readonly ClusterAction[],
   rounds: number,
 ): Trace {
   // The model counts campaigns only if `maxCampaigns` is set.
   const setup = {
-    ...given,
-    searchConfig: overrideSearchConfig(given.searchConfig, { maxCampaigns: rounds }),
+    ...baseSetup,
+    searchConfig: overrideSearchConfig(baseSetup.searchConfig, { maxCampaigns: rounds }),
   };
   const property = findInvariant(`ElectionRounds:${rounds - 1}`)!;
   const cluster = createCluster(setup);

@@ -50,14 +50,14 @@ export class EpisodeTimingConstraints {
     zone.constrain(now, start, 0, 0);
     for (const [i, { clockOffset, restartLines }] of this.members.entries()) {
       zone.constrain(firstTick(i), start, 0, this.tickMs);
-      for (const [j, other] of this.members.slice(0, i).entries()) {
-        const offsetMs = clockOffset.estimateMs - other.clockOffset.estimateMs;
-        const uncertaintyMs = clockOffset.errorMs + other.clockOffset.errorMs;
+      for (const [j, peer] of this.members.slice(0, i).entries()) {
+        const offsetMs = clockOffset.estimateMs - peer.clockOffset.estimateMs;
+        const uncertaintyMs = clockOffset.errorMs + peer.clockOffset.errorMs;
         // The tolerance absorbs a small error, and a fixed offset keeps the number of zones low.
         const errorMs = uncertaintyMs <= this.toleranceMs ? 0 : uncertaintyMs;
         zone.constrain(clockZero(i), clockZero(j), offsetMs - errorMs, offsetMs + errorMs);
       }
-      const [earliest, latest] = this.window(restartLines.at(-1));
+      const [earliest, latest] = this.timeWindowOf(restartLines.at(-1));
       zone.constrain(start, clockZero(i), earliest, latest + startupMs);
     }
     return zone;
@@ -83,7 +83,7 @@ export class EpisodeTimingConstraints {
       if (isRunning(i) && !next.constrain(now, firstTick(i), minMs, dueMs + this.toleranceMs))
         return null;
       for (let line = before.cursors[i]!; line <= after.cursors[i]!; line += 1) {
-        const [earliest, latest] = this.window(lines?.[line]);
+        const [earliest, latest] = this.timeWindowOf(lines?.[line]);
         const isPrinted = line < after.cursors[i]!;
         if (!next.constrain(now, clockZero(i), isPrinted ? earliest : -Infinity, latest))
           return null;
@@ -130,7 +130,7 @@ export class EpisodeTimingConstraints {
         if (after.ticks[i] !== before.ticks[i])
           timeMs = Math.max(timeMs, phases[i]! + before.ticks[i]! * this.tickMs);
         for (const line of lines?.slice(before.cursors[i], after.cursors[i]) ?? []) {
-          timeMs = Math.max(timeMs, this.window(line)[0] - zone.max(start, clockZero(i)));
+          timeMs = Math.max(timeMs, this.timeWindowOf(line)[0] - zone.max(start, clockZero(i)));
         }
       }
       return timeMs;
@@ -139,7 +139,7 @@ export class EpisodeTimingConstraints {
   }
 
   /** Returns the interval, on the member's own clock, in which a line's step may have happened. */
-  private window(expected: ExpectedLogLine | undefined): [earliest: number, latest: number] {
+  private timeWindowOf(expected: ExpectedLogLine | undefined): [earliest: number, latest: number] {
     const timestamp = expected?.line.timestamp ?? null;
     if (timestamp === null) return [-Infinity, Infinity];
     const ms = Math.floor(timestamp.ms);

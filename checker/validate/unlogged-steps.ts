@@ -79,28 +79,29 @@ export function advanceToSatisfyPrecondition(
   const term = inferTerm(state, precondition);
   if (typeof term === "string") return term;
   const isLater = term > state.node.term;
-  const from: InferredMemberState = isLater ? advanceToTerm(state, term) : state;
-  const end = inferLog(from.node, precondition, isRestart);
+  const atTerm: InferredMemberState = isLater ? advanceToTerm(state, term) : state;
+  const end = inferLog(atTerm.node, precondition, isRestart);
   if (typeof end === "string") return end;
-  const membership = precondition.membership ?? from.node.log.base.membership;
-  const withLog = withMembership({ ...from.node, ...end }, membership);
-  if (isRestart) return { ...from, node: withLog };
-  const inferred = inferLoggedFields({ ...from, node: withLog }, precondition, rules);
+  const membership = precondition.membership ?? atTerm.node.log.base.membership;
+  const withLog = withMembership({ ...atTerm.node, ...end }, membership);
+  if (isRestart) return { ...atTerm, node: withLog };
+  const inferred = inferLoggedFields({ ...atTerm, node: withLog }, precondition, rules);
   if (typeof inferred === "string") return inferred;
   const currentMembership = inferred.node.log.base.membership ?? {
     voters: rules.members,
     learners: [],
   };
-  const to =
+  const targetMembership =
     precondition.pendingMembership ??
     (precondition.hasUnappliedChange === true ? currentMembership : undefined);
-  const pending = to === undefined ? null : withPendingConfChange(inferred.node, to);
+  const pending =
+    targetMembership === undefined ? null : withPendingConfChange(inferred.node, targetMembership);
   const changed = inferred.changed || pending?.isKnown === false;
-  const isMissing = changed && from.knowledge === "complete";
+  const isMissing = changed && atTerm.knowledge === "complete";
   return {
     node: withTimers(pending?.node ?? inferred.node, precondition, rules),
-    knowledge: isMissing ? "afterMissingLine" : from.knowledge,
-    missing: from.missing + (isMissing ? 1 : 0),
+    knowledge: isMissing ? "afterMissingLine" : atTerm.knowledge,
+    missing: atTerm.missing + (isMissing ? 1 : 0),
   };
 }
 
@@ -224,10 +225,10 @@ function inferRole(
   precondition: StepPrecondition,
 ): Role | null {
   // Only a leader records itself as the leader.
-  let byLead: readonly Role[] = [role];
+  let rolesForLead: readonly Role[] = [role];
   if (precondition.lead !== undefined)
-    byLead = precondition.lead === id ? leaderRoles : nonLeaderRoles;
-  const roles = precondition.roles ?? byLead;
+    rolesForLead = precondition.lead === id ? leaderRoles : nonLeaderRoles;
+  const roles = precondition.roles ?? rolesForLead;
   if (roles.includes(role)) return role;
   const mayLead = knowledge !== "complete" && (vote === noNode || vote === id);
   const isPossible = (next: Role): boolean =>
@@ -249,8 +250,8 @@ function inferLeader(
     return vote !== noNode && vote !== id ? vote : ((id === 1 ? 2 : 1) as NodeId);
   }
   if (lead === id) return null;
-  const isOther = currentLeader !== noNode && lead !== noNode && lead !== currentLeader;
-  return isOther && isLeaderCertain ? null : lead;
+  const isDifferentLeader = currentLeader !== noNode && lead !== noNode && lead !== currentLeader;
+  return isDifferentLeader && isLeaderCertain ? null : lead;
 }
 
 /** Returns a candidate's own vote and as many other responses as the precondition counts. */
@@ -262,8 +263,8 @@ function inferVotes(
   if (role !== "candidate" && role !== "preCandidate") return votes;
   const received = votes.length === 0 ? [{ from: id, granted: true }] : votes;
   const voters = log.base.membership?.voters ?? members;
-  const nearlyWon = { granted: Math.floor(voters.length / 2), rejected: 0 };
-  const voteCounts = loggedCounts ?? (needsOneMoreVote === true ? nearlyWon : undefined);
+  const oneShortOfQuorum = { granted: Math.floor(voters.length / 2), rejected: 0 };
+  const voteCounts = loggedCounts ?? (needsOneMoreVote === true ? oneShortOfQuorum : undefined);
   // A duplicate response is not counted again.
   if (voteCounts === undefined || received.some(({ from }) => from === responder)) return received;
   const count = (isGranted: boolean): number =>
@@ -288,9 +289,9 @@ function withTimers(
 ): NodeState {
   const { voters, learners } = node.log.base.membership ?? { voters: members, learners: [] };
   const { elapsed, hasNoActivePeer } = precondition;
-  const timed = { ...node, timeout: electionTick, timeoutOpen: true };
+  const withTimeout = { ...node, timeout: electionTick, timeoutOpen: true };
   if (node.role !== "leader") {
-    return { ...timed, electionElapsed: elapsed ?? electionTick, progress: [] };
+    return { ...withTimeout, electionElapsed: elapsed ?? electionTick, progress: [] };
   }
   const { index } = logEndOf(node);
   const progress = [...voters, ...learners]
@@ -301,5 +302,5 @@ function withTimers(
       const recentActive = id === node.id || hasNoActivePeer !== true;
       return { id, match, next, state: "replicate", paused: false, recentActive, inflights: [] };
     });
-  return { ...timed, electionElapsed: elapsed ?? 0, progress };
+  return { ...withTimeout, electionElapsed: elapsed ?? 0, progress };
 }

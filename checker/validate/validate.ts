@@ -37,7 +37,7 @@ interface MemberResult {
 
 interface Mismatch {
   readonly lineIndex: number;
-  readonly misses: readonly NearMissStep[];
+  readonly nearMisses: readonly NearMissStep[];
   readonly refutedBy: "ownLog" | "otherLog";
 }
 
@@ -78,7 +78,7 @@ export function validateHistory(
     },
     longestPrefix: results.map(summarizePrefix),
     firstImpossibleLine: first === null ? null : citeLine(first.member, first.mismatch.lineIndex),
-    nearMisses: first?.mismatch.misses ?? [],
+    nearMisses: first?.mismatch.nearMisses ?? [],
     refutedBy: first?.mismatch.refutedBy ?? null,
     steps: sumBy(results, ({ match }) => match.steps),
     notes: [
@@ -97,19 +97,29 @@ function matchMemberLogs(
     .filter(({ lines }) => lines !== null)
     .map((member) => {
       const match = matchMemberLogAgainstModel(member, context);
-      const refuted = contradictions.find((contradiction) => contradiction.member === member);
+      const firstContradiction = contradictions.find(
+        (contradiction) => contradiction.member === member,
+      );
       const matchedLines = match.matchedLines;
-      if (refuted !== undefined && refuted.line < matchedLines) {
-        const misses = [{ action: "the logged step", guard: refuted.reason }];
+      if (firstContradiction !== undefined && firstContradiction.line < matchedLines) {
+        const nearMisses = [{ action: "the logged step", guard: firstContradiction.reason }];
         return {
           member,
           match,
-          mismatch: { lineIndex: refuted.line, misses, refutedBy: "otherLog" },
+          mismatch: { lineIndex: firstContradiction.line, nearMisses, refutedBy: "otherLog" },
         };
       }
       if (match.outcome !== "nonconforming") return { member, match, mismatch: null };
-      const misses = describeNearMissSteps(match.closestRejections, member.lines ?? [], context);
-      return { member, match, mismatch: { lineIndex: matchedLines, misses, refutedBy: "ownLog" } };
+      const nearMisses = describeNearMissSteps(
+        match.closestRejections,
+        member.lines ?? [],
+        context,
+      );
+      return {
+        member,
+        match,
+        mismatch: { lineIndex: matchedLines, nearMisses, refutedBy: "ownLog" },
+      };
     });
 }
 
@@ -122,16 +132,16 @@ function findFirstMismatch(
 ): FailedResult | null {
   const msOf = ({ member, mismatch }: FailedResult): number =>
     clocks.msOf(member.id, member.lines?.[mismatch.lineIndex]?.line.timestamp ?? null) ?? 0;
-  const failed = results.filter((outcome): outcome is FailedResult => outcome.mismatch !== null);
+  const failed = results.filter((result): result is FailedResult => result.mismatch !== null);
   return minBy(failed, msOf) ?? null;
 }
 
 const matchedLinesOf = ({ match, mismatch }: MemberResult): number =>
   mismatch?.lineIndex ?? match.matchedLines;
 
-function summarizePrefix(outcome: MemberResult): LogValidationReport["longestPrefix"][number] {
-  const { name, lines } = outcome.member;
-  const matchedLines = matchedLinesOf(outcome);
+function summarizePrefix(result: MemberResult): LogValidationReport["longestPrefix"][number] {
+  const { name, lines } = result.member;
+  const matchedLines = matchedLinesOf(result);
   const lastLine = lines?.[matchedLines - 1]?.line.place.line ?? null;
   return { member: name, matchedLines, totalLines: lines?.length ?? 0, lastLine };
 }
@@ -222,8 +232,8 @@ function inferPreVote(members: readonly MemberHistory[]): boolean | null {
     raft.some(({ parsed }) => parsed.kind === "castVote" && parsed.fields.type === "MsgPreVote"),
   );
   if (hasPreVotes || configured.includes(true)) return true;
-  const campaigns = members.some(({ raft }) =>
+  const hasCampaigns = members.some(({ raft }) =>
     raft.some(({ parsed }) => parsed.kind === "startingElection"),
   );
-  return campaigns || configured.includes(false) ? false : null;
+  return hasCampaigns || configured.includes(false) ? false : null;
 }

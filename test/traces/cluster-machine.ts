@@ -7,7 +7,7 @@ import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
 
 type Outcome = { readonly step: MachineStep } | { readonly refusedBy: string };
-type Move = ReturnType<ClusterTransitionSystem["transitions"]>["transitions"][number];
+type Transition = ReturnType<ClusterTransitionSystem["transitions"]>["transitions"][number];
 
 export function createReferenceStateMachine(cluster: ClusterTransitionSystem): StateMachine {
   const serializeState = ({ localStates, shared }: MachineState): string =>
@@ -37,11 +37,12 @@ function tryTransition(
   cluster: ClusterTransitionSystem,
   state: MachineState,
   processIndex: number,
-  transition: Move,
+  transition: Transition,
 ): Outcome {
-  const granted =
+  const guardResult =
     transition.sharedEffect === null ? null : cluster.guard(state.shared, transition.sharedEffect);
-  if (granted !== null && granted.shared === null) return { refusedBy: granted.refusedBy };
+  if (guardResult !== null && guardResult.shared === null)
+    return { refusedBy: guardResult.refusedBy };
   const localStates = state.localStates.map((localState, i) =>
     i === processIndex ? transition.localState : localState,
   );
@@ -53,6 +54,6 @@ function tryTransition(
     for (const { localState } of outcomes) localStates[to] = localState;
   }
   const { action, events, sent } = transition;
-  const shared = granted?.shared ?? state.shared;
+  const shared = guardResult?.shared ?? state.shared;
   return { step: { action, events, sent, after: { localStates, shared } } };
 }

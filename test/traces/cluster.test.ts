@@ -43,8 +43,8 @@ function recordWalk(setup: Setup, choices: readonly number[], deliverFirst: bool
   for (const choice of choices) {
     const enabled = machine.successors(path.at(-1)?.after ?? machine.initial);
     const deliveries = enabled.filter(({ action }) => deliverFirst && action.kind === "deliver");
-    const from = deliveries.length > 0 ? deliveries : enabled;
-    const step = from[choice % from.length];
+    const eligible = deliveries.length > 0 ? deliveries : enabled;
+    const step = eligible[choice % eligible.length];
     if (step !== undefined) path.push(step);
   }
   return recordTrace(
@@ -74,7 +74,7 @@ function createSetup(variantName: string, scenarioName: string, searchConfig: Se
   };
 }
 
-const faulty: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
+const faultyNetwork: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
   delay: 1,
   loss: 2,
   dup: 1,
@@ -83,22 +83,22 @@ const faulty: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
 });
 
 test("random walks of the cluster model can be parsed, replayed and exported", () => {
-  const someVariant = fc.constantFrom(...etcdVariants.map(({ name }) => name));
-  const someScenario = fc.constantFrom(...builtInScenarios.map(({ name }) => name));
+  const anyVariant = fc.constantFrom(...etcdVariants.map(({ name }) => name));
+  const anyScenario = fc.constantFrom(...builtInScenarios.map(({ name }) => name));
   const choices = fc.array(fc.nat(), { minLength: 30, maxLength: 120 });
   fc.assert(
-    fc.property(someVariant, someScenario, fc.boolean(), choices, (...given) => {
-      const [variant, scenario, isSync, picks] = given;
-      const setup = createSetup(variant, scenario, isSync ? defaultSearchConfig : faulty);
+    fc.property(anyVariant, anyScenario, fc.boolean(), choices, (...inputs) => {
+      const [variant, scenario, isSync, picks] = inputs;
+      const setup = createSetup(variant, scenario, isSync ? defaultSearchConfig : faultyNetwork);
       const trace = recordWalk(setup, picks, isSync);
-      const read = parseDocument("quorate-trace", serializeDocument(trace));
-      assert.ok(read.ok, JSON.stringify(read));
-      assert.deepEqual(read.value, JSON.parse(JSON.stringify(trace)));
-      const replayed = replayTraceSteps(read.value, createMachine(read.value));
+      const parsed = parseDocument("quorate-trace", serializeDocument(trace));
+      assert.ok(parsed.ok, JSON.stringify(parsed));
+      assert.deepEqual(parsed.value, JSON.parse(JSON.stringify(trace)));
+      const replayed = replayTraceSteps(parsed.value, createMachine(parsed.value));
       assert.ok(replayed.ok, JSON.stringify(replayed));
-      const lines = formatTraceAsLogLines(read.value).split("\n").length - 1;
+      const lines = formatTraceAsLogLines(parsed.value).split("\n").length - 1;
       assert.equal(lines, trace.steps.flatMap(({ log }) => log).length);
-      assert.ok(formatTraceAsMarkdown(read.value).startsWith("# Execution of "));
+      assert.ok(formatTraceAsMarkdown(parsed.value).startsWith("# Execution of "));
     }),
     { numRuns: isSlowSuite ? 40 : 12 },
   );
@@ -106,15 +106,15 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
 
 /** Always taking the first enabled step gives a fixed execution from the post-reboot state. */
 const firstChoices = new Array<number>(60).fill(0);
-const everyOrder: SearchConfig = overrideSearchConfig(defaultSearchConfig, { por: false });
-const rejoin = recordWalk(createSetup("etcd-3.1.4", "rejoin", everyOrder), firstChoices, true);
+const withoutPor: SearchConfig = overrideSearchConfig(defaultSearchConfig, { por: false });
+const rejoin = recordWalk(createSetup("etcd-3.1.4", "rejoin", withoutPor), firstChoices, true);
 
 test("the Markdown narrative of a rejoin matches its golden file", () => {
   assertMatchesGolden("rejoin-walk.md", formatTraceAsMarkdown(rejoin));
 });
 
 test("rejects a trace whose rules, scenario or configuration were edited", () => {
-  const others: readonly Partial<Setup>[] = [
+  const edits: readonly Partial<Setup>[] = [
     { rules: { ...rejoin.rules, higherTermLead: "leadersOnly" } },
     { rules: { ...rejoin.rules, wording: "3.4" } },
     { scenarioSettings: { ...rejoin.scenarioSettings, term: 150 } },
@@ -122,9 +122,9 @@ test("rejects a trace whose rules, scenario or configuration were edited", () =>
     overrideSearchConfig(rejoin, { loss: 1 }),
     overrideSearchConfig(rejoin, { timeouts: "eager" }),
   ];
-  for (const other of others) {
-    const edited = { ...rejoin, ...other };
+  for (const edit of edits) {
+    const edited = { ...rejoin, ...edit };
     const replayed = replayTraceSteps(edited, createMachine(edited));
-    assert.ok(!replayed.ok, JSON.stringify(other));
+    assert.ok(!replayed.ok, JSON.stringify(edit));
   }
 });

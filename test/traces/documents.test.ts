@@ -154,7 +154,7 @@ const odds: fc.Arbitrary<RecoveryTimeOdds> = fc.record({
   expectedStepDowns: orNull(amount),
 });
 
-const someRules = fc
+const ruleOverrides = fc
   .constantFrom(...etcdVariants)
   .chain(({ rules }) =>
     fc
@@ -168,7 +168,7 @@ const variantFile: fc.Arbitrary<VariantFile> = fc.record({
   name,
   description: name,
   extends: name,
-  rules: someRules,
+  rules: ruleOverrides,
 });
 
 function assertRoundTrip(arbitrary: fc.Arbitrary<QuorateDocument>): void {

@@ -20,9 +20,11 @@ test("separates the prefix and the cycle in the narrative of a lasso", () => {
 });
 
 test("summarizes steps without log lines in one sentence", () => {
-  const passages = summarizeTimeline(buildTraceTimeline(recordToyWalk(walkToyMachine(6, () => 0))));
-  assert.deepEqual(passages, [
-    { kind: "quiet", firstStep: 0, lastStep: 5, description: "2 ticks pass." },
+  const summaries = summarizeTimeline(
+    buildTraceTimeline(recordToyWalk(walkToyMachine(6, () => 0))),
+  );
+  assert.deepEqual(summaries, [
+    { kind: "routine", firstStep: 0, lastStep: 5, description: "2 ticks pass." },
   ]);
 });
 
@@ -42,33 +44,33 @@ test("describes a lost message", () => {
 
 test("assigns every step to one summary and every log line to an event", () => {
   const { steps } = buildTraceTimeline(toyLassoTrace);
-  const passages = summarizeTimeline(buildTraceTimeline(toyLassoTrace));
-  const covered = passages.flatMap(({ firstStep, lastStep }) =>
+  const summaries = summarizeTimeline(buildTraceTimeline(toyLassoTrace));
+  const covered = summaries.flatMap(({ firstStep, lastStep }) =>
     steps.slice(firstStep, lastStep + 1),
   );
   assert.deepEqual(covered, steps);
-  const quiet = passages.filter(({ kind }) => kind === "quiet");
-  const lines = quiet.flatMap(({ firstStep, lastStep }) =>
+  const routine = summaries.filter(({ kind }) => kind === "routine");
+  const lines = routine.flatMap(({ firstStep, lastStep }) =>
     steps.slice(firstStep, lastStep + 1).flatMap((step) => step.lines),
   );
   assert.deepEqual(lines, []);
 });
 
-const hostile = "_a_*b*`c`<script>[x](y)#|\\ ${z}";
+const nameWithMarkup = "_a_*b*`c`<script>[x](y)#|\\ ${z}";
 
 /** Renames mn-0 and inserts a code fence into a log line. */
 function renameMember(trace: Trace, name: string): Trace {
   const text = JSON.stringify(trace).replaceAll('"mn-0"', JSON.stringify(name));
-  const read = parseDocument(
+  const parsed = parseDocument(
     "quorate-trace",
     text.replaceAll("became leader", "became ```` leader"),
   );
-  assert.ok(read.ok, JSON.stringify(read));
-  return read.value;
+  assert.ok(parsed.ok, JSON.stringify(parsed));
+  return parsed.value;
 }
 
 test("escapes Markdown in names and log lines", () => {
-  const markdown = formatTraceAsMarkdown(renameMember(toyLassoTrace, hostile));
+  const markdown = formatTraceAsMarkdown(renameMember(toyLassoTrace, nameWithMarkup));
   const prose = markdown.replaceAll(/^(`{3,})text\n[^]*?^\1$/gm, "");
   assert.doesNotMatch(prose, /became/);
   assert.doesNotMatch(prose, /<script>|[^\\]`|[^\\]\[/);

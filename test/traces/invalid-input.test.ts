@@ -23,9 +23,9 @@ const variant = {
   rules: {},
 };
 
-function errorOf(read: Result<unknown>): string {
-  assert.ok(!read.ok, "expected a parse error");
-  return read.error;
+function errorOf(parsed: Result<unknown>): string {
+  assert.ok(!parsed.ok, "expected a parse error");
+  return parsed.error;
 }
 
 const errorOfVariant = (changes: object): string =>
@@ -33,11 +33,11 @@ const errorOfVariant = (changes: object): string =>
 
 test("parses a valid variant file", () => {
   const rules = { preVote: true };
-  const read = parseDocument(
+  const parsed = parseDocument(
     "quorate-variant",
     JSON.stringify({ ...variant, description: "…", rules }),
   );
-  assert.deepEqual(read, { ok: true, value: { ...variant, description: "…", rules } });
+  assert.deepEqual(parsed, { ok: true, value: { ...variant, description: "…", rules } });
 });
 
 test("a schema error gives the location, the problem and the expected value", () => {
@@ -97,9 +97,9 @@ test("rejects a key named __proto__ at any depth", () => {
     errorOf(parseDocument("quorate-trace", first)),
     /^top level: the key "__proto__" is not allowed/,
   );
-  const within = text.replace('"changes": {', '"changes": {"__proto__": {"x": 1},');
+  const nested = text.replace('"changes": {', '"changes": {"__proto__": {"x": 1},');
   assert.match(
-    errorOf(parseDocument("quorate-trace", within)),
+    errorOf(parseDocument("quorate-trace", nested)),
     /^steps\[0\]\.changes: the key "__proto__" is not allowed/,
   );
   const name = errorOfVariant({ rules: JSON.parse('{"constructor": 1}') as object });
@@ -120,9 +120,9 @@ test("returns errors for out-of-range numbers, wrong types and deep nesting with
 });
 
 test("returns a one-line error for arbitrary input", () => {
-  const some = fc.oneof(fc.string(), fc.json());
+  const anyText = fc.oneof(fc.string(), fc.json());
   fc.assert(
-    fc.property(some, fc.constantFrom(...formats), (text, format) => {
+    fc.property(anyText, fc.constantFrom(...formats), (text, format) => {
       const error = errorOf(parseDocument(format, text));
       assert.match(error, /^[^\n]+: [^\n]+[.?]$/);
     }),

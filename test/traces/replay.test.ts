@@ -22,13 +22,13 @@ import { isSlowSuite } from "../support/suite.ts";
 type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 type Path = readonly (string | number)[];
 
-const copyOf = (trace: Trace): Json => JSON.parse(serializeDocument(trace)) as Json;
+const toJson = (trace: Trace): Json => JSON.parse(serializeDocument(trace)) as Json;
 
 /** Returns the error from parsing or replaying a trace, or null if both succeed. */
 function findReplayError(text: string): string | null {
-  const read = parseDocument("quorate-trace", text);
-  if (!read.ok) return read.error;
-  const replayed = replayTraceSteps(read.value, toyMachine);
+  const parsed = parseDocument("quorate-trace", text);
+  if (!parsed.ok) return parsed.error;
+  const replayed = replayTraceSteps(parsed.value, toyMachine);
   return replayed.ok ? null : replayed.error;
 }
 
@@ -73,9 +73,9 @@ const isRecomputed = ([first, position]: Path): boolean =>
   (first === "steps" && Number(position ?? 0) < (toyLassoTrace.loop ?? 0));
 
 test("parses and replays a recorded lasso", () => {
-  const read = parseDocument("quorate-trace", serializeDocument(toyLassoTrace));
-  assert.ok(read.ok, JSON.stringify(read));
-  const replayed = replayTraceSteps(read.value, toyMachine);
+  const parsed = parseDocument("quorate-trace", serializeDocument(toyLassoTrace));
+  assert.ok(parsed.ok, JSON.stringify(parsed));
+  const replayed = replayTraceSteps(parsed.value, toyMachine);
   assert.ok(replayed.ok, JSON.stringify(replayed));
   assert.equal(replayed.steps, toyLassoTrace.steps.length);
   assert.equal(replayed.states.length, toyLassoTrace.steps.length + 1);
@@ -93,7 +93,7 @@ test("parses and replays random walks", () => {
 });
 
 test("rejects a lasso in which any recomputed field was edited", () => {
-  const original = copyOf(toyLassoTrace);
+  const original = toJson(toyLassoTrace);
   const all = listPaths(original).filter(isRecomputed);
   assert.ok(all.length > 500);
   const paths = all.filter((_, i) => isSlowSuite || i % 5 === 0);
@@ -107,7 +107,7 @@ test("rejects a lasso in which any recomputed field was edited", () => {
 });
 
 test("a mismatch reports the step, the field, and the recorded and computed values", () => {
-  const original = copyOf(toyLassoTrace);
+  const original = toJson(toyLassoTrace);
   const position: Path = ["steps", 6];
   const term: Path = [...position, "changes", "members", "mn-0", "term"];
   const cases: readonly (readonly [Path, Json, RegExp])[] = [
@@ -136,7 +136,7 @@ test("a mismatch reports the step, the field, and the recorded and computed valu
 });
 
 test("reports how a disabled action differs from the closest enabled one", () => {
-  const original = copyOf(toyLassoTrace);
+  const original = toJson(toyLassoTrace);
   const position = toyLassoTrace.steps.findIndex(({ action }) => action.kind === "deliver");
   const action: Path = ["steps", position, "action"];
   const old = editPath(original, [...action, "message", "term"], () => 150);
@@ -166,11 +166,11 @@ test("rejects a lasso whose cycle does not close or in which a member never tick
     unclosed.error,
     /^loop: after iteration 1 \(steps\[28\]\) the cluster has not returned/,
   );
-  const still: StateMachine = { ...toyMachine, canonicalKey: () => "constant" };
-  const short = replayTraceSteps(
-    recordTrace(toyLassoHeader, still, toyLassoPath.slice(0, 4), 0),
-    still,
+  const collapsingMachine: StateMachine = { ...toyMachine, canonicalKey: () => "constant" };
+  const unfair = replayTraceSteps(
+    recordTrace(toyLassoHeader, collapsingMachine, toyLassoPath.slice(0, 4), 0),
+    collapsingMachine,
   );
-  assert.ok(!short.ok);
-  assert.match(short.error, /^loop: sn-2 does not tick in iteration 1, so the cycle is unfair\.$/);
+  assert.ok(!unfair.ok);
+  assert.match(unfair.error, /^loop: sn-2 does not tick in iteration 1, so the cycle is unfair\.$/);
 });

@@ -53,7 +53,7 @@ export const toyMachine: StateMachine = {
     },
   },
   successors: (state) => [
-    ...(isQuiet(state)
+    ...(hasNoMessages(state)
       ? state.localStates.flatMap((_, processIndex) => listTicks(state, processIndex))
       : []),
     ...state.localStates.flatMap((_, processIndex) => listDeliveries(state, processIndex)),
@@ -66,7 +66,7 @@ export const toyMachine: StateMachine = {
       return key === "term" ? Number(value) - lowest : value;
     });
   },
-  limitingBounds: (state) => (isQuiet(state) ? ["skew"] : ["delay"]),
+  limitingBounds: (state) => (hasNoMessages(state) ? ["skew"] : ["delay"]),
 };
 
 function createMember(id: NodeId): Member {
@@ -101,7 +101,7 @@ function createMember(id: NodeId): Member {
   return { node, ...server, inbox: [] };
 }
 
-const isQuiet = ({ localStates }: MachineState): boolean =>
+const hasNoMessages = ({ localStates }: MachineState): boolean =>
   localStates.every(({ inbox }) => inbox.length === 0);
 
 interface NodeResult {
@@ -112,7 +112,7 @@ interface NodeResult {
 
 /** Returns the member's tick, which is enabled only if no other member's clock is behind its own. */
 function listTicks(state: MachineState, processIndex: number): readonly MachineStep[] {
-  const localState = partAt(state, processIndex);
+  const localState = memberAt(state, processIndex);
   const clocks = state.shared.clocks.map((clock, other) =>
     other === processIndex ? clock + 1 : clock,
   );
@@ -158,19 +158,19 @@ function tick(node: NodeState): NodeResult {
 }
 
 function listDeliveries(state: MachineState, processIndex: number): readonly MachineStep[] {
-  const localState = partAt(state, processIndex);
+  const localState = memberAt(state, processIndex);
   const [head, ...inbox] = localState.inbox;
   if (head === undefined) return [];
   const { message: received } = head;
   const action = { member: localState.node.id, message: received } as const;
   const rest = { ...localState, inbox };
-  const given = { ...action, kind: "deliver", draws: "open" } as const;
+  const delivery = { ...action, kind: "deliver", draws: "open" } as const;
   const delivered = createStep(
     state,
     processIndex,
     rest,
     receive(localState.node, received),
-    given,
+    delivery,
   );
   const { remainingBudget } = state.shared;
   if (remainingBudget.losses === 0) return [delivered];
@@ -224,15 +224,17 @@ function createStep(
   action: MachineStep["action"],
 ): MachineStep {
   const localStates = state.localStates.map((other, i) => {
-    const own = i === processIndex ? { ...localState, node } : other;
+    const updated = i === processIndex ? { ...localState, node } : other;
     const incoming = sent.filter(({ to }) => to === i + 1);
     const envelopes = incoming.map((message) => ({ message, age: 0 }));
-    return envelopes.length === 0 ? own : { ...own, inbox: [...own.inbox, ...envelopes] };
+    return envelopes.length === 0
+      ? updated
+      : { ...updated, inbox: [...updated.inbox, ...envelopes] };
   });
   return { action, events, sent, after: { ...state, localStates } };
 }
 
-function partAt({ localStates }: MachineState, processIndex: number): Member {
+function memberAt({ localStates }: MachineState, processIndex: number): Member {
   const localState = localStates[processIndex];
   if (localState === undefined) throw new Error(`no member has index ${processIndex}`);
   return localState;

@@ -43,8 +43,8 @@ test("a failed write returns an error and leaves existing files intact", () => {
     assert.match(failed.error, /taken: cannot be written \(.+\)\. Choose a writable directory/);
     assert.deepEqual(readdirSync(folder), ["taken"]);
     writeFileSync(join(folder, "file"), "kept");
-    const inFile = writeDocument(join(folder, "file"), "x.json", toyLassoTrace);
-    assert.ok(!inFile.ok);
+    const belowFile = writeDocument(join(folder, "file"), "x.json", toyLassoTrace);
+    assert.ok(!belowFile.ok);
     assert.equal(readFileSync(join(folder, "file"), "utf8"), "kept");
   });
 });

@@ -61,7 +61,7 @@ const anyObject = Type.Object({});
  * Describes one step of a trace. The schema is lenient, because a replay recomputes and compares
  * every field.
  */
-const traceStep = strictObject({
+const traceStepSchema = strictObject({
   /** The action, as the model represents it: members are numbers, and messages have all fields. */
   action: actionSchema,
   /** The name of the member that takes the step. */
@@ -74,7 +74,7 @@ const traceStep = strictObject({
   /** A hash of the entire state after the step. */
   hash: stateHashSchema,
 });
-export type TraceStep = InferReadonly<typeof traceStep>;
+export type TraceStep = InferReadonly<typeof traceStepSchema>;
 
 export interface TraceInitialState {
   readonly members: Readonly<Record<string, TraceMemberState>>;
@@ -82,15 +82,15 @@ export interface TraceInitialState {
   readonly hash: string;
 }
 
-const traceKind = stringEnum("counterexample", "lasso", "witness", "walk");
-export type TraceKind = Static<typeof traceKind>;
+const traceKindSchema = stringEnum("counterexample", "lasso", "witness", "walk");
+export type TraceKind = Static<typeof traceKindSchema>;
 
 export const traceSchema = createDocumentSchema(
   "quorate-trace",
   "trace",
   "An execution of the model, with everything needed to replay it.",
   {
-    kind: traceKind,
+    kind: traceKindSchema,
     variant: nameSchema,
     /** The complete rules, so that a user-defined variant can be replayed without its file. */
     rules: versionRulesSchema,
@@ -104,7 +104,7 @@ export const traceSchema = createDocumentSchema(
     reason: textSchema,
     members: Type.Array(memberIdentitySchema, { minItems: 1, maxItems: 7 }),
     initial: Type.Unsafe<TraceInitialState>(anyObject),
-    steps: Type.Array(traceStep),
+    steps: Type.Array(traceStepSchema),
     /**
      * For a lasso, the index at which the cycle starts. The remaining steps are `loopIterations`
      * iterations.
@@ -135,23 +135,25 @@ export type Trace = InferReadonly<typeof traceSchema>;
 
 export type Verdict = Static<typeof verdictSchema>;
 
-const worst = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
+const worstCaseSchema = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
   description: 'a non-negative integer, "unbounded", or null if the search was incomplete',
 });
 /**
  * The worst case over all executions, or null if the search was incomplete or a bound could hide
  * it.
  */
-export type WorstCaseValue = Static<typeof worst>;
+export type WorstCaseValue = Static<typeof worstCaseSchema>;
 
 /** The over-approximation that produced a result. It is absent for an exact search. */
-const method = optional(Type.Union([Type.Literal("term-by-term"), Type.Literal("absent-member")]));
+const methodSchema = optional(
+  Type.Union([Type.Literal("term-by-term"), Type.Literal("absent-member")]),
+);
 
 const resultFields = {
   variant: nameSchema,
   scenario: nameSchema,
   ...searchConfigFieldSchemas,
-  method,
+  method: methodSchema,
   property: nameSchema,
   verdict: verdictSchema,
   reason: optional(textSchema),
@@ -170,10 +172,10 @@ const resultFields = {
   /** Caveats, such as a bound that was hit or a property that no execution exercised. */
   notes: optional(Type.Array(textSchema)),
 };
-const result = strictObject(resultFields);
-export type PropertyResult = InferReadonly<typeof result>;
+const propertyResultSchema = strictObject(resultFields);
+export type PropertyResult = InferReadonly<typeof propertyResultSchema>;
 
-const exploration = strictObject({
+const searchStatisticsSchema = strictObject({
   variant: nameSchema,
   scenario: optional(nameSchema),
   states: countSchema,
@@ -194,10 +196,10 @@ const exploration = strictObject({
   /** The reason why the search stopped early, or null if it was complete. */
   stopReason: nullableTextSchema,
 });
-export type SearchStatistics = InferReadonly<typeof exploration>;
+export type SearchStatistics = InferReadonly<typeof searchStatisticsSchema>;
 
 /** The assumptions of a check, worded as in the header of the text report. */
-const assumptions = strictObject({
+const assumptionsSchema = strictObject({
   model: textSchema,
   scenario: textSchema,
   network: textSchema,
@@ -209,9 +211,9 @@ const assumptions = strictObject({
   /** The fairness assumption, or null if no checked property depends on one. */
   fairness: nullableTextSchema,
 });
-export type CheckAssumptions = InferReadonly<typeof assumptions>;
+export type CheckAssumptions = InferReadonly<typeof assumptionsSchema>;
 
-const checkSummary = strictObject({
+const checkSummarySchema = strictObject({
   variant: nameSchema,
   scenario: nameSchema,
   /** Members, timing, fault budgets and fault targets. */
@@ -222,16 +224,16 @@ const checkSummary = strictObject({
    * If this is set, the check covers more executions than `scenarioSettings`, `network` and `bounds`
    * allow. `assumptions` describes them.
    */
-  method,
+  method: methodSchema,
   /** The maximum number of entries per log, which is the only bound of the term-by-term search. */
   maxEntries: optional(countSchema),
   /** Explanations of anything that was skipped or could not be verified. */
   notes: optional(Type.Array(textSchema)),
-  assumptions,
+  assumptions: assumptionsSchema,
   /** Whether every search visited every state within the bounds. */
   complete: Type.Boolean(),
 });
-export type CheckConfigurationSummary = InferReadonly<typeof checkSummary>;
+export type CheckConfigurationSummary = InferReadonly<typeof checkSummarySchema>;
 
 export const checkReportSchema = createDocumentSchema(
   "quorate-report",
@@ -239,11 +241,11 @@ export const checkReportSchema = createDocumentSchema(
   "The results of quorate check.",
   {
     /** One entry for each combination of variant, scenario and network that the results refer to. */
-    checks: optional(Type.Array(checkSummary)),
+    checks: optional(Type.Array(checkSummarySchema)),
     /** The directory that contains the files named by the results. */
     traceDirectory: optional(textSchema),
-    results: Type.Array(result),
-    explorations: Type.Array(exploration),
+    results: Type.Array(propertyResultSchema),
+    explorations: Type.Array(searchStatisticsSchema),
     run: optional(runTimingsSchema),
   },
 );
@@ -265,13 +267,13 @@ export type VariantFile = Omit<InferReadonly<typeof variantFileSchema>, "rules">
   readonly rules: Partial<Omit<Trace["rules"], "bug">>;
 };
 
-const comparisonRow = strictObject({
+const comparisonRowSchema = strictObject({
   variant: nameSchema,
   safety: verdictSchema,
-  rounds: worst,
-  elections: worst,
-  stepDowns: worst,
-  ticks: worst,
+  rounds: worstCaseSchema,
+  elections: worstCaseSchema,
+  stepDowns: worstCaseSchema,
+  ticks: worstCaseSchema,
   eventuallyStableLeader: verdictSchema,
   stableLeaderReachable: verdictSchema,
   meanSeconds: nullableNumberSchema,
@@ -291,14 +293,14 @@ const comparisonRow = strictObject({
   /** The steps with which an operator replaces a member. */
   steps: optional(textSchema),
   /** The number of times that a member with a stale log deposes a leader that has a quorum. */
-  disruptions: worst,
+  disruptions: worstCaseSchema,
   /** For each worst case that is null, the largest value found. */
   lowerBounds: countsByNameSchema,
   /** The hit count of each bound that may have affected the results. */
   limitingBounds: countsByNameSchema,
   members: optional(countSchema),
   /** The bounds and faults under which the row was computed. */
-  assumptions: optional(assumptions),
+  assumptions: optional(assumptionsSchema),
   stableStates: countSchema,
   transitions: countSchema,
   depth: countSchema,
@@ -307,20 +309,20 @@ const comparisonRow = strictObject({
   /** The name of the trace file for each finding. */
   traces: Type.Record(Type.String(), nameSchema),
 });
-export type VariantComparisonRow = InferReadonly<typeof comparisonRow>;
+export type VariantComparisonRow = InferReadonly<typeof comparisonRowSchema>;
 
 export const variantComparisonSchema = createDocumentSchema(
   "quorate-comparison",
   "comparison",
   "Verdicts, worst cases and recovery times for several variants.",
   {
-    rows: Type.Array(comparisonRow),
+    rows: Type.Array(comparisonRowSchema),
     run: optional(runTimingsSchema),
   },
 );
 export type VariantComparison = InferReadonly<typeof variantComparisonSchema>;
 
-const linksRow = Type.Object(
+const linksRowSchema = Type.Object(
   {
     variant: nameSchema,
     /** The broken links, such as "mn-0--sn-2" (both ways) or "mn-0->sn-2" (one way). */
@@ -335,21 +337,21 @@ const linksRow = Type.Object(
      * The worst-case number of ticks until the last election, followed by its mean and 99th
      * percentile. Each is null if it is unknown or the cluster never stabilizes.
      */
-    worst,
+    worst: worstCaseSchema,
     meanTicks: nullableNumberSchema,
     p99Ticks: nullableNumberSchema,
     states: countSchema,
     /** "states" if the state limit was reached before the worst case was known, otherwise null. */
     stopReason: nullableTextSchema,
     /**
-     * True if the outcome follows from an argument in checker/analysis/markov instead of a complete
+     * True if the outcome follows from an argument in checker/analysis/markov rather than a complete
      * search.
      */
     isAnalytic: optional(Type.Boolean()),
   },
   noAdditionalProperties,
 );
-export type BrokenLinksRow = InferReadonly<typeof linksRow>;
+export type BrokenLinksRow = InferReadonly<typeof linksRowSchema>;
 
 const linksDescription = "The outcome of each pattern of broken links in a cluster with a leader.";
 export const brokenLinksReportSchema = createDocumentSchema(
@@ -362,7 +364,7 @@ export const brokenLinksReportSchema = createDocumentSchema(
     /** The leader before the links break. */
     leader: nameSchema,
     names: Type.Array(nameSchema),
-    rows: Type.Array(linksRow),
+    rows: Type.Array(linksRowSchema),
     /** The number of rows that are missing because the command was interrupted. */
     skippedRows: countSchema,
   },
@@ -429,7 +431,7 @@ export const recoveryTimeOddsSchema = createDocumentSchema(
 );
 export type RecoveryTimeOdds = InferReadonly<typeof recoveryTimeOddsSchema>;
 
-const citedLine = strictObject({
+const citedLineSchema = strictObject({
   member: nameSchema,
   file: textSchema,
   line: countSchema,
@@ -437,16 +439,16 @@ const citedLine = strictObject({
 });
 
 /** The result of searching for an execution that prints one episode of the logs. */
-const episodeMatch = strictObject({
+const episodeMatchSchema = strictObject({
   /** The member whose restart begins the episode, or null. */
   restarted: nullableNameSchema,
   /** The members whose logs were not provided. The search chooses their steps freely. */
   membersWithoutLog: Type.Array(nameSchema),
-  firstLine: citedLine,
+  firstLine: citedLineSchema,
   lines: countSchema,
   matchedLines: countSchema,
   /** The earliest line that the longest execution does not print, or null if it prints all. */
-  blockingLine: Type.Union([citedLine, Type.Null()]),
+  blockingLine: Type.Union([citedLineSchema, Type.Null()]),
   tickMs: countSchema,
   electionTick: countSchema,
   electionRounds: countSchema,
@@ -460,7 +462,7 @@ const episodeMatch = strictObject({
   /** The name of the trace file. */
   trace: nameSchema,
 });
-export type EpisodeMatchSummary = InferReadonly<typeof episodeMatch>;
+export type EpisodeMatchSummary = InferReadonly<typeof episodeMatchSchema>;
 
 export const logValidationReportSchema = createDocumentSchema(
   "quorate-validation",
@@ -492,7 +494,7 @@ export const logValidationReportSchema = createDocumentSchema(
       }),
     ),
     /** The first impossible line, or null if none was found. */
-    firstImpossibleLine: Type.Union([citedLine, Type.Null()]),
+    firstImpossibleLine: Type.Union([citedLineSchema, Type.Null()]),
     nearMisses: Type.Array(strictObject({ action: textSchema, guard: textSchema })),
     /**
      * This is "ownLog" if the member's log is impossible on its own, "otherLog" if another member's
@@ -502,7 +504,7 @@ export const logValidationReportSchema = createDocumentSchema(
     /** The other variants to which the logs conform. */
     otherConformingVariants: Type.Array(nameSchema),
     /** The result of the trace search for each episode. It is present only with `--out`. */
-    episodes: optional(Type.Array(episodeMatch)),
+    episodes: optional(Type.Array(episodeMatchSchema)),
     /** The number of candidate steps tried for this variant. */
     steps: countSchema,
     notes: optional(Type.Array(textSchema)),
@@ -511,7 +513,7 @@ export const logValidationReportSchema = createDocumentSchema(
 );
 export type LogValidationReport = InferReadonly<typeof logValidationReportSchema>;
 
-const memberInFile = strictObject({
+const fileMemberSchema = strictObject({
   ...Type.Partial(
     Type.Object({
       ...initialMemberFieldSchemas,
@@ -530,7 +532,7 @@ type MemberWithNames = Omit<InitialMemberSpec, "vote" | "lead" | "id" | "electio
 export type ScenarioFileMember = Pick<MemberWithNames, "name" | "term" | "log"> &
   Partial<MemberWithNames>;
 
-const linksInFile = Type.Array(nameSchema, {
+const fileLinksSchema = Type.Array(nameSchema, {
   description: 'an array of links such as "mn-0--mn-1" (both ways) or "mn-0->mn-1" (one way)',
   maxItems: 20,
 });
@@ -562,9 +564,9 @@ export const scenarioFileSchema = createDocumentSchema(
     ),
     oneEntryPerAppend: optional(Type.Boolean()),
     /** The links that are broken from the start. */
-    broken: optional(linksInFile),
+    broken: optional(fileLinksSchema),
     /** The links that may break and heal any number of times. */
-    flappingLinks: optional(linksInFile),
+    flappingLinks: optional(fileLinksSchema),
     /** Pauses a target for this many ticks instead of partitioning it. */
     pauseTicks: optional(pauseTicksSchema),
     /** Allows any number of partitions and pauses, regardless of the budgets. */
@@ -585,7 +587,7 @@ export const scenarioFileSchema = createDocumentSchema(
      * the leader of its term, if there is one.
      */
     cluster: optional(
-      Type.Array(Type.Unsafe<ScenarioFileMember>(memberInFile), {
+      Type.Array(Type.Unsafe<ScenarioFileMember>(fileMemberSchema), {
         description: "an array with the initial state of every member",
         minItems: 3,
         maxItems: 5,
@@ -595,7 +597,7 @@ export const scenarioFileSchema = createDocumentSchema(
 );
 export type ScenarioFile = InferReadonly<typeof scenarioFileSchema>;
 
-const simulationResult = strictObject({
+const simulationResultSchema = strictObject({
   ...resultFields,
   verdict: stringEnum("violated", "unknown"),
   /** The seed of the first walk that violated the property, or null if none did. */
@@ -603,7 +605,7 @@ const simulationResult = strictObject({
   /** The length of that walk up to the violation. `depth` is its length after shrinking. */
   walkSteps: nullableCountSchema,
 });
-export type SimulatedPropertyResult = InferReadonly<typeof simulationResult>;
+export type SimulatedPropertyResult = InferReadonly<typeof simulationResultSchema>;
 
 /** Random walks cannot verify a property, so the verdict of a simulation is never "holds". */
 export const simulationReportSchema = createDocumentSchema(
@@ -616,14 +618,14 @@ export const simulationReportSchema = createDocumentSchema(
     ...searchConfigFieldSchemas,
     /** The seed of the first walk; each further walk adds 1. */
     seed: countSchema,
-    assumptions,
+    assumptions: assumptionsSchema,
     requestedWalks: countSchema,
     /** The maximum length of a walk. */
     maxStepsPerWalk: countSchema,
     /** The number of walks started. `steps` is their total length. */
     walks: countSchema,
     steps: countSchema,
-    results: Type.Array(simulationResult),
+    results: Type.Array(simulationResultSchema),
     /** The reason why the simulation stopped early, or null if it ran every walk. */
     stopReason: Type.Unsafe<"time" | "interrupted" | null>({ enum: ["time", "interrupted", null] }),
     run: optional(runTimingsSchema),

@@ -57,28 +57,28 @@ const drillRun = Type.Object({
 });
 export type DrillRunMeasurements = InferReadonly<typeof drillRun>;
 
-const bound = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
+const predictedBound = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
   description: 'an integer, "unbounded", or null if unknown',
 });
 
 /** The model's predictions. A value is null if it is unknown. */
-const drillModel = Type.Object({
+const drillPrediction = Type.Object({
   scenario: nameSchema,
   /** The recovery time distribution, or null unless a member restarts one term ahead of its peers. */
   odds: Type.Union([recoveryTimeOddsSchema, Type.Null()]),
-  maxCampaigns: bound,
+  maxCampaigns: predictedBound,
   /** This is 0 if the leader may keep its role, and 1 if it is deposed in every execution. */
   minElections: nullableNumberSchema,
-  maxElections: bound,
-  maxStepDowns: bound,
+  maxElections: predictedBound,
+  maxStepDowns: predictedBound,
   /**
    * The bound on a synchronous network. The other bounds assume delivery before the receiver's next
    * tick.
    */
-  maxStepDownsSync: bound,
-  maxTicks: bound,
+  maxStepDownsSync: predictedBound,
+  maxTicks: predictedBound,
 });
-export type DrillPrediction = InferReadonly<typeof drillModel>;
+export type DrillPrediction = InferReadonly<typeof drillPrediction>;
 
 const drillCheck = Type.Object({ description: textSchema, holds: Type.Boolean() });
 export type DrillCheckResult = InferReadonly<typeof drillCheck>;
@@ -94,7 +94,7 @@ const readStatistics = Type.Object({
 export type StaleReadStatistics = InferReadonly<typeof readStatistics>;
 
 /** The results for one server configuration. */
-const drillRow = Type.Object({
+const configurationResult = Type.Object({
   /** The injected fault; see `quorate drill --help`. */
   fault: stringEnum("rejoin", "link", "flapping", "pause", "short-pause"),
   variant: nameSchema,
@@ -116,10 +116,10 @@ const drillRow = Type.Object({
   ),
   /** The log analysis of each cluster that was started. One cluster is used for several runs. */
   logs: Type.Array(logAnalysis),
-  model: drillModel,
+  model: drillPrediction,
   checks: Type.Array(drillCheck),
 });
-export type DrillConfigurationResult = InferReadonly<typeof drillRow>;
+export type DrillConfigurationResult = InferReadonly<typeof configurationResult>;
 
 export const drillReportSchema = createDocumentSchema(
   "quorate-drill",
@@ -134,7 +134,7 @@ export const drillReportSchema = createDocumentSchema(
      * network namespace.
      */
     relayReason: nullableTextSchema,
-    rows: Type.Array(drillRow),
+    rows: Type.Array(configurationResult),
     /** The assumptions under which measured times were compared with the model. */
     assumptions: Type.Array(textSchema),
     run: Type.Optional(runTimingsSchema),

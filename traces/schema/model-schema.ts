@@ -51,7 +51,11 @@ const boolean = Type.Boolean();
 const optional = Type.Optional;
 
 export const maxClusterSize = 7;
-const node = createIntegerSchema(`a member number from 1 to ${maxClusterSize}`, 1, maxClusterSize);
+const memberNumber = createIntegerSchema(
+  `a member number from 1 to ${maxClusterSize}`,
+  1,
+  maxClusterSize,
+);
 
 /** The fields with which traces and results record their search configuration. */
 export const searchConfigFieldSchemas = {
@@ -116,14 +120,14 @@ export const budgetFieldSchemas: Fields<FaultBudgets> = {
   ...mapValues(readBudgetDescriptions, () => optional(countSchema)),
 };
 
-const change = exactObject<ConfChange>({
+const confChange = exactObject<ConfChange>({
   kind: exactEnum<ConfChange["kind"]>({ addVoter: true, addLearner: true, remove: true }),
-  member: node,
+  member: memberNumber,
 });
-const ids = Type.Array(node, { maxItems: maxClusterSize });
+const memberNumbers = Type.Array(memberNumber, { maxItems: maxClusterSize });
 
-const entries = Type.Array(
-  exactObject<LogEntryRun>({ term: countSchema, last: countSchema, change: optional(change) }),
+const entryRuns = Type.Array(
+  exactObject<LogEntryRun>({ term: countSchema, last: countSchema, change: optional(confChange) }),
   {
     description: "an array of entry runs, each with a term and a last index",
   },
@@ -148,11 +152,11 @@ export const initialMemberFieldSchemas: Fields<Omit<InitialMemberSpec, "id" | "e
     vote: countSchema,
     lead: countSchema,
     commit: countSchema,
-    log: entries,
+    log: entryRuns,
     compacted: optional(countSchema),
   };
 
-const startingMember = exactObject<InitialMemberSpec>({
+const initialMember = exactObject<InitialMemberSpec>({
   ...initialMemberFieldSchemas,
   id: optional(memberId),
   electionElapsed: optional(countSchema),
@@ -170,9 +174,12 @@ export const clusterSizeSchema = createIntegerSchema(
   maxClusterSize,
 );
 
-const links = Type.Array(exactObject<NetworkLink>({ from: node, to: node, oneWay: boolean }), {
-  maxItems: 20,
-});
+const links = Type.Array(
+  exactObject<NetworkLink>({ from: memberNumber, to: memberNumber, oneWay: boolean }),
+  {
+    maxItems: 20,
+  },
+);
 
 export const replacementStepSchema = exactEnum<MemberReplacementStep>({
   add: true,
@@ -200,7 +207,7 @@ export const scenarioSchema = exactObject<Scenario>({
   electionTick: electionTickSchema,
   tickMs: tickMsSchema,
   budgets: exactObject<FaultBudgets>(budgetFieldSchemas),
-  targets: Type.Array(node, { maxItems: maxClusterSize }),
+  targets: Type.Array(memberNumber, { maxItems: maxClusterSize }),
   oneEntryPerAppend: boolean,
   defaultNetwork: optional(Type.Literal("async")),
   broken: optional(links),
@@ -211,14 +218,14 @@ export const scenarioSchema = exactObject<Scenario>({
     Type.Record(Type.String({ pattern: "^[1-7]$" }), memberOverridesSchema),
   ),
   steps: optional(Type.Array(replacementStepSchema)),
-  cluster: optional(Type.Array(startingMember, { minItems: 3, maxItems: maxClusterSize })),
-  voters: optional(ids),
+  cluster: optional(Type.Array(initialMember, { minItems: 3, maxItems: maxClusterSize })),
+  voters: optional(memberNumbers),
 });
 
 export const memberIdentitySchema = exactObject<MemberIdentity>({
   name: nameSchema,
   id: memberId,
-  node,
+  node: memberNumber,
 });
 
 type NumericField = "term" | "logTerm" | "index" | "commit" | "rejectHint";
@@ -237,7 +244,7 @@ export interface TraceMessage extends Readonly<Partial<Record<NumericField, numb
 export const actionSchema = Type.Unsafe<ClusterAction>(
   Type.Object({
     kind: nameSchema,
-    member: node,
+    member: memberNumber,
     message: optional(Type.Object({ type: nameSchema })),
   }),
 );

@@ -47,11 +47,11 @@ export function findUnsafeJson(value: unknown): string | null {
     const location = path === "" ? "top level" : stripLeadingDot(path);
     if (depth > maxDepth) return `${location}: nested more than ${maxDepth} levels deep.`;
     const isArray = Array.isArray(next.value);
-    for (const [key, inner] of Object.entries(next.value) as [string, unknown][]) {
+    for (const [key, child] of Object.entries(next.value) as [string, unknown][]) {
       if (key === "__proto__") return `${location}: the key "__proto__" is not allowed.`;
-      if (typeof inner !== "object" || inner === null) continue;
-      const innerPath = truncatePath(path + (isArray ? `[${key}]` : formatJsonPathSegment(key)));
-      stack.push({ value: inner, path: innerPath, depth: depth + 1 });
+      if (typeof child !== "object" || child === null) continue;
+      const childPath = truncatePath(path + (isArray ? `[${key}]` : formatJsonPathSegment(key)));
+      stack.push({ value: child, path: childPath, depth: depth + 1 });
     }
   }
   return null;

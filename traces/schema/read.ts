@@ -124,11 +124,11 @@ function findFormatError(format: Format, value: unknown): string | null {
     : `version: expected ${version}, got ${formatValueForError(actualVersion)}.`;
 }
 
-const compiled = new Map<Format, ValidateFunction>();
+const validators = new Map<Format, ValidateFunction>();
 
 /** Compiles a validator on first use, because most commands read at most one document. */
 function getValidator(format: Format): ValidateFunction {
-  let validator = compiled.get(format);
+  let validator = validators.get(format);
   if (validator === undefined) {
     const ajv = new Ajv2020({
       strict: true,
@@ -137,7 +137,7 @@ function getValidator(format: Format): ValidateFunction {
       verbose: true,
     });
     validator = ajv.compile(schemasByFormat[format]);
-    compiled.set(format, validator);
+    validators.set(format, validator);
   }
   return validator;
 }
@@ -175,17 +175,17 @@ function findLogError({ log, term, commit, compacted = 0 }: InitialMemberSpec): 
   if (compacted > commit)
     return `.compacted: expected at most ${commit} (the commit index), got ${compacted}.`;
   for (const [i, run] of log.entries()) {
-    const before = log[i - 1] ?? { term: 0, last: 0 };
-    if (run.last <= before.last || run.term <= before.term) {
+    const previous = log[i - 1] ?? { term: 0, last: 0 };
+    if (run.last <= previous.last || run.term <= previous.term) {
       return `.log[${i}]: expected "term" and "last" to be positive and strictly increasing.`;
     }
   }
-  const [lastTerm, last] = [log.at(-1)?.term ?? 0, log.at(-1)?.last ?? 0];
+  const [lastTerm, lastIndex] = [log.at(-1)?.term ?? 0, log.at(-1)?.last ?? 0];
   if (lastTerm > term) {
     return `.term: expected at least ${lastTerm} (the term of the last log entry), got ${term}.`;
   }
-  return commit > last
-    ? `.commit: expected at most ${last} (the last log index), got ${commit}.`
+  return commit > lastIndex
+    ? `.commit: expected at most ${lastIndex} (the last log index), got ${commit}.`
     : null;
 }
 

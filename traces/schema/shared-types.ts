@@ -44,10 +44,10 @@ export const createIntegerSchema = (
   maximum = Number.MAX_SAFE_INTEGER,
 ) => Type.Integer({ description, minimum, maximum });
 
-const control = String.raw`\u0000-\u001f\u007f-\u009f\u2028\u2029`;
-const oneLine = `^[^${control}]*$`;
-const textLimits = { maxLength: 10_000, pattern: oneLine };
-const nameLimits = { minLength: 1, maxLength: 200, pattern: oneLine };
+const controlCharacters = String.raw`\u0000-\u001f\u007f-\u009f\u2028\u2029`;
+const singleLinePattern = `^[^${controlCharacters}]*$`;
+const textLimits = { maxLength: 10_000, pattern: singleLinePattern };
+const nameLimits = { minLength: 1, maxLength: 200, pattern: singleLinePattern };
 const countDescription = "an integer from 0 to 9007199254740991";
 const textDescription = "one line of text without control characters";
 const nameDescription = "a name of 1 to 200 characters without control characters";

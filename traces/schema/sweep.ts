@@ -17,7 +17,7 @@ import {
 import type { InferReadonly } from "./shared-types.ts";
 
 /** The parameters that a plan may set, named after the command-line options. */
-const fields = {
+const parameterSchemas = {
   ...scalarOptionSchemas,
   variant: nameSchema,
   scenario: nameSchema,
@@ -28,16 +28,16 @@ const fields = {
   }),
 };
 
-export type SweepParameterName = keyof typeof fields;
+export type SweepParameterName = keyof typeof parameterSchemas;
 export type SweepParameterValue = string | number | boolean;
 
-const cellFields = Type.Unsafe<
+const cellParameters = Type.Unsafe<
   Partial<
     Record<SweepParameterName, SweepParameterValue> &
       Record<"variant" | "scenario" | "analysis", string>
   >
->(Type.Partial(Type.Object(fields), noAdditionalProperties));
-export type SweepParameters = InferReadonly<typeof cellFields>;
+>(Type.Partial(Type.Object(parameterSchemas), noAdditionalProperties));
+export type SweepParameters = InferReadonly<typeof cellParameters>;
 
 const range = Type.String({ pattern: "^\\d{1,9}\\.\\.\\d{1,9}$" });
 
@@ -52,7 +52,9 @@ const allowRanges = (field: TSchema): TSchema => {
 const mapParameters = (schemaOf: (field: TSchema) => TSchema) =>
   Type.Partial(
     Type.Object(
-      Object.fromEntries(Object.entries(fields).map(([key, field]) => [key, schemaOf(field)])),
+      Object.fromEntries(
+        Object.entries(parameterSchemas).map(([key, field]) => [key, schemaOf(field)]),
+      ),
     ),
     noAdditionalProperties,
   );
@@ -64,7 +66,7 @@ const axes = Type.Unsafe<Partial<Record<SweepParameterName, SweepParameterValue[
 );
 
 /** Matches the cells in which each listed parameter has one of the given values. */
-const match = Type.Unsafe<
+const cellFilter = Type.Unsafe<
   Partial<Record<SweepParameterName, SweepParameterValue | SweepParameterValue[]>>
 >(
   mapParameters((field) =>
@@ -73,7 +75,7 @@ const match = Type.Unsafe<
     }),
   ),
 );
-export type SweepCellFilter = InferReadonly<typeof match>;
+export type SweepCellFilter = InferReadonly<typeof cellFilter>;
 
 const limits = Type.Partial(Type.Object(searchLimitOptionSchemas), noAdditionalProperties);
 
@@ -86,13 +88,13 @@ export const sweepPlanSchema = createDocumentSchema(
     description: Type.Optional(textSchema),
     /** Every combination of values is a cell, unless `exclude` matches it. */
     matrix: axes,
-    exclude: Type.Optional(Type.Array(match)),
+    exclude: Type.Optional(Type.Array(cellFilter)),
     /** Additional cells, to which `exclude` does not apply. */
-    include: Type.Optional(Type.Array(cellFields)),
+    include: Type.Optional(Type.Array(cellParameters)),
     /** The search limits of each cell. */
     limits: Type.Optional(limits),
     /** Limits for the cells that match a filter. The last matching entry wins. */
-    overrides: Type.Optional(Type.Array(strictObject({ match, limits }))),
+    overrides: Type.Optional(Type.Array(strictObject({ match: cellFilter, limits }))),
   },
 );
 export type SweepPlan = InferReadonly<typeof sweepPlanSchema>;
@@ -100,7 +102,7 @@ export type SweepPlan = InferReadonly<typeof sweepPlanSchema>;
 /** The output of a cell's command with `--format json`, without timing statistics. */
 export type SweepJobResult = VariantComparison | CheckReport | RecoveryTimeOdds;
 
-const answer = Type.Unsafe<SweepJobResult>({
+const jobResult = Type.Unsafe<SweepJobResult>({
   description: "the output of compare, check or odds",
   anyOf: [variantComparisonSchema, checkReportSchema, recoveryTimeOddsSchema],
 });
@@ -119,11 +121,11 @@ export const sweepReportSchema = createDocumentSchema(
         /** A hash of the cell's job. */
         id: nameSchema,
         /** The parameters that the plan sets for this cell. */
-        parameters: cellFields,
+        parameters: cellParameters,
         /** The equivalent command line. */
         command: Type.String(),
         /** The result, or null if the cell has not run or has failed. */
-        result: Type.Union([answer, Type.Null()]),
+        result: Type.Union([jobResult, Type.Null()]),
         /** The error message, if the cell failed. */
         error: Type.Optional(Type.String()),
       }),

@@ -27,9 +27,9 @@ export function buildLogTimeline({
   let before: MemberStatesByName = new Map(members.map(({ name }) => [name, initial[name] ?? {}]));
   const start = before;
   const timelineSteps = steps.map((step, i): TimelineStep => {
-    const { member, atMs, events, lines } = step;
+    const { member, timeMs, events, lines } = step;
     const after = new Map(before);
-    for (const [name, fields] of Object.entries(step.fields)) {
+    for (const [name, fields] of Object.entries(step.changes)) {
       after.set(name, { ...after.get(name), ...fields });
     }
     const description =
@@ -39,7 +39,7 @@ export function buildLogTimeline({
     const timelineStep = {
       index: i,
       member,
-      atMs,
+      timeMs,
       events,
       lines,
       before,
@@ -53,10 +53,10 @@ export function buildLogTimeline({
   });
   const arrows = steps.flatMap(({ member, received }, i): readonly MessageArrow[] => {
     if (received === null) return [];
-    const { from, type, term, isIgnored, sentIn, isSendInferred } = received;
+    const { from, type, term, isIgnored, sendStep: sentIn, isSendInferred } = received;
     const outcome = isIgnored ? "ignored" : "delivered";
     const message = { from, to: member, type, term: term ?? 0, reject: false, isRoutine: false };
-    return [{ ...message, outcome, isSendInferred, sentAt: sentIn ?? i, endsAt: i }];
+    return [{ ...message, outcome, isSendInferred, sendStep: sentIn ?? i, endStep: i }];
   });
   const unknownInLogs = {
     electionTick: null,
@@ -81,16 +81,16 @@ const replaceIdsWithNames = (text: string, members: ExecutionTimeline["members"]
  */
 export function buildTraceTimeline(
   trace: Trace,
-  since: ExecutionTimeline | null = null,
+  prefix: ExecutionTimeline | null = null,
 ): ExecutionTimeline {
   const { members, steps, loop, rules, scenarioSettings } = trace;
   const { electionTick, tickMs } = scenarioSettings;
   const nameOf = createTraceNameLookup(members);
   const requests = labelReadRequests(trace);
-  const initial = since?.steps.at(-1)?.after ?? since?.initial ?? initialMembers(trace);
+  const initial = prefix?.steps.at(-1)?.after ?? prefix?.initial ?? initialMembers(trace);
   const ticks = new Map<string, number>();
   const knownLeaders = new Set(
-    since?.knownLeaders ?? [...initial.values()].map(({ term, lead }) => `${term} ${lead}`),
+    prefix?.knownLeaders ?? [...initial.values()].map(({ term, lead }) => `${term} ${lead}`),
   );
   let [before, tick]: [MemberStatesByName, number] = [initial, 0];
   const timelineSteps = steps.map((step, i): TimelineStep => {
@@ -113,15 +113,15 @@ export function buildTraceTimeline(
       events.length > 0
         ? summarizeEvents(events)
         : `${describeTraceAction(step, current, nameOf)}.`;
-    const lines = log.map((text) => ({ text, place: null }));
+    const lines = log.map((text) => ({ text, location: null }));
     // With free timers, ticks do not measure time.
     const tickTimeMs = trace.network.timers === "free" ? null : tick * tickMs;
-    const atMs = trace.history?.stepTimesMs[i] ?? tickTimeMs;
+    const timeMs = trace.history?.stepTimesMs[i] ?? tickTimeMs;
     const timelineStep = {
       index: i,
       member,
       tick,
-      atMs,
+      timeMs,
       events,
       description,
       lines,
@@ -202,12 +202,12 @@ function deriveEvents(
     case "change": {
       const { kind, member: target } = action.change;
       const name = createTraceNameLookup(members)(target);
-      const requests = {
+      const verbPhrases = {
         addVoter: `make ${name} a voter`,
         addLearner: `add ${name} as a learner`,
         remove: `remove ${name}`,
       };
-      return [{ kind: "note", member, text: `is asked to ${requests[kind]}` }];
+      return [{ kind: "note", member, text: `is asked to ${verbPhrases[kind]}` }];
     }
     case "transfer":
       return [{ kind: "asked", member, to: createTraceNameLookup(members)(action.to) }];
@@ -243,7 +243,7 @@ function buildArrows(
 ): readonly MessageArrow[] {
   const arrows: MutableArrow[] = [];
   let inFlight: readonly { readonly text: string; readonly arrow: MutableArrow }[] = [];
-  const send = (message: TraceMessage, sentAt: number): (typeof inFlight)[number] => {
+  const send = (message: TraceMessage, sendStep: number): (typeof inFlight)[number] => {
     const { from, to, type, term = 0, reject = false } = message;
     const isRoutine = /^Msg(App|Heartbeat)(Resp)?$/.test(type) && !reject;
     const arrow: MutableArrow = {
@@ -252,10 +252,10 @@ function buildArrows(
       type,
       term,
       reject,
-      sentAt,
+      sendStep,
       isRoutine,
       isSendInferred: false,
-      endsAt: null,
+      endStep: null,
       outcome: "inFlight",
     };
     arrows.push(arrow);
@@ -266,10 +266,10 @@ function buildArrows(
     if (traceStep !== null && "message" in traceStep.action) {
       const message = toTraceMessage(traceStep.action.message, nameOf);
       const text = JSON.stringify(message);
-      const entry = inFlight.find((other) => other.text === text) ?? send(message, -1);
-      inFlight = inFlight.filter((other) => other !== entry);
+      const entry = inFlight.find((candidate) => candidate.text === text) ?? send(message, -1);
+      inFlight = inFlight.filter((candidate) => candidate !== entry);
       if (traceStep.action.kind === "duplicate")
-        inFlight = [send(message, entry.arrow.sentAt), ...inFlight];
+        inFlight = [send(message, entry.arrow.sendStep), ...inFlight];
       Object.assign(
         entry.arrow,
         classifyDelivery(entry.arrow, timelineStep, traceStep.action.kind === "lose"),
@@ -282,12 +282,12 @@ function buildArrows(
         (members) => members.get(message.to)?.inbox,
       );
       if (queuedAfter > queuedBefore) inFlight = [...inFlight, entry];
-      else Object.assign(entry.arrow, { endsAt: index, outcome: "dropped" });
+      else Object.assign(entry.arrow, { endStep: index, outcome: "dropped" });
     }
     // A member that crashes or is partitioned loses the messages in flight to it.
     if (after.get(member)?.inbox !== 0) continue;
     const lost = inFlight.filter(({ arrow }) => arrow.to === member);
-    for (const { arrow } of lost) Object.assign(arrow, { endsAt: index, outcome: "lost" });
+    for (const { arrow } of lost) Object.assign(arrow, { endStep: index, outcome: "lost" });
     inFlight = inFlight.filter((entry) => !lost.includes(entry));
   }
   return arrows;
@@ -299,7 +299,7 @@ function classifyDelivery(
   { index, before, after, traceStep }: TimelineStep,
   isLost: boolean,
 ): Partial<MessageArrow> {
-  if (isLost) return { endsAt: index, outcome: "lost" };
+  if (isLost) return { endStep: index, outcome: "lost" };
   const [previous, current] = [before.get(to), after.get(to)];
   const isStale = term !== 0 && term < (previous?.term ?? 0);
   const isAnswered = traceStep?.sent.some((response) => response.to === from) === true;
@@ -309,7 +309,7 @@ function classifyDelivery(
     previous?.role !== current?.role ||
     previous?.lead !== current?.lead;
   return {
-    endsAt: index,
+    endStep: index,
     outcome: isIgnored ? "ignored" : "delivered",
     isRoutine: isRoutine && !changesState && !isStale,
   };

@@ -24,15 +24,15 @@ export interface ExecutionFromLogs {
 interface LoggedStep {
   readonly member: string;
   /** The skew-corrected time, or null if the logs have no timestamps. It never decreases. */
-  readonly atMs: number | null;
+  readonly timeMs: number | null;
   readonly events: readonly TimelineEvent[];
-  readonly lines: readonly (TimelineLogLine & { readonly place: LogLineLocation })[];
+  readonly lines: readonly (TimelineLogLine & { readonly location: LogLineLocation })[];
   /** The fields that the step changes, by member name. */
-  readonly fields: Readonly<Record<string, PartialMemberState>>;
+  readonly changes: Readonly<Record<string, PartialMemberState>>;
   readonly received: LoggedMessageReceipt | null;
 }
 
-type Line = HistoryEvent["line"];
+type HistoryLine = HistoryEvent["line"];
 /** Maps a member ID to its name. */
 type NameOf = (id: string) => string;
 
@@ -52,31 +52,31 @@ export function reconstructExecutionFromLogs(
     analysis.order.sentBy,
   );
   const ends = findProcessEnds(historyEvents);
-  const known = inferInitialStates(historyEvents, analysis);
+  const states = inferInitialStates(historyEvents, analysis);
   const initial = Object.fromEntries(
-    [...known].map(([id, fields]) => [nameOf(id), substituteNames(fields, nameOf)]),
+    [...states].map(([id, fields]) => [nameOf(id), substituteNames(fields, nameOf)]),
   );
-  let atMs: number | null = null;
+  let timeMs: number | null = null;
   const steps = ordered.map(({ group, received }): LoggedStep => {
     const { id } = group[0].member;
     const { ms } = group[0];
     // Coarse timestamps and residual skew can contradict the causal order, which takes precedence.
-    if (ms !== null) atMs = Math.max(ms, atMs ?? ms);
-    const ownDelta = collectStateDelta(group, analysis, ends);
+    if (ms !== null) timeMs = Math.max(ms, timeMs ?? ms);
+    const memberDelta = collectStateDelta(group, analysis, ends);
     const raftEvents = group.flatMap(({ line }) => analysis.interpretations.get(line)?.fact ?? []);
-    const stateDeltas = [...inferLeaders(raftEvents, known), [id, ownDelta] as const];
+    const stateDeltas = [...inferLeaders(raftEvents, states), [id, memberDelta] as const];
     for (const [memberId, fields] of stateDeltas)
-      known.set(memberId, { ...known.get(memberId), ...fields });
+      states.set(memberId, { ...states.get(memberId), ...fields });
     const events = [
-      ...extractServerEvents(group, known.get(id)?.term, nameOf),
+      ...extractServerEvents(group, states.get(id)?.term, nameOf),
       ...raftEvents.filter((event) => !isStartupConfiguration(event, group)),
     ];
     return {
       member: nameOf(id),
-      atMs,
+      timeMs,
       received: received && { ...received, from: nameOf(received.from) },
       events: substituteNames(events, nameOf),
-      fields: Object.fromEntries(
+      changes: Object.fromEntries(
         stateDeltas.map(([memberId, fields]) => [
           nameOf(memberId),
           substituteNames(fields, nameOf),
@@ -84,7 +84,7 @@ export function reconstructExecutionFromLogs(
       ),
       lines: group.map(({ line: { text, place, timestamp } }) => ({
         text,
-        place: { ...place, timestamp: formatTimestamp(timestamp) },
+        location: { ...place, timestamp: formatTimestamp(timestamp) },
       })),
     };
   });
@@ -103,7 +103,7 @@ function extractServerEvents(
   const [event] = group.flatMap(({ line }) => (line.source === "server" ? [line.event] : []));
   const note = event === undefined ? null : describeServerEvent(event, nameOf);
   return [
-    ...(isStart(group) ? [{ kind: "starts", member, text } as const] : []),
+    ...(isProcessStart(group) ? [{ kind: "starts", member, text } as const] : []),
     ...(note === null ? [] : [{ kind: "note", member, text: note } as const]),
   ];
 }
@@ -111,15 +111,15 @@ function extractServerEvents(
 /** Detects the configuration that is loaded at startup, which is not a membership change. */
 const isStartupConfiguration = ({ kind }: TimelineEvent, group: StepLogLines): boolean =>
   kind === "reconfigured" &&
-  (isStart(group) ||
+  (isProcessStart(group) ||
     group.some(({ line }) => line.source === "raft" && line.parsed.kind === "newRaft"));
 
 /** Selects Raft lines, process starts, and the server lines that matter for elections. */
 const isShown = (historyEvent: HistoryEvent): boolean =>
-  isRaftEvent(historyEvent) || isStart([historyEvent]) || hasNote(historyEvent.line);
+  isRaftEvent(historyEvent) || isProcessStart([historyEvent]) || hasNote(historyEvent.line);
 
 /** Returns the last line of each process that is known to have exited. */
-function findProcessEnds(historyEvents: readonly HistoryEvent[]): ReadonlySet<Line> {
+function findProcessEnds(historyEvents: readonly HistoryEvent[]): ReadonlySet<HistoryLine> {
   const last = new Map<string, HistoryEvent>();
   for (const historyEvent of historyEvents)
     last.set(`${historyEvent.member.id} ${historyEvent.line.process}`, historyEvent);
@@ -134,9 +134,9 @@ function groupLines(historyEvents: readonly HistoryEvent[]): readonly StepLogLin
   const groups: [HistoryEvent, ...HistoryEvent[]][] = [];
   const latest = new Map<string, [HistoryEvent, ...HistoryEvent[]]>();
   for (const historyEvent of historyEvents) {
-    const open = latest.get(historyEvent.member.id);
-    if (open !== undefined && continuesStep(open, historyEvent)) {
-      open.push(historyEvent);
+    const currentGroup = latest.get(historyEvent.member.id);
+    if (currentGroup !== undefined && continuesStep(currentGroup, historyEvent)) {
+      currentGroup.push(historyEvent);
       continue;
     }
     const group: [HistoryEvent, ...HistoryEvent[]] = [historyEvent];
@@ -146,11 +146,11 @@ function groupLines(historyEvents: readonly HistoryEvent[]): readonly StepLogLin
   return groups;
 }
 
-type Kind = ParsedRaftLine["kind"];
-const campaigning: readonly Kind[] = ["becamePreCandidate", "becameCandidate"];
+type RaftLineKind = ParsedRaftLine["kind"];
+const campaignKinds: readonly RaftLineKind[] = ["becamePreCandidate", "becameCandidate"];
 
 /** For each kind of line that can continue a step, the kinds that can directly precede it. */
-const predecessorKinds: Partial<Readonly<Record<Kind, readonly Kind[]>>> = {
+const predecessorKinds: Partial<Readonly<Record<RaftLineKind, readonly RaftLineKind[]>>> = {
   startingElection: ["startedElectionForTransfer"],
   becamePreCandidate: ["startingElection", "startedElectionForTransfer"],
   becameCandidate: ["startingElection", "startedElectionForTransfer", "tally", "receivedVote"],
@@ -165,7 +165,7 @@ const predecessorKinds: Partial<Readonly<Record<Kind, readonly Kind[]>>> = {
   ] as const,
   newRaft: ["becameFollower", "switchedConfiguration"],
   switchedConfiguration: ["newRaft", "becameFollower", "switchedConfiguration"],
-  sentVoteRequest: [...campaigning, "receivedVote", "tally", "sentVoteRequest"],
+  sentVoteRequest: [...campaignKinds, "receivedVote", "tally", "sentVoteRequest"],
   tally: ["receivedVote", "receivedVoteRejection"],
   castVote: ["higherTerm", "becameFollower"],
   rejectedVote: ["higherTerm", "becameFollower"],
@@ -179,7 +179,11 @@ function continuesStep(group: StepLogLines, historyEvent: HistoryEvent): boolean
   if (!isRaftEvent(historyEvent))
     return !isRaftEvent(last) && last.line.text === historyEvent.line.text;
   if (!isRaftEvent(last))
-    return isStart(group) && group.length === 1 && beginsRaft(historyEvent.line.parsed.kind);
+    return (
+      isProcessStart(group) &&
+      group.length === 1 &&
+      isRaftStartupKind(historyEvent.line.parsed.kind)
+    );
   const [{ parsed }, before] = [historyEvent.line, last.line.parsed];
   switch (parsed.kind) {
     case "receivedVote":
@@ -195,7 +199,8 @@ function continuesStep(group: StepLogLines, historyEvent: HistoryEvent): boolean
 }
 
 /** Returns true for the kinds of line that the Raft library prints first when a process starts. */
-const beginsRaft = (kind: Kind): boolean => kind === "newRaft" || kind === "becameFollower";
+const isRaftStartupKind = (kind: RaftLineKind): boolean =>
+  kind === "newRaft" || kind === "becameFollower";
 
 /**
  * Returns true if the step adopted a higher term from member `id`, other than by a vote request.
@@ -207,7 +212,7 @@ const adoptsTermFrom = (group: StepLogLines, id: string): boolean =>
   ) && !group.some(({ line }) => line.source === "raft" && /Vote$/.test(line.parsed.kind));
 
 /** Returns true if these are the first lines of a process. */
-function isStart([{ member, line }]: StepLogLines): boolean {
+function isProcessStart([{ member, line }]: StepLogLines): boolean {
   const process = member.processes[line.process];
   const isFirst = process?.first.file === line.place.file && process.first.line === line.place.line;
   return isFirst && process.begins;
@@ -217,9 +222,9 @@ function isStart([{ member, line }]: StepLogLines): boolean {
 function collectStateDelta(
   group: StepLogLines,
   { interpretations }: LogAnalysis,
-  ends: ReadonlySet<Line>,
+  ends: ReadonlySet<HistoryLine>,
 ): PartialMemberState {
-  const start: PartialMemberState = isStart(group)
+  const start: PartialMemberState = isProcessStart(group)
     ? { up: true, role: "follower", lead: null }
     : {};
   const stateDeltas = group.map(({ line }) => interpretations.get(line)?.stateDelta);
@@ -236,11 +241,11 @@ const leaderFields = (lead: string, term: number | undefined): PartialMemberStat
 /** Infers a leader's state from its followers' lines, because its own log may be missing. */
 const inferLeaders = (
   events: readonly TimelineEvent[],
-  known: ReadonlyMap<string, PartialMemberState>,
+  states: ReadonlyMap<string, PartialMemberState>,
 ): readonly (readonly [string, PartialMemberState])[] =>
   events.flatMap((event) => {
     if (event.kind !== "follows" || event.lead === null) return [];
-    const isNewTerm = (known.get(event.lead)?.term ?? -1) < event.term;
+    const isNewTerm = (states.get(event.lead)?.term ?? -1) < event.term;
     return isNewTerm ? [[event.lead, leaderFields(event.lead, event.term)] as const] : [];
   });
 
@@ -253,7 +258,7 @@ function inferInitialStates(
   for (const historyEvent of historyEvents) {
     const { line } = historyEvent;
     const { id } = historyEvent.member;
-    const stateBefore = isStart([historyEvent]) ? {} : interpretations.get(line)?.was;
+    const stateBefore = isProcessStart([historyEvent]) ? {} : interpretations.get(line)?.was;
     if (stateBefore !== undefined && !initial.has(id)) initial.set(id, stateBefore);
   }
   for (const { lead, term } of [...initial.values()])
@@ -261,16 +266,16 @@ function inferInitialStates(
   return initial;
 }
 
-const hasNote = (line: Line): boolean =>
+const hasNote = (line: HistoryLine): boolean =>
   line.source === "server" &&
   (line.event.kind === "peerActive" || describeServerEvent(line.event, (id) => id) !== null);
 
 /** Describes a server event as a verb phrase, or returns null if the event is not shown. */
-function describeServerEvent(event: ServerEvent, name: NameOf): string | null {
+function describeServerEvent(event: ServerEvent, nameOf: NameOf): string | null {
   switch (event.kind) {
     case "peerInactive":
     case "heartbeatUnanswered":
-      return `loses its connection to ${name(event.peer)}`;
+      return `loses its connection to ${nameOf(event.peer)}`;
     case "clusterIdMismatch":
       return "reports a cluster ID mismatch";
     case "diskSlow":

@@ -25,7 +25,7 @@ interface LoggedMessage {
 /** The message that triggers a step. */
 export interface LoggedMessageReceipt extends LoggedMessage {
   /** The index of the sending step, or null if no step can be identified. */
-  readonly sentIn: number | null;
+  readonly sendStep: number | null;
   /** True if no line records the send. etcd logs only the sending of vote requests and votes. */
   readonly isSendInferred: boolean;
 }
@@ -111,14 +111,14 @@ export function orderStepsCausally(
     let received: LoggedMessageReceipt | null = null;
     if (step.receipt !== null) {
       const { from, type, term, isIgnored } = step.receipt;
-      const sentIn = findSender(step)?.index ?? null;
+      const sendStep = findSender(step)?.index ?? null;
       received = {
         from,
         type,
         term,
         isIgnored,
-        sentIn,
-        isSendInferred: sentIn === null || !type.includes("Vote"),
+        sendStep,
+        isSendInferred: sendStep === null || !type.includes("Vote"),
       };
       inFlight.delete(`${from} ${type} ${step.member}`);
     }

@@ -16,7 +16,7 @@ import { formatList, pluralize } from "../util/format.ts";
 /** A one-sentence summary of an inclusive range of steps. */
 export interface StepRangeSummary {
   /** A routine range contains no step that affects the election. */
-  readonly kind: "event" | "quiet";
+  readonly kind: "event" | "routine";
   readonly firstStep: number;
   readonly lastStep: number;
   readonly description: string;
@@ -32,16 +32,16 @@ export function summarizeTimeline(timeline: ExecutionTimeline): readonly StepRan
   const starts = [...new Set([0, ...iterationStarts])];
   return starts.flatMap((start, i) => {
     const end = starts[i + 1] ?? steps.length;
-    const passages: StepRangeSummary[] = [];
-    const addQuietPassage = (lastStep: number): void => {
-      const last = passages.at(-1);
+    const summaries: StepRangeSummary[] = [];
+    const addRoutineSummary = (lastStep: number): void => {
+      const last = summaries.at(-1);
       const firstStep = last === undefined ? start : last.lastStep + 1;
       const description = summarizeRoutineSteps(timeline, firstStep, lastStep);
       if (description === "" && last !== undefined)
-        passages[passages.length - 1] = { ...last, lastStep };
+        summaries[summaries.length - 1] = { ...last, lastStep };
       else if (firstStep <= lastStep)
-        passages.push({
-          kind: "quiet",
+        summaries.push({
+          kind: "routine",
           firstStep,
           lastStep,
           description: description || "No election events.",
@@ -51,13 +51,13 @@ export function summarizeTimeline(timeline: ExecutionTimeline): readonly StepRan
       steps.slice(start, end),
       timeline.tickMs ?? maxLogEffectDelayMs,
     )) {
-      addQuietPassage(firstStep - 1);
+      addRoutineSummary(firstStep - 1);
       const description =
         events.length > 0 ? summarizeEvents(events) : (steps[firstStep]?.description ?? "");
-      passages.push({ kind: "event", firstStep, lastStep, description });
+      summaries.push({ kind: "event", firstStep, lastStep, description });
     }
-    addQuietPassage(end - 1);
-    return passages;
+    addRoutineSummary(end - 1);
+    return summaries;
   });
 }
 
@@ -70,26 +70,26 @@ export const hasEventsOrLogLines = ({ lines, events }: TimelineStep): boolean =>
 interface EventGroup {
   readonly firstStep: number;
   lastStep: number;
-  endsMs: number;
+  endMs: number;
   readonly events: TimelineEvent[];
 }
 
-function groupEvents(steps: readonly TimelineStep[], pauseMs: number): readonly EventGroup[] {
+function groupEvents(steps: readonly TimelineStep[], maxGapMs: number): readonly EventGroup[] {
   const groups: EventGroup[] = [];
   for (const step of steps.filter(hasEventsOrLogLines)) {
     const { index, events } = step;
     const current = groups.at(-1);
-    const atMs = step.atMs ?? 0;
+    const timeMs = step.timeMs ?? 0;
     // A message that was delayed by more than `maxGapMs` starts a new group.
     if (
       current === undefined ||
-      atMs > current.endsMs + pauseMs ||
+      timeMs > current.endMs + maxGapMs ||
       startsNewGroup(events, current.events)
     ) {
-      groups.push({ firstStep: index, lastStep: index, endsMs: atMs, events: [...events] });
+      groups.push({ firstStep: index, lastStep: index, endMs: timeMs, events: [...events] });
     } else {
       current.lastStep = index;
-      current.endsMs = atMs;
+      current.endMs = timeMs;
       current.events.push(...events);
     }
   }
@@ -318,11 +318,12 @@ export function describeTraceAction(
   const { type, from, term } = action.message;
   const message = `${nameOf(from)}'s ${type}${term === 0 ? "" : ` of term ${term}`}`;
   if (action.kind === "lose") return `${message} to ${member} is lost`;
-  const copy = action.kind === "duplicate" ? ", and a duplicate stays in flight" : "";
-  if (!isFromStaleLeader(action.message, state)) return `${message} reaches ${member}${copy}`;
+  const duplicateClause = action.kind === "duplicate" ? ", and a duplicate stays in flight" : "";
+  if (!isFromStaleLeader(action.message, state))
+    return `${message} reaches ${member}${duplicateClause}`;
   return sent.length > 0
-    ? `${member} responds to ${message} with its own term ${state.term}${copy}`
-    : `${member} ignores ${message}${copy}`;
+    ? `${member} responds to ${message} with its own term ${state.term}${duplicateClause}`
+    : `${member} ignores ${message}${duplicateClause}`;
 }
 
 /** Returns true for a message from a stale leader. The response deposes it, but is not logged. */
@@ -337,10 +338,12 @@ export function summarizeRoutineSteps(
   firstStep: number,
   lastStep: number,
 ): string {
-  const quiet = steps.slice(firstStep, lastStep + 1).filter((step) => !hasEventsOrLogLines(step));
+  const routineSteps = steps
+    .slice(firstStep, lastStep + 1)
+    .filter((step) => !hasEventsOrLogLines(step));
   const arrived: string[] = [];
   const others: string[] = [];
-  for (const { traceStep, member, after, description } of quiet) {
+  for (const { traceStep, member, after, description } of routineSteps) {
     const action = traceStep?.action;
     if (action === undefined || timerActionKinds.has(action.kind)) continue;
     if (action.kind === "deliver" && !isFromStaleLeader(action.message, after.get(member) ?? {})) {
@@ -351,11 +354,13 @@ export function summarizeRoutineSteps(
   const arrivals = Object.entries(countBy(arrived, (noun) => noun)).map(([noun, count]) =>
     pluralize(count, noun),
   );
-  const commits = [...(quiet.at(-1)?.after ?? [])].flatMap(([name, { commit }]) =>
-    commit === quiet[0]?.before.get(name)?.commit ? [] : [`${name} has committed up to ${commit}`],
+  const commits = [...(routineSteps.at(-1)?.after ?? [])].flatMap(([name, { commit }]) =>
+    commit === routineSteps[0]?.before.get(name)?.commit
+      ? []
+      : [`${name} has committed up to ${commit}`],
   );
   const clauses = [
-    ...describeTicks(quiet, steps),
+    ...describeTicks(routineSteps, steps),
     ...(arrivals.length === 0
       ? []
       : [`${formatList(arrivals)} arrive${arrived.length === 1 ? "s" : ""}`]),
@@ -378,17 +383,19 @@ const messageNouns: Readonly<Record<string, string>> = {
 
 /** Counts ticks for the whole cluster if its clocks advance together, and otherwise per member. */
 function describeTicks(
-  quiet: readonly TimelineStep[],
-  all: readonly TimelineStep[],
+  routineSteps: readonly TimelineStep[],
+  allSteps: readonly TimelineStep[],
 ): readonly string[] {
-  const ticks = quiet.filter(({ traceStep }) => traceStep?.action.kind === "tick");
+  const ticks = routineSteps.filter(({ traceStep }) => traceStep?.action.kind === "tick");
   const up = [...(ticks.at(-1)?.after ?? [])].flatMap(([name, fields]) =>
     fields.up === true ? [name] : [],
   );
   const counts = up.map((name) => ticks.filter(({ member }) => member === name).length);
   if (Math.max(...counts) - Math.min(...counts) <= 1) {
-    const passed = sumBy(ticks, ({ index, tick }) => tick - (all[index - 1]?.tick ?? 0));
-    return passed === 0 ? [] : [`${pluralize(passed, "tick")} pass${passed === 1 ? "es" : ""}`];
+    const elapsedTicks = sumBy(ticks, ({ index, tick }) => tick - (allSteps[index - 1]?.tick ?? 0));
+    return elapsedTicks === 0
+      ? []
+      : [`${pluralize(elapsedTicks, "tick")} pass${elapsedTicks === 1 ? "es" : ""}`];
   }
   return [...new Set(counts)].flatMap((count) => {
     const names = up.filter((_, i) => counts[i] === count);

@@ -12,20 +12,20 @@ export function formatTraceAsMarkdown(trace: Trace): string {
   const timeline = buildTraceTimeline(trace);
   const { initial, steps, loop } = timeline;
   let number = 0;
-  let recorded = initial;
-  const paragraphs = summarizeTimeline(timeline).flatMap((passage): readonly string[] => {
-    const { kind, firstStep, lastStep, description } = passage;
-    const heading = headingAt(timeline, firstStep);
-    if (kind === "quiet") return [...heading, escapeMarkdown(description)];
+  let lastShown = initial;
+  const paragraphs = summarizeTimeline(timeline).flatMap((summary): readonly string[] => {
+    const { kind, firstStep, lastStep, description } = summary;
+    const heading = formatCycleHeadings(timeline, firstStep);
+    if (kind === "routine") return [...heading, escapeMarkdown(description)];
     number += 1;
-    const after = steps[lastStep]?.after ?? recorded;
+    const after = steps[lastStep]?.after ?? lastShown;
     const event = formatEvent(
       timeline,
-      passage,
+      summary,
       `**${number}.**${formatTime(timeline, firstStep)}`,
-      formatStateChanges(recorded, after),
+      formatStateChanges(lastShown, after),
     );
-    recorded = after;
+    lastShown = after;
     return [...heading, ...event];
   });
   const sections = [
@@ -59,7 +59,7 @@ function formatSettings(trace: Trace): string {
     .join("\n");
 }
 
-function headingAt(timeline: ExecutionTimeline, index: number): readonly string[] {
+function formatCycleHeadings(timeline: ExecutionTimeline, index: number): readonly string[] {
   const { from, length } = timeline.loop ?? { from: -1, length: 0 };
   if (index === from + length) return ["### Iteration 2"];
   if (index !== from) return [];
@@ -71,7 +71,7 @@ function formatEvent(
   timeline: ExecutionTimeline,
   { firstStep, lastStep, description }: StepRangeSummary,
   heading: string,
-  record: string,
+  stateChanges: string,
 ): readonly string[] {
   const { steps } = timeline;
   const loggingSteps = steps.slice(firstStep, lastStep + 1).filter(({ lines }) => lines.length > 0);
@@ -82,23 +82,23 @@ function formatEvent(
       member === name ? lines.map(({ text }) => `  ${text}`) : [],
     ),
   ]);
-  const meanwhile = summarizeRoutineSteps(timeline, firstStep, lastStep);
+  const routineSummary = summarizeRoutineSteps(timeline, firstStep, lastStep);
   return [
     `${heading} ${escapeMarkdown(description)}`,
-    ...(log.length === 0 ? [] : [codeBlock(log)]),
-    ...(meanwhile === "" ? [] : [`Meanwhile: ${escapeMarkdown(meanwhile)}`]),
-    `State: ${escapeMarkdown(record)}`,
+    ...(log.length === 0 ? [] : [formatCodeBlock(log)]),
+    ...(routineSummary === "" ? [] : [`Meanwhile: ${escapeMarkdown(routineSummary)}`]),
+    `State: ${escapeMarkdown(stateChanges)}`,
   ];
 }
 
 /** Formats the tick and time of a step, or returns "" if the trace is untimed. */
 function formatTime({ steps }: ExecutionTimeline, index: number): string {
-  const { tick, atMs } = steps[index]!;
-  return atMs === null ? "" : ` Tick ${tick} (${(atMs / 1000).toFixed(1)} s):`;
+  const { tick, timeMs } = steps[index]!;
+  return timeMs === null ? "" : ` Tick ${tick} (${(timeMs / 1000).toFixed(1)} s):`;
 }
 
 /** Wraps lines in a code fence that is longer than any run of backticks in them. */
-function codeBlock(lines: readonly string[]): string {
+function formatCodeBlock(lines: readonly string[]): string {
   const runs = lines.flatMap((line) => line.match(/`+/g) ?? []);
   const fence = "`".repeat(Math.max(3, ...runs.map((run) => run.length + 1)));
   return [fence + "text", ...lines, fence].join("\n");
@@ -131,11 +131,13 @@ function formatStateChanges(before: MemberStatesByName, after: MemberStatesByNam
 function describeCycle({ loop, steps, initial }: ExecutionTimeline): string | null {
   if (loop === null) return null;
   const membersAt = (count: number): MemberStatesByName => steps[count - 1]?.after ?? initial;
-  const [begins, ends] = [membersAt(loop.from), membersAt(loop.from + loop.length)];
-  const shifts = [...ends].map(([name, { term = 0 }]) => term - (begins.get(name)?.term ?? 0));
+  const [startStates, endStates] = [membersAt(loop.from), membersAt(loop.from + loop.length)];
+  const shifts = [...endStates].map(
+    ([name, { term = 0 }]) => term - (startStates.get(name)?.term ?? 0),
+  );
   const [shift = 0, ...others] = new Set(shifts);
-  const isHigher = others.length > 0 ? "terms are higher" : `every term is ${shift} higher`;
-  const terms = shift === 0 && others.length === 0 ? "" : `, in which ${isHigher}`;
+  const growth = others.length > 0 ? "terms are higher" : `every term is ${shift} higher`;
+  const terms = shift === 0 && others.length === 0 ? "" : `, in which ${growth}`;
   return `Each iteration of ${loop.length} steps returns the cluster to an equivalent state${terms}.`;
 }
 

@@ -36,7 +36,7 @@ export interface TimelineStep {
    * Milliseconds since the start of a trace, or the skew-corrected timestamp of a log line. It
    * never decreases from one step to the next, and is null if there is no timestamp.
    */
-  readonly atMs: number | null;
+  readonly timeMs: number | null;
   readonly events: readonly TimelineEvent[];
   /** A one-sentence description of the step. */
   readonly description: string;
@@ -50,7 +50,7 @@ export interface TimelineStep {
 /** A log line. Its `location` is null if the model printed it. */
 export interface TimelineLogLine {
   readonly text: string;
-  readonly place: LogLineLocation | null;
+  readonly location: LogLineLocation | null;
 }
 
 export interface LogLineLocation {
@@ -69,13 +69,13 @@ export interface MessageArrow {
   readonly term: number;
   readonly reject: boolean;
   /** The index of the sending step, or -1 if the message is in flight in the initial state. */
-  readonly sentAt: number;
-  /** True if no log line records the send, so that `sentAt` is an estimate. */
+  readonly sendStep: number;
+  /** True if no log line records the send, so that `sendStep` is an estimate. */
   readonly isSendInferred: boolean;
   /**
    * The index of the step that delivers or loses it, or null if it is still in flight at the end.
    */
-  readonly endsAt: number | null;
+  readonly endStep: number | null;
   readonly outcome: "delivered" | "ignored" | "lost" | "dropped" | "inFlight";
   /** True for a heartbeat, append or response that does not affect the election. */
   readonly isRoutine: boolean;

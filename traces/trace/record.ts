@@ -142,10 +142,10 @@ function diffStates(
   nameOf: MemberNameLookup,
 ): TraceStateChanges {
   const diffMember = (localState: Member, processIndex: number): readonly [string, object][] => {
-    const earlier = before.localStates[processIndex];
-    if (earlier === undefined || earlier === localState) return [];
+    const previous = before.localStates[processIndex];
+    if (previous === undefined || previous === localState) return [];
     const changed = diffFields(
-      toTraceMemberState(earlier, nameOf),
+      toTraceMemberState(previous, nameOf),
       toTraceMemberState(localState, nameOf),
     );
     return Object.keys(changed).length === 0 ? [] : [[nameOf(localState.node.id), changed]];
@@ -172,9 +172,9 @@ export const createMemberNameLookup =
     identityOf(members, node).name;
 
 function identityOf(members: readonly MemberIdentity[], node: NodeId): MemberIdentity {
-  const found = members.find((member) => member.node === node);
-  if (found === undefined) throw new Error(`the cluster has no member ${node}`);
-  return found;
+  const identity = members.find((member) => member.node === node);
+  if (identity === undefined) throw new Error(`the cluster has no member ${node}`);
+  return identity;
 }
 
 type MemberNameLookup = (node: NodeId) => string;
@@ -185,7 +185,7 @@ export function toTraceMemberState(
   nameOf: MemberNameLookup,
 ): TraceMemberState {
   const { id, log, ...state } = node;
-  const nameOrNull = (other: NodeId): string | null => (other === 0 ? null : nameOf(other));
+  const nameOrNull = (peer: NodeId): string | null => (peer === 0 ? null : nameOf(peer));
   const last = log.runs.at(-1) ?? log.base;
   return {
     ...server,
@@ -223,8 +223,8 @@ function describeLog({ base, runs }: RaftLog, nameOf: MemberNameLookup): string 
 function describeProgress(peer: PeerProgress, nameOf: MemberNameLookup): string {
   const { id, match, next, state, paused, recentActive, inflights } = peer;
   const flags = [state, ...(paused ? ["paused"] : []), ...(recentActive ? ["active"] : [])];
-  const flight = inflights.length === 0 ? "" : `, in flight up to ${inflights.join(" ")}`;
-  return `${nameOf(id)}: match ${match}, next ${next}, ${flags.join(", ")}${flight}`;
+  const inFlightClause = inflights.length === 0 ? "" : `, in flight up to ${inflights.join(" ")}`;
+  return `${nameOf(id)}: match ${match}, next ${next}, ${flags.join(", ")}${inFlightClause}`;
 }
 
 /** Replaces member numbers with names, and omits fields that are zero, false or empty. */

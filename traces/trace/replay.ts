@@ -25,8 +25,8 @@ interface ReplayMismatch {
  * configuration.
  */
 export function replayTraceSteps(trace: Trace, machine: StateMachine): StepReplayResult {
-  const start = findInitialStateMismatch(trace, machine);
-  if (start !== null) return { ok: false, step: -1, error: start };
+  const initialError = findInitialStateMismatch(trace, machine);
+  if (initialError !== null) return { ok: false, step: -1, error: initialError };
   const states = [machine.initial];
   for (const [i, step] of trace.steps.entries()) {
     const before = states[i] ?? machine.initial;
@@ -34,8 +34,8 @@ export function replayTraceSteps(trace: Trace, machine: StateMachine): StepRepla
     if (!next.ok) return { ok: false, step: i, error: `steps[${i}]${next.error}` };
     states.push(next.after);
   }
-  const cycle = findCycleError(trace, machine, states);
-  if (cycle !== null) return { ok: false, ...cycle };
+  const cycleError = findCycleError(trace, machine, states);
+  if (cycleError !== null) return { ok: false, ...cycleError };
   const historyError = findHistoryError(trace);
   if (historyError !== null) return { ok: false, step: -1, error: historyError };
   return { ok: true, steps: trace.steps.length, states };
@@ -51,8 +51,8 @@ function findHistoryError({ history, steps, members, scenarioSettings }: Trace):
   const { matchedLines, lines, stepTimesMs, toleranceMs } = history;
   if (matchedLines !== lines.length)
     return `history.matchedLines: expected ${lines.length} (the length of history.lines), got ${matchedLines}.`;
-  const unprinted = lines.findIndex(({ step }) => step >= steps.length);
-  if (unprinted !== -1) return `history.lines[${unprinted}].step: the trace has no such step.`;
+  const outOfRange = lines.findIndex(({ step }) => step >= steps.length);
+  if (outOfRange !== -1) return `history.lines[${outOfRange}].step: the trace has no such step.`;
   if (stepTimesMs.length !== steps.length)
     return `history.stepTimesMs: expected ${steps.length} entries (one per step), got ${stepTimesMs.length}.`;
   const backwards = stepTimesMs.findIndex((ms, i) => ms < (stepTimesMs[i - 1] ?? 0));
@@ -93,8 +93,8 @@ function replayStep(
   wording: Trace["rules"]["wording"],
 ): StepResult {
   const successors = machine.successors(before);
-  const taken = successors.filter(({ action }) => isJsonEqual(action, recorded.action));
-  const step = taken.find(({ after }) => machine.hashOf(after) === recorded.hash) ?? taken[0];
+  const matching = successors.filter(({ action }) => isJsonEqual(action, recorded.action));
+  const step = matching.find(({ after }) => machine.hashOf(after) === recorded.hash) ?? matching[0];
   if (step === undefined) {
     const limitingBounds = machine.limitingBounds(before);
     return {
@@ -102,8 +102,8 @@ function replayStep(
       error: `.action: ${describeDisabledAction(recorded, successors, limitingBounds)}`,
     };
   }
-  const why = describeDifference(recorded, recordStep(before, step, machine, wording));
-  return why === null ? { ok: true, after: step.after } : { ok: false, error: why };
+  const error = describeDifference(recorded, recordStep(before, step, machine, wording));
+  return error === null ? { ok: true, after: step.after } : { ok: false, error };
 }
 
 /**
@@ -130,10 +130,10 @@ function findCycleError(
   for (let iteration = 1; iteration <= loopIterations; iteration += 1) {
     const [from, to] = [loop + (iteration - 1) * length, loop + iteration * length];
     if (keyAt(from) !== keyAt(to)) {
-      const where = `after iteration ${iteration} (steps[${to - 1}])`;
+      const position = `after iteration ${iteration} (steps[${to - 1}])`;
       return {
         step: to - 1,
-        error: `loop: ${where} the cluster has not returned to an equivalent state.`,
+        error: `loop: ${position} the cluster has not returned to an equivalent state.`,
       };
     }
     const idle = findMemberWithoutTick(trace, machine, states[from] ?? machine.initial, from, to);
@@ -154,7 +154,7 @@ function findCycleError(
 function findMemberWithoutTick(
   { steps }: Trace,
   { members }: StateMachine,
-  start: MachineState,
+  initialError: MachineState,
   from: number,
   to: number,
 ): string | null {
@@ -164,7 +164,9 @@ function findMemberWithoutTick(
       .filter(({ action: { kind } }) => kind === "tick" || kind === "pause")
       .map(({ action }) => action.member),
   );
-  const up = start.localStates.filter((localState) => localState.up).map(({ node }) => node.id);
+  const up = initialError.localStates
+    .filter((localState) => localState.up)
+    .map(({ node }) => node.id);
   const idle = up.find((id) => !ticked.has(id));
   return members.find(({ node }) => node === idle)?.name ?? null;
 }
@@ -174,9 +176,9 @@ function findMemberWithoutTick(
  * equal.
  */
 function describeDifference(recorded: unknown, computed: unknown): string | null {
-  const found = findJsonDifference(recorded, computed);
-  if (found === null) return null;
-  return `${found.path}: recorded ${formatJson(found.left)}, computed ${formatJson(found.right)}.`;
+  const difference = findJsonDifference(recorded, computed);
+  if (difference === null) return null;
+  return `${difference.path}: recorded ${formatJson(difference.left)}, computed ${formatJson(difference.right)}.`;
 }
 
 /** Formats a value as JSON, truncating it if it is long. */
@@ -195,17 +197,17 @@ function describeDisabledAction(
   limitingBounds: readonly string[],
 ): string {
   const enabled = successors.map((step) => step.action);
-  const memberActions = enabled.filter((other) => other.member === action.member);
+  const memberActions = enabled.filter((candidate) => candidate.member === action.member);
   const ofSameKind = memberActions.filter(({ kind }) => kind === action.kind);
   const message = messageOf(action);
-  const why =
-    message !== null && !ofSameKind.some((other) => isJsonEqual(messageOf(other), message))
+  const error =
+    message !== null && !ofSameKind.some((candidate) => isJsonEqual(messageOf(candidate), message))
       ? `${member} has no such ${message.type} to ${action.kind}`
       : `${member} cannot ${action.kind} here`;
-  const nearest = describeClosestAction(action, ofSameKind);
+  const closest = describeClosestAction(action, ofSameKind);
   const bounds = [...new Set(limitingBounds)].join(", ");
   const boundsNote = bounds === "" ? "" : `; bounds that disable steps here: ${bounds}`;
-  return `${why}${nearest ?? describeEnabledActions(member, memberActions)}${boundsNote}.`;
+  return `${error}${closest ?? describeEnabledActions(member, memberActions)}${boundsNote}.`;
 }
 
 /** Describes the first difference from the enabled action that has the most fields in common. */
@@ -213,9 +215,9 @@ function describeClosestAction(
   action: ClusterAction,
   ofSameKind: readonly ClusterAction[],
 ): string | null {
-  const nearest = maxBy(ofSameKind, (enabled) => countEqualFields(action, enabled));
-  if (nearest === undefined) return null;
-  const difference = findJsonDifference(action, nearest);
+  const closest = maxBy(ofSameKind, (enabled) => countEqualFields(action, enabled));
+  if (closest === undefined) return null;
+  const difference = findJsonDifference(action, closest);
   if (difference === null) return null;
   const { path, left, right } = difference;
   const values = `recorded ${formatJson(left)}, enabled ${formatJson(right)}`;

@@ -30,8 +30,8 @@ function findArrayDifference(
 ): JsonDifference | null {
   const length = Math.max(left.length, right.length);
   for (let i = 0; i < length; i += 1) {
-    const found = findJsonDifference(left[i], right[i]);
-    if (found !== null) return { ...found, path: `[${i}]${found.path}` };
+    const difference = findJsonDifference(left[i], right[i]);
+    if (difference !== null) return { ...difference, path: `[${i}]${difference.path}` };
   }
   return null;
 }
@@ -40,8 +40,9 @@ type Fields = Readonly<Record<string, unknown>>;
 
 function findObjectDifference(left: Fields, right: Fields): JsonDifference | null {
   for (const key of new Set([...Object.keys(right), ...Object.keys(left)])) {
-    const found = findJsonDifference(ownField(left, key), ownField(right, key));
-    if (found !== null) return { ...found, path: `${formatJsonPathSegment(key)}${found.path}` };
+    const difference = findJsonDifference(ownField(left, key), ownField(right, key));
+    if (difference !== null)
+      return { ...difference, path: `${formatJsonPathSegment(key)}${difference.path}` };
   }
   return null;
 }

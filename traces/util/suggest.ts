@@ -7,12 +7,12 @@ import leven from "leven";
  * in more than half of its characters is never suggested.
  */
 export function suggestSimilarNames(name: string, known: readonly string[]): readonly string[] {
-  const near = known
+  const similar = known
     .map((candidate) => ({ candidate, distance: editDistance(name, candidate) }))
     .filter(({ candidate, distance }) => distance <= candidate.length / 2)
     .sort((a, b) => a.distance - b.distance);
-  return near
-    .filter(({ distance }) => distance <= (near[0]?.distance ?? 0) + 1)
+  return similar
+    .filter(({ distance }) => distance <= (similar[0]?.distance ?? 0) + 1)
     .slice(0, 3)
     .map(({ candidate }) => candidate);
 }
@@ -25,10 +25,10 @@ export function formatUnknownNameError(
   name: string,
   known: readonly string[],
 ): string {
-  const near = suggestSimilarNames(name, known);
+  const similar = suggestSimilarNames(name, known);
   const first = known.slice(0, maxListedNames).join(", ");
   const end = known.length > maxListedNames ? ", …" : ".";
-  const hint = near.length > 0 ? `Did you mean ${near.join(", ")}?` : `Known: ${first}${end}`;
+  const hint = similar.length > 0 ? `Did you mean ${similar.join(", ")}?` : `Known: ${first}${end}`;
   return `unknown ${noun} "${name}". ${hint}`;
 }
 

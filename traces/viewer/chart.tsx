@@ -63,13 +63,13 @@ export function OverviewChart({
         {scale.breaks.map(({ from, to, durationMs }) => (
           <IntervalBar
             key={from}
-            kind="axis-break"
+            className="axis-break"
             from={from}
             to={to}
             label={formatDuration(durationMs)}
           />
         ))}
-        <TimeAxis marks={scale.marks} />
+        <TimeAxis labels={scale.labels} />
         <i class="cursor" style={{ left: toCssPercent(scale.positions[selected] ?? 0) }} />
       </div>
     </section>
@@ -80,10 +80,10 @@ export function OverviewChart({
 export const toCssPercent = (fraction: number): string => `${(fraction * 100).toFixed(3)}%`;
 
 /** Draws the time axis with its labels. */
-export function TimeAxis({ marks }: { readonly marks: readonly TimeAxisLabel[] }) {
+export function TimeAxis({ labels }: { readonly labels: readonly TimeAxisLabel[] }) {
   return (
     <div class="axis">
-      {marks.map(({ position, label }) => (
+      {labels.map(({ position, label }) => (
         <span key={position} class="mark" style={{ left: toCssPercent(position) }}>
           {label}
         </span>
@@ -94,7 +94,7 @@ export function TimeAxis({ marks }: { readonly marks: readonly TimeAxisLabel[] }
 
 interface BarProps {
   /** CSS classes. */
-  readonly kind: string;
+  readonly className: string;
   readonly from: number;
   readonly to: number;
   readonly label: string;
@@ -106,7 +106,7 @@ interface BarProps {
  * Draws an interval and centres its label in the widest part that is free of obstacles. A rule in
  * page.css hides the label if it does not fit.
  */
-export function IntervalBar({ kind, from, to, label, obstacles = [] }: BarProps) {
+export function IntervalBar({ className, from, to, label, obstacles = [] }: BarProps) {
   let widest = { from, to: from };
   let start = from;
   for (const obstacle of [...obstacles, { from: to, to }]) {
@@ -120,7 +120,7 @@ export function IntervalBar({ kind, from, to, label, obstacles = [] }: BarProps)
     padding: `0 ${toCssPercent(to - widest.to)} 0 ${toCssPercent(widest.from - from)}`,
   };
   return (
-    <b class={`bar ${kind}`} style={style} title={escapeInvisibleCharacters(label)}>
+    <b class={`bar ${className}`} style={style} title={escapeInvisibleCharacters(label)}>
       <span>{escapeInvisibleCharacters(label)}</span>
     </b>
   );
@@ -149,17 +149,17 @@ function LeaderStrip({
           return (
             <IntervalBar
               key={i}
-              kind={`leader ${termCssClassOf(term)}`}
+              className={`leader ${termCssClassOf(term)}`}
               label={leader}
               {...extent}
             />
           );
         if (durationMs === null) return null;
-        const kind = durationMs === longestMs ? "outage longest" : "outage";
+        const className = durationMs === longestMs ? "outage longest" : "outage";
         return (
           <IntervalBar
             key={i}
-            kind={kind}
+            className={className}
             label={formatDuration(durationMs)}
             {...extent}
             obstacles={[]}
@@ -177,8 +177,8 @@ function CycleStrip({ timeline: { loop }, scale: { positions } }: StripProps) {
     positions[Math.max(0, loop.from + iteration * loop.length - 1)] ?? 1;
   return (
     <div class="strip">
-      <IntervalBar kind="iteration" from={boundary(0)} to={boundary(1)} label="cycle" />
-      <IntervalBar kind="iteration" from={boundary(1)} to={boundary(2)} label="repeats" />
+      <IntervalBar className="iteration" from={boundary(0)} to={boundary(1)} label="cycle" />
+      <IntervalBar className="iteration" from={boundary(1)} to={boundary(2)} label="repeats" />
     </div>
   );
 }
@@ -202,9 +202,9 @@ export function MemberTermStrips(props: MemberStripsProps) {
     step < 0 ? 0 : Math.max(0, scale.positions[step] ?? end);
   return timeline.members.map(({ name }) => {
     const intervals = splitIntoConstantSpans(timeline, name, ({ term, role, up }) => {
-      if (up === false) return { kind: "stopped", label: "" };
+      if (up === false) return { className: "stopped", label: "" };
       return {
-        kind: `${role === "leader" ? "leader" : "running"} ${termCssClassOf(term)}`,
+        className: `${role === "leader" ? "leader" : "running"} ${termCssClassOf(term)}`,
         label: String(term ?? ""),
       };
     });

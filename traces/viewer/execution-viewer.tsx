@@ -34,18 +34,18 @@ interface ViewProps {
 }
 
 export function ExecutionViewer({ data, tools }: ViewProps) {
-  const live = useInteractiveExploration();
-  const taken = live.state?.taken;
+  const exploration = useInteractiveExploration();
+  const taken = exploration.state?.taken;
   const timeline = useMemo(() => {
-    if (data.kind === "logs") return buildLogTimeline(data.run);
+    if (data.kind === "logs") return buildLogTimeline(data.execution);
     return buildTraceTimeline(
-      live.state === null ? data.trace : buildBranchedTrace(data.trace, live.state),
+      exploration.state === null ? data.trace : buildBranchedTrace(data.trace, exploration.state),
     );
   }, [data, taken]);
   const isNarrow = useIsNarrowViewport();
   const explanation = data.kind === "logs" ? data.explanation : null;
   const navigation = useNavigation(timeline, explanation?.finding ?? null);
-  const { rows, row, selected, found, tab, select, showStep } = navigation;
+  const { rows, row, selected, found: matches, tab, select, showStep } = navigation;
   useEffect(() => {
     if (taken !== undefined) select(timeline.steps.length - 1);
   }, [taken]);
@@ -58,11 +58,15 @@ export function ExecutionViewer({ data, tools }: ViewProps) {
       return <ExplanationPanel explanation={data.explanation} timeline={timeline} />;
     if (tab === "Summary")
       return (
-        <TraceSummaryPanel jsonPath={data.frame?.jsonPath} trace={data.trace} timeline={timeline} />
+        <TraceSummaryPanel
+          jsonPath={data.options?.jsonPath}
+          trace={data.trace}
+          timeline={timeline}
+        />
       );
     return (
       <InteractiveExplorationPanel
-        live={live}
+        exploration={exploration}
         trace={data.trace}
         timeline={timeline}
         selected={selected}
@@ -73,9 +77,9 @@ export function ExecutionViewer({ data, tools }: ViewProps) {
     <PageLayout
       {...buildPageHeader(data)}
       tools={[explanation && <CopyMarkdownButton key="copy" {...{ explanation }} />, tools]}
-      isFitted
+      fillsViewport
     >
-      <main class="stage">
+      <main class="viewer">
         <OverviewChart
           timeline={timeline}
           {...{ isNarrow, selected }}
@@ -85,7 +89,10 @@ export function ExecutionViewer({ data, tools }: ViewProps) {
         <div class="split">
           <section class="steps">
             <Toolbar navigation={navigation} />
-            <StepListView {...{ timeline, rows, isNarrow, selected, found }} onSelect={showStep} />
+            <StepListView
+              {...{ timeline, rows, isNarrow, selected, matches }}
+              onSelect={showStep}
+            />
           </section>
           <Tabs
             navigation={navigation}
@@ -117,7 +124,7 @@ function useNavigation(timeline: ExecutionTimeline, finding: Explanation["findin
     () => buildStepListRows(timeline, showsEveryStep),
     [timeline, showsEveryStep],
   );
-  const found = useMemo(() => findStepsContainingText(timeline, query), [timeline, query]);
+  const matches = useMemo(() => findStepsContainingText(timeline, query), [timeline, query]);
   /** Selects a step and opens its details. */
   const showStep = (index: number): void => {
     select(index);
@@ -158,7 +165,7 @@ function useNavigation(timeline: ExecutionTimeline, finding: Explanation["findin
     setTab,
     query,
     setQuery,
-    found,
+    found: matches,
     searchBox,
   };
 }
@@ -170,19 +177,19 @@ export function findStepsContainingText(
   { steps }: ExecutionTimeline,
   text: string,
 ): readonly number[] {
-  const needle = text.trim().toLowerCase();
-  if (needle === "") return [];
+  const query = text.trim().toLowerCase();
+  if (query === "") return [];
   return steps.flatMap(({ index, description, member, lines, traceStep }) => {
-    const places = lines.map(
-      ({ text: line, place }) => `${line} ${place?.file ?? ""}:${place?.line}`,
+    const logLines = lines.map(
+      ({ text: line, location }) => `${line} ${location?.file ?? ""}:${location?.line}`,
     );
     const searchable = [
       description,
       member,
-      ...places,
+      ...logLines,
       ...(traceStep?.sent.map(({ type }) => type) ?? []),
     ];
-    return searchable.some((field) => field.toLowerCase().includes(needle)) ? [index] : [];
+    return searchable.some((field) => field.toLowerCase().includes(query)) ? [index] : [];
   });
 }
 
@@ -194,21 +201,21 @@ function Toolbar({ navigation }: { readonly navigation: Navigation }) {
     toggleEveryStep,
     query,
     setQuery,
-    found,
+    found: matches,
     selected,
     showStep,
     searchBox,
   } = navigation;
-  const matchNumber = found.indexOf(selected) + 1;
+  const matchNumber = matches.indexOf(selected) + 1;
   const count =
-    found.length === 0
+    matches.length === 0
       ? "no match"
-      : `${matchNumber === 0 ? "" : `${matchNumber} of `}${found.length}`;
+      : `${matchNumber === 0 ? "" : `${matchNumber} of `}${matches.length}`;
   const search = ({ key, shiftKey, currentTarget }: KeyboardEvent): void => {
     if (key === "Escape" && currentTarget instanceof HTMLElement) currentTarget.blur();
     const next = shiftKey
-      ? (found.findLast((index) => index < selected) ?? found.at(-1))
-      : (found.find((index) => index > selected) ?? found[0]);
+      ? (matches.findLast((index) => index < selected) ?? matches.at(-1))
+      : (matches.find((index) => index > selected) ?? matches[0]);
     if (key === "Enter" && next !== undefined) showStep(next);
   };
   return (

@@ -24,14 +24,17 @@ const maxExpandedEpisodes = 3;
 export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
   const steps: StepsByLocation = new Map(
     timeline.steps.flatMap(({ index, lines }) =>
-      lines.map(({ place }) => [`${place?.file}:${place?.line}`, index]),
+      lines.map(({ location }) => [`${location?.file}:${location?.line}`, index]),
     ),
   );
   const { answer, checks, episodes, finding } = explanation;
   const isMain = ({ number }: ExplainedEpisode): boolean => number === finding?.episode;
   const others = episodes.filter((episode) => !isMain(episode)).toSorted(compareEpisodesBySeverity);
   const ranked = [...episodes.filter(isMain), ...others];
-  const [shown, rest] = [ranked.slice(0, maxExpandedEpisodes), ranked.slice(maxExpandedEpisodes)];
+  const [expanded, collapsed] = [
+    ranked.slice(0, maxExpandedEpisodes),
+    ranked.slice(maxExpandedEpisodes),
+  ];
   const violated = checks.filter(({ holds }) => !holds);
   return (
     <>
@@ -46,14 +49,14 @@ export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
           </ol>
         </>
       )}
-      {shown.map((episode) => (
+      {expanded.map((episode) => (
         <Episode key={episode.number} episode={episode} steps={steps} />
       ))}
-      {rest.length === 0 ? null : (
+      {collapsed.length === 0 ? null : (
         <details>
-          <summary>{pluralize(rest.length, "other episode")}</summary>
-          {rest.map(({ number, began, message }) => (
-            <Evidence key={number} message={message} place={began} steps={steps} />
+          <summary>{pluralize(collapsed.length, "other episode")}</summary>
+          {collapsed.map(({ number, began, message }) => (
+            <Evidence key={number} message={message} location={began} steps={steps} />
           ))}
         </details>
       )}
@@ -105,7 +108,7 @@ function Episode({ episode, steps }: EpisodeProps) {
   return (
     <section class="episode">
       <h2>{escapeInvisibleCharacters(message)}</h2>
-      <Evidence message={`Trigger: ${began.message}`} place={began} steps={steps} />
+      <Evidence message={`Trigger: ${began.message}`} location={began} steps={steps} />
       {causes.length === 0 ? null : <h3>Causes</h3>}
       {causes.map((cause, i) => (
         <CauseText key={i} cause={cause} steps={steps} />
@@ -145,7 +148,7 @@ function CauseText({
       <details open={evidence.length <= maxExpandedEvidence}>
         <summary>{`Evidence: ${pluralize(evidence.length, "line")}`}</summary>
         {evidence.map((line, i) => (
-          <Evidence key={i} message={line.message} place={line} steps={steps} />
+          <Evidence key={i} message={line.message} location={line} steps={steps} />
         ))}
       </details>
     </div>
@@ -154,18 +157,18 @@ function CauseText({
 
 interface EvidenceProps {
   readonly message: string;
-  readonly place: { readonly file: string; readonly line: number };
+  readonly location: { readonly file: string; readonly line: number };
   readonly steps: StepsByLocation;
 }
 
 /** Shows a piece of evidence and its location, which links to the step if the page includes it. */
-function Evidence({ message, place: { file, line }, steps }: EvidenceProps) {
+function Evidence({ message, location: { file, line }, steps }: EvidenceProps) {
   const index = steps.get(`${file}:${line}`);
   const link = index === undefined ? {} : { href: formatStepUrlHash(index) };
   return (
     <p>
       {escapeInvisibleCharacters(message)}{" "}
-      <a class="place" title={escapeInvisibleCharacters(file)} {...link}>
+      <a class="location" title={escapeInvisibleCharacters(file)} {...link}>
         {escapeInvisibleCharacters(`${file.split("/").at(-1)}:${line}`)}
       </a>
     </p>

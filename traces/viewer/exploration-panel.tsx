@@ -15,7 +15,7 @@ export interface NextStepsRequest {
   /** The number of trace steps before the branch. */
   readonly after: number;
   /** If true, faults are enabled after the branch regardless of the trace's bounds. */
-  readonly mayFail: boolean;
+  readonly allowFaults: boolean;
   /** For each step after the branch, its index among the enabled steps. */
   readonly chosen: readonly number[];
 }
@@ -30,8 +30,8 @@ export interface NextStepsResponse {
   readonly limitingBounds: readonly string[];
 }
 
-interface LiveProps {
-  readonly live: InteractiveExploration;
+interface ExplorationProps {
+  readonly exploration: InteractiveExploration;
   readonly trace: Trace;
   readonly timeline: ExecutionTimeline;
   /** The index of the selected step. */
@@ -39,8 +39,13 @@ interface LiveProps {
 }
 
 /** Shows the enabled steps of the current branch, or the controls for starting a branch. */
-export function InteractiveExplorationPanel({ live, trace, timeline, selected }: LiveProps) {
-  const { state, send, end } = live;
+export function InteractiveExplorationPanel({
+  exploration,
+  trace,
+  timeline,
+  selected,
+}: ExplorationProps) {
+  const { state, send, end } = exploration;
   if (trace.rules.module !== undefined) {
     return (
       <p>
@@ -49,17 +54,18 @@ export function InteractiveExplorationPanel({ live, trace, timeline, selected }:
       </p>
     );
   }
-  if (state === null) return <BranchControls live={live} trace={trace} selected={selected} />;
+  if (state === null)
+    return <BranchControls exploration={exploration} trace={trace} selected={selected} />;
   const { request, taken, choices, limitingBounds } = state;
   const { after, chosen } = request;
-  const since = after === 0 ? "the start" : `step ${after} of the trace`;
+  const origin = after === 0 ? "the start" : `step ${after} of the trace`;
   const describeStep = (step: TraceStep): string =>
     buildTraceTimeline({ ...toTraceWithoutVerdict(trace), steps: [step] }, timeline).steps[0]
       ?.description ?? "";
   return (
     <>
       <h2>Explore</h2>
-      <p>{`${pluralize(taken.length, "step")} taken since ${since}.`}</p>
+      <p>{`${pluralize(taken.length, "step")} taken since ${origin}.`}</p>
       <div class="buttons">
         <ToolbarButton
           disabled={taken.length === 0}
@@ -79,13 +85,13 @@ export function InteractiveExplorationPanel({ live, trace, timeline, selected }:
               onClick={() => send({ ...request, chosen: [...chosen, i] })}
             >
               {escapeInvisibleCharacters(describeStep(choice))}
-              <span class="follows">{escapeInvisibleCharacters(describeEffects(choice))}</span>
+              <span class="effects">{escapeInvisibleCharacters(describeEffects(choice))}</span>
             </button>
           </li>
         ))}
       </ol>
       {limitingBounds.length === 0 ? null : (
-        <p class="soft">{`Further steps are disabled by these bounds: ${[...new Set(limitingBounds)].join(", ")}.`}</p>
+        <p class="muted">{`Further steps are disabled by these bounds: ${[...new Set(limitingBounds)].join(", ")}.`}</p>
       )}
     </>
   );
@@ -104,9 +110,10 @@ function describeEffects({ member, changes, sent }: TraceStep): string {
   );
 }
 
-function BranchControls({ live, trace, selected }: Omit<LiveProps, "timeline">) {
-  const [mayFail, setMayFail] = useState(false);
-  const branchAfter = (after: number) => () => live.send({ trace, after, mayFail, chosen: [] });
+function BranchControls({ exploration, trace, selected }: Omit<ExplorationProps, "timeline">) {
+  const [allowFaults, setAllowFaults] = useState(false);
+  const branchAfter = (after: number) => () =>
+    exploration.send({ trace, after, allowFaults, chosen: [] });
   return (
     <>
       <h2>Explore other executions</h2>
@@ -116,8 +123,8 @@ function BranchControls({ live, trace, selected }: Omit<LiveProps, "timeline">) 
       <label class="choice-box">
         <input
           type="checkbox"
-          checked={mayFail}
-          onChange={({ currentTarget }) => setMayFail(currentTarget.checked)}
+          checked={allowFaults}
+          onChange={({ currentTarget }) => setAllowFaults(currentTarget.checked)}
         />
         Allow message loss, crashes, partitions and client writes
       </label>
@@ -128,7 +135,7 @@ function BranchControls({ live, trace, selected }: Omit<LiveProps, "timeline">) 
         >{`Branch after step ${toOneBasedStepNumber(selected)}`}</ToolbarButton>
         <ToolbarButton onClick={branchAfter(0)}>Branch from the initial state</ToolbarButton>
       </div>
-      <p role="status">{escapeInvisibleCharacters(live.failure)}</p>
+      <p role="status">{escapeInvisibleCharacters(exploration.failure)}</p>
     </>
   );
 }

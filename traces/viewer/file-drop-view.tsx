@@ -10,15 +10,15 @@ import { ExecutionViewer } from "./execution-viewer.tsx";
 import { SaveReportButton } from "./export-buttons.tsx";
 
 /** The data embedded in a page: an execution to show, or the file picker with its example log. */
-export type EmbeddedPageData = ExecutionPageData | OpenData;
-interface OpenData {
+export type EmbeddedPageData = ExecutionPageData | FileDropData;
+interface FileDropData {
   readonly kind: "open";
   readonly example: { readonly name: string; readonly text: string };
 }
 
 /** Renders the file picker or an execution, depending on the embedded data. */
 export const RootPageComponent = ({ data }: { readonly data: EmbeddedPageData }) =>
-  data.kind === "open" ? <OpenView {...data} /> : <ExecutionViewer data={data} />;
+  data.kind === "open" ? <FileDropView {...data} /> : <ExecutionViewer data={data} />;
 
 /** The header of the file picker. */
 export const fileDropPageHeader: PageHeader = {
@@ -37,27 +37,27 @@ type LoadState =
   | { readonly kind: "reading"; readonly fraction: number }
   | { readonly kind: "failed"; readonly error: string }
   /** `loadId` is used as a component key, so that each set of files resets the viewer's state. */
-  | { readonly kind: "read"; readonly data: ExecutionPageData; readonly number: number };
+  | { readonly kind: "read"; readonly data: ExecutionPageData; readonly loadId: number };
 
-function OpenView({ example: { name, text } }: OpenData) {
+function FileDropView({ example: { name, text } }: FileDropData) {
   const { loadState, open, close } = useFileLoader();
-  const [isOver, setOver] = useState(false);
-  useDrop((dropped) => void open(listDroppedFiles(dropped)), setOver);
+  const [isDragOver, setDragOver] = useState(false);
+  useDrop((dropped) => void open(listDroppedFiles(dropped)), setDragOver);
   if (loadState.kind === "read") {
-    const { data, number } = loadState;
+    const { data, loadId } = loadState;
     const tools = (
       <>
         <SaveReportButton data={data} />
         <ToolbarButton onClick={close}>Open other files</ToolbarButton>
       </>
     );
-    return <ExecutionViewer key={number} data={data} tools={tools} />;
+    return <ExecutionViewer key={loadId} data={data} tools={tools} />;
   }
   const openExample = (): void => void open([{ name, file: new File([text], name) }]);
   return (
     <PageLayout {...fileDropPageHeader}>
-      <main class="opener">
-        <div class={`drop${isOver ? " over" : ""}`}>
+      <main class="file-picker">
+        <div class={`drop${isDragOver ? " over" : ""}`}>
           <LoadStatus loadState={loadState} />
           <p class="buttons">
             <FileButton label="Choose files" onFiles={open} />
@@ -84,15 +84,17 @@ function useFileLoader() {
     files: readonly FileWithRelativePath[] | Promise<readonly FileWithRelativePath[]>,
   ) => {
     loadCount += 1;
-    const number = loadCount;
+    const loadId = loadCount;
     const update = (next: LoadState): void => {
-      if (number === loadCount) setLoadState(next);
+      if (loadId === loadCount) setLoadState(next);
     };
     update({ kind: "reading", fraction: 0 });
     history.replaceState(null, "", location.pathname + location.search);
-    const read = await readFiles(await files, (fraction) => update({ kind: "reading", fraction }));
-    if (read.ok) update({ kind: "read", data: read.value, number });
-    else update({ kind: "failed", error: read.error });
+    const result = await readFiles(await files, (fraction) =>
+      update({ kind: "reading", fraction }),
+    );
+    if (result.ok) update({ kind: "read", data: result.value, loadId });
+    else update({ kind: "failed", error: result.error });
   };
   return { loadState, open, close: () => setLoadState({ kind: "waiting" }) };
 }
@@ -119,7 +121,7 @@ function LoadStatus({ loadState }: { readonly loadState: LoadState }) {
         </p>
       );
     default:
-      return <p class="invitation">Drop files, a folder, or a support bundle (tar.gz, zip)</p>;
+      return <p class="drop-prompt">Drop files, a folder, or a support bundle (tar.gz, zip)</p>;
   }
 }
 
@@ -135,7 +137,7 @@ function FileButton({ label, isFolder = false, onFiles }: FileButtonProps) {
       {label}
       <input
         type="file"
-        class="hidden-text"
+        class="visually-hidden"
         multiple
         {...(isFolder ? { webkitdirectory: true } : {})}
         onChange={({ currentTarget }) => {
@@ -148,7 +150,10 @@ function FileButton({ label, isFolder = false, onFiles }: FileButtonProps) {
 }
 
 /** Handles files that are dropped anywhere on the page. */
-function useDrop(onDrop: (dropped: DataTransfer) => void, onOver: (isOver: boolean) => void): void {
+function useDrop(
+  onDrop: (dropped: DataTransfer) => void,
+  onOver: (isDragOver: boolean) => void,
+): void {
   useEffect(() => {
     const drag = (event: DragEvent): void => {
       event.preventDefault();
@@ -191,22 +196,22 @@ async function listFiles(entry: FileSystemEntry): Promise<readonly FileWithRelat
     return [{ name: entry.fullPath.replace(/^\//, ""), file }];
   }
   const reader = (entry as FileSystemDirectoryEntry).createReader();
-  const found: FileSystemEntry[] = [];
+  const children: FileSystemEntry[] = [];
   // readEntries returns batches, and an empty batch at the end.
   for (;;) {
     const batch = await new Promise<FileSystemEntry[]>((resolve, reject) =>
       reader.readEntries(resolve, reject),
     );
     if (batch.length === 0) break;
-    found.push(...batch);
+    children.push(...batch);
   }
-  return (await Promise.all(found.map(listFiles))).flat();
+  return (await Promise.all(children.map(listFiles))).flat();
 }
 
 /** A message from the file reader. It reports progress, from 0 to 1, and then sends the result. */
 export type FileReaderWorkerMessage =
   | { readonly kind: "progress"; readonly fraction: number }
-  | { readonly kind: "read"; readonly read: Result<ExecutionPageData> };
+  | { readonly kind: "read"; readonly result: Result<ExecutionPageData> };
 
 /** Parses the files in a worker, so that the page stays responsive. */
 async function readFiles(
@@ -220,7 +225,7 @@ async function readFiles(
         resolve({ ok: false, error: `Could not read the files: ${message}` });
       worker.onmessage = ({ data }: MessageEvent<FileReaderWorkerMessage>) => {
         if (data.kind === "progress") onProgress(data.fraction);
-        else resolve(data.read);
+        else resolve(data.result);
       };
       worker.postMessage(files);
     });

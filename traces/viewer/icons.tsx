@@ -54,7 +54,7 @@ export const iconLabelOf = (kind: TimelineEventKind): string => icons[kind]?.lab
 export function EventIconShape({ kind, x, y }: { kind: TimelineEventKind; x: number; y: number }) {
   const { path, tone } = icons[kind] ?? { path: "", tone: "plain" };
   return (
-    <g class={`sign ${tone}`} transform={`translate(${x} ${y})`} data-icon={kind}>
+    <g class={`event-icon ${tone}`} transform={`translate(${x} ${y})`} data-icon={kind}>
       <circle r="11" />
       <path d={path} transform="scale(0.72)" />
     </g>
@@ -74,7 +74,7 @@ export function EventBadge({ kind }: { kind: TimelineEventKind }) {
   return (
     <span class={`chip ${icons[kind]?.tone}`}>
       <EventIcon kind={kind} />
-      <span class="word">{iconLabelOf(kind)}</span>
+      <span class="badge-label">{iconLabelOf(kind)}</span>
     </span>
   );
 }
@@ -104,7 +104,7 @@ export const buildTermColourCss = (): string =>
     .map(
       (colour, i) =>
         `.term-${i}{--term:${colour};--on-term:${i === 0 ? "#fff" : "#000"};` +
-        `--band:color-mix(in srgb,${colour} ${followerBandOpacityPercent}%,var(--ground))}`,
+        `--band:color-mix(in srgb,${colour} ${followerBandOpacityPercent}%,var(--background))}`,
     )
     .join("");
 

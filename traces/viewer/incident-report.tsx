@@ -70,7 +70,7 @@ export function IncidentReportView({ report }: { readonly report: IncidentReport
       <div class="columns">
         <section>
           <h2>Root cause</h2>
-          <p class="lede">{escapeInvisibleCharacters(report.causeSummary)}</p>
+          <p class="cause-summary">{escapeInvisibleCharacters(report.causeSummary)}</p>
           <ol class="phases">
             {report.cause.map(({ time, text }) => (
               <li key={text}>
@@ -83,7 +83,7 @@ export function IncidentReportView({ report }: { readonly report: IncidentReport
         </section>
         <section>
           <h2>Model checking results</h2>
-          <Verdicts {...report.verdicts} />
+          <VerdictTableView {...report.verdicts} />
           {report.bounds.map(({ label, text, command }) => (
             <p key={text} class="bounds">
               <b>{`${escapeInvisibleCharacters(label)}:`}</b> {escapeInvisibleCharacters(text)}{" "}
@@ -94,7 +94,7 @@ export function IncidentReportView({ report }: { readonly report: IncidentReport
       </div>
       <h2>Timelines</h2>
       <p>{escapeInvisibleCharacters(report.reproduction)}</p>
-      <Comparison report={report} />
+      <TimelineComparison report={report} />
       {report.otherTraces.length > 0 && <h2>More traces</h2>}
       {report.otherTraces.map(({ name, title }) => (
         <p key={name} class="track-head">
@@ -106,7 +106,7 @@ export function IncidentReportView({ report }: { readonly report: IncidentReport
   );
 }
 
-function Verdicts({ caption, columns, rows }: VerdictTable) {
+function VerdictTableView({ caption, columns, rows }: VerdictTable) {
   return (
     <table class="verdicts">
       <thead>
@@ -167,7 +167,7 @@ function buildTracks({
   matching,
   preVote,
 }: IncidentReport): readonly Track[] {
-  const log = buildLogTimeline(buildLogPageData(history, explanation).run);
+  const log = buildLogTimeline(buildLogPageData(history, explanation).execution);
   const { finding } = explanation;
   const firstStep = finding === null ? 0 : findStepForLogLine(log, finding.file, finding.line);
   const startTime = formatStepTime(log, firstStep);
@@ -176,7 +176,7 @@ function buildTracks({
       title: startTime === "" ? "Incident log" : `Incident log, from ${startTime}`,
       timeline: log,
       firstStep,
-      originMs: log.steps[firstStep]?.atMs ?? 0,
+      originMs: log.steps[firstStep]?.timeMs ?? 0,
       links: [{ text: "Step through", href: "logs.html" }],
     },
   ];
@@ -195,30 +195,30 @@ function buildTracks({
 const markedKinds: readonly TimelineEventKind[] = ["deposed", "elected", "campaign", "preCampaign"];
 
 /** Draws all tracks on one linear time axis. */
-function Comparison({ report }: { readonly report: IncidentReport }) {
+function TimelineComparison({ report }: { readonly report: IncidentReport }) {
   const tracks = buildTracks(report);
   const resolutionMs = Math.max(
     ...report.history.members.map(({ raft }) => raft[0]?.timestamp?.resolutionMs ?? 0),
   );
   const lengthsMs = tracks.map(
-    ({ timeline, originMs }) => (timeline.steps.at(-1)?.atMs ?? originMs) - originMs,
+    ({ timeline, originMs }) => (timeline.steps.at(-1)?.timeMs ?? originMs) - originMs,
   );
   const longestMs = Math.max(1000, ...lengthsMs);
   // The margins show the state before the outage and after the last election.
   const positionOf = (ms: number): number => 0.03 + (0.9 * ms) / longestMs;
-  const marks: TimeAxisLabel[] = [];
+  const labels: TimeAxisLabel[] = [];
   for (let ms = 0; positionOf(ms) < 0.98; ms += roundUpToNiceNumber(longestMs / 7.5)) {
-    marks.push({ position: positionOf(ms), label: `${ms / 1000} s` });
+    labels.push({ position: positionOf(ms), label: `${ms / 1000} s` });
   }
   return (
     <figure class="comparison">
       {tracks.map((track) => (
-        <TrackView key={track.title} {...{ track, marks, positionOf }} />
+        <TrackView key={track.title} {...{ track, labels, positionOf }} />
       ))}
       <div class="chart" aria-hidden="true">
         <div class="chart-names" />
         <div class="chart-lanes">
-          <TimeAxis marks={marks} />
+          <TimeAxis labels={labels} />
         </div>
       </div>
       <figcaption>
@@ -249,20 +249,20 @@ function Comparison({ report }: { readonly report: IncidentReport }) {
 
 interface TrackProps {
   readonly track: Track;
-  readonly marks: readonly TimeAxisLabel[];
+  readonly labels: readonly TimeAxisLabel[];
   readonly positionOf: (msSinceOrigin: number) => number;
 }
 
 function TrackView({
   track: { title, timeline, firstStep, originMs, links },
-  marks,
+  labels,
   positionOf,
 }: TrackProps) {
   const steps = timeline.steps.slice(firstStep);
   const stepsWith = (kind: TimelineEventKind) =>
     steps.filter(({ events }) => events.some((event) => event.kind === kind));
-  const positions = timeline.steps.map(({ index, atMs }) =>
-    index < firstStep ? -1 : positionOf((atMs ?? originMs) - originMs),
+  const positions = timeline.steps.map(({ index, timeMs }) =>
+    index < firstStep ? -1 : positionOf((timeMs ?? originMs) - originMs),
   );
   // The state of the members is unknown after the last step, so their strips end just beyond it.
   const end = Math.min(1, (positions.at(-1) ?? 0) + 0.07);
@@ -270,7 +270,7 @@ function TrackView({
   const winner = election && steps.at(-1)?.after.get(election.member);
   const hasRecovered =
     election !== undefined && winner?.role === "leader" && timeline.loop === null;
-  const outageMs = (election?.atMs ?? originMs) - originMs;
+  const outageMs = (election?.timeMs ?? originMs) - originMs;
   const summary = [
     pluralize(stepsWith("campaign").length, "election round"),
     pluralize(stepsWith("deposed").length, "step-down"),
@@ -281,7 +281,7 @@ function TrackView({
     <section class="track">
       <div class="track-head">
         <h3>{escapeInvisibleCharacters(title)}</h3>
-        <span class="soft">{escapeInvisibleCharacters(summary.join(", "))}</span>
+        <span class="muted">{escapeInvisibleCharacters(summary.join(", "))}</span>
         <Links links={links} />
       </div>
       <div class="chart" aria-hidden="true">
@@ -292,19 +292,19 @@ function TrackView({
           ))}
         </div>
         <div class="chart-lanes">
-          {marks.map(({ position }) => (
+          {labels.map(({ position }) => (
             <i key={position} class="gridline" style={{ left: toCssPercent(position) }} />
           ))}
           {hasRecovered && (
             <div class="strip leaders">
               <IntervalBar
-                kind="outage"
+                className="outage"
                 from={positionOf(0)}
                 to={positionOf(outageMs)}
                 label={formatDuration(outageMs)}
               />
               <IntervalBar
-                kind="recovered"
+                className="recovered"
                 from={positionOf(outageMs)}
                 to={1}
                 label={election.member}
@@ -313,7 +313,7 @@ function TrackView({
           )}
           <MemberTermStrips
             timeline={timeline}
-            scale={{ positions, marks, breaks: [] }}
+            scale={{ positions, labels, breaks: [] }}
             iconSpacing={0.04}
             {...{ markedKinds, end }}
           />

@@ -14,7 +14,7 @@ export interface BoundingBox extends Point {
 export interface DiagramLabel {
   readonly text: string;
   /** CSS classes. */
-  readonly kind: string;
+  readonly className: string;
   /** The possible positions of the label's centre, in order of preference. */
   readonly candidates: readonly Point[];
 }

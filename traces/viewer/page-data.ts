@@ -17,12 +17,12 @@ import { describeTraceConfiguration, formatTraceTitle } from "../timeline/build.
 
 /** The content of a page that shows one execution: either a trace, or logs with their diagnosis. */
 export type ExecutionPageData =
-  | { readonly kind: "trace"; readonly trace: Trace; readonly frame?: ReportPageOptions }
+  | { readonly kind: "trace"; readonly trace: Trace; readonly options?: ReportPageOptions }
   | {
       readonly kind: "logs";
       readonly explanation: Explanation;
-      readonly run: ExecutionFromLogs;
-      readonly frame?: ReportPageOptions;
+      readonly execution: ExecutionFromLogs;
+      readonly options?: ReportPageOptions;
     };
 
 /** Optional context for a page that is part of a larger report. */
@@ -48,7 +48,7 @@ export function buildLogPageData(
   return {
     kind: "logs",
     explanation,
-    run: reconstructExecutionFromLogs(analysis, selectLines(analysis)),
+    execution: reconstructExecutionFromLogs(analysis, selectLines(analysis)),
   };
 }
 
@@ -78,9 +78,9 @@ export function findStepForLogLine(
 ): number {
   let [found, nearest] = [0, -1];
   for (const { index, lines } of steps) {
-    for (const { place } of lines) {
-      if (place?.file !== file || place.line > line || place.line <= nearest) continue;
-      [found, nearest] = [index, place.line];
+    for (const { location } of lines) {
+      if (location?.file !== file || location.line > line || location.line <= nearest) continue;
+      [found, nearest] = [index, location.line];
     }
   }
   return found;
@@ -97,8 +97,8 @@ export interface PageHeader {
 
 export const buildPageHeader = (data: ExecutionPageData): PageHeader =>
   data.kind === "trace"
-    ? buildTraceHeader(data.trace, data.frame)
-    : { ...buildLogHeader(data.explanation), links: data.frame?.links ?? [] };
+    ? buildTraceHeader(data.trace, data.options)
+    : { ...buildLogHeader(data.explanation), links: data.options?.links ?? [] };
 
 function buildLogHeader(explanation: Explanation): PageHeader {
   const { members } = explanation;
@@ -113,7 +113,7 @@ function buildLogHeader(explanation: Explanation): PageHeader {
   };
 }
 
-function buildTraceHeader(trace: Trace, frame?: ReportPageOptions): PageHeader {
+function buildTraceHeader(trace: Trace, options?: ReportPageOptions): PageHeader {
   const { scenario, steps, reason, property, members, loop } = trace;
   const length =
     loop === undefined
@@ -122,11 +122,11 @@ function buildTraceHeader(trace: Trace, frame?: ReportPageOptions): PageHeader {
   const detail = reason.replace(`${property}: `, "");
   const startsWithName = members.some(({ name }) => detail.startsWith(name));
   const finding = `${startsWithName ? detail : upperFirst(detail)}.`;
-  const texts = frame?.description === undefined ? [finding] : [frame.description, finding];
+  const texts = options?.description === undefined ? [finding] : [options.description, finding];
   return {
-    title: frame?.title ?? formatTraceTitle(trace),
+    title: options?.title ?? formatTraceTitle(trace),
     paragraphs: texts.map((text) => ({ label: "", text })),
-    links: frame?.links ?? [],
+    links: options?.links ?? [],
     subtitle: `Model: ${trace.variant}. Scenario: ${scenario}. Network: ${describeTraceConfiguration(trace).network}. ${length}.`,
   };
 }

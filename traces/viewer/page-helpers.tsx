@@ -6,12 +6,12 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageHeader } from "./page-data.ts";
 
-interface ShellProps extends PageHeader {
+interface PageLayoutProps extends PageHeader {
   /** Buttons beside the title. */
   readonly tools?: ComponentChildren;
   readonly children: ComponentChildren;
   /** If true, the page fills the window and its panes scroll separately. */
-  readonly isFitted?: boolean;
+  readonly fillsViewport?: boolean;
 }
 
 /** Renders the page header, followed by `children`. */
@@ -22,10 +22,10 @@ export function PageLayout({
   links = [],
   tools,
   children,
-  isFitted = false,
-}: ShellProps) {
+  fillsViewport = false,
+}: PageLayoutProps) {
   return (
-    <div class={isFitted ? "shell fitted" : "shell"}>
+    <div class={fillsViewport ? "shell fitted" : "shell"}>
       <header class="head">
         <div class="titles">
           {links.length === 0 ? null : (
@@ -39,7 +39,7 @@ export function PageLayout({
           )}
           <h1>{escapeInvisibleCharacters(title)}</h1>
           {paragraphs.map(({ label, text }) => (
-            <p key={text} class="answer">
+            <p key={text} class="summary-line">
               {label === "" ? null : <b>{label}</b>}
               <span>{escapeInvisibleCharacters(text)}</span>
             </p>
@@ -63,7 +63,7 @@ export const DefinitionList = ({
 }: {
   readonly entries: Readonly<Record<string, string>>;
 }) => (
-  <dl class="facts">
+  <dl class="definitions">
     {Object.entries(entries).map(([name, value]) => [
       <dt key={name}>{escapeInvisibleCharacters(name)}</dt>,
       <dd key={`${name} value`}>{escapeInvisibleCharacters(value)}</dd>,

@@ -25,8 +25,8 @@ import type { ReportPageOptions } from "./page-data.ts";
 import { buildTermColourCss } from "./icons.tsx";
 
 /** Renders the HTML report of a trace, with the model embedded for interactive exploration. */
-export const renderTracePage = (trace: Trace, frame?: ReportPageOptions): Promise<string> =>
-  renderInteractivePage({ kind: "trace", trace, ...(frame && { frame }) }, ["engine"]);
+export const renderTracePage = (trace: Trace, options?: ReportPageOptions): Promise<string> =>
+  renderInteractivePage({ kind: "trace", trace, ...(options && { options }) }, ["engine"]);
 
 /** Renders the HTML report of logs and their diagnosis. */
 export const renderExplanationPage = (
@@ -57,7 +57,7 @@ export async function writeIncidentReport(
     );
   }
   const logs = buildLogPageData(report.history, report.explanation);
-  files.set("logs.html", await renderInteractivePage({ ...logs, frame: { links } }, []));
+  files.set("logs.html", await renderInteractivePage({ ...logs, options: { links } }, []));
   for (const [name, text] of files) {
     const written = writeFileAtomic(folder, name, text);
     if (!written.ok) return written;
@@ -204,42 +204,43 @@ export const renderKnownBugsPage = (props: KnownBugsProps): Promise<string> =>
   renderDocument("Known Raft bugs", renderToString(<KnownBugsView {...props} />), "", []);
 
 /** The entry point of each bundle, relative to the repository root. */
-const sources = {
+const entryPoints = {
   page: "traces/viewer/entry.tsx",
   reader: "traces/viewer/reader-worker.ts",
   engine: "checker/browser/engine.ts",
   style: "traces/viewer/page.css",
 } as const;
 
-type BundleName = keyof typeof sources;
+type BundleName = keyof typeof entryPoints;
 
-const here = fileURLToPath(new URL(".", import.meta.url));
-const root = join(here, "../..");
+const viewerDirectory = fileURLToPath(new URL(".", import.meta.url));
+const root = join(viewerDirectory, "../..");
 
 const bundleCache = new Map<BundleName, Promise<string>>();
 
 /** Returns a bundle. The published package has prebuilt bundles; a checkout builds them on first use. */
 function loadBundle(name: BundleName): Promise<string> {
-  const prebuilt = join(here, "bundles", `${name}.txt`);
-  const text =
-    bundleCache.get(name) ?? (existsSync(prebuilt) ? readFile(prebuilt, "utf8") : build(name));
-  bundleCache.set(name, text);
-  return text;
+  const prebuilt = join(viewerDirectory, "bundles", `${name}.txt`);
+  const bundle =
+    bundleCache.get(name) ??
+    (existsSync(prebuilt) ? readFile(prebuilt, "utf8") : buildBundle(name));
+  bundleCache.set(name, bundle);
+  return bundle;
 }
 
 /** Prebuilds all bundles for the published package. */
 export async function writeViewerBundles(compiledViewer: string): Promise<void> {
   const folder = join(compiledViewer, "bundles");
   mkdirSync(folder, { recursive: true });
-  for (const name of Object.keys(sources) as BundleName[]) {
-    writeFileSync(join(folder, `${name}.txt`), await build(name));
+  for (const name of Object.keys(entryPoints) as BundleName[]) {
+    writeFileSync(join(folder, `${name}.txt`), await buildBundle(name));
   }
 }
 
-async function build(name: BundleName): Promise<string> {
+async function buildBundle(name: BundleName): Promise<string> {
   const esbuild = await import("esbuild");
   const { outputFiles } = await esbuild.build({
-    entryPoints: [join(root, sources[name])],
+    entryPoints: [join(root, entryPoints[name])],
     absWorkingDir: root,
     bundle: true,
     write: false,
@@ -255,7 +256,7 @@ async function build(name: BundleName): Promise<string> {
     plugins: name === "style" ? [] : [browserPlugin],
   });
   const [file] = outputFiles;
-  if (file === undefined) throw new Error(`esbuild produced no output for ${sources[name]}`);
+  if (file === undefined) throw new Error(`esbuild produced no output for ${entryPoints[name]}`);
   return file.text.trim();
 }
 
@@ -267,8 +268,8 @@ const browserPlugin: Plugin = {
   name: "for-browsers",
   setup(build) {
     build.onResolve({ filter: /^\.{1,2}\// }, ({ path, importer, kind }) => {
-      const isOwn = kind !== "entry-point" && !importer.includes("node_modules");
-      return isOwn ? { path: join(dirname(importer), path), sideEffects: false } : null;
+      const isProjectFile = kind !== "entry-point" && !importer.includes("node_modules");
+      return isProjectFile ? { path: join(dirname(importer), path), sideEffects: false } : null;
     });
     build.onResolve({ filter: /^node:/ }, ({ path }) => ({ path, namespace: "absent" }));
     build.onLoad({ filter: /.*/, namespace: "absent" }, () => ({

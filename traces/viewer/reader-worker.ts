@@ -66,5 +66,5 @@ async function parseTrace({
 addEventListener("message", ({ data }: MessageEvent<readonly FileWithRelativePath[]>) => {
   void read(data)
     .catch((error: unknown) => err(`Could not read the files: ${String(error)}`))
-    .then((result) => send({ kind: "read", read: result }));
+    .then((result) => send({ kind: "read", result }));
 });

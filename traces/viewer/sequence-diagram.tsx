@@ -49,7 +49,7 @@ export function SequenceDiagram(props: DrawingProps) {
   const { timeline, lanes, geometry, from, to, height, y } = props;
   const isShown = (span: StepSpan<unknown>): boolean => span.to >= from && span.from < to;
   const arrows = timeline.arrows
-    .filter(({ sentAt, endsAt }) => sentAt < to && (endsAt ?? sentAt) >= from)
+    .filter(({ sendStep, endStep }) => sendStep < to && (endStep ?? sendStep) >= from)
     .flatMap((arrow) => routeArrow(arrow, props) ?? []);
   // The row beside the diagram lists all events of a step; the lane shows the most important one.
   const icons = timeline.steps.slice(from, to).flatMap(({ index: step, member, events }) => {
@@ -93,7 +93,7 @@ export function SequenceDiagram(props: DrawingProps) {
         <EventIconShape key={i} {...icon} />
       ))}
       {labels.map((label, i) => (
-        <text key={i} class={`label ${label.kind}`} x={label.x} y={label.y}>
+        <text key={i} class={`label ${label.className}`} x={label.x} y={label.y}>
           {label.text}
         </text>
       ))}
@@ -167,7 +167,7 @@ function BandShape({
       <rect class={`band ${role ?? ""}`} {...box} />
       {isCampaigning ? <rect class="striped" fill="url(#stripes)" {...box} /> : null}
       {isCut ? (
-        <path class="cut-off" d={`M${left} ${top}V${bottom}M${right} ${top}V${bottom}`} />
+        <path class="isolated" d={`M${left} ${top}V${bottom}M${right} ${top}V${bottom}`} />
       ) : null}
     </g>
   );
@@ -206,17 +206,17 @@ function routeArrow(
   arrow: MessageArrow,
   { lanes, geometry, selected, y }: DrawingProps,
 ): ArrowRoute | null {
-  const { outcome, sentAt, endsAt } = arrow;
+  const { outcome, sendStep, endStep } = arrow;
   const from = lanes.findIndex(({ name }) => name === arrow.from);
   const to = lanes.findIndex(({ name }) => name === arrow.to);
   if (from < 0 || to < 0 || from === to) return null;
   const side = Math.sign(to - from) * (geometry.band / 2);
-  const [x1, y1] = [computeLaneCentreX(geometry, from) + side, y(sentAt)];
+  const [x1, y1] = [computeLaneCentreX(geometry, from) + side, y(sendStep)];
   const x2 = x1 + (computeLaneCentreX(geometry, to) - side - x1) * reachByOutcome[outcome];
   const y2 =
     y1 +
-    (endsAt === null || outcome === "dropped" ? 12 : (y(endsAt) - y1) * reachByOutcome[outcome]);
-  return { arrow, x1, y1, x2, y2, isSelected: sentAt === selected || endsAt === selected };
+    (endStep === null || outcome === "dropped" ? 12 : (y(endStep) - y1) * reachByOutcome[outcome]);
+  return { arrow, x1, y1, x2, y2, isSelected: sendStep === selected || endStep === selected };
 }
 
 function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
@@ -250,7 +250,7 @@ function labelTerms({ lanes, geometry, y }: DrawingProps): readonly DiagramLabel
         .map((offset) => ({ x: computeLaneCentreX(geometry, lane), y: y(from) + offset }))
         .filter((point) => point.y + 6 <= y(to));
       return [
-        { text: String(term), kind: `term ${role ?? ""} ${termCssClassOf(term)}`, candidates },
+        { text: String(term), className: `term ${role ?? ""} ${termCssClassOf(term)}`, candidates },
       ];
     }),
   );
@@ -284,7 +284,7 @@ function labelArrows(
       );
       return {
         text: escapeInvisibleCharacters(arrow.type.replace(/^Msg/, "")),
-        kind: "message",
+        className: "message",
         candidates,
       };
     });
@@ -377,10 +377,10 @@ export function splitIntoConstantSpans<Value>(
   let fields = initial.get(name) ?? {};
   let [from, value] = [-1, valueOf(fields)];
   for (const { index, after } of steps) {
-    const now = after.get(name) ?? {};
-    if (now === fields) continue;
-    fields = now;
-    const next = valueOf(now);
+    const current = after.get(name) ?? {};
+    if (current === fields) continue;
+    fields = current;
+    const next = valueOf(current);
     if (isJsonEqual(value, next)) continue;
     spans.push({ from, to: index, value });
     [from, value] = [index, next];

@@ -25,9 +25,9 @@ import { EventBadge, TermBadge, selectIconsForEvents } from "./icons.tsx";
 
 interface StepListRow extends StepRangeSummary {
   readonly icons: readonly TimelineEventKind[];
-  readonly place: LogLineLocation | null;
+  readonly location: LogLineLocation | null;
   /** The length of the idle period before this row of a log, or 0 if there was none. */
-  readonly pauseMs: number;
+  readonly idleMs: number;
 }
 
 /** Builds one row per range of related steps, or one per step if `showsEveryStep` is set. */
@@ -35,39 +35,39 @@ export function buildStepListRows(
   timeline: ExecutionTimeline,
   showsEveryStep: boolean,
 ): readonly StepListRow[] {
-  const passages = showsEveryStep
+  const summaries = showsEveryStep
     ? timeline.steps.map((step): StepRangeSummary => {
         const { index, description } = step;
         return {
           firstStep: index,
           lastStep: index,
           description,
-          kind: hasEventsOrLogLines(step) ? "event" : "quiet",
+          kind: hasEventsOrLogLines(step) ? "event" : "routine",
         };
       })
     : summarizeTimeline(timeline);
-  return passages.map((passage) => {
-    const { firstStep, lastStep } = passage;
+  return summaries.map((summary) => {
+    const { firstStep, lastStep } = summary;
     const rowSteps = timeline.steps.slice(firstStep, lastStep + 1);
     const ms = timeline.tickMs === null ? msSincePreviousStep(timeline, firstStep) : 0;
     return {
-      ...passage,
+      ...summary,
       // Campaigns get no badge, because the description already mentions them.
       icons: selectIconsForEvents(rowSteps.flatMap(({ events }) => events)).filter(
         (kind) => kind !== "campaign" && kind !== "preCampaign",
       ),
-      place: rowSteps[0]?.lines[0]?.place ?? null,
-      pauseMs: ms > computeIdleGapThresholdMs(timeline) ? ms : 0,
+      location: rowSteps[0]?.lines[0]?.location ?? null,
+      idleMs: ms > computeIdleGapThresholdMs(timeline) ? ms : 0,
     };
   });
 }
 
-interface TimelineProps {
+interface StepListProps {
   readonly timeline: ExecutionTimeline;
   readonly rows: readonly StepListRow[];
   readonly isNarrow: boolean;
   readonly selected: number;
-  readonly found: readonly number[];
+  readonly matches: readonly number[];
   readonly onSelect: (index: number) => void;
 }
 
@@ -80,9 +80,9 @@ export function StepListView({
   rows,
   isNarrow,
   selected,
-  found,
+  matches,
   onSelect,
-}: TimelineProps) {
+}: StepListProps) {
   const lanes = useMemo(() => buildSequenceDiagramLanes(timeline), [timeline]);
   const geometry = computeDiagramGeometry(isNarrow, lanes.length);
   const current = rows.findIndex(({ lastStep }) => selected <= lastStep);
@@ -125,7 +125,7 @@ export function StepListView({
             <RowItem
               key={`${row.firstStep} ${row.lastStep}`}
               time={isNarrow ? formatStepTime(timeline, row.firstStep) : ""}
-              {...{ row, selected, found, onSelect }}
+              {...{ row, selected, matches, onSelect }}
             />
           ))}
         </ol>
@@ -192,27 +192,27 @@ const inset = 13;
 /** The vertical space per step, and the limits on the space that a row reserves, in pixels. */
 const stepHeight = 22;
 const maxRowHeight = 340;
-const maxQuietHeight = 64;
+const maxRoutineRowHeight = 64;
 
-type ItemProps = Pick<TimelineProps, "selected" | "found" | "onSelect"> & {
+type ItemProps = Pick<StepListProps, "selected" | "matches" | "onSelect"> & {
   readonly row: StepListRow;
   /** The time label, if the diagram is too narrow to show it; otherwise "". */
   readonly time: string;
 };
 
-function RowItem({ row, time, selected, found, onSelect }: ItemProps) {
-  const { kind, firstStep, lastStep, description, icons, place, pauseMs } = row;
+function RowItem({ row, time, selected, matches, onSelect }: ItemProps) {
+  const { kind, firstStep, lastStep, description, icons, location, idleMs } = row;
   const isCurrent = firstStep <= selected && selected <= lastStep;
-  const isFound = found.some((match) => firstStep <= match && match <= lastStep);
+  const isMatch = matches.some((match) => firstStep <= match && match <= lastStep);
   const minHeight = Math.min(
-    kind === "quiet" ? maxQuietHeight : maxRowHeight,
+    kind === "routine" ? maxRoutineRowHeight : maxRowHeight,
     2 * inset + (lastStep - firstStep) * stepHeight,
   );
   return (
     <li
-      class={`row ${kind}${isFound ? " found" : ""}${icons.includes("violated") ? " wrong" : ""}`}
+      class={`row ${kind}${isMatch ? " found" : ""}${icons.includes("violated") ? " violation" : ""}`}
     >
-      {pauseMs === 0 ? null : <p class="pause">{`${formatDuration(pauseMs)} later`}</p>}
+      {idleMs === 0 ? null : <p class="pause">{`${formatDuration(idleMs)} later`}</p>}
       <a
         href={formatStepUrlHash(firstStep)}
         onClick={() => onSelect(firstStep)}
@@ -224,21 +224,21 @@ function RowItem({ row, time, selected, found, onSelect }: ItemProps) {
           <EventBadge key={icon} kind={icon} />
         ))}
         <span class="description">{escapeInvisibleCharacters(description)}</span>{" "}
-        <SourceLocationLabel place={place} />
+        <SourceLocationLabel location={location} />
       </a>
     </li>
   );
 }
 
 /** Shows a log line's file name and line number, with the full path as a tooltip. */
-export function SourceLocationLabel({ place }: { readonly place: LogLineLocation | null }) {
-  if (place === null) return null;
-  const name = place.file.split("/").at(-1) ?? place.file;
+export function SourceLocationLabel({ location }: { readonly location: LogLineLocation | null }) {
+  if (location === null) return null;
+  const name = location.file.split("/").at(-1) ?? location.file;
   return (
     <span
-      class="place"
-      title={escapeInvisibleCharacters(place.file)}
-    >{`${escapeInvisibleCharacters(name)}:${place.line}`}</span>
+      class="location"
+      title={escapeInvisibleCharacters(location.file)}
+    >{`${escapeInvisibleCharacters(name)}:${location.line}`}</span>
   );
 }
 
@@ -250,11 +250,11 @@ interface LaneHeadersProps {
 
 /** Shows the member of each lane, with its term at the selected step. */
 function LaneHeaders({ timeline, geometry, selected }: LaneHeadersProps) {
-  const now = timeline.steps[selected]?.after ?? timeline.initial;
+  const states = timeline.steps[selected]?.after ?? timeline.initial;
   return (
     <div class="lane-heads" aria-hidden="true">
       {timeline.members.map(({ name }, i) => {
-        const { role, term, up } = now.get(name) ?? {};
+        const { role, term, up } = states.get(name) ?? {};
         const star = role === "leader" && up !== false ? "★ " : "";
         const left = computeLaneCentreX(geometry, i) - geometry.lane / 2;
         return (

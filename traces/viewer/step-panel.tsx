@@ -32,18 +32,18 @@ export function StepDetailsPanel({ timeline, firstStep, lastStep }: StepProps) {
   const steps = timeline.steps.slice(firstStep, lastStep + 1);
   const [first, last] = [steps[0], steps.at(-1)];
   if (first === undefined || last === undefined) return <InitialState timeline={timeline} />;
-  const { tick, atMs } = first;
-  const when =
-    timeline.tickMs === null || atMs === null
+  const { tick, timeMs } = first;
+  const timeLabel =
+    timeline.tickMs === null || timeMs === null
       ? ""
-      : ` tick ${tick} (${(atMs / 1000).toFixed(1)} s)`;
+      : ` tick ${tick} (${(timeMs / 1000).toFixed(1)} s)`;
   return (
     <div class="step-panel">
       <h2>
         {firstStep === lastStep
           ? `Step ${toOneBasedStepNumber(firstStep)}`
           : `Steps ${toOneBasedStepNumber(firstStep)} to ${toOneBasedStepNumber(lastStep)}`}
-        <span class="of">{when}</span>
+        <span class="step-time">{timeLabel}</span>
       </h2>
       {steps.slice(0, maxDescribedSteps).map((step) => (
         <StepDescription key={step.index} step={step} />
@@ -51,7 +51,7 @@ export function StepDetailsPanel({ timeline, firstStep, lastStep }: StepProps) {
       {steps.length > maxDescribedSteps ? (
         <p>{`… and ${steps.length - maxDescribedSteps} more steps.`}</p>
       ) : null}
-      <Messages
+      <MessageList
         timeline={timeline}
         first={firstStep}
         last={Math.min(lastStep, firstStep + maxDescribedSteps - 1)}
@@ -70,9 +70,10 @@ function StepDescription({ step: { description, lines } }: { readonly step: Time
       <p class="description">{escapeInvisibleCharacters(description)}</p>
       {lines.length === 0 ? null : (
         <div class="log-lines">
-          {lines.map(({ text, place }, i) => (
+          {lines.map(({ text, location }, i) => (
             <p key={i}>
-              <span class="place">{place?.timestamp}</span> <SourceLocationLabel place={place} />{" "}
+              <span class="location">{location?.timestamp}</span>{" "}
+              <SourceLocationLabel location={location} />{" "}
               <code>{escapeInvisibleCharacters(text)}</code>
             </p>
           ))}
@@ -91,7 +92,7 @@ const outcomeLabels: Readonly<Record<MessageArrow["outcome"], string>> = {
 };
 
 /** Lists the messages that are sent or received in an inclusive range of steps. */
-function Messages({
+function MessageList({
   timeline,
   first,
   last,
@@ -103,7 +104,7 @@ function Messages({
   const isInRange = (step: number | null): boolean =>
     step !== null && first <= step && step <= last;
   const arrows = timeline.arrows.filter(
-    ({ sentAt, endsAt }) => isInRange(sentAt) || isInRange(endsAt),
+    ({ sendStep, endStep }) => isInRange(sendStep) || isInRange(endStep),
   );
   if (arrows.length === 0) return null;
   return (
@@ -111,7 +112,7 @@ function Messages({
       <summary>{pluralize(arrows.length, "message")}</summary>
       <ul class="messages">
         {arrows.map((arrow, i) => {
-          const { from, to, type, term, reject, endsAt, outcome } = arrow;
+          const { from, to, type, term, reject, endStep, outcome } = arrow;
           return (
             <li key={i}>
               {escapeInvisibleCharacters(
@@ -119,7 +120,7 @@ function Messages({
               )}
               <SendTime {...arrow} />
               {`, ${outcomeLabels[outcome]} `}
-              {endsAt === null || outcome === "dropped" ? null : <StepLink index={endsAt} />}
+              {endStep === null || outcome === "dropped" ? null : <StepLink index={endStep} />}
             </li>
           );
         })}
@@ -128,12 +129,12 @@ function Messages({
   );
 }
 
-function SendTime({ sentAt, endsAt, isSendInferred }: MessageArrow) {
-  if (sentAt < 0) return <>in flight in the initial state</>;
-  if (isSendInferred && sentAt === endsAt) return <>send time not logged</>;
+function SendTime({ sendStep, endStep, isSendInferred }: MessageArrow) {
+  if (sendStep < 0) return <>in flight in the initial state</>;
+  if (isSendInferred && sendStep === endStep) return <>send time not logged</>;
   return (
     <>
-      sent in <StepLink index={sentAt} />
+      sent in <StepLink index={sendStep} />
       {isSendInferred && " (inferred)"}
     </>
   );
@@ -167,8 +168,8 @@ function formatLease(
 ): string {
   if (electionElapsed === undefined || electionTick === null) return "?";
   if (!hasLeases || lead == null || role === "leader") return "none";
-  const left = electionTick - electionElapsed;
-  return left > 0 ? `${pluralize(left, "tick")} left` : "expired";
+  const remaining = electionTick - electionElapsed;
+  return remaining > 0 ? `${pluralize(remaining, "tick")} left` : "expired";
 }
 
 function formatValue(value: unknown): string {
@@ -184,26 +185,31 @@ function StateTable({ timeline, before, after }: StateProps) {
   const isKnown = ([, format]: readonly [string, FieldFormatter]): boolean =>
     timeline.members.some(({ name }) => !/^[?–]$/.test(format(after.get(name) ?? {}, timeline)));
   const [first = {}] = after.values();
-  const all = Object.keys(first).map((field): readonly [string, FieldFormatter] => [
+  const allFields = Object.keys(first).map((field): readonly [string, FieldFormatter] => [
     field,
     (fields) => formatValue(fields[field as keyof PartialMemberState]),
   ]);
   return (
     <>
-      <Rows {...{ timeline, before, after }} rows={Object.entries(mainFields).filter(isKnown)} />
+      <StateRows
+        {...{ timeline, before, after }}
+        rows={Object.entries(mainFields).filter(isKnown)}
+      />
       {timeline.tickMs === null ? null : (
         <details>
           <summary>All fields</summary>
-          <Rows {...{ timeline, before, after }} rows={all} />
+          <StateRows {...{ timeline, before, after }} rows={allFields} />
         </details>
       )}
     </>
   );
 }
 
-type RowsProps = StateProps & { readonly rows: readonly (readonly [string, FieldFormatter])[] };
+type StateRowsProps = StateProps & {
+  readonly rows: readonly (readonly [string, FieldFormatter])[];
+};
 
-function Rows({ timeline, before, after, rows }: RowsProps) {
+function StateRows({ timeline, before, after, rows }: StateRowsProps) {
   return (
     <div class="table-scroll" tabIndex={0} role="region" aria-label="State of each member">
       <table class="state">
@@ -257,12 +263,12 @@ export function TraceSummaryPanel({
   return (
     <>
       <h2>Events</h2>
-      <Cycle timeline={timeline} />
-      <Events timeline={timeline} />
+      <CycleNote timeline={timeline} />
+      <EventCounts timeline={timeline} />
       <InitialState timeline={timeline} />
       <h3>Model</h3>
       <DefinitionList entries={describeTraceConfiguration(trace)} />
-      <Replay {...{ trace, jsonPath }} />
+      <ReplaySection {...{ trace, jsonPath }} />
       <DiagramLegend />
     </>
   );
@@ -285,7 +291,7 @@ interface ReplayProps {
 }
 
 /** Shows the command that replays the trace, and offers the trace for download. */
-function Replay({ trace, jsonPath }: ReplayProps) {
+function ReplaySection({ trace, jsonPath }: ReplayProps) {
   const fileName = `${trace.variant}.${trace.property}.trace.json`.replaceAll(/^\W|[^\w.+-]/g, "_");
   const path = jsonPath ?? fileName;
   const argument = /^[\w./+-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
@@ -303,7 +309,7 @@ function Replay({ trace, jsonPath }: ReplayProps) {
   );
 }
 
-function Cycle({ timeline: { loop } }: { readonly timeline: ExecutionTimeline }) {
+function CycleNote({ timeline: { loop } }: { readonly timeline: ExecutionTimeline }) {
   if (loop === null) return null;
   return (
     <p>
@@ -315,7 +321,7 @@ function Cycle({ timeline: { loop } }: { readonly timeline: ExecutionTimeline })
 }
 
 /** Counts each kind of event and links to its first occurrence. */
-function Events({ timeline }: { readonly timeline: ExecutionTimeline }) {
+function EventCounts({ timeline }: { readonly timeline: ExecutionTimeline }) {
   if (timeline.steps.every(({ events }) => events.length === 0))
     return <p>No election or fault occurs in this trace.</p>;
   return (

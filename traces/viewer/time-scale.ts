@@ -8,7 +8,7 @@ import type { ExecutionTimeline } from "../timeline/timeline.ts";
 export interface TimeScale {
   /** The position of each step, in non-decreasing order. */
   readonly positions: readonly number[];
-  readonly marks: readonly TimeAxisLabel[];
+  readonly labels: readonly TimeAxisLabel[];
   /** The long idle periods, which are compressed on the axis. */
   readonly breaks: readonly TimeAxisBreak[];
 }
@@ -31,14 +31,14 @@ const margin = 0.035;
  * Builds a linear time axis with at most about `maxMarks` labels at round times. Idle periods become
  * axis breaks. If no time passes (untimed traces, logs without timestamps), the axis counts steps.
  */
-export function createTimeScale(timeline: ExecutionTimeline, maxMarks: number): TimeScale {
+export function createTimeScale(timeline: ExecutionTimeline, maxLabels: number): TimeScale {
   const steps = timeline.steps;
   const gapsMs = steps.map((_, i) => msSincePreviousStep(timeline, i));
-  if (gapsMs.every((gapMs) => gapMs === 0)) return buildStepScale(steps.length, maxMarks);
+  if (gapsMs.every((gapMs) => gapMs === 0)) return buildStepScale(steps.length, maxLabels);
 
   const isIdle = (gapMs: number): boolean => gapMs > computeIdleGapThresholdMs(timeline);
   const firstMs =
-    timeline.tickMs === null ? (steps.find(({ atMs }) => atMs !== null)?.atMs ?? 0) : 0;
+    timeline.tickMs === null ? (steps.find(({ timeMs }) => timeMs !== null)?.timeMs ?? 0) : 0;
   const activeMs = sum(gapsMs.filter((gapMs) => !isIdle(gapMs)));
   const breakCount = gapsMs.filter(isIdle).length;
   const usableWidth = 1 - 2 * margin;
@@ -69,33 +69,33 @@ export function createTimeScale(timeline: ExecutionTimeline, maxMarks: number): 
     positions.push(position);
   }
 
-  const minSpacing = 0.8 / maxMarks;
+  const minSpacing = 0.8 / maxLabels;
   const minIntervalMs = timeline.tickMs === null ? 1000 : 100;
   const intervalMs = roundUpToNiceNumber(
     Math.max(minIntervalMs, activeMs === 0 ? 0 : minSpacing / widthPerMs),
   );
-  const marks: TimeAxisLabel[] = [];
+  const labels: TimeAxisLabel[] = [];
   for (const { position: start, fromMs, toMs } of segments) {
     const firstRoundMs = Math.ceil(fromMs / intervalMs) * intervalMs;
     for (let ms = firstRoundMs <= toMs ? firstRoundMs : fromMs; ms <= toMs; ms += intervalMs) {
-      const mark = {
+      const axisLabel = {
         position: start + (ms - fromMs) * widthPerMs,
         label: formatTime(timeline, ms),
       };
-      const hasRoom = mark.position - (marks.at(-1)?.position ?? -1) >= 0.99 * minSpacing;
-      if (hasRoom && mark.position <= 1 - minSpacing / 2) marks.push(mark);
+      const hasRoom = axisLabel.position - (labels.at(-1)?.position ?? -1) >= 0.99 * minSpacing;
+      if (hasRoom && axisLabel.position <= 1 - minSpacing / 2) labels.push(axisLabel);
     }
   }
-  return { positions, marks, breaks };
+  return { positions, labels, breaks };
 }
 
-function buildStepScale(stepCount: number, maxMarks: number): TimeScale {
+function buildStepScale(stepCount: number, maxLabels: number): TimeScale {
   const positions = Array.from({ length: stepCount }, (_, i) => (i + 1) / (stepCount + 1));
-  const interval = roundUpToNiceNumber(Math.max(1, (stepCount + 1) / maxMarks));
-  const marks = positions
+  const interval = roundUpToNiceNumber(Math.max(1, (stepCount + 1) / maxLabels));
+  const labels = positions
     .map((position, i) => ({ position, label: `step ${i + 1}` }))
-    .filter(({ position }, i) => (i + 1) % interval === 0 && position <= 1 - 0.4 / maxMarks);
-  return { positions, marks, breaks: [] };
+    .filter(({ position }, i) => (i + 1) % interval === 0 && position <= 1 - 0.4 / maxLabels);
+  return { positions, labels, breaks: [] };
 }
 
 /** Rounds a positive number up to 1, 2 or 5 times a power of ten. */
@@ -106,8 +106,8 @@ export function roundUpToNiceNumber(value: number): number {
 
 /** Returns the milliseconds between a step and the previous one, or 0 if either has no time. */
 export function msSincePreviousStep({ steps, tickMs }: ExecutionTimeline, index: number): number {
-  const previousMs = index === 0 && tickMs !== null ? 0 : steps[index - 1]?.atMs;
-  const currentMs = steps[index]?.atMs;
+  const previousMs = index === 0 && tickMs !== null ? 0 : steps[index - 1]?.timeMs;
+  const currentMs = steps[index]?.timeMs;
   return previousMs == null || currentMs == null ? 0 : currentMs - previousMs;
 }
 
@@ -133,11 +133,11 @@ function formatTime({ tickMs }: ExecutionTimeline, ms: number): string {
  */
 export function formatStepTime(timeline: ExecutionTimeline, index: number): string {
   const step = timeline.steps[index];
-  if (step?.atMs == null) return "";
-  const label = formatTime(timeline, step.atMs);
+  if (step?.timeMs == null) return "";
+  const label = formatTime(timeline, step.timeMs);
   if (timeline.tickMs !== null) return label;
-  const timestamp = step.lines[0]?.place?.timestamp ?? "";
+  const timestamp = step.lines[0]?.location?.timestamp ?? "";
   if (timestamp.includes(label)) return label;
-  const uptimeSeconds = Math.floor(step.atMs / 1000);
+  const uptimeSeconds = Math.floor(step.timeMs / 1000);
   return Number.parseInt(timestamp) === uptimeSeconds ? `${uptimeSeconds} s` : "";
 }

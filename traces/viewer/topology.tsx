@@ -55,7 +55,7 @@ export function NetworkTopologyDiagram({
           </g>
         ))}
       </svg>
-      <p class="soft">
+      <p class="muted">
         {escapeInvisibleCharacters(
           `Broken links (dashed): ${broken.map(({ name }) => name).join(", ")}.`,
         )}

@@ -91,14 +91,14 @@ test("replay reports the violating step and lists what it did not check", async 
 test("replay rejects a history that contradicts the steps", async (context) => {
   const trace = readExample("incident");
   const history = trace.history!;
-  for (const [forged, expected] of [
+  for (const [edit, expected] of [
     [{ matchedLines: 9999 }, /matchedLines: expected 125 .*, got 9999/],
     [{ lines: history.lines.map((line) => ({ ...line, step: 9999 })) }, /no such step/],
     [{ stepTimesMs: [1, 5] }, /one per step\), got 2\./],
     [{ stepTimesMs: history.stepTimesMs.toReversed() }, /earlier than that of the previous step/],
     [{ stepTimesMs: history.stepTimesMs.map((ms) => ms * 10) }, /does not tick every 300 ms/],
   ] as const) {
-    const { code, out } = await replay(context, { ...trace, history: { ...history, ...forged } });
+    const { code, out } = await replay(context, { ...trace, history: { ...history, ...edit } });
     assert.equal(code, 1);
     assert.match(out, expected);
   }

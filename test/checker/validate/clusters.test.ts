@@ -82,15 +82,15 @@ const mutants = ["two-votes-in-one-term", "minority-quorum", "no-log-comparison-
 
 test("rejects the logs of a mutant that violate a safety invariant", (context) => {
   for (const name of mutants) {
-    const broken = seeds
+    const violating = seeds
       .map((seed) => generateRandomHistory(`mutant:${name}`, seed, 500))
       .filter((history) => findHistoryViolations(history).length > 0);
-    const missed = broken.filter(
+    const missed = violating.filter(
       (history) => validateAgainstVariant(history, "etcd-3.4", 5).verdict === "conforming",
     );
     context.diagnostic(
-      `${name}: ${broken.length} histories violate an invariant, ${missed.length} are missed`,
+      `${name}: ${violating.length} histories violate an invariant, ${missed.length} are missed`,
     );
-    assert.ok(broken.length > 0 && missed.length === 0, name);
+    assert.ok(violating.length > 0 && missed.length === 0, name);
   }
 });

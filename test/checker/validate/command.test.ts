@@ -22,10 +22,10 @@ const options: ValidateCommandOptions = {
 
 async function run(
   paths: readonly string[],
-  given: Partial<ValidateCommandOptions>,
+  overrides: Partial<ValidateCommandOptions>,
 ): Promise<{ readonly code: number; readonly out: string }> {
   const lines: string[] = [];
-  const code = await runValidateCommand(paths, { ...options, ...given }, (text) =>
+  const code = await runValidateCommand(paths, { ...options, ...overrides }, (text) =>
     lines.push(text),
   );
   return { code, out: lines.join("\n") };
@@ -34,9 +34,9 @@ async function run(
 test("selects the variant from the logged version and exits 0", async () => {
   const result = await run([incident], { format: "json" });
   assert.equal(result.code, 0);
-  const read = parseDocument("quorate-validation", result.out);
-  assert.ok(read.ok, read.ok ? "" : read.error);
-  assert.deepEqual([read.value.variant, read.value.verdict], ["etcd-3.1.4", "conforming"]);
+  const parsed = parseDocument("quorate-validation", result.out);
+  assert.ok(parsed.ok, parsed.ok ? "" : parsed.error);
+  assert.deepEqual([parsed.value.variant, parsed.value.verdict], ["etcd-3.1.4", "conforming"]);
 });
 
 test("reports the first impossible line and the responsible rule, and exits 1", async () => {
@@ -51,8 +51,8 @@ test("reports the first impossible line and the responsible rule, and exits 1", 
 test("reports unknown and exits 3 at the time limit", async () => {
   const result = await run([incident], { maxSeconds: -1, format: "json" });
   assert.equal(result.code, 3);
-  const read = parseDocument("quorate-validation", result.out);
-  assert.ok(read.ok && read.value.verdict === "unknown" && read.value.refutedBy === null);
+  const parsed = parseDocument("quorate-validation", result.out);
+  assert.ok(parsed.ok && parsed.value.verdict === "unknown" && parsed.value.refutedBy === null);
 });
 
 test("throws UsageError for unreadable logs and invalid options", async (context) => {
@@ -67,8 +67,8 @@ test("throws UsageError for unreadable logs and invalid options", async (context
       [[incident], { variant: "etcd-9" }, /unknown variant "etcd-9"/],
       [[incident], { member: ["mn-0"] }, /--member mn-0: expected NAME=ID with a hexadecimal id/],
     ];
-  for (const [paths, given, expected] of cases) {
-    await assert.rejects(run(paths, given), (error) => {
+  for (const [paths, overrides, expected] of cases) {
+    await assert.rejects(run(paths, overrides), (error) => {
       assert.ok(error instanceof UsageError);
       assert.match(error.message, expected);
       return true;

@@ -41,7 +41,7 @@ const transformLogs = (transform: (raft: readonly RaftLine[]) => readonly RaftLi
   members: recorded.members.map((member) => ({ ...member, raft: transform(member.raft) })),
 });
 
-const verdictOf = (history: History): readonly (string | number | undefined)[] => {
+const summarizeValidation = (history: History): readonly (string | number | undefined)[] => {
   const { verdict, firstImpossibleLine, lines } = validateAgainstVariant(
     history,
     "etcd-3.4+prevote",
@@ -51,10 +51,10 @@ const verdictOf = (history: History): readonly (string | number | undefined)[] =
 };
 
 test("rejects a leader elected by two of four voters", () => {
-  const won = "fe2141713bc9a275 became leader at term 3";
+  const electionLine = "fe2141713bc9a275 became leader at term 3";
   // The two preceding lines record the third vote.
-  const early = transformLogs((raft) => {
-    const index = raft.findIndex(({ text }) => text === won);
+  const electedTooEarly = transformLogs((raft) => {
+    const index = raft.findIndex(({ text }) => text === electionLine);
     if (index === -1) return raft;
     const vote = raft.slice(index - 2, index);
     return [
@@ -64,12 +64,14 @@ test("rejects a leader elected by two of four voters", () => {
       ...raft.slice(index + 1),
     ];
   });
-  assert.deepEqual(verdictOf(early), ["nonconforming", 0, won]);
+  assert.deepEqual(summarizeValidation(electedTooEarly), ["nonconforming", 0, electionLine]);
 });
 
 test("counts a missing line when a configuration adds two members at once", () => {
   // Three of the logs begin by adding three voters. This line adds the second.
   const isSecond = /voters=\(6613869475636262352 12869269851847260349\)$/;
-  const without = transformLogs((raft) => raft.filter(({ text }) => !isSecond.test(text)));
-  assert.deepEqual(verdictOf(without), ["conforming", 3, undefined]);
+  const withoutSecondVoter = transformLogs((raft) =>
+    raft.filter(({ text }) => !isSecond.test(text)),
+  );
+  assert.deepEqual(summarizeValidation(withoutSecondVoter), ["conforming", 3, undefined]);
 });

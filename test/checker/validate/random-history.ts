@@ -16,14 +16,14 @@ import { getVariantByName } from "./helpers.ts";
 const ids = ["a1", "b2", "c3", "d4", "e5"];
 const electionTick = 5;
 
-interface Cluster {
+interface SimulatedCluster {
   readonly rules: RaftRules;
   readonly nodes: NodeState[];
   readonly inboxes: Message[][];
   readonly isolated: boolean[];
   readonly lines: RaftLine[][];
   /** The number of restarts of each member. */
-  readonly starts: number[];
+  readonly restarts: number[];
   /** Whether each member's server is currently deferring the application of committed entries. */
   readonly defersApply: boolean[];
   now: number;
@@ -37,10 +37,10 @@ export function generateRandomHistory(variant: string, seed: number, steps: numb
   const random = createSeededRandom(seed);
   const cluster = createCluster(variant, 3);
   for (const [processIndex, id] of ids.slice(0, 3).entries()) {
-    const none = "peers: [], term: 0, commit: 0, applied: 0, lastindex: 0, lastterm: 0";
-    print(cluster, processIndex, `${id} became follower at term 0`);
-    print(cluster, processIndex, `newRaft ${id} [${none}]`);
-    print(cluster, processIndex, `${id} became follower at term 1`);
+    const emptyState = "peers: [], term: 0, commit: 0, applied: 0, lastindex: 0, lastterm: 0";
+    appendLogLine(cluster, processIndex, `${id} became follower at term 0`);
+    appendLogLine(cluster, processIndex, `newRaft ${id} [${emptyState}]`);
+    appendLogLine(cluster, processIndex, `${id} became follower at term 1`);
   }
   return runCluster(cluster, steps, () => randomStep(cluster, random));
 }
@@ -59,7 +59,7 @@ export function generateMembershipHistory(variant: string, seed: number, steps: 
     const processIndex = randomInt(5);
     const node = cluster.nodes[processIndex];
     if (node === undefined) return;
-    const waiting = node.progress.find(({ state }) => state === "snapshot");
+    const awaitingSnapshot = node.progress.find(({ state }) => state === "snapshot");
     const choice = random();
     if (random() < 0.01)
       cluster.defersApply[processIndex] = cluster.defersApply[processIndex] !== true;
@@ -69,8 +69,8 @@ export function generateMembershipHistory(variant: string, seed: number, steps: 
         ...node,
         log: compactLog(node.log, node.applied ?? node.commit),
       };
-    } else if (choice < 0.03 && waiting !== undefined) {
-      const message = createSnapshotStatusMessage(node, waiting.id, false);
+    } else if (choice < 0.03 && awaitingSnapshot !== undefined) {
+      const message = createSnapshotStatusMessage(node, awaitingSnapshot.id, false);
       applyInput(cluster, processIndex, { kind: "deliver", message, draws: "open" }, random);
     } else if (choice < 0.04 && node.role === "leader") {
       const kind = (["addVoter", "addLearner", "remove"] as const)[randomInt(3)] ?? "remove";
@@ -80,7 +80,7 @@ export function generateMembershipHistory(variant: string, seed: number, steps: 
   });
 }
 
-function runCluster(cluster: Cluster, steps: number, next: () => void): History {
+function runCluster(cluster: SimulatedCluster, steps: number, next: () => void): History {
   for (let i = 0; i < steps; i += 1) {
     cluster.now += 1;
     next();
@@ -115,7 +115,7 @@ export function createSeededRandom(seed: number): () => number {
 }
 
 /** Creates a cluster in which the first three members vote. Any others have yet to join. */
-function createCluster(variant: string, size: 3 | 5): Cluster {
+function createCluster(variant: string, size: 3 | 5): SimulatedCluster {
   const { rules: version } = getVariantByName(variant);
   const processIndexes = Array.from({ length: size }, (_, processIndex) => processIndex);
   const members = processIndexes.map((processIndex) => asNodeId(processIndex + 1));
@@ -131,25 +131,34 @@ function createCluster(variant: string, size: 3 | 5): Cluster {
   const base =
     size === 3 ? start : { ...start, membership: { voters: members.slice(0, 3), learners: [] } };
   const log = { base, runs: [{ term: asTerm(1), last: asIndex(3) }] };
-  const old = { term: asTerm(1), vote: noNode, commit: asIndex(3), log };
-  const fresh = { term: asTerm(0), vote: noNode, commit: asIndex(0), log: { base, runs: [] } };
+  const initialVoterState = { term: asTerm(1), vote: noNode, commit: asIndex(3), log };
+  const joiningMemberState = {
+    term: asTerm(0),
+    vote: noNode,
+    commit: asIndex(0),
+    log: { base, runs: [] },
+  };
   const advance = rules.restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
   return {
     rules,
     nodes: members.map((id) => ({
-      ...createNode(id, id > 3 ? fresh : old, rules, "open"),
+      ...createNode(id, id > 3 ? joiningMemberState : initialVoterState, rules, "open"),
       electionElapsed: advance,
     })),
     inboxes: processIndexes.map(() => []),
     isolated: processIndexes.map(() => false),
     lines: processIndexes.map(() => []),
-    starts: processIndexes.map(() => 0),
+    restarts: processIndexes.map(() => 0),
     defersApply: processIndexes.map(() => false),
     now: 0,
   };
 }
 
-function print({ lines, now, starts }: Cluster, processIndex: number, text: string): void {
+function appendLogLine(
+  { lines, now, restarts }: SimulatedCluster,
+  processIndex: number,
+  text: string,
+): void {
   const parsed = parseRaftLine(text);
   if (parsed === null) throw new Error(`cannot parse the Raft line: ${text}`);
   const memberLines = lines[processIndex] ?? [];
@@ -159,14 +168,14 @@ function print({ lines, now, starts }: Cluster, processIndex: number, text: stri
     source: "raft",
     place,
     timestamp,
-    process: starts[processIndex] ?? 0,
+    process: restarts[processIndex] ?? 0,
     order: memberLines.length,
     text,
     parsed,
   });
 }
 
-function randomStep(cluster: Cluster, random: () => number): void {
+function randomStep(cluster: SimulatedCluster, random: () => number): void {
   const { nodes, inboxes, isolated } = cluster;
   const processIndex = Math.floor(random() * nodes.length);
   if (random() < 0.002) isolated[processIndex] = isolated[processIndex] !== true;
@@ -184,7 +193,7 @@ function randomStep(cluster: Cluster, random: () => number): void {
 const tick = (fires: boolean): NodeInput => ({ kind: "tick", fires, draws: "open" });
 
 function applyInput(
-  cluster: Cluster,
+  cluster: SimulatedCluster,
   processIndex: number,
   input: NodeInput,
   random: () => number,
@@ -196,11 +205,11 @@ function applyInput(
   if (result.panic !== null) return;
   nodes[processIndex] = result.node;
   if (input.kind === "restart")
-    cluster.starts[processIndex] = (cluster.starts[processIndex] ?? 0) + 1;
+    cluster.restarts[processIndex] = (cluster.restarts[processIndex] ?? 0) + 1;
   const idOf = (id: NodeId): string => ids[id - 1] ?? "0";
   for (const event of result.events) {
     const line = formatRaftEvent(event, rules.wording, idOf);
-    if (line !== null && line.level !== "D") print(cluster, processIndex, line.text);
+    if (line !== null && line.level !== "D") appendLogLine(cluster, processIndex, line.text);
   }
   for (const message of result.sent) {
     const to = message.to - 1;

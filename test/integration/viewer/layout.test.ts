@@ -124,10 +124,10 @@ describe("HTML report layout", () => {
         assert.equal(await page.evaluate("document.documentElement.scrollWidth"), width);
         assert.ok(Number((await page.locator(".titles").boundingBox())?.width) > 0.8 * width);
         await assertNoOverlap(page, chartLabels);
-        await assertNoOverlap(page, ".drawing text, .drawing .sign");
+        await assertNoOverlap(page, ".drawing text, .drawing .event-icon");
         await assertCausalArrows(page);
         await page.getByRole("button", { name: "Every step" }).click();
-        await assertNoOverlap(page, ".drawing text, .drawing .sign");
+        await assertNoOverlap(page, ".drawing text, .drawing .event-icon");
         await assertCausalArrows(page);
         await page.close();
       });
@@ -167,11 +167,11 @@ describe("HTML report layout", () => {
   });
 
   test("every page reports the same outage duration", async () => {
-    const places = {
+    const selectorsByPage = {
       "index.html": ["h1", ".track .outage"],
       "logs.html": ["h1", ".longest", ".episode h2"],
     };
-    for (const [name, selectors] of Object.entries(places)) {
+    for (const [name, selectors] of Object.entries(selectorsByPage)) {
       const page = await openReport(name, 1366);
       for (const selector of selectors)
         assert.match(await page.locator(selector).first().innerText(), /\b13(\.0)? s/);

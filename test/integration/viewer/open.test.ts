@@ -33,9 +33,9 @@ const encodeFile = (name: string, content: string | Buffer, times = 1): DroppedF
 });
 
 async function drop(page: Page, ...files: readonly DroppedFile[]): Promise<void> {
-  const dataTransfer = await page.evaluateHandle((given) => {
+  const dataTransfer = await page.evaluateHandle((encodedFiles) => {
     const transfer = new DataTransfer();
-    for (const { name, base64, times = 1 } of given) {
+    for (const { name, base64, times = 1 } of encodedFiles) {
       const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
       transfer.items.add(new File(new Array<Uint8Array<ArrayBuffer>>(times).fill(bytes), name));
     }
@@ -93,11 +93,11 @@ describe("file drop page", () => {
 
   test("stays responsive while reading 100 MB", async () => {
     const { page } = await getSharedPage();
-    const slow = `2017-03-13 05:50:00.1 W | etcdserver: apply entries took too long [${"1".repeat(900)}]\n`;
+    const slowApplyLine = `2017-03-13 05:50:00.1 W | etcdserver: apply entries took too long [${"1".repeat(900)}]\n`;
     const largeLog = encodeFile(
       "mn-0.log",
-      slow.repeat(1000),
-      Math.ceil(1e8 / (slow.length * 1000)),
+      slowApplyLine.repeat(1000),
+      Math.ceil(1e8 / (slowApplyLine.length * 1000)),
     );
     await drop(page, largeLog, encodeFile("incident.txt", text));
     await page.waitForSelector("progress");

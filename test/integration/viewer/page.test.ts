@@ -24,14 +24,14 @@ import {
 import { renderIncidentLogPage } from "../../traces/viewer/incident.ts";
 import { findCounterexample, repeatTraceSteps } from "../../traces/viewer/traces.ts";
 
-const deposed = findCounterexample("etcd-3.1.4", "StepDowns:1");
-const lasso = findCounterexample("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
-const tracePage = deposed.then(renderTracePage);
+const stepDownTrace = findCounterexample("etcd-3.1.4", "StepDowns:1");
+const livelockTrace = findCounterexample("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
+const tracePage = stepDownTrace.then(renderTracePage);
 const historyPage = once(renderIncidentLogPage);
 
 /** Returns the number of the step in which sn-2 steps down and follows mn-1. */
 async function findStepDownNumber(): Promise<number> {
-  const { steps } = await deposed;
+  const { steps } = await stepDownTrace;
   return (
     steps.findIndex(({ log }) => log.some((line) => line.includes(" changed leader from "))) + 1
   );
@@ -88,7 +88,7 @@ describe("interactive HTML report", () => {
       await page.keyboard.press("ArrowLeft");
       assert.equal(await readSelectedStep(page), event);
       await page.keyboard.press("End");
-      assert.equal(await readSelectedStep(page), (await deposed).steps.length);
+      assert.equal(await readSelectedStep(page), (await stepDownTrace).steps.length);
     });
   });
 
@@ -152,8 +152,8 @@ describe("interactive HTML report", () => {
         /^15\d$/,
       );
     });
-    await withPage(await renderTracePage(await lasso), {}, async ({ page }) => {
-      const { loop = 0 } = await lasso;
+    await withPage(await renderTracePage(await livelockTrace), {}, async ({ page }) => {
+      const { loop = 0 } = await livelockTrace;
       await page.goto(`${page.url().replace(/#.*/, "")}#step=${loop + 1}`);
       await page.waitForSelector('.cycle[data-iteration="1"]', { state: "attached" });
     });
@@ -176,7 +176,7 @@ describe("interactive HTML report", () => {
   });
 
   test("renders only part of a long trace and navigates through it", async () => {
-    const long = repeatTraceSteps(await deposed, 3000);
+    const long = repeatTraceSteps(await stepDownTrace, 3000);
     await withPage(await renderTracePage(long), { hash: "#step=2000" }, async ({ page }) => {
       await page.keyboard.press("e");
       assert.ok((await page.locator(".row").count()) <= 200);
@@ -188,7 +188,7 @@ describe("interactive HTML report", () => {
   });
 
   test("does not interpret text from a trace as markup or script", async () => {
-    const html = await renderTracePage(injectMarkupIntoTrace(await deposed));
+    const html = await renderTracePage(injectMarkupIntoTrace(await stepDownTrace));
     assert.ok(!html.includes("<img") && !html.includes(scriptInjectionPayload));
     await withPage(html, { hash: "#step=5" }, async ({ page }) => {
       assert.equal(await page.evaluate("window.wasRun"), undefined);
@@ -211,31 +211,31 @@ describe("interactive HTML report", () => {
   });
 
   test("the page is readable without JavaScript", async () => {
-    const drawn = (await tracePage)
+    const staticHtml = (await tracePage)
       .replace(/<script[^]*?<\/script>/g, "")
       .replace(/<style[^]*?<\/style>/g, "");
-    assert.match(drawn, /StepDowns:1/);
-    assert.match(drawn, /steps down as leader of term 151, because of mn-1/);
+    assert.match(staticHtml, /StepDowns:1/);
+    assert.match(staticHtml, /steps down as leader of term 151, because of mn-1/);
   });
 
   test("does not overflow horizontally on a phone", async () => {
     const pages = [await tracePage, await historyPage()];
     for (const html of pages) {
       await withPage(html, { width: 360, height: 740 }, async ({ page }) => {
-        const wide = await page.evaluate("document.documentElement.scrollWidth");
-        assert.ok(Number(wide) <= 360, `${Number(wide)} px`);
+        const scrollWidth = await page.evaluate("document.documentElement.scrollWidth");
+        assert.ok(Number(scrollWidth) <= 360, `${Number(scrollWidth)} px`);
       });
     }
   });
 
   test("links evidence to the step that contains its log line", async () => {
     await withPage(await historyPage(), {}, async ({ page }) => {
-      await page.locator(".cause a.place").first().click();
-      const place = await page.locator(".cause a.place").first().textContent();
+      await page.locator(".cause a.location").first().click();
+      const location = await page.locator(".cause a.location").first().textContent();
       await page.click("#tab-Step");
       const shown = (await page.textContent("#page")) ?? "";
-      assert.ok(place !== null && shown.includes(place));
-      assert.ok((await page.locator(".row .place").count()) > 0);
+      assert.ok(location !== null && shown.includes(location));
+      assert.ok((await page.locator(".row .location").count()) > 0);
     });
   });
 

@@ -25,9 +25,9 @@ function findStep(
   timeline: ExecutionTimeline,
   pattern: RegExp,
 ): ExecutionTimeline["steps"][number] {
-  const found = timeline.steps.find((step) => pattern.test(step.description));
-  assert.ok(found, `${pattern}`);
-  return found;
+  const step = timeline.steps.find((step) => pattern.test(step.description));
+  assert.ok(step, `${pattern}`);
+  return step;
 }
 
 test("orders mn-1's restart before the step-down that its response causes", async () => {
@@ -37,14 +37,15 @@ test("orders mn-1's restart before the step-down that its response causes", asyn
     timeline,
     /^sn-2 steps down as leader of term 151, because of mn-1's MsgAppResp/,
   );
-  const response = timeline.arrows.find(({ endsAt }) => endsAt === deposed.index);
-  assert.ok(response !== undefined && response.sentAt > restart.index);
+  const response = timeline.arrows.find(({ endStep }) => endStep === deposed.index);
+  assert.ok(response !== undefined && response.sendStep > restart.index);
   assert.deepEqual([response.from, response.isSendInferred], ["mn-1", true]);
 });
 
 test("no message arrives before it is sent, and the time axis is monotonic", async () => {
   const timeline = toTimeline(await loadIncidentHistory());
-  for (const { sentAt, endsAt } of timeline.arrows) assert.ok(endsAt !== null && sentAt <= endsAt);
+  for (const { sendStep, endStep } of timeline.arrows)
+    assert.ok(endStep !== null && sendStep <= endStep);
   const { positions, breaks } = createTimeScale(timeline, 10);
   assert.deepEqual(
     positions,
@@ -59,11 +60,11 @@ test("includes every Raft line once, in the order of its member's log", async ()
   for (const { name, raft } of history.members) {
     const lines = timeline.steps
       .filter(({ member }) => member === name)
-      .flatMap((step) => step.lines.map(({ place }) => place?.line));
-    const own = new Set(raft.map(({ place }) => place.line));
+      .flatMap((step) => step.lines.map(({ location }) => location?.line));
+    const raftLineNumbers = new Set(raft.map(({ place }) => place.line));
     assert.deepEqual(
-      lines.filter((line) => own.has(line ?? 0)),
-      [...own],
+      lines.filter((line) => raftLineNumbers.has(line ?? 0)),
+      [...raftLineNumbers],
     );
   }
 });
@@ -110,8 +111,8 @@ test("infers the state of a leader whose log is missing from its followers' line
 
 test("the time axis is linear, and time labels are the log's own timestamps in ascending order", async () => {
   const timeline = toTimeline(await loadIncidentHistory());
-  const { marks, breaks } = createTimeScale(timeline, 10);
-  const positions = marks
+  const { labels: axisLabels, breaks } = createTimeScale(timeline, 10);
+  const positions = axisLabels
     .map(({ position }) => position)
     .filter((position) => position > (breaks[0]?.to ?? 0));
   const distances = positions
@@ -121,7 +122,7 @@ test("the time axis is linear, and time labels are the log's own timestamps in a
   assert.equal(new Set(distances).size, 1);
   const labels = timeline.steps.map(({ index }) => formatStepTime(timeline, index));
   for (const [i, label] of labels.entries())
-    assert.ok(timeline.steps[i]?.lines[0]?.place?.timestamp?.includes(label));
+    assert.ok(timeline.steps[i]?.lines[0]?.location?.timestamp?.includes(label));
   const shown = labels.filter((label) => label !== "");
   assert.deepEqual(shown, shown.toSorted());
   assert.deepEqual([shown[0], shown.at(-1)], ["05:50:52", "05:51:22"]);
@@ -161,7 +162,7 @@ test("a pre-vote response follows its request when all timestamps are equal", as
     );
     assert.ok(history.ok);
     const timeline = toTimeline(history.value);
-    const arrows = timeline.arrows.map(({ type, sentAt, endsAt }) => [type, sentAt, endsAt]);
+    const arrows = timeline.arrows.map(({ type, sendStep, endStep }) => [type, sendStep, endStep]);
     assert.deepEqual(arrows, [
       ["MsgPreVote", 0, 1],
       ["MsgPreVoteResp", 1, 2],

@@ -9,12 +9,12 @@ import { replayTraceSteps } from "../../../traces/trace/replay.ts";
 import { buildBranchedTrace } from "../../../traces/viewer/exploration-panel.tsx";
 import { findCounterexample } from "./traces.ts";
 
-const deposed = findCounterexample("etcd-3.1.4", "StepDowns:1");
+const stepDownTrace = findCounterexample("etcd-3.1.4", "StepDowns:1");
 
 test("the trace's next step is always among the choices", async () => {
-  const trace = await deposed;
+  const trace = await stepDownTrace;
   for (const [after, { hash }] of trace.steps.entries()) {
-    const { choices } = listNextSteps({ trace, after, mayFail: false, chosen: [] });
+    const { choices } = listNextSteps({ trace, after, allowFaults: false, chosen: [] });
     assert.ok(
       choices.some((choice) => choice.hash === hash),
       `after ${after} steps`,
@@ -23,8 +23,8 @@ test("the trace's next step is always among the choices", async () => {
 });
 
 test("a branch off a trace can be replayed", async () => {
-  const trace = await deposed;
-  const request = { trace, after: 5, mayFail: false, chosen: [0, 0, 0] };
+  const trace = await stepDownTrace;
+  const request = { trace, after: 5, allowFaults: false, chosen: [0, 0, 0] };
   const response = listNextSteps(request);
   assert.equal(response.taken.length, 3);
   const branch = buildBranchedTrace(trace, { ...response, request });
@@ -32,9 +32,9 @@ test("a branch off a trace can be replayed", async () => {
 });
 
 test("offers faults and client writes only when they are enabled", async () => {
-  const trace = await deposed;
-  const kinds = (mayFail: boolean): ReadonlySet<string> => {
-    const { choices } = listNextSteps({ trace, after: 2, mayFail, chosen: [] });
+  const trace = await stepDownTrace;
+  const kinds = (allowFaults: boolean): ReadonlySet<string> => {
+    const { choices } = listNextSteps({ trace, after: 2, allowFaults, chosen: [] });
     return new Set(choices.map(({ action }) => action.kind));
   };
   for (const kind of ["crash", "isolate", "lose", "propose"]) {

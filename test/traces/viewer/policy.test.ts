@@ -7,7 +7,7 @@ import { renderTracePage } from "../../../traces/viewer/page.tsx";
 import { toyLassoTrace } from "../toy-traces.ts";
 
 /** Matches the source expressions that cannot refer to a remote location. */
-const local = /^(?:'none'|'unsafe-inline'|'sha256-[A-Za-z0-9+/]{43}='|blob:|data:)$/;
+const localSource = /^(?:'none'|'unsafe-inline'|'sha256-[A-Za-z0-9+/]{43}='|blob:|data:)$/;
 
 test("the security policy forbids remote resources and precedes every element that it governs", async () => {
   const html = await renderTracePage(toyLassoTrace);
@@ -21,7 +21,7 @@ test("the security policy forbids remote resources and precedes every element th
       .map((rule) => [rule.split(" ")[0] ?? "", rule.split(" ").slice(1)]),
   );
   for (const [name, sources] of rules)
-    for (const source of sources) assert.match(source, local, name);
+    for (const source of sources) assert.match(source, localSource, name);
   for (const name of ["default-src", "base-uri", "form-action"])
     assert.deepEqual(rules.get(name), ["'none'"]);
   for (const name of ["connect-src", "frame-src", "object-src"])

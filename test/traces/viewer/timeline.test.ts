@@ -27,34 +27,34 @@ function minPerceivedDistance(a: string, b: string): number {
   );
 }
 
-const deposed = findCounterexample("etcd-3.1.4", "StepDowns:1");
-const lasso = findCounterexample("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
+const stepDownTrace = findCounterexample("etcd-3.1.4", "StepDowns:1");
+const livelockTrace = findCounterexample("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
 
 test("each delivered message has an arrow from the step that sent it", async () => {
-  const trace = await deposed;
+  const trace = await stepDownTrace;
   const { arrows, steps } = buildTraceTimeline(trace);
   const delivered = trace.steps.filter(({ action }) => action.kind === "deliver");
   const ended = arrows.filter(({ outcome }) => outcome === "delivered" || outcome === "ignored");
   assert.equal(ended.length, delivered.length);
-  for (const { from, to, type, term, sentAt, endsAt } of ended) {
-    assert.ok(endsAt !== null && sentAt < endsAt);
-    const sent = steps[sentAt]?.traceStep?.sent ?? [];
+  for (const { from, to, type, term, sendStep, endStep } of ended) {
+    assert.ok(endStep !== null && sendStep < endStep);
+    const sent = steps[sendStep]?.traceStep?.sent ?? [];
     assert.ok(
       sent.some(
         (message) => message.to === to && message.type === type && (message.term ?? 0) === term,
       ),
     );
-    assert.equal(steps[sentAt]?.member, from);
-    assert.equal(steps[endsAt]?.member, to);
+    assert.equal(steps[sendStep]?.member, from);
+    assert.equal(steps[endStep]?.member, to);
   }
 });
 
 test("a vote request is shown as ignored if and only if it gets no response", async () => {
-  const { arrows, steps } = buildTraceTimeline(await deposed);
-  const requests = arrows.filter(({ type, endsAt }) => type === "MsgVote" && endsAt !== null);
+  const { arrows, steps } = buildTraceTimeline(await stepDownTrace);
+  const requests = arrows.filter(({ type, endStep }) => type === "MsgVote" && endStep !== null);
   assert.ok(requests.some(({ outcome }) => outcome === "ignored"));
-  for (const { outcome, endsAt, from } of requests) {
-    const sent = steps[endsAt ?? -1]?.traceStep?.sent ?? [];
+  for (const { outcome, endStep, from } of requests) {
+    const sent = steps[endStep ?? -1]?.traceStep?.sent ?? [];
     assert.equal(
       outcome === "delivered",
       sent.some(({ to }) => to === from),
@@ -63,7 +63,7 @@ test("a vote request is shown as ignored if and only if it gets no response", as
 });
 
 test("shows that a deposed etcd 3.1.4 leader wrongly follows the rejoined member", async () => {
-  const timeline = buildTraceTimeline(await deposed);
+  const timeline = buildTraceTimeline(await stepDownTrace);
   const step = timeline.steps.find(({ events }) => events.length > 0);
   const index = step?.index;
   assert.deepEqual(
@@ -80,7 +80,7 @@ test("shows that a deposed etcd 3.1.4 leader wrongly follows the rejoined member
 });
 
 test("the bands of a lane are contiguous and match the member's states", async () => {
-  const timeline = buildTraceTimeline(await deposed);
+  const timeline = buildTraceTimeline(await stepDownTrace);
   for (const { name, bands } of buildSequenceDiagramLanes(timeline)) {
     assert.equal(bands[0]?.from, -1);
     assert.equal(bands.at(-1)?.to, timeline.steps.length);
@@ -94,7 +94,7 @@ test("the bands of a lane are contiguous and match the member's states", async (
 });
 
 test("a lasso ends with exactly two iterations of its cycle", async () => {
-  const trace = await lasso;
+  const trace = await livelockTrace;
   const { loop, steps } = buildTraceTimeline(trace);
   assert.ok(loop !== null && trace.loop !== undefined);
   assert.equal(loop.from, trace.loop);
@@ -103,8 +103,8 @@ test("a lasso ends with exactly two iterations of its cycle", async () => {
 
 test("every step belongs to exactly one row", async () => {
   for (const timeline of [
-    buildTraceTimeline(repeatTraceSteps(await deposed, 500)),
-    buildTraceTimeline(await lasso),
+    buildTraceTimeline(repeatTraceSteps(await stepDownTrace, 500)),
+    buildTraceTimeline(await livelockTrace),
   ]) {
     const count = timeline.steps.length;
     assert.equal(buildStepListRows(timeline, true).length, count);
@@ -121,28 +121,30 @@ test("every step belongs to exactly one row", async () => {
 });
 
 test("searches log lines case-insensitively", async () => {
-  const timeline = buildTraceTimeline(await deposed);
-  const found = findStepsContainingText(timeline, "LEASE IS NOT EXPIRED");
-  assert.ok(found.length > 0);
-  for (const index of found) {
+  const timeline = buildTraceTimeline(await stepDownTrace);
+  const matches = findStepsContainingText(timeline, "LEASE IS NOT EXPIRED");
+  assert.ok(matches.length > 0);
+  for (const index of matches) {
     assert.match(JSON.stringify(timeline.steps[index]?.lines), /lease is not expired/);
   }
 });
 
 test("the colours of neighbouring terms are distinguishable with each colour vision deficiency", () => {
-  const after = (index: number): string => termColours[index % termColours.length] ?? "#000000";
-  for (const ground of ["#ffffff", "#14171c"]) {
+  const colourAt = (index: number): string => termColours[index % termColours.length] ?? "#000000";
+  for (const background of ["#ffffff", "#14171c"]) {
     for (const [i, colour] of termColours.entries()) {
-      for (const ahead of [1, 2]) {
+      for (const offset of [1, 2]) {
         assert.ok(
-          minPerceivedDistance(colour, after(i + ahead)) > 15,
-          `${colour} ${after(i + ahead)}`,
+          minPerceivedDistance(colour, colourAt(i + offset)) > 15,
+          `${colour} ${colourAt(i + offset)}`,
         );
         const band = (fill: string): string =>
-          culori.formatHex(culori.interpolate([ground, fill])(followerBandOpacityPercent / 100));
+          culori.formatHex(
+            culori.interpolate([background, fill])(followerBandOpacityPercent / 100),
+          );
         assert.ok(
-          minPerceivedDistance(band(colour), band(after(i + ahead))) > 7,
-          `${colour} on ${ground}`,
+          minPerceivedDistance(band(colour), band(colourAt(i + offset))) > 7,
+          `${colour} on ${background}`,
         );
       }
     }

@@ -203,13 +203,13 @@ export function explainEpisode(
         ? null
         : estimateUncertaintyMs(first, tenure?.first ?? first, analysis) + (first.timeMs - startMs),
     timeline: reconstructExecutionFromLogs(analysis, lines).steps.flatMap(
-      ({ member: name, atMs, events, lines: [line] }) => {
+      ({ member: name, timeMs: atMs, events, lines: [line] }) => {
         if (events.length === 0 || line === undefined) return [];
         return [
           {
             atMs: sinceStart(atMs),
             member: name,
-            ...line.place,
+            ...line.location,
             message: summarizeEvents(events).slice(name.length + 1, -1),
           },
         ];
