@@ -6,15 +6,15 @@ import { fileURLToPath } from "node:url";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 
-test("the lock file names no registry and the packages' install scripts are known", () => {
+test("the lockfile contains no registry URL, and only known packages have install scripts", () => {
   const lock = readFileSync(join(root, "package-lock.json"), "utf8");
   assert.doesNotMatch(lock, /"resolved": "http/);
   const packages = Object.entries(
     (JSON.parse(lock) as { packages: Record<string, { hasInstallScript?: boolean }> }).packages,
   );
-  const scripted = packages
-    .filter(([, found]) => found.hasInstallScript === true)
+  const withInstallScript = packages
+    .filter(([, entry]) => entry.hasInstallScript === true)
     .map(([name]) => name);
   // msgpackr-extract is an optional, prebuilt native dependency of BullMQ.
-  assert.deepEqual(scripted, ["node_modules/esbuild", "node_modules/msgpackr-extract"]);
+  assert.deepEqual(withInstallScript, ["node_modules/esbuild", "node_modules/msgpackr-extract"]);
 });

@@ -7,7 +7,7 @@ import type { ScenarioFile } from "../../traces/schema/documents.ts";
 export interface KnownBug {
   readonly name: string;
   readonly title: string;
-  /** What goes wrong, in two or three sentences. */
+  /** A description of the failure in two or three sentences. */
   readonly description: string;
   /** The affected implementations and versions, with references. */
   readonly source: string;
@@ -28,7 +28,7 @@ export interface KnownBug {
 export type KnownBugScenario =
   | string
   | Omit<ScenarioFile, "format" | "version" | "name" | "description" | "extends">
-  | ExtendedStart;
+  | ScenarioWithBase;
 
 /** A scenario that names its base. The default base is "rejoin". */
-type ExtendedStart = Pick<ScenarioFile, "extends" | "budgets" | "electionTick">;
+type ScenarioWithBase = Pick<ScenarioFile, "extends" | "budgets" | "electionTick">;

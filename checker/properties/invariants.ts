@@ -8,7 +8,10 @@ import type { InvariantProperty } from "../explore/system.ts";
 import type { RaftLog } from "../../model/raft/node.ts";
 import type { Member, MemberObservation } from "../../model/cluster/member.ts";
 
-/** What an invariant observes. This decides which reductions are sound for it; its name is only a label. */
+/**
+ * What an invariant observes. The kind, never the name, determines which reductions are sound for
+ * it.
+ */
 export type InvariantKind = "safety" | "reads" | "counter" | "user";
 
 export interface ClusterInvariant extends InvariantProperty<
@@ -16,20 +19,22 @@ export interface ClusterInvariant extends InvariantProperty<
   EnvironmentObservation
 > {
   readonly kind: InvariantKind;
-  /** For a counter: the events that the environment must count, and how many are allowed. */
+  /**
+   * For a counter invariant, the counter that the environment must maintain and its maximum value.
+   */
   readonly bound?: { readonly counter: "campaigns" | "stepDowns"; readonly max: number };
 }
 
 const isLeader = ({ role, up }: MemberObservation): boolean => up && role === "leader";
 
-/** Returns the first non-null result of `shows` over pairs of distinct members. */
-function firstOfPairs(
+/** Returns the first non-null result of `describe` over all ordered pairs of distinct members. */
+function findPairViolation(
   members: readonly MemberObservation[],
-  shows: (a: MemberObservation, b: MemberObservation) => string | null,
+  describe: (a: MemberObservation, b: MemberObservation) => string | null,
 ): string | null {
   for (const member of members) {
     for (const other of members) {
-      const found = member.id === other.id ? null : shows(member, other);
+      const found = member.id === other.id ? null : describe(member, other);
       if (found !== null) return found;
     }
   }
@@ -39,7 +44,7 @@ function firstOfPairs(
 const hasPair = (
   members: readonly MemberObservation[],
   isPair: (a: MemberObservation, b: MemberObservation) => boolean,
-): boolean => firstOfPairs(members, (a, b) => (isPair(a, b) ? "" : null)) !== null;
+): boolean => findPairViolation(members, (a, b) => (isPair(a, b) ? "" : null)) !== null;
 
 export const electionSafety: ClusterInvariant = {
   kind: "safety",
@@ -47,7 +52,7 @@ export const electionSafety: ClusterInvariant = {
   description: "At most one member leads in any one term.",
   source: "Raft §5.2, Figure 3",
   checkState: ({ localStates }) =>
-    firstOfPairs(localStates, (a, b) =>
+    findPairViolation(localStates, (a, b) =>
       isLeader(a) && isLeader(b) && a.term === b.term
         ? `member ${a.id} and member ${b.id} both lead in term ${a.term}`
         : null,
@@ -59,13 +64,14 @@ export const electionSafety: ClusterInvariant = {
 export const leaderAppendOnly: ClusterInvariant = {
   kind: "safety",
   name: "LeaderAppendOnly",
-  description:
-    "While it leads, a leader's log only grows: it never overwrites or deletes an entry.",
+  description: "A leader never overwrites or deletes entries in its log; it only appends.",
   source: "Raft §5.3, Figure 3",
   checkState: null,
   checkTransition: (before, after) => {
-    const leadsOn = isLeader(before) && isLeader(after) && before.term === after.term;
-    const lost = leadsOn ? lostUpTo(before, after, lastEntryIndexOf(before.log)) : null;
+    const staysLeader = isLeader(before) && isLeader(after) && before.term === after.term;
+    const lost = staysLeader
+      ? describeLostEntries(before, after, lastEntryIndexOf(before.log))
+      : null;
     return lost === null ? null : `member ${before.id} leads term ${before.term}, but ${lost}`;
   },
   relevant: ({ localStates }) =>
@@ -75,30 +81,38 @@ export const leaderAppendOnly: ClusterInvariant = {
 };
 
 /** Describes the entries up to `to` that a step removed or changed, or returns null. */
-function lostUpTo(before: MemberObservation, after: MemberObservation, to: number): string | null {
+function describeLostEntries(
+  before: MemberObservation,
+  after: MemberObservation,
+  to: number,
+): string | null {
   const changed = findFirstLogConflict(before.log, after.log, to);
   if (changed !== undefined) {
-    const [was, is] = changed.terms;
-    return `its entry at index ${changed.first} was of term ${was} and is now of term ${is}`;
+    const [oldTerm, newTerm] = changed.terms;
+    return `its entry at index ${changed.first} was of term ${oldTerm} and is now of term ${newTerm}`;
   }
-  const had = Math.min(to, lastEntryIndexOf(before.log));
-  const has = lastEntryIndexOf(after.log);
-  return has < had ? `its log, which held index ${had}, now ends at index ${has}` : null;
+  const oldEnd = Math.min(to, lastEntryIndexOf(before.log));
+  const newEnd = lastEntryIndexOf(after.log);
+  return newEnd < oldEnd
+    ? `its log, which held index ${oldEnd}, now ends at index ${newEnd}`
+    : null;
 }
 
 /**
- * Two logs with an entry of the same index and term must agree on everything before it that both hold. So
- * they may not agree at one index and disagree at an earlier one.
+ * If two logs contain an entry with the same index and term, they must agree on all preceding
+ * entries that both contain. It is therefore a violation if they agree at one index and differ at a
+ * lower one.
  */
 export const logMatching: ClusterInvariant = {
   kind: "safety",
   name: "LogMatching",
-  description: "Logs that hold an entry of the same index and term are the same up to there.",
+  description:
+    "Logs that contain an entry with the same index and term are identical up to that entry.",
   source: "Raft §5.3, Figure 3",
   checkState: ({ localStates }) =>
-    firstOfPairs(localStates, (a, b) => {
+    findPairViolation(localStates, (a, b) => {
       const indexes = findLogOverlaps(a.log, b.log);
-      const differing = indexes.find((some) => !hasEqualTerms(some));
+      const differing = indexes.find((overlap) => !hasEqualTerms(overlap));
       const same = indexes.findLast(hasEqualTerms);
       if (differing === undefined || same === undefined || same.last < differing.first) return null;
       return (
@@ -110,16 +124,18 @@ export const logMatching: ClusterInvariant = {
   checkTransition: null,
   relevant: ({ localStates }) =>
     hasPair(localStates, (a, b) => {
-      const known = Math.max(baseIndexOf(a.log), baseIndexOf(b.log));
-      return findLogOverlaps(a.log, b.log).some((some) => hasEqualTerms(some) && some.last > known);
+      const compactedUpTo = Math.max(baseIndexOf(a.log), baseIndexOf(b.log));
+      return findLogOverlaps(a.log, b.log).some(
+        (overlap) => hasEqualTerms(overlap) && overlap.last > compactedUpTo,
+      );
     }),
 };
 
 /**
- * A state does not say in which term an entry was committed. But a member learns of a commit in a
- * message of its own term, or makes it while it leads that term, and its term never falls: what it
- * knows as committed was committed in a term no higher than its own. So a leader whose term is not
- * lower must hold it; one of the very same term made the commit itself.
+ * A state does not record the term in which an entry was committed. However, a member learns of a
+ * commit either from a message of its current term or as the leader of that term, and its term
+ * never decreases. Its committed entries were therefore committed in its current term or earlier,
+ * and every leader of an equal or higher term must have them.
  */
 export const leaderCompleteness: ClusterInvariant = {
   kind: "safety",
@@ -127,13 +143,13 @@ export const leaderCompleteness: ClusterInvariant = {
   description: "An entry committed in one term is in the logs of the leaders of all later terms.",
   source: "Raft §5.4, Figure 3",
   checkState: ({ localStates }) =>
-    firstOfPairs(localStates, (leader, member) => {
+    findPairViolation(localStates, (leader, member) => {
       if (!isLeader(leader) || member.term > leader.term) return null;
-      const missed = missedBy(leader, member);
-      if (missed === null) return null;
+      const missing = describeMissingEntry(leader, member);
+      if (missing === null) return null;
       return (
         `member ${leader.id} leads in term ${leader.term}, but member ${member.id} of term ` +
-        `${member.term} has commit index ${member.commit}, and ${missed}`
+        `${member.term} has commit index ${member.commit}, and ${missing}`
       );
     }),
   checkTransition: null,
@@ -146,41 +162,44 @@ export const leaderCompleteness: ClusterInvariant = {
 };
 
 /** Describes a committed entry of `member` that the leader lacks, or returns null. */
-function missedBy(leader: MemberObservation, member: MemberObservation): string | null {
-  const differs = findFirstLogConflict(leader.log, member.log, member.commit);
-  if (differs !== undefined) {
-    const [own, committed] = differs.terms;
-    return `at index ${differs.first} the leader holds term ${own} instead of term ${committed}`;
+function describeMissingEntry(leader: MemberObservation, member: MemberObservation): string | null {
+  const conflict = findFirstLogConflict(leader.log, member.log, member.commit);
+  if (conflict !== undefined) {
+    const [own, committed] = conflict.terms;
+    return `at index ${conflict.first} the leader holds term ${own} instead of term ${committed}`;
   }
   const needed = Math.min(member.commit, lastEntryIndexOf(member.log));
-  const held = lastEntryIndexOf(leader.log);
-  return held < needed ? `the leader's log ends at index ${held}` : null;
+  const memberEnd = lastEntryIndexOf(leader.log);
+  return memberEnd < needed ? `the leader's log ends at index ${memberEnd}` : null;
 }
 
-/** A member applies what it knows as committed, in order; so what is committed must agree. */
+/**
+ * A member applies its committed entries in order, so the committed prefixes of all logs must
+ * agree.
+ */
 export const stateMachineSafety: ClusterInvariant = {
   kind: "safety",
   name: "StateMachineSafety",
   description: "No two members apply different entries at the same index.",
   source: "Raft §5.4.3, Figure 3",
   checkState: ({ localStates }) =>
-    firstOfPairs(localStates, (a, b) => {
-      const differs = findFirstLogConflict(a.log, b.log, Math.min(a.commit, b.commit));
-      if (differs === undefined) return null;
+    findPairViolation(localStates, (a, b) => {
+      const conflict = findFirstLogConflict(a.log, b.log, Math.min(a.commit, b.commit));
+      if (conflict === undefined) return null;
       return (
-        `member ${a.id} and member ${b.id} have both committed index ${differs.first}, ` +
-        `with entries of terms ${differs.terms.join(" and ")}`
+        `member ${a.id} and member ${b.id} have both committed index ${conflict.first}, ` +
+        `with entries of terms ${conflict.terms.join(" and ")}`
       );
     }),
   checkTransition: null,
   relevant: ({ localStates }) =>
     hasPair(localStates, (a, b) => {
-      const known = Math.max(baseIndexOf(a.log), baseIndexOf(b.log));
-      return Math.min(a.commit, b.commit) > known;
+      const compactedUpTo = Math.max(baseIndexOf(a.log), baseIndexOf(b.log));
+      return Math.min(a.commit, b.commit) > compactedUpTo;
     }),
 };
 
-const nobody = 0;
+const noVote = 0;
 
 export const voteOncePerTerm: ClusterInvariant = {
   kind: "safety",
@@ -190,11 +209,11 @@ export const voteOncePerTerm: ClusterInvariant = {
   checkState: null,
   checkTransition: (before, after) => {
     const isSameTerm = before.term === after.term;
-    if (!isSameTerm || before.vote === nobody || before.vote === after.vote) return null;
-    const now = after.vote === nobody ? "has forgotten it" : `now votes for member ${after.vote}`;
+    if (!isSameTerm || before.vote === noVote || before.vote === after.vote) return null;
+    const now = after.vote === noVote ? "has forgotten it" : `now votes for member ${after.vote}`;
     return `member ${before.id} voted for member ${before.vote} in term ${before.term} and ${now}`;
   },
-  relevant: ({ localStates }) => localStates.some(({ vote }) => vote !== nobody),
+  relevant: ({ localStates }) => localStates.some(({ vote }) => vote !== noVote),
 };
 
 export const termMonotonic: ClusterInvariant = {
@@ -214,7 +233,7 @@ export const commitMonotonic: ClusterInvariant = {
   kind: "safety",
   name: "CommitMonotonic",
   description: "A member's commit index never decreases.",
-  source: "Raft Figure 2 (commitIndex); etcd keeps it over a restart (HardState)",
+  source: "Raft Figure 2 (commitIndex); etcd persists it (HardState)",
   checkState: null,
   checkTransition: (before, after) =>
     after.commit < before.commit
@@ -230,7 +249,7 @@ export const committedEntriesSurvive: ClusterInvariant = {
   source: "Raft §5.3 (appends), §5.4",
   checkState: null,
   checkTransition: (before, after) => {
-    const lost = lostUpTo(before, after, before.commit);
+    const lost = describeLostEntries(before, after, before.commit);
     if (lost === null) return null;
     return `member ${before.id} had committed index ${before.commit}, but ${lost}`;
   },
@@ -251,8 +270,8 @@ export const noPanic: ClusterInvariant = {
 };
 
 /**
- * With the log as the order of all writes, this and the properties above make a client's history
- * linearizable. Not among Raft's own, since only scenarios with reads exercise it.
+ * The log orders all writes, so this invariant and those above imply that a client history is
+ * linearizable. It is not in the `safety` group, because only scenarios with reads exercise it.
  */
 export const linearizableReads: ClusterInvariant = {
   kind: "reads",
@@ -275,17 +294,20 @@ export const linearizableReads: ClusterInvariant = {
     hasPair(localStates, (a, b) => a.up && b.up && a.term !== b.term),
 };
 
-/* Log accessors. They duplicate the model's on purpose, so that a bug there cannot hide itself. */
+/*
+ * Log accessors. They deliberately duplicate those of the model, so that a bug there cannot mask a
+ * violation.
+ */
 
-/** Neighbouring entries of one log with the same term. */
-interface Stretch {
+/** Consecutive entries of one log that have the same term. */
+interface TermRange {
   readonly first: number;
   readonly last: number;
   readonly term: number;
 }
 
-/** Indexes that two logs both hold; each log has one term for all of them. */
-export interface LogOverlap {
+/** A range of indexes that two logs both contain, and in which each log has a single term. */
+interface LogOverlap {
   readonly first: number;
   readonly last: number;
   readonly terms: readonly [number, number];
@@ -293,11 +315,11 @@ export interface LogOverlap {
 
 export const lastEntryIndexOf = (log: RaftLog): number => log.runs.at(-1)?.last ?? log.base.last;
 
-/** Returns the index up to which the log was compacted; nothing is known of earlier entries. */
+/** Returns the index up to which the log is compacted. The terms of earlier entries are unknown. */
 const baseIndexOf = (log: RaftLog): number => log.base.last;
 
-/** Returns the parts of a log: its base, then its runs; ascending, without gaps. */
-function stretchesOf({ base, runs }: RaftLog): readonly Stretch[] {
+/** Returns the compaction point and the runs of a log as contiguous ranges in ascending order. */
+function listTermRanges({ base, runs }: RaftLog): readonly TermRange[] {
   const ends = [base, ...runs];
   return ends.map(({ term, last }, i) => ({
     term,
@@ -306,14 +328,16 @@ function stretchesOf({ base, runs }: RaftLog): readonly Stretch[] {
   }));
 }
 
-/** Returns the indexes that both logs know, in ascending order, up to and including `to`. */
+/**
+ * Returns the ranges that both logs contain, in ascending order, up to and including index `to`.
+ */
 export function findLogOverlapsUpTo(a: RaftLog, b: RaftLog, to: number): readonly LogOverlap[] {
-  const ofB = stretchesOf(b);
-  return stretchesOf(a).flatMap((mine) =>
-    ofB.flatMap((theirs) => {
-      const first = Math.max(mine.first, theirs.first);
-      const last = Math.min(mine.last, theirs.last, to);
-      return first <= last ? [{ first, last, terms: [mine.term, theirs.term] as const }] : [];
+  const rangesOfB = listTermRanges(b);
+  return listTermRanges(a).flatMap((rangeA) =>
+    rangesOfB.flatMap((rangeB) => {
+      const first = Math.max(rangeA.first, rangeB.first);
+      const last = Math.min(rangeA.last, rangeB.last, to);
+      return first <= last ? [{ first, last, terms: [rangeA.term, rangeB.term] as const }] : [];
     }),
   );
 }
@@ -324,8 +348,7 @@ const findLogOverlaps = (a: RaftLog, b: RaftLog): readonly LogOverlap[] =>
 const hasEqualTerms = ({ terms }: LogOverlap): boolean => terms[0] === terms[1];
 
 /**
- * Returns the first indexes, up to `to`, at which the two logs hold different entries, or
- * undefined.
+ * Returns the first range up to index `to` in which the logs differ, or undefined if there is none.
  */
 export const findFirstLogConflict = (a: RaftLog, b: RaftLog, to: number): LogOverlap | undefined =>
   findLogOverlapsUpTo(a, b, to).find((overlap) => !hasEqualTerms(overlap));
@@ -340,25 +363,27 @@ export function isDisruptiveServer(members: readonly Member[], sender: number): 
   const quorum = Math.floor(members.length / 2) + 1;
   const isStale = (member: Member): boolean =>
     members.filter((voter) => isUpToDate(member, voter)).length < quorum;
-  const disturber = members.find(({ node }) => node.id === sender);
-  const inContact = members.filter((member) => member.up && !member.isolated && !isStale(member));
-  return disturber !== undefined && isStale(disturber) && inContact.length >= quorum;
+  const suspect = members.find(({ node }) => node.id === sender);
+  const connected = members.filter((member) => member.up && !member.isolated && !isStale(member));
+  return suspect !== undefined && isStale(suspect) && connected.length >= quorum;
 }
 
 /** Tests whether a leader has two-way links to a majority in its term. */
 export const hasLeaderWithQuorum = (members: readonly Member[]): boolean =>
-  usableLeader(members) !== undefined;
+  findLeaderWithQuorum(members) !== undefined;
 
-const usableLeader = (members: readonly Member[]): Member | undefined =>
+const findLeaderWithQuorum = (members: readonly Member[]): Member | undefined =>
   members.find((leader) => {
-    const isWithIt = (member: Member): boolean =>
+    const supportsLeader = (member: Member): boolean =>
       member === leader || (areLinked(leader, member) && member.node.term === leader.node.term);
     const voters = votersFor(leader, members);
     const quorum = Math.floor(voters.length / 2) + 1;
-    return leader.up && leader.node.role === "leader" && voters.filter(isWithIt).length >= quorum;
+    return (
+      leader.up && leader.node.role === "leader" && voters.filter(supportsLeader).length >= quorum
+    );
   });
 
-/** Returns the voters, as this member has applied the membership. */
+/** Returns the voters according to the membership that this member has applied. */
 function votersFor(
   { node: { log, applied } }: Member,
   members: readonly Member[],
@@ -376,44 +401,44 @@ function votersFor(
 
 /** Tests whether all members that can reach a working leader, even indirectly, follow it. */
 export const isLeaderFollowedByAll = (members: readonly Member[]): boolean =>
-  isSharedByAll(
+  holdsForReachableMembers(
     members,
     ({ node }, { node: own }) => node.lead === own.id && node.term === own.term,
   );
 
 /** Tests whether all members that can reach a working leader have its entire log. */
 export const isLogReplicatedToAll = (members: readonly Member[]): boolean =>
-  isSharedByAll(members, (member, leader) => {
-    const [held, whole] = [lastOf(member), lastOf(leader)];
-    return held.term === whole.term && held.last === whole.last;
+  holdsForReachableMembers(members, (member, leader) => {
+    const [memberEnd, leaderEnd] = [lastEntryOf(member), lastEntryOf(leader)];
+    return memberEnd.term === leaderEnd.term && memberEnd.last === leaderEnd.last;
   });
 
-function isSharedByAll(
+function holdsForReachableMembers(
   members: readonly Member[],
-  isShared: (member: Member, leader: Member) => boolean,
+  predicate: (member: Member, leader: Member) => boolean,
 ): boolean {
-  const leader = usableLeader(members);
+  const leader = findLeaderWithQuorum(members);
   if (leader === undefined) return false;
   const reached = new Set([leader]);
   for (const from of reached) {
     for (const member of members) if (areLinked(from, member)) reached.add(member);
   }
-  return [...reached].every((member) => isShared(member, leader));
+  return [...reached].every((member) => predicate(member, leader));
 }
 
 /** Tests whether both members are up and connected in both directions. */
 function areLinked(a: Member, b: Member): boolean {
   const isBrokenAt = ({ broken = [] }: Member, { node }: Member): boolean =>
     broken.some(({ to }) => to === node.id);
-  const areInTouch = [a, b].every((member) => member.up && !member.isolated);
-  return areInTouch && !isBrokenAt(a, b) && !isBrokenAt(b, a);
+  const areRunning = [a, b].every((member) => member.up && !member.isolated);
+  return areRunning && !isBrokenAt(a, b) && !isBrokenAt(b, a);
 }
 
 /** Tests whether the candidate's log is at least as up to date as the voter's. */
 function isUpToDate(candidate: Member, voter: Member): boolean {
-  const [own, other] = [lastOf(candidate), lastOf(voter)];
+  const [own, other] = [lastEntryOf(candidate), lastEntryOf(voter)];
   return own.term > other.term || (own.term === other.term && own.last >= other.last);
 }
 
-const lastOf = ({ node: { log } }: Member): { readonly term: number; readonly last: number } =>
+const lastEntryOf = ({ node: { log } }: Member): { readonly term: number; readonly last: number } =>
   log.runs[log.runs.length - 1] ?? log.base;

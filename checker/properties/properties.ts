@@ -1,4 +1,4 @@
-/** Every property by name: invariants, bounds on counts, and progress. */
+/** The catalog of built-in properties: invariants, bounds on counters, and progress properties. */
 
 import type { NetworkModel } from "../../model/cluster/config.ts";
 import * as invariants from "./invariants.ts";
@@ -18,8 +18,8 @@ export const safetyProperties: readonly ClusterInvariant[] = [
   invariants.noPanic,
 ];
 
-/** An invariant that bounds what the environment counts, one for each number k. */
-interface Bound {
+/** A family of invariants that limit one of the environment's counters to k. */
+interface CounterFamily {
   readonly name: "ElectionRounds" | "StepDowns";
   readonly description: string;
   readonly source: string;
@@ -27,7 +27,7 @@ interface Bound {
   readonly reason: (count: number) => string;
 }
 
-const bounds: readonly Bound[] = [
+const counterFamilies: readonly CounterFamily[] = [
   {
     name: "ElectionRounds",
     description: "The number of election rounds is at most k.",
@@ -39,39 +39,41 @@ const bounds: readonly Bound[] = [
   {
     name: "StepDowns",
     description: "The number of step-downs is at most k.",
-    source: "the incident, events 2 to 9: each new leader was deposed by the rejoined member",
+    source: "the incident, in which the rejoining member deposed three leaders",
     counter: "stepDowns",
     reason: (count) => `leaders stepped down ${count} time${count === 1 ? "" : "s"}`,
   },
 ];
 
 const createCountInvariant = (
-  { name, description, source, counter, reason }: Bound,
-  most: number,
+  { name, description, source, counter, reason }: CounterFamily,
+  max: number,
 ): ClusterInvariant => ({
   kind: "counter",
-  bound: { counter, max: most },
-  name: `${name}:${most}`,
-  description: description.replace(/k\.$/, `${most}.`),
+  bound: { counter, max },
+  name: `${name}:${max}`,
+  description: description.replace(/k\.$/, `${max}.`),
   source,
-  checkState: ({ shared }) => (shared[counter] > most ? reason(shared[counter]) : null),
+  checkState: ({ shared }) => (shared[counter] > max ? reason(shared[counter]) : null),
   checkTransition: null,
   relevant: ({ localStates }) =>
     localStates.some(({ up, role }) => up && (counter === "campaigns" || role === "leader")),
 });
 
-/** The parts of a name such as ElectionRounds:3; null: it has no number. */
+/**
+ * Splits a name such as "ElectionRounds:3" into its parts. Returns null if it has no valid number.
+ */
 function parseParameterizedName(
   name: string,
 ): { readonly family: string; readonly max: number } | null {
-  const [, family = "", most] = /^(\w+):(0|[1-9]\d{0,5})$/.exec(name) ?? [];
-  return most === undefined ? null : { family, max: Number(most) };
+  const [, family = "", digits] = /^(\w+):(0|[1-9]\d{0,5})$/.exec(name) ?? [];
+  return digits === undefined ? null : { family, max: Number(digits) };
 }
 
 /** Returns the invariant with this name, or null. */
 export function findInvariant(name: string): ClusterInvariant | null {
   const { family, max = 0 } = parseParameterizedName(name) ?? {};
-  const bound = bounds.find((bound) => bound.name === family);
+  const bound = counterFamilies.find((bound) => bound.name === family);
   if (bound !== undefined) return createCountInvariant(bound, max);
   return (
     [...safetyProperties, invariants.linearizableReads].find(
@@ -117,7 +119,10 @@ export const livenessGroupPropertyNames: readonly string[] = [
   "TimeToStableLeader",
 ];
 
-/** Returns what `check` checks by default. Liveness needs bounds on message delay and clock skew. */
+/**
+ * Returns the names of the default properties of `check`. Liveness requires bounded message delay
+ * and clock skew.
+ */
 export const selectDefaultPropertyNames = ({ delay, skew }: NetworkModel): readonly string[] =>
   delay === "async" || skew === "async"
     ? ["safety"]
@@ -148,19 +153,19 @@ const progressProperties: readonly ProgressProperty[] = [
   ),
   defineProgressProperty(
     "Elections",
-    "The elections of leaders are bounded. Reports the exact worst case.",
+    "The number of leaders elected is bounded. Reports the exact worst case.",
   ),
   defineProgressProperty(
     "StepDowns",
-    "The step-downs of leaders are bounded. Reports the exact worst case.",
+    "The number of leader step-downs is bounded. Reports the exact worst case.",
   ),
   defineProgressProperty(
     "TimeToStableLeader",
-    "The ticks until the stable leader's election are bounded. Reports the exact worst case.",
+    "The number of ticks until a stable leader is elected is bounded. Reports the exact worst case.",
   ),
   defineProgressProperty(
     "Disruptions",
-    "Step-downs caused by a member with a stale log are bounded. Reports the exact worst case.",
+    "The number of step-downs caused by a member with a stale log is bounded. Reports the exact worst case.",
   ),
   defineProgressProperty(
     "EventuallyStableLeader",
@@ -180,18 +185,18 @@ const progressProperties: readonly ProgressProperty[] = [
   ),
   {
     name: "NoDisruption",
-    description: "No member with a stale log deposes a leader that has its quorum. Counted.",
+    description: "No member with a stale log deposes a leader that has a quorum.",
     analysis: "Disruptions",
     max: 0,
   },
 ];
 
-const stableWithin = "The stable leader is elected within t ticks in every execution.";
+const timeLimitDescription = "A stable leader is elected within t ticks in every execution.";
 
 export function findProgressProperty(name: string): ProgressProperty | null {
   const { family, max = 0 } = parseParameterizedName(name) ?? {};
   if (family === "TimeToStableLeader")
-    return { name, description: stableWithin, analysis: "TimeToStableLeader", max };
+    return { name, description: timeLimitDescription, analysis: "TimeToStableLeader", max };
   return progressProperties.find((property) => property.name === name) ?? null;
 }
 
@@ -199,14 +204,14 @@ export function findProgressProperty(name: string): ProgressProperty | null {
 export const propertyCatalog: readonly { readonly name: string; readonly description: string }[] = [
   ...safetyProperties,
   invariants.linearizableReads,
-  ...bounds.map(({ name, description }) => ({ name: `${name}:k`, description })),
+  ...counterFamilies.map(({ name, description }) => ({ name: `${name}:k`, description })),
   ...progressProperties,
-  { name: "TimeToStableLeader:t", description: stableWithin },
+  { name: "TimeToStableLeader:t", description: timeLimitDescription },
 ];
 
-/** The properties asked of a setup, or of one search. */
+/** The properties to check for a setup, or in one search. */
 export interface RequestedProperties {
   readonly properties: readonly ClusterInvariant[];
-  /** Evaluated on the whole graph. */
+  /** The properties that are evaluated on the whole state graph. */
   readonly progress: readonly ProgressProperty[];
 }

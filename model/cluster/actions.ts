@@ -27,6 +27,7 @@ export const clusterActionKinds = [
   "retryRead",
 ] as const;
 
+/** One step of a trace: what happens, and at which member. */
 export type ClusterAction =
   /** `fires` decides whether an undrawn timeout expires on this tick. It is false if irrelevant. */
   | {
@@ -48,7 +49,7 @@ export type ClusterAction =
   | {
       readonly kind: "read" | "retryRead";
       readonly member: NodeId;
-      /** The request's id. */
+      /** The ID of the ReadIndex request. */
       readonly context: string;
       readonly draws: TimeoutDraws;
     }
@@ -58,7 +59,7 @@ export type ClusterAction =
       readonly to: NodeId;
       readonly draws: TimeoutDraws;
     }
-  /** An operator's change of the membership. */
+  /** A membership change that an operator requests. */
   | {
       readonly kind: "change";
       readonly member: NodeId;

@@ -1,8 +1,8 @@
 /** The cluster as a transition system: members with their inboxes, and a shared environment. */
 
 import {
-  searchBoundNames,
-  searchBoundNamesWithReads,
+  clusterBoundNames,
+  clusterBoundNamesWithReads,
   sharedEffectKey,
   environmentKey,
   applySharedEffect,
@@ -56,14 +56,14 @@ export function createUnreducedCluster(
   customSteps?: ClusterTransitionSystem["steps"],
 ): ClusterTransitionSystem {
   const initial = createInitialState(rules, scenario, searchConfig);
-  const names = createStateInterners();
+  const interners = createStateInterners();
   const memberRules = resolveMemberRules(rules, scenario);
   const steps =
     customSteps ??
     createStepCache(
       memberRules,
       searchConfig.reductions.timeouts,
-      names,
+      interners,
       searchConfig.reductions.termNormalization ? scenario.term : null,
     );
   const context: TransitionContext = {
@@ -72,8 +72,8 @@ export function createUnreducedCluster(
     steps,
     selectAmple,
     isTarget: (processIndex) => scenario.targets.includes(processIndex + 1),
-    hasBudget: (spending) =>
-      (initial.shared.remainingBudget[spending] ?? 0) > 0 || mayFlap(spending, scenario),
+    hasBudget: (budget) =>
+      (initial.shared.remainingBudget[budget] ?? 0) > 0 || isUnlimited(budget, scenario),
     limitsSoloCampaigns: scenario.budgets.soloCampaigns !== undefined,
     faultConfig: scenario,
     changes: planMembershipChanges(scenario, rules),
@@ -86,7 +86,7 @@ export function createUnreducedCluster(
     initial: [initial],
     members: listScenarioMembers(scenario),
     localStateKey: memberKey,
-    compactLocalStateKey: createCompactMemberKey(names),
+    compactLocalStateKey: createCompactMemberKey(interners),
     sharedKey: environmentKey,
     messageKey,
     sharedEffectKey,
@@ -101,8 +101,8 @@ export function createUnreducedCluster(
     actionKinds: listActionKinds(scenario),
     bounds:
       hasClients || searchConfig.network.timers === "free"
-        ? searchBoundNamesWithReads
-        : searchBoundNames,
+        ? clusterBoundNamesWithReads
+        : clusterBoundNames,
     steps,
     isLinkUp,
     hasHeardLeaderOrCandidate,
@@ -116,10 +116,10 @@ function createTransitionLister(
   context: TransitionContext,
   hasClients: boolean,
 ): (member: Member) => EnabledMemberTransitions {
-  const isAlwaysTold = context.searchConfig.reductions.abstraction === "reads";
+  const alwaysAttachesEffect = context.searchConfig.reductions.abstraction === "reads";
   return (member) => {
-    const found = listMemberTransitions(member.node.id - 1, member, context);
-    return hasClients ? attachClientReadEffects(found, member, isAlwaysTold) : found;
+    const enabled = listMemberTransitions(member.node.id - 1, member, context);
+    return hasClients ? attachClientReadEffects(enabled, member, alwaysAttachesEffect) : enabled;
   };
 }
 
@@ -137,8 +137,8 @@ const listActionKinds = ({
     return kind !== "change" || steps !== undefined;
   });
 
-const mayFlap = (spending: BudgetKind, { unlimitedFaults }: Scenario): boolean =>
-  unlimitedFaults === true && (spending === "partitions" || spending === "heals");
+const isUnlimited = (budget: BudgetKind, { unlimitedFaults }: Scenario): boolean =>
+  unlimitedFaults === true && (budget === "partitions" || budget === "heals");
 
 /**
  * Adds a message to the receiver's inbox, or drops it if the receiver is down or the link is cut. A

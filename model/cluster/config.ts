@@ -22,13 +22,18 @@ export interface NetworkModel {
   readonly timers?: "free";
 }
 
-/** Limits that keep a search finite. If one refuses a step, the verdict cannot be "holds". */
-export interface SearchBounds {
-  /** The number of messages that one channel holds. */
+/**
+ * Limits that keep a search finite. If one of them blocks a step, the verdict cannot be "holds".
+ */
+interface SearchBounds {
+  /** The maximum number of messages in one channel. */
   readonly capacity: number;
-  /** Campaigns per execution; null means unlimited. */
+  /** The maximum number of campaigns per execution, or null for no limit. */
   readonly maxCampaigns: number | null;
-  /** Where the step-down counter saturates; null disables it. The counter never refuses a step. */
+  /**
+   * The value at which the step-down counter saturates, or null to disable it. It never blocks a
+   * step.
+   */
   readonly countedStepDowns: number | null;
 }
 
@@ -40,9 +45,14 @@ export interface ReductionOptions {
   readonly termNormalization: boolean;
   /** Partial-order reduction: deliveries that commute with all other steps are taken first. */
   readonly por: boolean;
-  /** Merges states that differ only by a permutation of members. Absent: left to the search plan. */
+  /**
+   * Merges states that differ only by a permutation of members. If absent, the search plan decides.
+   */
   readonly symmetry?: boolean;
-  /** Merges states that this class of properties cannot tell apart. Absent: left to the search plan. */
+  /**
+   * Merges states that this class of properties cannot distinguish. If absent, the search plan
+   * decides.
+   */
   readonly abstraction?: "progress" | "safety" | "reads" | "none";
 }
 
@@ -53,7 +63,10 @@ export interface SearchConfig {
   readonly reductions: ReductionOptions;
 }
 
-/** Without term normalization a livelock has infinitely many states, so campaigns get this default bound. */
+/**
+ * Without term normalization a livelock has infinitely many states, so campaigns get this default
+ * bound.
+ */
 export const defaultMaxCampaignsWithoutNormalization = 4;
 
 /** Individual fields of a search configuration, without their grouping. */
@@ -76,7 +89,10 @@ const groupOfField = {
   abstraction: "reductions",
 } as const satisfies Record<keyof SearchConfigOverrides, keyof SearchConfig>;
 
-/** Copies the three groups of `base`, which may be a trace or a result, and replaces the given fields. */
+/**
+ * Copies the three groups of `base`, which may be a trace or a result, and replaces the given
+ * fields.
+ */
 export function overrideSearchConfig(
   base: SearchConfig,
   overrides: SearchConfigOverrides = {},
@@ -95,7 +111,9 @@ export function overrideSearchConfig(
   return config;
 }
 
-/** Returns how often a receiver may tick while a message waits for it, or null if that is unbounded. */
+/**
+ * Returns how many times a receiver may tick while a message is in flight, or null for no limit.
+ */
 export function maxDelayTicks({ delay }: NetworkModel): number | null {
   if (delay === "sync") return 0;
   if (delay === "lockstep") return 1;
@@ -144,19 +162,22 @@ export interface FaultBudgets {
   /** Partitions that isolate one member. */
   readonly partitions: number;
   readonly heals: number;
-  /** Campaigns of partitioned members. Absent: unlimited. */
+  /** Campaigns of isolated members. They are unlimited by default. */
   readonly soloCampaigns?: number;
   /** Client writes. */
   readonly proposals: number;
   /** Leader transfers. */
   readonly transfers: number;
-  /** Client reads. Absent: none. */
+  /** Client reads. The default is 0. */
   readonly reads?: number;
-  /** Retries of a ReadIndex request. Absent: none. */
+  /** Retries of a ReadIndex request. The default is 0. */
   readonly readRetries?: number;
-  /** Election timeouts, on the async network only. Absent: ticks are counted and timeouts are unlimited. */
+  /**
+   * Election timeouts on the async network. If absent, ticks are counted and timeouts are
+   * unlimited.
+   */
   readonly expiries?: number;
-  /** Periodic heartbeats, together with `expiries` only. Absent: none. */
+  /** Periodic heartbeats, which are limited only if `expiries` is set. The default is 0. */
   readonly heartbeats?: number;
 }
 
@@ -179,8 +200,9 @@ export const defaultSearchConfig: SearchConfig = {
 };
 
 /**
- * The steps with which an operator replaces a member, each as soon as a leader accepts it. The new member
- * is added as a voter, or as a learner and then promoted once it has caught up; the old one is removed.
+ * The steps with which an operator replaces a member. Each is taken as soon as a leader accepts it.
+ * The new member is added either as a voter, or as a learner that is promoted once it has caught
+ * up. The old member is removed.
  */
 export const memberReplacementSteps = ["add", "learner", "promote", "remove"] as const;
 export type MemberReplacementStep = (typeof memberReplacementSteps)[number];

@@ -3,11 +3,11 @@
 import type { NodeId } from "../raft/ids.ts";
 
 export const edgeLabelBits = {
-  /** A member increased its own term to stand for election. */
+  /** A member incremented its term to start an election. */
   campaign: 1,
   /** A member became leader. */
   election: 2,
-  /** A leader became follower without having crashed or lost contact with a quorum. */
+  /** A leader stepped down, although it had neither crashed nor lost contact with a quorum. */
   stepDown: 4,
   /** The slowest clock advanced: one tick has passed for every member that is up. */
   time: 8,
@@ -19,4 +19,4 @@ export const edgeLabelBits = {
 const senderShift = 5;
 
 export const encodeStepDownSender = (sender: NodeId): number => sender << senderShift;
-export const decodeStepDownSender = (edgeMarks: number): number => edgeMarks >> senderShift;
+export const decodeStepDownSender = (edgeLabels: number): number => edgeLabels >> senderShift;

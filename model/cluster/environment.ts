@@ -6,6 +6,7 @@ import { maxIndex, noIndex } from "../raft/ids.ts";
 import type { LogIndex } from "../raft/ids.ts";
 import { edgeLabelBits } from "./edge-labels.ts";
 
+/** The state of a cluster that belongs to no single member. */
 export interface ClusterEnvironment {
   /** For each member, its ticks ahead of the slowest running member, or -1 while it is down. */
   readonly clocks: readonly number[];
@@ -48,10 +49,16 @@ const budgetKinds = [
 const readBudgetKinds = Object.keys(readBudgetDescriptions) as readonly BudgetKind[];
 
 /** The budgets whose transitions are labelled as faults. */
-const faults: readonly BudgetKind[] = ["losses", "dups", "crashes", "partitions", "transfers"];
+const faultBudgetKinds: readonly BudgetKind[] = [
+  "losses",
+  "dups",
+  "crashes",
+  "partitions",
+  "transfers",
+];
 
-/** The names of the bounds that can refuse a step. */
-export const searchBoundNames = [
+/** The names of the bounds that can block a step. */
+export const clusterBoundNames = [
   ...budgetKinds,
   "skew",
   "delay",
@@ -61,7 +68,7 @@ export const searchBoundNames = [
 ] as const;
 
 /** The bound names of a scenario with reads. */
-export const searchBoundNamesWithReads = [...searchBoundNames, ...readBudgetKinds] as const;
+export const clusterBoundNamesWithReads = [...clusterBoundNames, ...readBudgetKinds] as const;
 
 /** The change that a member's transition makes to the environment. */
 export interface SharedEffect {
@@ -96,8 +103,8 @@ export const sharedEffectKey = (sharedEffect: SharedEffect): string =>
 
 export const environmentKey = (environment: ClusterEnvironment): string => {
   const { clocks, remainingBudget, campaigns, stepDowns, inFlight } = environment;
-  const spent = budgetKinds.map((name) => remainingBudget[name]).join();
-  const key = `${clocks.join()} ${spent} ${campaigns} ${stepDowns} ${inFlight}`;
+  const budgets = budgetKinds.map((name) => remainingBudget[name]).join();
+  const key = `${clocks.join()} ${budgets} ${campaigns} ${stepDowns} ${inFlight}`;
   if (environment.clients !== undefined)
     return `${key} ${clientsKey(environment.clients, remainingBudget)}`;
   return remainingBudget.expiries === undefined
@@ -147,20 +154,20 @@ export function applySharedEffect(
   if (
     clients !== undefined &&
     searchConfig.reductions.abstraction === "reads" &&
-    isFinished(clients, environment.remainingBudget)
+    areReadsFinished(clients, environment.remainingBudget)
   ) {
     return { shared: null, refusedBy: "reads" };
   }
-  const mayStillSpend = spends === null ? 1 : (environment.remainingBudget[spends] ?? 0);
-  if (spends !== null && mayStillSpend === 0) return { shared: null, refusedBy: spends };
+  const available = spends === null ? 1 : (environment.remainingBudget[spends] ?? 0);
+  if (spends !== null && available === 0) return { shared: null, refusedBy: spends };
   const campaigns = environment.campaigns + sharedEffect.campaigns;
   const isCounted = searchConfig.bounds.maxCampaigns !== null;
   if (searchConfig.bounds.maxCampaigns !== null && campaigns > searchConfig.bounds.maxCampaigns) {
     return { shared: null, refusedBy: "campaigns" };
   }
   // A member may restart at any time, but a new one waits for a synchronous network to drain.
-  const isNew = sharedEffect.clock === "starts" && spends === null;
-  const waits = sharedEffect.clock === "ticks" || sharedEffect.clock === "waits" || isNew;
+  const isFirstStart = sharedEffect.clock === "starts" && spends === null;
+  const waits = sharedEffect.clock === "ticks" || sharedEffect.clock === "waits" || isFirstStart;
   if (searchConfig.network.delay === "sync" && waits && environment.inFlight > 0) {
     return { shared: null, refusedBy: "delay" };
   }
@@ -170,7 +177,7 @@ export function applySharedEffect(
   const remainingBudget =
     spends === null
       ? environment.remainingBudget
-      : { ...environment.remainingBudget, [spends]: mayStillSpend - 1 };
+      : { ...environment.remainingBudget, [spends]: available - 1 };
   const counted = environment.stepDowns + sharedEffect.stepDowns;
   const stepDowns = Math.min(counted, searchConfig.bounds.countedStepDowns ?? 0);
   return {
@@ -185,13 +192,13 @@ export function applySharedEffect(
     },
     edgeLabels:
       (clocks.timePasses ? edgeLabelBits.time : 0) |
-      (spends !== null && faults.includes(spends) ? edgeLabelBits.fault : 0),
+      (spends !== null && faultBudgetKinds.includes(spends) ? edgeLabelBits.fault : 0),
     refusedBy: null,
   };
 }
 
 /** Tests whether no read is pending or possible, so that none can be stale. */
-const isFinished = ({ floors }: ClientReadState, { reads }: RemainingBudget): boolean =>
+const areReadsFinished = ({ floors }: ClientReadState, { reads }: RemainingBudget): boolean =>
   reads === 0 && floors.every((floor) => floor === noIndex);
 
 function clientsAfter(
@@ -219,7 +226,7 @@ const isInTurn = (
 ): boolean =>
   network.delay !== "lockstep" ||
   clock !== "ticks" ||
-  clocks.slice(0, processIndex).every((at) => at !== 0);
+  clocks.slice(0, processIndex).every((ticks) => ticks !== 0);
 
 interface Clocks {
   readonly relative: readonly number[];
@@ -235,20 +242,21 @@ function clocksAfter(
 ): Clocks | null {
   if (clock === null) return { relative: clocks, timePasses: false };
   const after = clocks.with(processIndex, clockAfter(clocks[processIndex] ?? 0, clock));
-  if (skew === "async") return { relative: after.map((at) => Math.min(at, 0)), timePasses: false };
-  const running = after.filter((at) => at >= 0);
+  if (skew === "async")
+    return { relative: after.map((ticks) => Math.min(ticks, 0)), timePasses: false };
+  const running = after.filter((ticks) => ticks >= 0);
   const slowest = running.length === 0 ? 0 : Math.min(...running);
-  const relative = after.map((at) => (at < 0 ? -1 : at - slowest));
+  const relative = after.map((ticks) => (ticks < 0 ? -1 : ticks - slowest));
   if (Math.max(...relative) > skew) return null;
   return { relative, timePasses: clock === "ticks" && slowest > 0 };
 }
 
-function clockAfter(at: number, clock: NonNullable<SharedEffect["clock"]>): number {
+function clockAfter(ticks: number, clock: NonNullable<SharedEffect["clock"]>): number {
   switch (clock) {
     case "waits":
-      return at;
+      return ticks;
     case "ticks":
-      return at + 1;
+      return ticks + 1;
     case "stops":
       return -1;
     case "starts":
@@ -261,18 +269,18 @@ export function permuteEnvironment(
   environment: ClusterEnvironment,
   processIndexes: readonly number[],
 ): ClusterEnvironment {
-  const placed = <Value>(values: readonly Value[], none: Value): readonly Value[] =>
-    values.map((_, processIndex) => values[processIndexes.indexOf(processIndex)] ?? none);
+  const permute = <Value>(values: readonly Value[], fallback: Value): readonly Value[] =>
+    values.map((_, processIndex) => values[processIndexes.indexOf(processIndex)] ?? fallback);
   const { clocks, clients } = environment;
-  const renamed = { ...environment, clocks: placed(clocks, 0) };
-  if (clients === undefined) return renamed;
+  const permuted = { ...environment, clocks: permute(clocks, 0) };
+  if (clients === undefined) return permuted;
   const { stale } = clients;
   const processIndex = processIndexes[stale?.processIndex ?? 0] ?? 0;
   return {
-    ...renamed,
+    ...permuted,
     clients: {
       ...clients,
-      floors: placed(clients.floors, noIndex),
+      floors: permute(clients.floors, noIndex),
       stale: stale && { ...stale, processIndex },
     },
   };
@@ -285,12 +293,13 @@ export const observeEnvironment = (environment: ClusterEnvironment): Environment
   return { campaigns, stepDowns, reads: { hasRead, stale: clients.stale } };
 };
 
-/* The part of the environment that properties can observe. */
-
+/** The part of the environment that properties can observe. */
 export interface EnvironmentObservation {
-  /** Counted from the initial state, up to one more than the bound. */
+  /**
+   * The number of campaigns since the initial state. It is counted only if `maxCampaigns` is set.
+   */
   readonly campaigns: number;
   readonly stepDowns: number;
-  /** Whether any read has occurred, and the last read if it was stale. */
+  /** Whether a read is pending or the read budget is spent, and the last read if it was stale. */
   readonly reads?: { readonly hasRead: boolean; readonly stale: ClientReadState["stale"] };
 }

@@ -19,7 +19,7 @@ import { nodeStateKey } from "./member.ts";
 import type { Member } from "./member.ts";
 
 /** A tick that has an effect. */
-export interface TimerExpiry {
+interface TimerExpiry {
   readonly member: Member;
   /**
    * Whether a timeout expires. If so, a leader fails its quorum check; if not, it sends heartbeats.
@@ -31,14 +31,16 @@ export interface TimerExpiry {
 export function listTimerExpiries(member: Member, rules: RaftRules): readonly TimerExpiry[] {
   const { node } = member;
   if (node.role !== "leader") return [{ member, fires: true, spends: "expiries" }];
-  const unheard = { ...member, node: beforeFailedQuorumCheck(rules)(node) };
+  const withoutQuorum = { ...member, node: beforeFailedQuorumCheck(rules)(node) };
   return [
     { member, fires: false, spends: "heartbeats" },
-    ...(rules.checkQuorum ? [{ member: unheard, fires: true, spends: "expiries" } as const] : []),
+    ...(rules.checkQuorum
+      ? [{ member: withoutQuorum, fires: true, spends: "expiries" } as const]
+      : []),
   ];
 }
 
-/** Returns a leader that has heard from nobody and checks its quorum at the next tick. */
+/** Returns a leader that has no active peer and checks its quorum on the next tick. */
 const beforeFailedQuorumCheck = memoizeByObject(({ electionTick }: RaftRules) =>
   memoizeByObject((node: NodeState): NodeState => ({
     ...node,
@@ -47,21 +49,24 @@ const beforeFailedQuorumCheck = memoizeByObject(({ electionTick }: RaftRules) =>
   })),
 );
 
-/** Returns a function that gives a node the one timer state that represents all others. */
+/** Returns a function that sets a node's timers to the state that represents all timer states. */
 export function createFreeTimerNormalizer(
   memberRules: readonly RaftRules[],
 ): (node: NodeState) => NodeState {
   return memoizeByObject((node) => {
     const rules = memberRules[node.id - 1];
     if (rules === undefined) throw new Error(`member ${node.id} has no rules`);
-    const normalized = { ...node, ...timersOf(node, rules) };
+    const normalized = { ...node, ...representativeTimers(node, rules) };
     return nodeStateKey(normalized) === nodeStateKey(node) ? node : normalized;
   });
 }
 
-const timersOf = ({ role, progress }: NodeState, rules: RaftRules): Partial<NodeState> => ({
+const representativeTimers = (
+  { role, progress }: NodeState,
+  rules: RaftRules,
+): Partial<NodeState> => ({
   ...createTimeoutWithLowerBound(rules.electionTick, rules),
-  // A leader's own lease always holds.
+  // A follower's lease has expired, whereas a leader's is always valid.
   electionElapsed: role === "leader" ? 0 : rules.electionTick,
   heartbeatElapsed: 0,
   progress: progress.map((peer) => ({ ...peer, recentActive: true })),

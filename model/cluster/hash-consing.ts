@@ -1,6 +1,6 @@
 /**
- * Hash-consing of node states and messages. Keys, signatures and relabellings are memoized by object, so they
- * are computed far less often when equal values are one object.
+ * Hash-consing of node states and messages. Keys, signatures and relabellings are memoized by
+ * object identity, so they are computed far less often when equal values share one object.
  */
 
 import { memoizeByObject } from "../memoize.ts";
@@ -9,28 +9,33 @@ import type { NodeState } from "../raft/node.ts";
 import type { SearchConfig } from "./config.ts";
 import { messageKey, nodeStateKey } from "./member.ts";
 
-/** Each function returns the first object that it saw with the same value. */
-export interface HashConsTables {
+/**
+ * Each function returns the canonical object for a value: the first equal one that it was given.
+ */
+interface HashConsTables {
   readonly node: (node: NodeState) => NodeState;
   readonly message: (message: Message) => Message;
 }
 
 export const createHashConsTables = (): HashConsTables => ({
-  node: shareByKey(nodeStateKey),
-  message: shareByKey(messageKey),
+  node: createHashConser(nodeStateKey),
+  message: createHashConser(messageKey),
 });
 
-/** Returns the tables that all relabellings of one search use. They are freed with its configuration. */
+/**
+ * Returns the tables that all relabellings of one search use. They are freed with its
+ * configuration.
+ */
 export const hashConsTablesFor = memoizeByObject<SearchConfig, HashConsTables>(
   createHashConsTables,
 );
 
-function shareByKey<Value>(keyOf: (value: Value) => string): (value: Value) => Value {
+function createHashConser<Value>(keyOf: (value: Value) => string): (value: Value) => Value {
   const values = new Map<string, Value>();
   return (value) => {
     const key = keyOf(value);
-    const known = values.get(key);
-    if (known === undefined) values.set(key, value);
-    return known ?? value;
+    const existing = values.get(key);
+    if (existing === undefined) values.set(key, value);
+    return existing ?? value;
   };
 }

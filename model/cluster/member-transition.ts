@@ -34,7 +34,7 @@ export interface StepSideEffects {
   readonly spends: BudgetKind | null;
   /** The sender of the delivered message, or `noNode`. */
   readonly sender: NodeId;
-  /** How many messages leave the channels. */
+  /** The number of messages that the step removes from the channels. */
   readonly removedMessages: number;
 }
 
@@ -63,18 +63,23 @@ export function summarizeStep(
   { node, sent, events, panic }: RaftStepResult,
   isModule = false,
 ): StepSummary {
-  const has = (wanted: RaftEvent["kind"]): boolean => events.some(({ kind }) => kind === wanted);
+  const hasEvent = (wanted: RaftEvent["kind"]): boolean =>
+    events.some(({ kind }) => kind === wanted);
   return {
-    node: panic === null ? withoutUnread(node, isModule) : null,
+    node: panic === null ? clearDeadFields(node, isModule) : null,
     messages: sent.map((message) => ({ to: message.to - 1, message })),
     campaigns: events.filter(({ kind }) => kind === "becameCandidate").length,
-    isElected: has("becameLeader"),
-    isDeposed: before.role === "leader" && node.role !== "leader" && !has("quorumNotActive"),
+    isElected: hasEvent("becameLeader"),
+    isDeposed: before.role === "leader" && node.role !== "leader" && !hasEvent("quorumNotActive"),
     isRemoved: appliesOwnRemoval(before, node),
   };
 }
 
-/** Differs from etcd: a removed member's server stops at once, not a second later. */
+/**
+ * Tests whether a step applied the member's own removal.
+ *
+ * Differs from etcd: the server then stops immediately instead of one second later.
+ */
 const appliesOwnRemoval = ({ applied = noIndex }: NodeState, node: NodeState): boolean =>
   node.applied !== undefined &&
   node.log.runs.some(
@@ -120,13 +125,13 @@ export function createMemberTransition(
     stepDowns,
     inFlight: -removedMessages,
   };
-  const isFree =
+  const hasNoSharedEffect =
     clock === null && spends === null && campaigns === 0 && !isDeposed && removedMessages === 0;
   return {
     action,
     kind,
     localState: { ...member, node },
-    sharedEffect: isFree ? null : sharedEffect,
+    sharedEffect: hasNoSharedEffect ? null : sharedEffect,
     messages: filterDeliverable(member, result.messages),
     edgeLabels:
       (campaigns > 0 ? edgeLabelBits.campaign : 0) |
@@ -148,20 +153,22 @@ const filterDeliverable = (
     : messages;
 
 /**
- * Differs from etcd: values that no rule reads any more are cleared, as they would tell apart states that
- * behave alike. They are the index of a membership change that is applied, and ticks beyond the timeout of
- * a member that may not campaign. A variant module may read both, so its nodes are left unchanged.
+ * Clears values that no rule reads again, so that they do not distinguish equivalent states. These
+ * are the index of an applied membership change, and the ticks beyond the timeout of a member that
+ * cannot campaign. A variant module may read both, so its nodes are left unchanged.
+ *
+ * Differs from etcd: the library keeps both values.
  */
-function withoutUnread(node: NodeState, isModule: boolean): NodeState {
+function clearDeadFields(node: NodeState, isModule: boolean): NodeState {
   if (isModule) return node;
   const { applied = node.pendingConfIndex, pendingConfIndex, electionElapsed, timeout } = node;
   const isPending = pendingConfIndex > applied;
-  const isLate = electionElapsed > timeout;
-  if ((isPending || pendingConfIndex === noIndex) && !isLate) return node;
+  const isPastTimeout = electionElapsed > timeout;
+  if ((isPending || pendingConfIndex === noIndex) && !isPastTimeout) return node;
   return {
     ...node,
     pendingConfIndex: isPending ? pendingConfIndex : noIndex,
-    electionElapsed: isLate ? timeout : electionElapsed,
+    electionElapsed: isPastTimeout ? timeout : electionElapsed,
   };
 }
 
@@ -190,7 +197,7 @@ export const createEmptySharedEffect = (processIndex: number): SharedEffect => (
   inFlight: 0,
 });
 
-/** Returns an effect that spends one unit of a budget and removes `taken` messages. */
+/** Returns an effect that spends one unit of a budget and removes messages from the channels. */
 export const createBudgetSpendingEffect = (
   processIndex: number,
   spends: BudgetKind,
@@ -216,8 +223,8 @@ export function crashMember(member: Member): Member {
 }
 
 /**
- * Differs from etcd: volatile state is cleared at the crash, not at the restart, so that equal disks are
- * equal.
+ * Differs from etcd: volatile state is cleared at the crash instead of the restart, so that crashed
+ * members with equal persistent state are equal.
  */
 const clearedVolatileState = {
   lead: noNode,

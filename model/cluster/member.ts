@@ -1,4 +1,4 @@
-/** One member of a cluster: its raft state, its server, and its inbound channels. */
+/** One member of a cluster: its Raft state, its server state and its inbound channels. */
 
 import { maxDelayTicks } from "./config.ts";
 import type { Message } from "../raft/message.ts";
@@ -18,11 +18,10 @@ import { memoizeByObject } from "../memoize.ts";
 import { noNode } from "../raft/ids.ts";
 import type { SearchConfig } from "./config.ts";
 
-/*
- * Assigns consecutive ids to distinct nodes and messages. Ids are comparable only within one
+/**
+ * Assigns consecutive IDs to distinct nodes and messages. IDs are comparable only within one
  * instance.
  */
-
 export interface StateInterners {
   readonly node: (node: NodeState) => number;
   readonly message: (message: Message) => number;
@@ -33,39 +32,41 @@ export const createStateInterners = (): StateInterners => ({
   message: createInterner(messageKey),
 });
 
-function createInterner<Noun extends object>(
-  keyOf: (noun: Noun) => string,
-): (noun: Noun) => number {
-  const numbers = new Map<string, number>();
-  return memoizeByObject((noun) => {
-    const key = keyOf(noun);
-    const number = numbers.get(key) ?? numbers.size;
-    numbers.set(key, number);
-    return number;
+function createInterner<Value extends object>(
+  keyOf: (value: Value) => string,
+): (value: Value) => number {
+  const ids = new Map<string, number>();
+  return memoizeByObject((value) => {
+    const key = keyOf(value);
+    const id = ids.get(key) ?? ids.size;
+    ids.set(key, id);
+    return id;
   });
 }
 
 /* Two values have the same key if and only if they are equal. */
 
 /** Requires an entry for every field, so that a new field cannot be left out of the key. */
-type FieldKeys<Noun> = {
-  readonly [Field in keyof Noun]-?: (value: Noun[Field]) => string | undefined;
+type FieldKeys<Value> = {
+  readonly [Field in keyof Value]-?: (value: Value[Field]) => string | undefined;
 };
 
 /** Builds a key function that joins the fields' keys. Optional fields need distinct prefixes. */
-function keyOf<Noun extends object>(fieldKeys: FieldKeys<Noun>): (noun: Noun) => string {
-  const fields = Object.keys(fieldKeys) as (keyof Noun)[];
-  return (noun) => {
+function createKeyFunction<Value extends object>(
+  fieldKeys: FieldKeys<Value>,
+): (value: Value) => string {
+  const fields = Object.keys(fieldKeys) as (keyof Value)[];
+  return (value) => {
     let key = "";
     for (const field of fields) {
-      const text = fieldKeys[field](noun[field]);
+      const text = fieldKeys[field](value[field]);
       if (text !== undefined) key += `${text} `;
     }
     return key;
   };
 }
 
-const ifThere = (value: number | undefined): string | undefined =>
+const optionalKey = (value: number | undefined): string | undefined =>
   value === undefined ? undefined : String(value);
 
 const membershipKey = ({ voters, learners }: Membership): string =>
@@ -77,9 +78,9 @@ const baseKey = ({ term, last, membership }: CompactionPoint): string =>
   `${term}.${last}${membership === undefined ? "" : `:${membershipKey(membership)}`}`;
 const logKey = ({ base, runs }: RaftLog): string => `${baseKey(base)}/${runsKey(runs)}`;
 
-const ballotKey = ({ from, granted }: ReceivedVote): string => `${from}${granted ? "+" : "-"}`;
+const voteKey = ({ from, granted }: ReceivedVote): string => `${from}${granted ? "+" : "-"}`;
 
-const progressFieldsKey = keyOf<PeerProgress>({
+const progressFieldsKey = createKeyFunction<PeerProgress>({
   id: String,
   match: String,
   next: String,
@@ -88,22 +89,22 @@ const progressFieldsKey = keyOf<PeerProgress>({
   recentActive: String,
   inflights: (inflights) => inflights.join("."),
   sentCommit: (commit) => (commit === undefined ? "" : String(commit)),
-  pendingSnapshot: ifThere,
+  pendingSnapshot: optionalKey,
 });
 
 const progressKey = (progress: PeerProgress): string =>
   progressFieldsKey(progress).replaceAll(" ", ":");
 
 const readsKey = ({ pending, postponed, count }: ReadIndexQueue): string => {
-  const asked = pending.map(
+  const pendingKeys = pending.map(
     ({ context, from, index, acks, number }) =>
       `${context}:${from}:${index}:${acks.join(".")}:${number}`,
   );
-  return `reads ${asked.join()};${postponed.map(({ context, from }) => `${context}:${from}`).join()};${count}`;
+  return `reads ${pendingKeys.join()};${postponed.map(({ context, from }) => `${context}:${from}`).join()};${count}`;
 };
 
 export const nodeStateKey: (node: NodeState) => string = memoizeByObject(
-  keyOf<NodeState>({
+  createKeyFunction<NodeState>({
     id: String,
     term: String,
     vote: String,
@@ -113,11 +114,11 @@ export const nodeStateKey: (node: NodeState) => string = memoizeByObject(
     heartbeatElapsed: String,
     timeout: String,
     timeoutOpen: String,
-    votes: (votes) => votes.map(ballotKey).join(),
+    votes: (votes) => votes.map(voteKey).join(),
     leadTransferee: String,
     pendingConfIndex: String,
     commit: String,
-    applied: ifThere,
+    applied: optionalKey,
     log: logKey,
     progress: (progress) => progress.map(progressKey).join(),
     reads: (reads) => reads && readsKey(reads),
@@ -127,7 +128,7 @@ export const nodeStateKey: (node: NodeState) => string = memoizeByObject(
 );
 
 export const messageKey: (message: Message) => string = memoizeByObject(
-  keyOf<Message>({
+  createKeyFunction<Message>({
     type: String,
     from: String,
     to: String,
@@ -174,7 +175,10 @@ export interface Member {
   readonly panic: string | null;
   /** The server's read state, which is absent before its first read. */
   readonly serverReads?: ServerReadState | undefined;
-  /** Sorted by sender, then in sending order (FIFO) or by age and key (unordered). */
+  /**
+   * The messages in flight, sorted by sender and then by send order (FIFO) or by age and key
+   * (unordered).
+   */
   readonly inbox: readonly InFlightMessage[];
 }
 
@@ -189,35 +193,41 @@ const readStateKey = ({ count, waiting }: ServerReadState): string =>
   `reading ${count} ${waiting.join()}`;
 
 /** Builds a key function for members from key functions for nodes and messages. */
-const memberTextOf = (
-  nodeText: (node: NodeState) => string,
-  messageText: (message: Message) => string,
+const createMemberKeyFunction = (
+  keyOfNode: (node: NodeState) => string,
+  keyOfMessage: (message: Message) => string,
 ): ((member: Member) => string) =>
-  keyOf<Member>({
-    node: nodeText,
+  createKeyFunction<Member>({
+    node: keyOfNode,
     up: String,
     isolated: String,
     pendingAdvanceTicks: String,
     advancing: String,
     peerWaitTicks: String,
-    // The numbers in a panic are indexes, which term normalization cannot renumber in a text.
+    // The numbers in a panic message are log indexes, which term normalization cannot renumber.
     panic: (panic) => JSON.stringify(panic && panic.replaceAll(/\d+/g, "N")),
-    inbox: (inbox) => inbox.map(({ message, age }) => `${age}:${messageText(message)}`).join("&"),
+    inbox: (inbox) => inbox.map(({ message, age }) => `${age}:${keyOfMessage(message)}`).join("&"),
     broken: (links) => links?.map(({ to, oneWay }) => `${oneWay ? ">" : "-"}${to}`).join(" "),
     paused: (ticks) => (ticks === undefined ? undefined : `paused ${ticks}`),
     serverReads: (serverReads) => serverReads && readStateKey(serverReads),
   });
 
-export const memberKey: (member: Member) => string = memberTextOf(nodeStateKey, messageKey);
+export const memberKey: (member: Member) => string = createMemberKeyFunction(
+  nodeStateKey,
+  messageKey,
+);
 
-/** Returns a faster equivalent of `memberKey`. Its keys are comparable only among users of the same interners. */
+/**
+ * Returns a faster equivalent of `memberKey`. Its keys are comparable only among users of the same
+ * interners.
+ */
 export function createCompactMemberKey({
   node,
   message,
 }: StateInterners): (member: Member) => string {
-  const generalKey = memberTextOf(
-    (of) => String(node(of)),
-    (of) => String(message(of)),
+  const generalKey = createMemberKeyFunction(
+    (value) => String(node(value)),
+    (value) => String(message(value)),
   );
   return (member) => {
     const {
@@ -327,7 +337,7 @@ export function findDeliverableInboxPositions(
   { inbox }: Member,
   { network: { order, delay } }: SearchConfig,
 ): readonly number[] {
-  const byGroup = order === "fifo" ? bySender : bySenderAndText;
+  const byGroup = order === "fifo" ? bySender : bySenderAndKey;
   const positions: number[] = [];
   // The inbox is sorted, so equal messages are adjacent.
   inbox.forEach((envelope, position) => {
@@ -342,13 +352,13 @@ export function findDeliverableInboxPositions(
 export const sortInbox = (
   inbox: readonly InFlightMessage[],
   { network: { order } }: SearchConfig,
-): readonly InFlightMessage[] => inbox.toSorted(order === "fifo" ? bySender : bySenderAndText);
+): readonly InFlightMessage[] => inbox.toSorted(order === "fifo" ? bySender : bySenderAndKey);
 
 const bySender = (a: InFlightMessage, b: InFlightMessage): number =>
   a.message.from - b.message.from;
 
 /** Compares by sender, then by the string `age:key`. */
-function bySenderAndText(a: InFlightMessage, b: InFlightMessage): number {
+function bySenderAndKey(a: InFlightMessage, b: InFlightMessage): number {
   if (a.message.from !== b.message.from) return bySender(a, b);
   if (a.age !== b.age) return compare(`${a.age}:`, `${b.age}:`);
   return a.message === b.message ? 0 : compare(messageKey(a.message), messageKey(b.message));
@@ -365,7 +375,7 @@ export interface MemberObservation {
   readonly vote: NodeId;
   readonly commit: LogIndex;
   readonly log: RaftLog;
-  /** The text of a panic of the library, or null. */
+  /** The library's panic message, or null. */
   readonly panic: string | null;
 }
 

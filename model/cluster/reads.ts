@@ -21,29 +21,29 @@ import type { LogIndex } from "../raft/ids.ts";
 import type { RaftRules } from "../raft/rules.ts";
 
 /** A ReadIndex request that a server can send, and the member after sending it. */
-export interface ServerReadRequest {
+interface ServerReadRequest {
   readonly kind: "read" | "retryRead";
   readonly context: string;
   readonly member: Member;
 }
 
-const noReading: ServerReadState = { count: 0, waiting: [] };
+const noServerReads: ServerReadState = { count: 0, waiting: [] };
 
 /** Returns the server's next possible request, or null. At most one read is pending at a time. */
 export function nextReadRequest(
   member: Member,
   { repeatedRead }: RaftRules,
 ): ServerReadRequest | null {
-  const { node, serverReads: serverReads = noReading } = member;
+  const { node, serverReads = noServerReads } = member;
   const { count, waiting } = serverReads;
   const [first] = waiting;
-  const isRepeated = first !== undefined;
-  if (!knowsLeader(node) || (isRepeated && repeatedRead === "none")) return null;
-  const keepsId = isRepeated && repeatedRead === "sameId";
+  const isRetry = first !== undefined;
+  if (!knowsLeader(node) || (isRetry && repeatedRead === "none")) return null;
+  const keepsId = isRetry && repeatedRead === "sameId";
   const context = keepsId ? first : `${node.id}.${count + 1}`;
   const after = keepsId ? serverReads : { count: count + 1, waiting: [...waiting, context] };
   return {
-    kind: isRepeated ? "retryRead" : "read",
+    kind: isRetry ? "retryRead" : "read",
     context,
     member: { ...member, serverReads: after },
   };
@@ -52,31 +52,32 @@ export function nextReadRequest(
 /**
  * Adds to each transition its effect on the server's read state and on clients.
  *
- * @param isAlwaysTold - Attaches a shared effect even to transitions that clients cannot observe.
+ * @param alwaysAttachesEffect - Attaches a shared effect even to transitions that clients cannot
+ *   observe.
  */
 export const attachClientReadEffects = (
-  found: EnabledMemberTransitions,
+  enabled: EnabledMemberTransitions,
   before: Member,
-  isAlwaysTold: boolean,
+  alwaysAttachesEffect: boolean,
 ): EnabledMemberTransitions => ({
-  ...found,
-  transitions: found.transitions.map((transition) =>
-    applyReadResult(transition, before, isAlwaysTold),
+  ...enabled,
+  transitions: enabled.transitions.map((transition) =>
+    applyReadResult(transition, before, alwaysAttachesEffect),
   ),
 });
 
 function applyReadResult(
   transition: MemberTransition,
   before: Member,
-  isAlwaysTold: boolean,
+  alwaysAttachesEffect: boolean,
 ): MemberTransition {
   const { localState, kind, readStates = [] } = transition;
-  const { serverReads: serverReads = noReading, node } = localState;
+  const { serverReads = noServerReads, node } = localState;
   const hasNewLead = node.lead !== noNode && node.lead !== before.node.lead;
   // The server uses only the last of several results (etcdserver/raft.go `start`).
   const last = readStates.at(-1);
-  const isMeant = last !== undefined && serverReads.waiting.includes(last.context);
-  const servedIndex: LogIndex | null = isMeant && !hasNewLead ? last.index : null;
+  const isAwaited = last !== undefined && serverReads.waiting.includes(last.context);
+  const servedIndex: LogIndex | null = isAwaited && !hasNewLead ? last.index : null;
   const isWaiting =
     localState.up && serverReads.waiting.length > 0 && servedIndex === null && !hasNewLead;
   const read = {
@@ -85,11 +86,12 @@ function applyReadResult(
     servedIndex,
     isFinished: !isWaiting,
   };
-  const isSame = isWaiting || serverReads.waiting.length === 0;
-  const next = isSame
+  const isUnchanged = isWaiting || serverReads.waiting.length === 0;
+  const next = isUnchanged
     ? localState
     : { ...localState, serverReads: { ...serverReads, waiting: [] } };
-  if (!isAlwaysTold && !changesClients(read, before)) return { ...transition, localState: next };
+  if (!alwaysAttachesEffect && !changesClients(read, before))
+    return { ...transition, localState: next };
   return {
     ...transition,
     localState: next,
@@ -105,7 +107,7 @@ function changesClients(
   { committed, isInvoked, isFinished }: ClientReadEffect,
   before: Member,
 ): boolean {
-  const { node, serverReads: serverReads = noReading } = before;
+  const { node, serverReads = noServerReads } = before;
   const wasWaiting = serverReads.waiting.length > 0;
   return committed > node.commit || isInvoked || (wasWaiting && isFinished);
 }

@@ -35,7 +35,7 @@ export interface NetworkLink extends BrokenLink {
 export interface FaultConfig {
   /** Links that are cut initially. They never heal unless they are also in `flappingLinks`. */
   readonly broken?: readonly NetworkLink[];
-  /** Links that the environment breaks and heals one by one, within the budgets. */
+  /** Links that the environment cuts and heals individually, within the budgets. */
   readonly flappingLinks?: readonly NetworkLink[];
   /** If set, a target is paused for this many ticks instead of being isolated. */
   readonly pauseTicks?: number;
@@ -46,12 +46,12 @@ export interface FaultConfig {
 export interface Scenario extends FaultConfig {
   /** A label for reports. No behavior depends on it. */
   readonly name: string;
-  /** The built-in initial state that it uses, unless `cluster` replaces it. */
+  /** The built-in initial state, which applies unless `cluster` is given. */
   readonly start: ScenarioName;
   readonly description: string;
-  /** 3 or 5; from 2 to 7 where a new member replaces another. */
+  /** The cluster size: 3 or 5, or from 2 to 7 in a member replacement. */
   readonly members: number;
-  /** The term of the cluster at the start; a rejoining member is one ahead. */
+  /** The initial term of the cluster. A rejoining member is one term ahead. */
   readonly term: number;
   /** The base election timeout, in ticks. */
   readonly electionTick: number;
@@ -60,13 +60,13 @@ export interface Scenario extends FaultConfig {
   /** The numbers of the members that may crash, restart or be isolated. */
   readonly targets: readonly number[];
   readonly oneEntryPerAppend: boolean;
-  /** The network to use unless the user chooses one. Absent: the synchronous network. */
+  /** The network to use unless the user chooses one. The default is the synchronous network. */
   readonly defaultNetwork?: "async";
-  /** Rules and settings in which single members differ, by number. */
+  /** Overrides of rules and settings for individual members, by member number. */
   readonly memberOverrides?: Readonly<Record<number, MemberRuleOverrides>>;
   /** The steps of a member replacement. If absent, the membership is fixed. */
   readonly steps?: readonly MemberReplacementStep[];
-  /** Every member of a user's own scenario, if it does not start from `start`. */
+  /** The initial members of a user-defined scenario. They replace the built-in state `start`. */
   readonly cluster?: readonly InitialMemberSpec[];
   /** The initial voters; the other members are learners. If absent, all members are voters. */
   readonly voters?: readonly NodeId[];
@@ -88,16 +88,22 @@ export type ScenarioName = (typeof scenarioNames)[number];
 /** The timing of etcd's defaults. */
 const etcdDefaultTiming = { electionTick: 10, tickMs: 100 };
 /** The default timeout with coarser ticks, which makes the state space much smaller. */
-const coarse = { electionTick: 2, tickMs: 500 };
+const coarseTiming = { electionTick: 2, tickMs: 500 };
 
 /** The term and timing of the incident. */
-const incident = { term: 151, electionTick: 5, tickMs: 300, members: 3, oneEntryPerAppend: false };
+const incidentSettings = {
+  term: 151,
+  electionTick: 5,
+  tickMs: 300,
+  members: 3,
+  oneEntryPerAppend: false,
+};
 
 const everyMember = [1, 2, 3, 4, 5, 6, 7];
 
 export const builtInScenarios: readonly Scenario[] = [
   {
-    ...incident,
+    ...incidentSettings,
     name: "rejoin",
     start: "rejoin",
     description:
@@ -106,20 +112,20 @@ export const builtInScenarios: readonly Scenario[] = [
     targets: everyMember,
   },
   {
-    ...incident,
+    ...incidentSettings,
     name: "rejoin-far-behind",
     start: "rejoin-far-behind",
     description:
-      "The same, but the others have compacted the entries that mn-1 lacks: it needs a snapshot.",
+      "As in rejoin, but mn-1 needs a snapshot, because the others have compacted the entries that it lacks.",
     budgets: zeroFaultBudgets,
     targets: everyMember,
   },
   {
-    ...incident,
+    ...incidentSettings,
     name: "partition",
     start: "partition",
     description:
-      "The incident from its beginning: mn-1 may be cut off, campaign alone, crash, restart and return.",
+      "The incident from its beginning: mn-1 may be partitioned, campaign alone, crash, restart and rejoin.",
     budgets: {
       ...zeroFaultBudgets,
       crashes: 1,
@@ -131,7 +137,7 @@ export const builtInScenarios: readonly Scenario[] = [
     targets: [2],
   },
   {
-    ...incident,
+    ...incidentSettings,
     ...etcdDefaultTiming,
     name: "leader-crash",
     start: "leader-crash",
@@ -140,34 +146,33 @@ export const builtInScenarios: readonly Scenario[] = [
     targets: [3],
   },
   {
-    ...incident,
+    ...incidentSettings,
     name: "bootstrap",
     start: "bootstrap",
     description:
-      "A new cluster: no term, no log, no leader; any member may crash and restart once.",
+      "A new cluster with empty logs and no leader, in which any one member may crash and restart.",
     term: 0,
-    ...coarse,
+    ...coarseTiming,
     budgets: { ...zeroFaultBudgets, crashes: 1, restarts: 1 },
     targets: everyMember,
   },
   {
-    ...incident,
+    ...incidentSettings,
     name: "figure-8",
     start: "figure-8",
     description:
-      "Raft's Figure 8 (c): a new leader still holds an entry of an older term, a rival a newer one.",
+      "Raft's Figure 8 (c): a new leader has an uncommitted entry of an older term, and another member has a newer one.",
     term: 4,
-    ...coarse,
+    ...coarseTiming,
     budgets: { ...zeroFaultBudgets, proposals: 1 },
     targets: everyMember,
     oneEntryPerAppend: true,
   },
   {
-    ...incident,
+    ...incidentSettings,
     name: "replace-member",
     start: "replace-member",
-    description:
-      "mn-1 is replaced by mn-3, which may never come up, while any one member may fail.",
+    description: "mn-1 is replaced by mn-3, which may never start, while any one member may fail.",
     members: 4,
     electionTick: 3,
     budgets: { ...zeroFaultBudgets, crashes: 1 },
@@ -175,10 +180,10 @@ export const builtInScenarios: readonly Scenario[] = [
     steps: ["learner", "promote", "remove"],
   },
   {
-    ...incident,
+    ...incidentSettings,
     name: "replace-dead-member",
     start: "replace-dead-member",
-    description: "mn-1 has died and is replaced by mn-3, which may never come up.",
+    description: "mn-1 is permanently down and is replaced by mn-3, which may never start.",
     members: 4,
     electionTick: 3,
     budgets: zeroFaultBudgets,
@@ -186,11 +191,11 @@ export const builtInScenarios: readonly Scenario[] = [
     steps: ["learner", "promote", "remove"],
   },
   {
-    ...incident,
+    ...incidentSettings,
     name: "reads",
     start: "reads",
     description:
-      "Clients read while any one member may time out. Only the leader knows yet that the last write is committed.",
+      "Clients read while any one member may time out. Initially, only the leader knows that the last write is committed.",
     budgets: { ...zeroFaultBudgets, reads: 2, readRetries: 1, expiries: 1 },
     targets: everyMember,
     defaultNetwork: "async",
@@ -211,13 +216,16 @@ const incidentMembers: readonly MemberIdentity[] = [
 export const defaultMemberIdentities = (members: number): readonly MemberIdentity[] =>
   incidentMembers.slice(0, members);
 
-/** Returns the members of a scenario. One derived from logs has the real names and ids. */
+/**
+ * Returns the members of a scenario. A scenario that is derived from logs has the real names and
+ * IDs.
+ */
 export const listScenarioMembers = ({ members, cluster }: Scenario): readonly MemberIdentity[] =>
-  defaultMemberIdentities(members).map((standard, i) => {
-    const given = cluster?.[i];
-    return given?.id === undefined
-      ? standard
-      : { node: standard.node, name: given.name, id: given.id };
+  defaultMemberIdentities(members).map((defaultIdentity, i) => {
+    const spec = cluster?.[i];
+    return spec?.id === undefined
+      ? defaultIdentity
+      : { node: defaultIdentity.node, name: spec.name, id: spec.id };
   });
 
 export const clusterSettingsOf = (scenario: Scenario): ClusterSettings => ({
@@ -232,7 +240,7 @@ export const clusterSettingsOf = (scenario: Scenario): ClusterSettings => ({
 export const mayMembershipChange = ({ steps, cluster = [] }: Scenario): boolean =>
   steps !== undefined || cluster.some(({ log }) => log.some(({ change }) => change !== undefined));
 
-export interface InitialClusterState {
+interface InitialClusterState {
   readonly localStates: readonly Member[];
   readonly shared: ClusterEnvironment;
 }
@@ -255,7 +263,7 @@ export function createInitialState(
   const localStates = initialMembers(memberRules, rules, scenario).map((member) => {
     const own = (scenario.broken ?? []).filter(({ from }) => from === member.node.id);
     return own.reduce(
-      (reached, { to, oneWay }) => setLinkBroken(reached, { to, oneWay }, true),
+      (updated, { to, oneWay }) => setLinkBroken(updated, { to, oneWay }, true),
       member,
     );
   });
@@ -267,7 +275,7 @@ export function createInitialState(
   };
 }
 
-/** A member at the start, as plain data; its position in the list is its number. */
+/** The initial state of a member as plain data. Its position in the list determines its number. */
 type MemberSpec = Omit<InitialMemberSpec, "name">;
 
 function initialMembers(
@@ -281,16 +289,16 @@ function initialMembers(
   const voters = scenario.voters ?? (mayMembershipChange(scenario) ? members : undefined);
   if (cluster !== undefined) {
     const learners = members.filter((id) => voters?.includes(id) === false);
-    return startingMembers(cluster, memberRules, voters && { voters, learners });
+    return createMembers(cluster, memberRules, voters && { voters, learners });
   }
   const { member, hasNewLeader = false } = initialStateDefinitions[scenario.start];
-  const given = members.map((id) => member(id, scenario.term, rules));
+  const specs = members.map((id) => member(id, scenario.term, rules));
   const others = members.filter((id) => id !== assignReplacementRoles(rules).fresh);
-  const started = startingMembers(given, memberRules, steps && { voters: others, learners: [] });
+  const started = createMembers(specs, memberRules, steps && { voters: others, learners: [] });
   return hasNewLeader ? started.map(resetLeaderProgress) : started;
 }
 
-/** The last index of mn-1, and that of the others (incident, events 1 and 3). */
+/** The last log index of mn-1 in the incident, and that of the other members. */
 const staleIndex = 2602517;
 const freshIndex = 2603551;
 
@@ -309,23 +317,26 @@ interface InitialStateDefinition {
   readonly hasNewLeader?: boolean;
 }
 
-const usualLimits = { sizes: [3, 5], minTerm: 1 };
+const defaultLimits = { sizes: [3, 5], minTerm: 1 };
 
 export const initialStateDefinitions: Readonly<Record<ScenarioName, InitialStateDefinition>> = {
-  rejoin: { ...usualLimits, member: (id, term) => rejoinMember(id, term, staleIndex) },
-  "rejoin-far-behind": { ...usualLimits, member: (id, term) => rejoinMember(id, term, freshIndex) },
-  partition: { ...usualLimits, member: healthyMember },
-  "leader-crash": { ...usualLimits, member: healthyMember },
+  rejoin: { ...defaultLimits, member: (id, term) => rejoinMember(id, term, staleIndex) },
+  "rejoin-far-behind": {
+    ...defaultLimits,
+    member: (id, term) => rejoinMember(id, term, freshIndex),
+  },
+  partition: { ...defaultLimits, member: healthyMember },
+  "leader-crash": { ...defaultLimits, member: healthyMember },
   reads: {
-    ...usualLimits,
+    ...defaultLimits,
     member: (id, term) => ({
       ...healthyMember(id, term),
       commit: id === leaderId ? freshIndex : freshIndex - 1,
     }),
   },
-  bootstrap: { ...usualLimits, minTerm: null, member: () => neverRun },
+  bootstrap: { ...defaultLimits, minTerm: null, member: () => emptyMember },
   "figure-8": {
-    ...usualLimits,
+    ...defaultLimits,
     minTerm: null,
     hasNewLeader: true,
     member: (id, _term, settings) => memberOfFigure8(id, settings),
@@ -347,7 +358,10 @@ function healthyMember(id: NodeId, term: number): MemberSpec {
   return { ...describeHealthyMember(leaderId, term, freshIndex, id), compacted: staleIndex };
 }
 
-/** The rejoining member campaigned alone and has just restarted. The others have compacted up to `compacted`. */
+/**
+ * Describes a member of the rejoin scenario. The rejoining member has campaigned alone and has just
+ * restarted. The others have compacted their logs up to `compacted`.
+ */
 function rejoinMember(id: NodeId, term: number, compacted: number): MemberSpec {
   const healthy = healthyMember(id, term);
   if (id !== rejoinerId) return { ...healthy, compacted };
@@ -362,7 +376,7 @@ function replacementMember(
   oldCondition: "up" | "down",
 ): MemberSpec {
   const { old, leader, fresh } = assignReplacementRoles(settings);
-  if (id === fresh) return { ...neverRun, condition: "down" };
+  if (id === fresh) return { ...emptyMember, condition: "down" };
   return {
     ...describeHealthyMember(leader, term, 1, id),
     condition: id === old ? oldCondition : "up",
@@ -372,20 +386,20 @@ function replacementMember(
 /** Describes a member of a healthy cluster whose log is committed up to its end, `last`. */
 const describeHealthyMember = (
   leader: NodeId,
-  at: number,
+  term: number,
   last: number,
   id: NodeId,
 ): MemberSpec => ({
   condition: "up",
   role: id === leader ? "leader" : "follower",
-  term: at,
+  term,
   vote: leader,
   lead: leader,
   commit: last,
-  log: [{ term: at, last }],
+  log: [{ term, last }],
 });
 
-const neverRun: MemberSpec = {
+const emptyMember: MemberSpec = {
   condition: "up",
   role: "follower",
   term: 0,
@@ -396,13 +410,14 @@ const neverRun: MemberSpec = {
 };
 
 /**
- * Raft Figure 8 (c), with S1 as the first member and S5 as the last. Terms of entries: 1, 2, 4 at the
- * leader of term 4; 1, 3 at the rival; 1 at the others.
+ * Describes a member of Figure 8 (c) in the Raft paper, with S1 as the first member and S5 as the
+ * last. The entries have terms 1, 2 and 4 at S1, which leads term 4, terms 1 and 3 at S5, and term
+ * 1 at the others.
  */
 function memberOfFigure8(id: NodeId, { members }: ClusterSettings): MemberSpec {
   const [first = noNode] = members;
   const other: MemberSpec = {
-    ...neverRun,
+    ...emptyMember,
     term: 4,
     vote: first,
     commit: 1,
@@ -419,11 +434,11 @@ function memberOfFigure8(id: NodeId, { members }: ClusterSettings): MemberSpec {
 /** Resets a leader's progress so that it probes every peer from the second entry. */
 const resetLeaderProgress = (member: Member): Member => {
   const { id, progress } = member.node;
-  const unheard = (peer: PeerProgress): PeerProgress =>
+  const toProbing = (peer: PeerProgress): PeerProgress =>
     peer.id === id
       ? peer
       : { ...createReplicatingProgress(peer.id, noIndex, true), next: asIndex(2), state: "probe" };
-  return { ...member, node: { ...member.node, progress: progress.map(unheard) } };
+  return { ...member, node: { ...member.node, progress: progress.map(toProbing) } };
 };
 
 /** Assigns roles to the last three members: the one to replace, the leader, and the new member. */
@@ -462,7 +477,7 @@ export interface InitialMemberSpec {
   readonly vote: number;
   readonly lead: number;
   readonly commit: number;
-  /** Entries of one term each, up to and including index `last`, from index 1 on. */
+  /** The log from index 1 on, as runs of entries of one term. Each run ends at index `last`. */
   readonly log: readonly {
     readonly term: number;
     readonly last: number;
@@ -477,16 +492,16 @@ export interface InitialMemberSpec {
 }
 
 /**
- * Builds the members. A leader replicates to running members that have its log, and probes the
- * rest.
+ * Creates the members. A leader replicates to running members whose log equals its own, and probes
+ * the others.
  */
-function startingMembers(
-  given: readonly MemberSpec[],
+function createMembers(
+  specs: readonly MemberSpec[],
   memberRules: readonly RaftRules[],
   membership?: Membership,
 ): readonly Member[] {
   return memberRules.map((rules, processIndex) => {
-    const own = given[processIndex] ?? neverRun;
+    const own = specs[processIndex] ?? emptyMember;
     const { base, runs } = logOf(own);
     const log = { base: membership === undefined ? base : { ...base, membership }, runs };
     const disk: PersistentState = {
@@ -497,7 +512,8 @@ function startingMembers(
     };
     const id = asNodeId(processIndex + 1);
     if (own.condition === "restarted") return createRestartedMember(id, disk, rules);
-    const progress = (peer: NodeId): PeerProgress => progressOf(own, given, peer, id, rules);
+    const progress = (peer: NodeId): PeerProgress =>
+      createInitialProgress(own, specs, peer, id, rules);
     const node =
       own.role === "leader"
         ? createLeaderNode(id, disk.term, disk.log, disk.commit, progress, rules)
@@ -518,26 +534,26 @@ const logOf = ({ log }: MemberSpec): RaftLog => ({
   runs: log.map((run) => ({ ...run, term: asTerm(run.term), last: asIndex(run.last) })),
 });
 
-function progressOf(
+function createInitialProgress(
   leader: MemberSpec,
-  given: readonly MemberSpec[],
+  specs: readonly MemberSpec[],
   peer: NodeId,
   id: NodeId,
   rules: RaftRules,
 ): PeerProgress {
   const own = logOf(leader);
   if (peer === id) return ownProgress(id, lastIndex(own), rules);
-  const other = given[peer - 1] ?? leader;
+  const other = specs[peer - 1] ?? leader;
   const log = logOf(other);
-  const match = agreedUpTo(own, log);
+  const match = findCommonPrefixEnd(own, log);
   const isCurrent = match === lastIndex(own) && match === lastIndex(log);
   return isCurrent && other.condition === "up"
     ? createReplicatingProgress(peer, match, true)
     : createProbingProgress(peer, match);
 }
 
-/** Returns the last index up to which two logs are the same. */
-function agreedUpTo(a: RaftLog, b: RaftLog): LogIndex {
+/** Returns the last index of the common prefix of two logs. */
+function findCommonPrefixEnd(a: RaftLog, b: RaftLog): LogIndex {
   let agreed = noIndex;
   for (const [i, run] of a.runs.entries()) {
     const same = b.runs[i];
@@ -551,38 +567,38 @@ function agreedUpTo(a: RaftLog, b: RaftLog): LogIndex {
 /** Creates a member that has just restarted, with its tick advance pending. */
 function createRestartedMember(id: NodeId, disk: PersistentState, rules: RaftRules): Member {
   const { restartTicks, electionTick } = rules;
-  const isAtOnce = restartTicks === "electionTickLess1AtOnce";
-  const isLate = restartTicks === "electionTickLess2OncePeersConnect";
+  const advancesAtOnce = restartTicks === "electionTickLess1AtOnce";
+  const advancesLater = restartTicks === "electionTickLess2OncePeersConnect";
   const node = {
     ...createNode(id, disk, rules, "open"),
-    electionElapsed: isAtOnce ? electionTick - 1 : 0,
+    electionElapsed: advancesAtOnce ? electionTick - 1 : 0,
   };
   const restarted =
     findModuleTransitions(rules)?.restart(node, node.electionElapsed, rules) ?? node;
-  return { ...createMember(restarted), pendingAdvanceTicks: isLate ? electionTick - 2 : 0 };
+  return { ...createMember(restarted), pendingAdvanceTicks: advancesLater ? electionTick - 2 : 0 };
 }
 
 export function createFollowerNode(
   id: NodeId,
-  at: Term,
+  term: Term,
   lead: NodeId,
   log: RaftLog,
   commit: LogIndex,
   rules: RaftRules,
 ): NodeState {
-  return { ...createNode(id, { term: at, vote: lead, commit, log }, rules, "open"), lead };
+  return { ...createNode(id, { term, vote: lead, commit, log }, rules, "open"), lead };
 }
 
 /** Creates a leader with the given progress for each member of its configuration. */
 export function createLeaderNode(
   id: NodeId,
-  at: Term,
+  term: Term,
   log: RaftLog,
   commit: LogIndex,
   progress: (peer: NodeId) => PeerProgress,
   rules: RaftRules,
 ): NodeState {
-  const node = createNode(id, { term: at, vote: id, commit, log }, rules, "open");
+  const node = createNode(id, { term, vote: id, commit, log }, rules, "open");
   const { voters, learners } = membershipOf(node, rules);
   const known = rules.members.filter((peer) => voters.includes(peer) || learners.includes(peer));
   return { ...node, role: "leader", lead: id, progress: known.map(progress) };
@@ -602,7 +618,9 @@ const createProbingProgress = (peer: NodeId, match: LogIndex): PeerProgress => (
   paused: true,
 });
 
-/** 3.1 leaves a leader's own progress in the state "probe"; no rule reads that. */
+/**
+ * Returns a leader's progress for itself. In 3.1 it stays in the probe state, which has no effect.
+ */
 const ownProgress = (id: NodeId, match: LogIndex, rules: RaftRules): PeerProgress => ({
   ...createReplicatingProgress(id, match, false),
   state: rules.newLeader === "3.1" ? "probe" : "replicate",

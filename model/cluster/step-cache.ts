@@ -38,12 +38,12 @@ export interface StepCache {
 export function createStepCache(
   memberRules: readonly RaftRules[],
   timeouts: "lazy" | "eager",
-  names: StateInterners,
+  interners: StateInterners,
   normalizedFromTerm: number | null = null,
 ): StepCache {
   /** Indexed by interned node id, then by input. */
-  const known: Map<number | string, readonly StepOutcome[]>[] = [];
-  const shared = createHashConsTables();
+  const outcomesByNode: Map<number | string, readonly StepOutcome[]>[] = [];
+  const hashCons = createHashConsTables();
   let runs = 0;
   const rulesOf = ({ id }: NodeState): RaftRules => rulesForMember(memberRules, id - 1);
   const run: RunStep = (node, input, draws) => {
@@ -55,7 +55,8 @@ export function createStepCache(
   const expiryByNode: number[] = [];
   function branchesOf(node: NodeState, input: InputWithoutTimeoutDraws): readonly TimeoutBranch[] {
     if (module === null) {
-      const choices = timeouts === "lazy" ? openDraws : everyDraw(node, input, rulesOf(node), run);
+      const choices =
+        timeouts === "lazy" ? openDraws : listAllDraws(node, input, rulesOf(node), run);
       return choices.map((draws) => ({
         draws,
         step: run(node, input, draws),
@@ -69,24 +70,24 @@ export function createStepCache(
   return {
     expiryProbability: (node) => {
       if (module === null) return null;
-      return (expiryByNode[names.node(node)] ??= sumExpiryProbability(
+      return (expiryByNode[interners.node(node)] ??= sumExpiryProbability(
         module.branches(node, { kind: "tick", fires: false }, rulesOf(node), options),
       ));
     },
     outcomes: (node, input) => {
-      const ofNode = (known[names.node(node)] ??= new Map());
-      const name = input.kind === "deliver" ? names.message(input.message) : inputKey(input);
-      const found = ofNode.get(name);
-      if (found !== undefined) return found;
+      const outcomesByInput = (outcomesByNode[interners.node(node)] ??= new Map());
+      const key = input.kind === "deliver" ? interners.message(input.message) : inputKey(input);
+      const cached = outcomesByInput.get(key);
+      if (cached !== undefined) return cached;
       const computed = branchesOf(node, input).map((branch) => {
         const step = {
           ...branch.step,
-          node: shared.node(branch.step.node),
-          sent: branch.step.sent.map(shared.message),
+          node: hashCons.node(branch.step.node),
+          sent: branch.step.sent.map(hashCons.message),
         };
         return { ...branch, step, result: summarizeStep(node, step, module !== null) };
       });
-      ofNode.set(name, computed);
+      outcomesByInput.set(key, computed);
       return computed;
     },
     runs: () => runs,
@@ -95,7 +96,7 @@ export function createStepCache(
 
 export function rulesForMember(memberRules: readonly RaftRules[], processIndex: number): RaftRules {
   const rules = memberRules[processIndex];
-  if (rules === undefined) throw new Error(`there is no slot ${processIndex}`);
+  if (rules === undefined) throw new Error(`process ${processIndex} has no rules`);
   return rules;
 }
 
@@ -107,10 +108,13 @@ type RunStep = (
 
 const openDraws: readonly TimeoutDraws[] = ["open"];
 
-/** No step draws more than this: a transfer request that deposes, then a sole member's election. */
+/**
+ * An upper bound on the draws of one step. Each role change draws once, and a step has at most
+ * three.
+ */
 const maxDraws = 4;
 
-function everyDraw(
+function listAllDraws(
   node: NodeState,
   input: InputWithoutTimeoutDraws,
   rules: RaftRules,

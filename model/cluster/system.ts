@@ -1,4 +1,4 @@
-/** The interface through which the explorer sees a cluster. */
+/** The interface between a cluster and the explorer. */
 
 import type {
   applySharedEffect,
@@ -50,7 +50,10 @@ export interface ClusterTransitionSystem {
   readonly memberRules: readonly RaftRules[];
   /** The configured abstraction, or "none" if that would be unsound. */
   readonly abstraction: NonNullable<SearchConfig["reductions"]["abstraction"]>;
-  /** This cluster without the normalization of members after each step, for traces; absent if there is none. */
+  /**
+   * The same cluster without the normalization of members after each step, which traces are
+   * recorded from. It is absent if no such normalization applies.
+   */
   readonly unreduced?: ClusterTransitionSystem;
 }
 

@@ -45,8 +45,11 @@ export interface TransitionContext {
   readonly selectAmple: AmpleTransitionSelector;
   /** Tests whether the member may crash, restart or be isolated. */
   readonly isTarget: (processIndex: number) => boolean;
-  /** Tests for a nonzero initial budget. Without one, a transition is omitted and hits no bound. */
-  readonly hasBudget: (spending: BudgetKind) => boolean;
+  /**
+   * Tests whether an initial budget is nonzero. If it is zero, the transition is omitted and hits
+   * no bound.
+   */
+  readonly hasBudget: (budget: BudgetKind) => boolean;
   readonly limitsSoloCampaigns: boolean;
   readonly faultConfig: FaultConfig;
   /** The membership changes that an operator makes, in this order. */
@@ -122,11 +125,11 @@ function listTicks(
   context: TransitionContext,
 ): readonly MemberTransition[] {
   if (context.searchConfig.network.timers === "free")
-    return ticksAtAnyTime(processIndex, member, context);
-  const older = ageInboxMessages(member, context.searchConfig);
+    return listFreeTimerTicks(processIndex, member, context);
+  const aged = ageInboxMessages(member, context.searchConfig);
   const effects = { ...noSideEffects, clock: "ticks" } as const;
   const ticked = listExpiryChoices(member, context).flatMap((fires) =>
-    expandStep(processIndex, older, { kind: "tick", fires }, effects, context, {
+    expandStep(processIndex, aged, { kind: "tick", fires }, effects, context, {
       kind: "tick",
       member: member.node.id,
       fires,
@@ -136,7 +139,7 @@ function listTicks(
   return isCounted ? ticked.map(chargeSoloCampaign) : ticked;
 }
 
-function ticksAtAnyTime(
+function listFreeTimerTicks(
   processIndex: number,
   member: Member,
   context: TransitionContext,
@@ -196,8 +199,8 @@ function listExpiryChoices(
     hasHeardLeaderOrCandidate(node),
   );
   const reached = node.role !== "leader" && node.electionElapsed + 1 >= node.timeout;
-  const mayWait = node.timeout < longest;
-  return reached && node.timeoutOpen && mayWait ? [false, true] : [false];
+  const mayExpireLater = node.timeout < longest;
+  return reached && node.timeoutOpen && mayExpireLater ? [false, true] : [false];
 }
 
 function listDeliveries(
@@ -205,16 +208,16 @@ function listDeliveries(
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
-  const isTwice = context.hasBudget("dups");
-  const kinds = isTwice ? (["deliver", "duplicate"] as const) : (["deliver"] as const);
+  const mayDuplicate = context.hasBudget("dups");
+  const kinds = mayDuplicate ? (["deliver", "duplicate"] as const) : (["deliver"] as const);
   return kinds.flatMap((kind) =>
     findDeliverableInboxPositions(member, context.searchConfig).flatMap((position) =>
-      delivery(processIndex, member, position, kind, context),
+      expandDelivery(processIndex, member, position, kind, context),
     ),
   );
 }
 
-function delivery(
+function expandDelivery(
   processIndex: number,
   member: Member,
   position: number,
@@ -222,13 +225,13 @@ function delivery(
   context: TransitionContext,
 ): readonly MemberTransition[] {
   const message = messageAt(member, position);
-  const isKept = kind === "duplicate";
-  const rest = isKept ? member : dequeueMessage(member, position);
+  const isDuplicate = kind === "duplicate";
+  const rest = isDuplicate ? member : dequeueMessage(member, position);
   const effects = {
     clock: null,
-    spends: isKept ? ("dups" as const) : null,
+    spends: isDuplicate ? ("dups" as const) : null,
     sender: message.from,
-    removedMessages: isKept || context.searchConfig.network.delay !== "sync" ? 0 : 1,
+    removedMessages: isDuplicate || context.searchConfig.network.delay !== "sync" ? 0 : 1,
   };
   const action = { kind, member: member.node.id, message } as const;
   return expandStep(processIndex, rest, { kind: "deliver", message }, effects, context, action);
@@ -275,35 +278,35 @@ function listClientRequests(
   const changed =
     change === null
       ? []
-      : expandStep(processIndex, member, { kind: "propose", change }, afterMessages, context, {
+      : expandStep(processIndex, member, { kind: "propose", change }, afterNetworkDrains, context, {
           kind: "change",
           member: node.id,
           change,
         });
   // A membership change is labelled as a fault, so stability is judged without further changes.
-  const disturbing = changed.map((transition) => ({
+  const labelledAsFaults = changed.map((transition) => ({
     ...transition,
     edgeLabels: transition.edgeLabels | edgeLabelBits.fault,
   }));
   return [
     ...proposed,
     ...transferred,
-    ...disturbing,
-    ...readRequests(processIndex, member, context),
+    ...labelledAsFaults,
+    ...listReadRequests(processIndex, member, context),
   ];
 }
 
 /** Lists client reads and the server's retries. */
-function readRequests(
+function listReadRequests(
   processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
   if (!context.hasBudget("reads")) return [];
-  const asking = nextReadRequest(member, rulesForMember(context.memberRules, processIndex));
-  const spends = asking?.kind === "retryRead" ? "readRetries" : "reads";
-  if (asking === null || !context.hasBudget(spends)) return [];
-  const { kind, context: id, member: after } = asking;
+  const request = nextReadRequest(member, rulesForMember(context.memberRules, processIndex));
+  const spends = request?.kind === "retryRead" ? "readRetries" : "reads";
+  if (request === null || !context.hasBudget(spends)) return [];
+  const { kind, context: id, member: after } = request;
   const effects = { ...noSideEffects, spends } as const;
   return expandStep(processIndex, after, { kind: "readIndex", context: id }, effects, context, {
     kind,
@@ -313,7 +316,7 @@ function readRequests(
 }
 
 /** On a synchronous network, an operator acts only when no message is in flight. */
-const afterMessages = { ...noSideEffects, clock: "waits" } as const;
+const afterNetworkDrains = { ...noSideEffects, clock: "waits" } as const;
 
 /**
  * Returns the first of the operator's changes that this leader has not applied, if it would accept
@@ -356,42 +359,47 @@ function listFaults(
   const isAllowed = (spends: BudgetKind): boolean =>
     context.isTarget(processIndex) && context.hasBudget(spends);
   // With flapping links, unlimited faults apply to those links only.
-  const mayBreak = unlimitedFaults !== true || flappingLinks === undefined;
-  const breaking = (spends: "partitions" | "heals", taken: number): SharedEffect => ({
-    ...createBudgetSpendingEffect(processIndex, spends, taken),
+  const mayPartition = unlimitedFaults !== true || flappingLinks === undefined;
+  const createPartitionEffect = (
+    spends: "partitions" | "heals",
+    removedMessages: number,
+  ): SharedEffect => ({
+    ...createBudgetSpendingEffect(processIndex, spends, removedMessages),
     spends: unlimitedFaults === true ? null : spends,
   });
   const mayConnect = member.pendingAdvanceTicks > 0 && !member.isolated;
-  const mayCut = mayBreak && !member.isolated && isAllowed("partitions");
-  const mayHeal = mayBreak && member.isolated && isAllowed("heals");
-  if (!mayConnect && !mayCut && !mayHeal && !isAllowed("crashes"))
-    return linkFaults(processIndex, member, context);
-  const waiting = member.inbox.length;
-  const stops: SharedEffect = {
-    ...createBudgetSpendingEffect(processIndex, "crashes", waiting),
+  const mayIsolate = mayPartition && !member.isolated && isAllowed("partitions");
+  const mayHeal = mayPartition && member.isolated && isAllowed("heals");
+  if (!mayConnect && !mayIsolate && !mayHeal && !isAllowed("crashes"))
+    return listLinkFaults(processIndex, member, context);
+  const inboxSize = member.inbox.length;
+  const crashEffect: SharedEffect = {
+    ...createBudgetSpendingEffect(processIndex, "crashes", inboxSize),
     clock: "stops",
   };
-  const cutOff = { ...member, isolated: true, peerWaitTicks: 0, inbox: [] };
+  const isolated = { ...member, isolated: true, peerWaitTicks: 0, inbox: [] };
   const paused = { ...member, paused: (pauseTicks ?? 0) - 1 };
-  const missing: SharedEffect = { ...breaking("partitions", 0), clock: "ticks" };
+  const missedTick: SharedEffect = { ...createPartitionEffect("partitions", 0), clock: "ticks" };
   return [
     ...(mayConnect
       ? [fault("peersConnect", { ...member, advancing: true, peerWaitTicks: 0 }, null)]
       : []),
-    ...(isAllowed("crashes") ? [fault("crash", crashMember(member), stops)] : []),
-    ...(mayCut && pauseTicks === undefined
-      ? [fault("isolate", cutOff, breaking("partitions", waiting))]
+    ...(isAllowed("crashes") ? [fault("crash", crashMember(member), crashEffect)] : []),
+    ...(mayIsolate && pauseTicks === undefined
+      ? [fault("isolate", isolated, createPartitionEffect("partitions", inboxSize))]
       : []),
-    ...(mayHeal ? [fault("heal", { ...member, isolated: false }, breaking("heals", 0))] : []),
-    ...(mayCut && pauseTicks !== undefined
-      ? [createEnvironmentTransition({ kind: "pause", member: member.node.id }, paused, missing)]
+    ...(mayHeal
+      ? [fault("heal", { ...member, isolated: false }, createPartitionEffect("heals", 0))]
       : []),
-    ...linkFaults(processIndex, member, context),
+    ...(mayIsolate && pauseTicks !== undefined
+      ? [createEnvironmentTransition({ kind: "pause", member: member.node.id }, paused, missedTick)]
+      : []),
+    ...listLinkFaults(processIndex, member, context),
   ];
 }
 
 /** Cuts or heals the member's flapping links. Messages already in flight still arrive. */
-function linkFaults(
+function listLinkFaults(
   processIndex: number,
   member: Member,
   context: TransitionContext,
@@ -453,14 +461,15 @@ function listRestarts(
   context: TransitionContext,
 ): readonly MemberTransition[] {
   // A member that has never run may start at any time.
-  const isNew = member.node.applied === noIndex;
-  if (!isNew && !(context.isTarget(processIndex) && context.hasBudget("restarts"))) return [];
+  const isFirstStart = member.node.applied === noIndex;
+  if (!isFirstStart && !(context.isTarget(processIndex) && context.hasBudget("restarts")))
+    return [];
   const { restartTicks, electionTick } = rulesForMember(context.memberRules, processIndex);
   const advance = restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
   const pendingAdvanceTicks =
     restartTicks === "electionTickLess2OncePeersConnect" ? electionTick - 2 : 0;
   const up = { ...member, up: true, panic: null, pendingAdvanceTicks };
-  const spends = isNew ? null : ("restarts" as const);
+  const spends = isFirstStart ? null : ("restarts" as const);
   const effects = { ...noSideEffects, clock: "starts" as const, spends };
   const action = { kind: "restart", member: member.node.id, advance } as const;
   return expandStep(processIndex, up, { kind: "restart", advance }, effects, context, action);

@@ -1,8 +1,8 @@
 /**
- * The seam through which a variant module replaces the built-in `step`.
+ * The registry through which a variant module replaces the built-in `stepNode`.
  *
  * Rules are plain data that is copied into traces, jobs and caches, so they identify a module only
- * by its hash (`Rules.module`). Code enters this registry when the user names its file; looking up
+ * by its hash (`RaftRules.module`). A module is registered when the user names its file; looking up
  * a hash never reads a file. `checker/modules` loads and validates the code.
  */
 
@@ -18,7 +18,7 @@ export interface TimeoutBranch {
   readonly probability: number;
 }
 
-export interface BranchOptions {
+interface BranchOptions {
   /** "lazy" merges results that differ only in the election timeout into ranges. */
   readonly timeouts: "lazy" | "eager";
   /**

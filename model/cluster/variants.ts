@@ -1,11 +1,16 @@
-/** The variants: each version of etcd and each single fix, as data. */
+/**
+ * The built-in variants: releases of etcd with their options and individual fixes, other libraries,
+ * and mutants.
+ */
 
 import type { MutationName, VersionRules } from "../raft/rules.ts";
 import type { ScenarioName } from "./scenarios.ts";
 
-/* The versions of etcd whose library was recorded, as their servers set it up. */
+/*
+ * The etcd versions whose library was recorded, with the options that their servers use by default.
+ */
 
-/** 3.1.4: its server always checks the quorum and never asks for pre-votes. */
+/** The rules of etcd 3.1.4, whose server always enables CheckQuorum and never enables PreVote. */
 export const etcd314Rules: VersionRules = {
   checkQuorum: true,
   preVote: false,
@@ -25,7 +30,7 @@ export const etcd314Rules: VersionRules = {
   bug: null,
 };
 
-/** 3.4.23 with its defaults. */
+/** The rules of etcd 3.4.23 with its default options. */
 export const etcd34Rules: VersionRules = {
   checkQuorum: true,
   preVote: false,
@@ -43,7 +48,10 @@ export const etcd34Rules: VersionRules = {
   bug: null,
 };
 
-/** 3.5.33 with its defaults; its rules are the same from 3.5.0 on. */
+/**
+ * The rules of etcd 3.5.33 with its default options. Apart from reads, they are unchanged since
+ * 3.5.0.
+ */
 export const etcd35Rules: VersionRules = {
   ...etcd34Rules,
   preVote: true,
@@ -53,7 +61,7 @@ export const etcd35Rules: VersionRules = {
   wording: "3.5",
 };
 
-/** 3.6, whose library is go.etcd.io/raft 3.6.0. */
+/** The rules of etcd 3.6, whose library is go.etcd.io/raft 3.6.0. */
 export const etcd36Rules: VersionRules = {
   ...etcd35Rules,
   newLeader: "3.6",
@@ -66,10 +74,10 @@ export const etcd36Rules: VersionRules = {
 };
 
 /**
- * hashicorp/raft 1.3 (raft.go, replication.go), which Consul, Nomad and Vault use. The model lacks some
- * of its executions; checker/README.md lists the differences.
+ * The rules of hashicorp/raft 1.3 (raft.go, replication.go), which Consul, Nomad and Vault use. The
+ * model lacks some of its executions; checker/README.md lists the differences.
  */
-const hashicorp13: VersionRules = {
+const hashicorp13Rules: VersionRules = {
   ...etcd34Rules,
   answersOldLeader: "always",
   voteNeeds: "noVote",
@@ -100,10 +108,14 @@ const variant = (name: string, description: string, rules: VersionRules): RaftVa
 });
 
 export const etcdVariants: readonly RaftVariant[] = [
-  variant("etcd-3.1.4", "The incident's version: check-quorum, no pre-vote.", etcd314Rules),
+  variant(
+    "etcd-3.1.4",
+    "The incident's version, with CheckQuorum and without PreVote.",
+    etcd314Rules,
+  ),
   variant(
     "etcd-3.1.4+lead-fix",
-    "Only messages that leaders send can name a leader (58b98c6a1, first in 3.3.0).",
+    "Only the sender of an append, heartbeat or snapshot is assumed to be the leader (58b98c6a1, first in 3.3.0).",
     { ...etcd314Rules, higherTermLead: "leadersOnly" },
   ),
   variant(
@@ -119,13 +131,17 @@ export const etcdVariants: readonly RaftVariant[] = [
     "A restarted member's timer is advanced only once its peers connect (9680b8a15).",
     { ...etcd314Rules, restartTicks: "electionTickLess2OncePeersConnect" },
   ),
-  variant("etcd-3.1.4+no-check-quorum", "No check-quorum, so no lease either.", {
-    ...etcd314Rules,
-    checkQuorum: false,
-  }),
+  variant(
+    "etcd-3.1.4+no-check-quorum",
+    "Without CheckQuorum, and therefore without the leader lease.",
+    {
+      ...etcd314Rules,
+      checkQuorum: false,
+    },
+  ),
   variant(
     "etcd-3.1.4+prevote",
-    "Pre-vote as the library of 3.1.4 had it; its server never set it.",
+    "With the PreVote implementation of the 3.1.4 library, which its server never enabled.",
     {
       ...etcd314Rules,
       preVote: true,
@@ -133,7 +149,7 @@ export const etcdVariants: readonly RaftVariant[] = [
   ),
   variant(
     "etcd-3.4",
-    "Default options: check-quorum, no pre-vote. Reads as in 3.4.42 and later.",
+    "The default options: CheckQuorum without PreVote. Reads behave as in 3.4.42 and later.",
     etcd34Rules,
   ),
   variant("etcd-3.4+prevote", "With --pre-vote.", {
@@ -151,17 +167,17 @@ export const etcdVariants: readonly RaftVariant[] = [
   ),
   ...withOptions(
     "etcd-3.5",
-    "Default options: check-quorum and pre-vote. Reads as in 3.5.28 and later.",
+    "The default options: CheckQuorum and PreVote. Reads behave as in 3.5.28 and later.",
     etcd35Rules,
   ),
   ...withOptions(
     "etcd-3.6",
-    "Default options, as in 3.5. Reads as in 3.6.9 and later.",
+    "The default options: CheckQuorum and PreVote. Reads behave as in 3.6.9 and later.",
     etcd36Rules,
   ),
   variant(
     "raft-basic",
-    "The paper's Raft: no check-quorum, no pre-vote, no tick advance at a restart.",
+    "Raft as in the paper, without CheckQuorum, PreVote or a tick advance after a restart.",
     {
       ...etcd34Rules,
       checkQuorum: false,
@@ -176,11 +192,11 @@ export const etcdVariants: readonly RaftVariant[] = [
 export const nonEtcdVariants: readonly RaftVariant[] = [
   variant(
     "hashicorp-raft-1.3",
-    "The library of Consul, Nomad and Vault before pre-vote.",
-    hashicorp13,
+    "The library of Consul, Nomad and Vault, before PreVote was added.",
+    hashicorp13Rules,
   ),
-  variant("hashicorp-raft-1.7", "The same with pre-vote, as in Nomad 1.9 and Vault 1.21.", {
-    ...hashicorp13,
+  variant("hashicorp-raft-1.7", "hashicorp/raft with PreVote, as in Nomad 1.9 and Vault 1.21.", {
+    ...hashicorp13Rules,
     preVote: true,
   }),
 ];
@@ -206,59 +222,59 @@ function withOptions(
 
 /* Patch releases. */
 
-interface Changed {
+interface PatchRuleChange {
   /** The first patch with these rules. */
   readonly from: number;
   readonly rules: Partial<VersionRules>;
 }
 
 /**
- * The rule changes of patch releases, relative to the variant in `like`. Sources: etcd's
+ * The rule changes of patch releases, relative to the variant in `baseVariant`. Sources: etcd's
  * changelogs, and `raft.go`, `v3_server.go` and `server.go` at each tag.
  */
 const releases: Readonly<
-  Record<string, { readonly like: string; readonly changed: readonly Changed[] }>
+  Record<string, { readonly baseVariant: string; readonly changes: readonly PatchRuleChange[] }>
 > = {
   "3.1": {
-    like: "etcd-3.1.4",
-    changed: [
+    baseVariant: "etcd-3.1.4",
+    changes: [
       { from: 0, rules: { earlyRead: "answered" } },
       { from: 2, rules: {} },
       { from: 13, rules: { restartTicks: "electionTickLess2OncePeersConnect" } },
     ],
   },
   "3.2": {
-    like: "etcd-3.1.4",
-    changed: [
+    baseVariant: "etcd-3.1.4",
+    changes: [
       { from: 0, rules: {} },
       { from: 18, rules: { restartTicks: "electionTickLess2OncePeersConnect" } },
     ],
   },
   "3.3": {
-    like: "etcd-3.1.4+lead-fix",
-    changed: [
+    baseVariant: "etcd-3.1.4+lead-fix",
+    changes: [
       { from: 0, rules: {} },
       { from: 3, rules: { restartTicks: "electionTickLess2OncePeersConnect" } },
     ],
   },
   "3.4": {
-    like: "etcd-3.4",
-    changed: [
+    baseVariant: "etcd-3.4",
+    changes: [
       { from: 0, rules: { earlyRead: "dropped", repeatedRead: "none" } },
       { from: 20, rules: { repeatedRead: "sameId" } },
       { from: 42, rules: {} },
     ],
   },
   "3.5": {
-    like: "etcd-3.5",
-    changed: [
+    baseVariant: "etcd-3.5",
+    changes: [
       { from: 0, rules: { repeatedRead: "sameId" } },
       { from: 28, rules: {} },
     ],
   },
   "3.6": {
-    like: "etcd-3.6",
-    changed: [
+    baseVariant: "etcd-3.6",
+    changes: [
       { from: 0, rules: { repeatedRead: "sameId" } },
       { from: 9, rules: {} },
     ],
@@ -283,23 +299,25 @@ export function findReleaseVariant(name: string): RaftVariant | null {
   const [, minor = "", patch, options = ""] =
     /^(?:etcd-|v)?(3\.\d+)\.(\d+)([+-].+)?$/.exec(name) ?? [];
   const version = releases[minor];
-  const base = etcdVariants.find((variant) => variant.name === `${version?.like ?? ""}${options}`);
-  const isMixed = version?.like !== `etcd-${minor}` && options !== "";
-  if (version === undefined || base === undefined || isMixed) return null;
-  const changed = version.changed.findLast(({ from }) => from <= Number(patch));
+  const base = etcdVariants.find(
+    (variant) => variant.name === `${version?.baseVariant ?? ""}${options}`,
+  );
+  const hasUnsupportedOptions = version?.baseVariant !== `etcd-${minor}` && options !== "";
+  if (version === undefined || base === undefined || hasUnsupportedOptions) return null;
+  const change = version.changes.findLast(({ from }) => from <= Number(patch));
   const release = `${minor}.${patch}`;
   return {
     ...base,
     name: `etcd-${release}${options}`,
-    description: `${base.name} as of its release ${release}.`,
-    rules: { ...base.rules, ...changed?.rules },
+    description: `${base.name} as of release ${release}.`,
+    rules: { ...base.rules, ...change?.rules },
   };
 }
 
 export const leaseReadsSuffix = "+lease-reads";
 
 /** Returns the variant with lease-based reads, which etcd's server does not use. */
-export const withLeaseReads = <One extends RaftVariant>(variant: One): One => ({
+export const withLeaseReads = <Variant extends RaftVariant>(variant: Variant): Variant => ({
   ...variant,
   name: `${variant.name}${leaseReadsSuffix}`,
   rules: { ...variant.rules, readOnly: "leaseBased" },
@@ -307,14 +325,14 @@ export const withLeaseReads = <One extends RaftVariant>(variant: One): One => ({
 
 /* Mutants, each of which has one deliberate bug. */
 
-export interface MutantVariant extends RaftVariant {
+interface MutantVariant extends RaftVariant {
   readonly caughtBy: string;
   /** A scenario in which the exact search violates `caughtBy`. It is never chosen by default. */
   readonly scenario: ScenarioName;
 }
 
 /** Mutants extend the paper's Raft, so that no extension masks their bug. */
-const basic: VersionRules = { ...etcd34Rules, checkQuorum: false, restartTicks: "none" };
+const mutantBaseRules: VersionRules = { ...etcd34Rules, checkQuorum: false, restartTicks: "none" };
 
 function mutant(
   bug: MutationName,
@@ -330,24 +348,24 @@ function mutant(
 export const mutantVariants: readonly MutantVariant[] = [
   mutant(
     "voteNotKeptOverRestart",
-    "A restarted member has forgotten for whom it voted.",
+    "A member loses its vote when it restarts.",
     "VoteOncePerTerm",
     "bootstrap",
-    basic,
+    mutantBaseRules,
   ),
   mutant(
     "termNotKeptOverRestart",
-    "A restarted member has forgotten its term.",
+    "A member loses its term when it restarts.",
     "TermMonotonic",
     "bootstrap",
-    basic,
+    mutantBaseRules,
   ),
   mutant(
     "twoVotesInOneTerm",
-    "A member grants every request whose log is up to date.",
+    "A member votes for every candidate whose log is up to date, even if it has already voted.",
     "ElectionSafety",
     "bootstrap",
-    basic,
+    mutantBaseRules,
   ),
   mutant(
     "noLogComparisonInVotes",
@@ -358,28 +376,28 @@ export const mutantVariants: readonly MutantVariant[] = [
   ),
   mutant(
     "minorityQuorum",
-    "One member less than a majority elects and commits.",
+    "The quorum for elections and commits is one member short of a majority.",
     "ElectionSafety",
     "bootstrap",
-    basic,
+    mutantBaseRules,
   ),
   mutant(
     "commitsOlderTermByCounting",
     "A leader commits an entry of an older term by counting replicas (Figure 8).",
     "StateMachineSafety",
     "figure-8",
-    basic,
+    mutantBaseRules,
   ),
   mutant(
     "appendWithoutConsistencyCheck",
-    "A follower accepts entries without checking the one before them.",
+    "A follower accepts entries without checking the preceding entry.",
     "LogMatching",
     "figure-8",
-    basic,
+    mutantBaseRules,
   ),
   mutant(
     "truncatesCommittedEntries",
-    "A follower truncates its log at every append, and one entry too early.",
+    "A follower truncates its log on every append, and removes one entry too many.",
     "CommittedEntriesSurvive",
     "rejoin",
     etcd314Rules,
@@ -390,23 +408,23 @@ export const mutantVariants: readonly MutantVariant[] = [
    */
   mutant(
     "preVoteChangesTerm",
-    "A pre-candidate enters the next term before it has asked anyone.",
+    "A pre-candidate increments its term before it requests pre-votes.",
     "StepDowns:0",
     "partition",
     { ...etcd34Rules, preVote: true },
   ),
   mutant(
     "leaderOverwritesItsLog",
-    "A proposal overwrites what the leader has not yet committed.",
+    "A proposal overwrites the leader's uncommitted entries.",
     "LeaderAppendOnly",
     "figure-8",
-    basic,
+    mutantBaseRules,
   ),
   mutant(
     "commitTakenFromMessage",
-    "A follower sets its commit to what a heartbeat or append says, even if lower.",
+    "A follower adopts the commit index of a heartbeat or append, even if it is lower than its own.",
     "CommitMonotonic",
     "figure-8",
-    basic,
+    mutantBaseRules,
   ),
 ];

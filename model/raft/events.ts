@@ -4,7 +4,7 @@ import type { ConfChange, PeerProgress, Role } from "./node.ts";
 import type { LogIndex, NodeId, Term } from "./ids.ts";
 import type { MessageType } from "./message.ts";
 
-/** The fields of all events. Each event has `node`, the member that prints the line, and some others. */
+/** Every field that an event can have. All events have `node`, the member that logs the line. */
 interface Fields {
   readonly node: NodeId;
   /** The state of the logging member. */
@@ -14,13 +14,13 @@ interface Fields {
   readonly lead: NodeId;
   readonly commit: LogIndex;
   readonly applied: LogIndex;
-  /** The last entry of its log, or the one that a line is about. */
+  /** The member's last entry, or the entry that the line refers to. */
   readonly logTerm: Term;
   readonly index: LogIndex;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
   readonly firstIndex: LogIndex;
-  /** The first index that would not be on disk. */
+  /** The first index that is not yet persisted (`unstable.offset`). */
   readonly offset: LogIndex;
   readonly existingTerm: Term;
   readonly conflictingTerm: Term;
@@ -39,22 +39,22 @@ interface Fields {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
   readonly change: ConfChange;
-  /** Changes that are committed and not applied. */
+  /** The number of membership changes that are committed but not yet applied. */
   readonly count: number;
   readonly peer: NodeId;
 }
 
-type With<Name extends keyof Fields = never> = Pick<Fields, "node" | Name>;
-type About<Type extends MessageType> = { readonly type: Type };
-type VoteRequest = About<"MsgVote" | "MsgPreVote">;
-type VoteAnswer = About<"MsgVoteResp" | "MsgPreVoteResp">;
+type WithFields<Name extends keyof Fields = never> = Pick<Fields, "node" | Name>;
+type OfType<Type extends MessageType> = { readonly type: Type };
+type VoteRequest = OfType<"MsgVote" | "MsgPreVote">;
+type VoteResponse = OfType<"MsgVoteResp" | "MsgPreVoteResp">;
 
-/** A vote request in the voter's log line. */
+/** The fields with which a voter logs a vote request. */
 export type VoteLogFields = VoteRequest &
-  With<"logTerm" | "index" | "vote" | "from" | "messageLogTerm" | "messageIndex" | "term">;
+  WithFields<"logTerm" | "index" | "vote" | "from" | "messageLogTerm" | "messageIndex" | "term">;
 
 /** A peer's progress, as the leader logs it. */
-export interface ProgressLogFields extends With<"peer"> {
+export interface ProgressLogFields extends WithFields<"peer"> {
   readonly match: LogIndex;
   readonly next: LogIndex;
   readonly state: PeerProgress["state"];
@@ -64,53 +64,65 @@ export interface ProgressLogFields extends With<"peer"> {
   /** Zero if no snapshot is pending. */
   readonly pendingSnapshot: LogIndex;
   readonly recentActive: boolean;
-  /** Appends in flight, and whether they fill the window. */
+  /** The number of appends in flight. */
   readonly inflights: number;
   readonly windowFull: boolean;
 }
 
-/** A snapshot, and the commit index of the member that gets it. */
-type SnapshotLine = With<"index" | "term" | "commit">;
-type RestoringLine = SnapshotLine & With<"lastIndex" | "lastTerm" | "applied" | "offset">;
+/** The last entry of a snapshot, and the commit index of the logging member. */
+type SnapshotLine = WithFields<"index" | "term" | "commit">;
+type RestoringLine = SnapshotLine & WithFields<"lastIndex" | "lastTerm" | "applied" | "offset">;
 
-type Events = Record<"becameFollower" | "becameCandidate" | "becamePreCandidate", With<"term">> &
+type Events = Record<
+  "becameFollower" | "becameCandidate" | "becamePreCandidate",
+  WithFields<"term">
+> &
   Record<
     "becameLeader" | "startingElection" | "droppedProposal" | "droppedTransfer",
-    With<"term">
+    WithFields<"term">
   > &
-  Record<"droppedReadIndex", With<"term">> &
-  Record<"quorumNotActive" | "notPromotable" | "transferToLearner" | "transferToSelf", With> &
-  Record<"newRaft", With<"peers" | "term" | "commit" | "applied" | "lastIndex" | "lastTerm">> &
-  Record<"switchedConfiguration", With<"voters" | "learners">> &
-  Record<"sentVoteRequest", VoteRequest & With<"logTerm" | "index" | "to" | "term">> &
-  Record<"receivedVote" | "receivedVoteRejection", VoteAnswer & With<"from" | "term">> &
-  Record<"tally", VoteAnswer & With<"quorum" | "granted" | "rejected">> &
-  Record<"higherTerm" | "lowerTerm", About<MessageType> & With<"term" | "from" | "messageTerm">> &
+  Record<"droppedReadIndex", WithFields<"term">> &
+  Record<"quorumNotActive" | "notPromotable" | "transferToLearner" | "transferToSelf", WithFields> &
+  Record<
+    "newRaft",
+    WithFields<"peers" | "term" | "commit" | "applied" | "lastIndex" | "lastTerm">
+  > &
+  Record<"switchedConfiguration", WithFields<"voters" | "learners">> &
+  Record<"sentVoteRequest", VoteRequest & WithFields<"logTerm" | "index" | "to" | "term">> &
+  Record<"receivedVote" | "receivedVoteRejection", VoteResponse & WithFields<"from" | "term">> &
+  Record<"tally", VoteResponse & WithFields<"quorum" | "granted" | "rejected">> &
+  Record<
+    "higherTerm" | "lowerTerm",
+    OfType<MessageType> & WithFields<"term" | "from" | "messageTerm">
+  > &
   Record<"castVote" | "rejectedVote", VoteLogFields> &
-  Record<"leaseNotExpired", VoteLogFields & With<"remaining">> &
-  Record<"startedElectionForTransfer", With<"term" | "from">> &
-  Record<"ignoredTimeoutNow", With<"term" | "role" | "from">> &
-  Record<"foundConflict", With<"index" | "existingTerm" | "conflictingTerm">> &
-  Record<"replacedUnstable", With<"index">> &
-  Record<"rejectedAppend", With<"logTerm" | "messageLogTerm" | "index" | "from">> &
+  Record<"leaseNotExpired", VoteLogFields & WithFields<"remaining">> &
+  Record<"startedElectionForTransfer", WithFields<"term" | "from">> &
+  Record<"ignoredTimeoutNow", WithFields<"term" | "role" | "from">> &
+  Record<"foundConflict", WithFields<"index" | "existingTerm" | "conflictingTerm">> &
+  Record<"replacedUnstable", WithFields<"index">> &
+  Record<"rejectedAppend", WithFields<"logTerm" | "messageLogTerm" | "index" | "from">> &
   /** The rejection hint is an index and, from 3.5 on, its term. */
-  Record<"receivedAppendRejection", With<"lastIndex" | "logTerm" | "from" | "index">> &
+  Record<"receivedAppendRejection", WithFields<"lastIndex" | "logTerm" | "from" | "index">> &
   Record<"decreasedProgress" | "pausedForSnapshot" | "recoveredFromSnapshot", ProgressLogFields> &
   Record<"snapshotFailed" | "snapshotSucceeded", ProgressLogFields> &
-  Record<"sentSnapshot", ProgressLogFields & SnapshotLine & With<"firstIndex">> &
-  Record<"heldBackSnapshot" | "sentTimeoutNowAtOnce" | "sentTimeoutNow", With<"to">> &
+  Record<"sentSnapshot", ProgressLogFields & SnapshotLine & WithFields<"firstIndex">> &
+  Record<"heldBackSnapshot" | "sentTimeoutNowAtOnce" | "sentTimeoutNow", WithFields<"to">> &
   Record<"ignoredSnapshot" | "tookSnapshot", SnapshotLine> &
   Record<"restoredSnapshot" | "fastForwarded" | "restoringSnapshot", RestoringLine> &
-  /** An earlier change may stand at or before `index`, but the log is applied only up to `applied`. */
-  Record<"refusedChange", With<"change" | "voters" | "learners" | "index" | "applied">> &
-  Record<"changeNotApplied", With<"term" | "count">> &
-  Record<"timeoutNowToLearner", With<"from">> &
-  Record<"noProgress", With<"peer">> &
-  Record<"droppedProposalInTransfer" | "transferAlreadyPending", With<"term" | "to">> &
-  Record<"transferAborted" | "transferStarted", With<"term" | "to">> &
+  /**
+   * An earlier change may be pending at or before `index`, because the log is applied only up to
+   * `applied`.
+   */
+  Record<"refusedChange", WithFields<"change" | "voters" | "learners" | "index" | "applied">> &
+  Record<"changeNotApplied", WithFields<"term" | "count">> &
+  Record<"timeoutNowToLearner", WithFields<"from">> &
+  Record<"noProgress", WithFields<"peer">> &
+  Record<"droppedProposalInTransfer" | "transferAlreadyPending", WithFields<"term" | "to">> &
+  Record<"transferAborted" | "transferStarted", WithFields<"term" | "to">> &
   /** The three lines that node.go prints when the leader has changed. */
-  Record<"electedLeader" | "lostLeader", With<"lead" | "term">> &
-  Record<"changedLeader", With<"from" | "lead" | "term">>;
+  Record<"electedLeader" | "lostLeader", WithFields<"lead" | "term">> &
+  Record<"changedLeader", WithFields<"from" | "lead" | "term">>;
 
 export type RaftEventKind = keyof Events;
 export type RaftEvent = {

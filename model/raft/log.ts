@@ -17,15 +17,15 @@ export const lastIndex = (log: RaftLog): LogIndex => lastRun(log).last;
 export const lastTerm = (log: RaftLog): Term => lastRun(log).term;
 
 /** Returns the term of an entry, or 0 if the index is outside the log (log.go `term`). */
-export function termAt(log: RaftLog, at: LogIndex): Term {
-  if (at === log.base.last) return log.base.term;
-  if (at < log.base.last) return noTerm;
-  return log.runs.find(({ last }) => at <= last)?.term ?? noTerm;
+export function termAt(log: RaftLog, index: LogIndex): Term {
+  if (index === log.base.last) return log.base.term;
+  if (index < log.base.last) return noTerm;
+  return log.runs.find(({ last }) => index <= last)?.term ?? noTerm;
 }
 
 /** Tests whether the entry at an index has the given term (log.go `matchTerm`). */
-export const hasEntryWithTerm = (log: RaftLog, at: LogIndex, term: Term): boolean =>
-  termAt(log, at) === term;
+export const hasEntryWithTerm = (log: RaftLog, index: LogIndex, term: Term): boolean =>
+  termAt(log, index) === term;
 
 /**
  * Tests whether a log that ends in the given entry is at least as up to date as `log` (Raft §5.4.1;
@@ -37,28 +37,30 @@ export function isLogAtLeastAsUpToDate(log: RaftLog, endTerm: Term, endIndex: Lo
   return isNewer || isAsLong;
 }
 
-/** Returns the entries after an index, which is not below the base. */
+/** Returns the entries after an index. The index must not be below the compaction point. */
 export const entriesAfter = (log: RaftLog, after: LogIndex): readonly LogEntryRun[] =>
   log.runs.filter(({ last }) => last > after);
 
-/** Returns the first entry, if any, of those that begin after an index. */
+/** Returns only the first of `entries`, which begin after index `after`. */
 export const takeFirstEntry = (
   entries: readonly LogEntryRun[],
   after: LogIndex,
-): readonly LogEntryRun[] => entries.slice(0, 1).map((run) => upTo(run, nextIndex(after)));
+): readonly LogEntryRun[] => entries.slice(0, 1).map((run) => truncateRun(run, nextIndex(after)));
 
-/** Returns the run, cut off after an index. */
-const upTo = (run: LogEntryRun, to: LogIndex): LogEntryRun =>
+/** Truncates a run so that it ends at index `to` at the latest. */
+const truncateRun = (run: LogEntryRun, to: LogIndex): LogEntryRun =>
   run.last <= to ? run : { term: run.term, last: to };
 
-/** Returns the last index of entries that begin after an index. */
+/**
+ * Returns the index of the last of `entries`, or `after`, the preceding index, if there are none.
+ */
 export const lastIndexOfEntries = (entries: readonly LogEntryRun[], after: LogIndex): LogIndex =>
   entries[entries.length - 1]?.last ?? after;
 
-/** Returns the log up to and including an index; its base stays. */
+/** Removes the entries after index `to`. The compaction point is unchanged. */
 export function truncateLog(log: RaftLog, to: LogIndex): RaftLog {
   const starts = log.runs.map((_, i) => log.runs[i - 1]?.last ?? log.base.last);
-  const kept = log.runs.filter((_, i) => (starts[i] ?? to) < to).map((run) => upTo(run, to));
+  const kept = log.runs.filter((_, i) => (starts[i] ?? to) < to).map((run) => truncateRun(run, to));
   return { base: log.base, runs: kept };
 }
 
@@ -68,7 +70,7 @@ export const appendEntryRuns = (log: RaftLog, entries: readonly LogEntryRun[]): 
   runs: mergeEntryRuns([...log.runs, ...entries]),
 });
 
-/** Merges adjacent runs whose `termOf` is equal. */
+/** Merges adjacent runs whose `termOf` is equal. A membership change always ends a run. */
 export function mergeEntryRuns(
   runs: readonly LogEntryRun[],
   termOf = ({ term }: LogEntryRun): Term => term,
@@ -84,52 +86,52 @@ export function appendSingleEntry(log: RaftLog, term: Term, change?: ConfChange)
 }
 
 /**
- * Returns the first index at which this log and these entries (which begin after `after`) differ;
- * null if it holds them all (log.go `findConflict`).
+ * Returns the first index at which the log lacks or contradicts one of `entries`, which begin after
+ * index `after`. Returns null if the log contains them all (log.go `findConflict`).
  */
 export function findFirstConflictIndex(
   log: RaftLog,
   after: LogIndex,
   entries: readonly LogEntryRun[],
 ): LogIndex | null {
-  let at = nextIndex(after);
+  let index = nextIndex(after);
   for (const { term, last } of entries) {
-    while (at <= last) {
-      if (!hasEntryWithTerm(log, at, term)) return at;
-      at = nextIndex(minIndex(last, runEnd(log, at)));
+    while (index <= last) {
+      if (!hasEntryWithTerm(log, index, term)) return index;
+      index = nextIndex(minIndex(last, runEnd(log, index)));
     }
   }
   return null;
 }
 
 /**
- * Returns the last index, from `at` down, whose term is no later than `term`: the logs cannot agree
- * at those it skips (log.go `findConflictByTerm`).
+ * Returns the highest index up to `index` whose term is at most `term`. The logs cannot match at
+ * any higher index (log.go `findConflictByTerm`).
  */
-export function findConflictByTerm(log: RaftLog, at: LogIndex, term: Term): LogIndex {
-  let reached = at;
-  while (termAt(log, reached) > term) reached = runStart(log, reached);
-  return reached;
+export function findConflictByTerm(log: RaftLog, index: LogIndex, term: Term): LogIndex {
+  let candidate = index;
+  while (termAt(log, candidate) > term) candidate = runStart(log, candidate);
+  return candidate;
 }
 
-/** Returns the index before the run that holds `at`. */
-function runStart({ base, runs }: RaftLog, at: LogIndex): LogIndex {
-  if (at <= base.last) return previousIndex(at);
-  return runs.findLast(({ last }) => last < at)?.last ?? base.last;
+/** Returns the index just before the run that contains `index`. */
+function runStart({ base, runs }: RaftLog, index: LogIndex): LogIndex {
+  if (index <= base.last) return previousIndex(index);
+  return runs.findLast(({ last }) => last < index)?.last ?? base.last;
 }
 
-/** Returns the last index of the run that holds an index. */
-const runEnd = (log: RaftLog, at: LogIndex): LogIndex =>
-  log.runs.find(({ last }) => at <= last)?.last ?? at;
+/** Returns the last index of the run that contains `index`. */
+const runEnd = (log: RaftLog, index: LogIndex): LogIndex =>
+  log.runs.find(({ last }) => index <= last)?.last ?? index;
 
-/** Returns the term of each entry; they begin after index `after`. */
+/** Returns the term of each of `entries`, which begin after index `after`. */
 export function expandEntryTerms(
   entries: readonly LogEntryRun[],
   after: LogIndex,
 ): readonly Term[] {
   const count = countEntriesBetween(after, lastIndexOfEntries(entries, after));
   return Array.from({ length: count }, (_, offset) => {
-    const at = addToIndex(after, offset + 1);
-    return entries.find(({ last }) => at <= last)?.term ?? noTerm;
+    const index = addToIndex(after, offset + 1);
+    return entries.find(({ last }) => index <= last)?.term ?? noTerm;
   });
 }

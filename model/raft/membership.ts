@@ -9,24 +9,25 @@ import type { LogIndex, NodeId } from "./ids.ts";
 import { entriesAfter, lastIndex, termAt } from "./log.ts";
 import type { RaftRules, ClusterSettings, VersionRules } from "./rules.ts";
 
-type Counting = ClusterSettings & Pick<VersionRules, "changeTakesEffect">;
+type MembershipRules = ClusterSettings & Pick<VersionRules, "changeTakesEffect">;
 
+/** Returns the voters and learners that are in effect at this member. */
 export function membershipOf(
   { log, applied }: NodeState,
-  { members, changeTakesEffect }: Counting,
+  { members, changeTakesEffect }: MembershipRules,
 ): Membership {
-  const at = changeTakesEffect === "onceInLog" ? lastIndex(log) : (applied ?? log.base.last);
-  return membershipAt(log, at) ?? { voters: members, learners: [] };
+  const index = changeTakesEffect === "onceInLog" ? lastIndex(log) : (applied ?? log.base.last);
+  return membershipAt(log, index) ?? { voters: members, learners: [] };
 }
 
-function membershipAt(log: RaftLog, at: LogIndex): Membership | undefined {
+function membershipAt(log: RaftLog, index: LogIndex): Membership | undefined {
   const { last, membership } = log.base;
   if (membership === undefined) return undefined;
-  const changes = changesWithin(log, last, at);
+  const changes = changesWithin(log, last, index);
   return changes.reduce((before, { change }) => applyConfChange(before, change), membership);
 }
 
-export const votersOf = (node: NodeState, settings: Counting): readonly NodeId[] =>
+export const votersOf = (node: NodeState, settings: MembershipRules): readonly NodeId[] =>
   membershipOf(node, settings).voters;
 
 /** Returns the size of a majority of the voters (Raft §5.2, §5.3). */
@@ -34,16 +35,20 @@ export const voterQuorumSize = (node: NodeState, rules: RaftRules): number =>
   quorumSize(votersOf(node, rules).length) - (rules.bug === "minorityQuorum" ? 1 : 0);
 
 /** Tests whether the member is a voter, and so may campaign (raft.go `promotable`). */
-export const isPromotable = (node: NodeState, settings: Counting): boolean =>
+export const isPromotable = (node: NodeState, settings: MembershipRules): boolean =>
   node.applied === undefined || votersOf(node, settings).includes(node.id);
 
-interface ChangeAt {
+interface IndexedConfChange {
   readonly change: ConfChange;
   readonly index: LogIndex;
 }
 
-/** Returns the changes after one index, up to and including another. */
-const changesWithin = ({ runs }: RaftLog, after: LogIndex, to: LogIndex): readonly ChangeAt[] =>
+/** Returns the membership changes at indexes above `after`, up to and including `to`. */
+const changesWithin = (
+  { runs }: RaftLog,
+  after: LogIndex,
+  to: LogIndex,
+): readonly IndexedConfChange[] =>
   runs.flatMap(({ change, last }) =>
     change !== undefined && last > after && last <= to ? [{ change, index: last }] : [],
   );
@@ -53,7 +58,7 @@ export const listUnappliedConfChanges = ({
   log,
   applied,
   commit,
-}: NodeState): readonly ChangeAt[] =>
+}: NodeState): readonly IndexedConfChange[] =>
   applied === undefined ? [] : changesWithin(log, applied, commit);
 
 /** Applies a change. Adding a voter as a learner demotes it, which etcd's server never requests. */
@@ -61,16 +66,17 @@ function applyConfChange(
   { voters, learners }: Membership,
   { kind, member }: ConfChange,
 ): Membership {
-  const without = (ids: readonly NodeId[]): readonly NodeId[] => ids.filter((id) => id !== member);
-  const withIt = (ids: readonly NodeId[]): readonly NodeId[] =>
-    [...without(ids), member].sort((a, b) => a - b);
+  const withoutMember = (ids: readonly NodeId[]): readonly NodeId[] =>
+    ids.filter((id) => id !== member);
+  const withMember = (ids: readonly NodeId[]): readonly NodeId[] =>
+    [...withoutMember(ids), member].sort((a, b) => a - b);
   switch (kind) {
     case "addVoter":
-      return { voters: withIt(voters), learners: without(learners) };
+      return { voters: withMember(voters), learners: withoutMember(learners) };
     case "addLearner":
-      return { voters: without(voters), learners: withIt(learners) };
+      return { voters: withoutMember(voters), learners: withMember(learners) };
     case "remove":
-      return { voters: without(voters), learners: without(learners) };
+      return { voters: withoutMember(voters), learners: withoutMember(learners) };
   }
 }
 

@@ -24,30 +24,33 @@ export const messageTypes = [
 
 export type MessageType = (typeof messageTypes)[number];
 
-/** One message; fields a type does not use are zero, false or empty, as in raftpb. */
+/** A Raft message. As in raftpb, the fields that its type does not use are zero, false or empty. */
 export interface Message {
   readonly type: MessageType;
   readonly from: NodeId;
   readonly to: NodeId;
-  /** 0 for MsgProp, MsgReadIndex and a local MsgTransferLeader. */
+  /** The sender's term. It is 0 for MsgProp, MsgReadIndex and a local MsgTransferLeader. */
   readonly term: Term;
   readonly logTerm: Term;
   readonly index: LogIndex;
   readonly commit: LogIndex;
   readonly reject: boolean;
   readonly rejectHint: LogIndex;
-  /** MsgApp: the entries after `index`, as runs. MsgProp: its one entry, if that changes the membership. */
+  /**
+   * For MsgApp, the entries after `index`. For MsgProp, the proposed entry if it is a membership
+   * change.
+   */
   readonly entries: readonly LogEntryRun[];
   /**
    * "CampaignTransfer" in the vote requests of a leader transfer. In heartbeats, ReadIndex messages
    * and their responses, it identifies the read.
    */
   readonly context: string;
-  /** MsgSnap: the membership at `index`, where it can change. */
+  /** For MsgSnap, the membership at `index`. It is absent if the membership is fixed. */
   readonly membership?: Membership;
 }
 
-/** Returns the fields of a MsgSnap for a log that begins at this base. */
+/** Returns the fields of a MsgSnap whose snapshot ends at this compaction point. */
 export const snapshotMessageFields = ({
   term,
   last,

@@ -1,4 +1,4 @@
-/** One member's raft state: etcd's `raft` struct (raft.go), as far as this model goes. */
+/** The Raft state of one member: the modelled fields of etcd's `raft` struct (raft.go). */
 
 import type { Term, LogIndex, NodeId } from "./ids.ts";
 
@@ -10,14 +10,17 @@ export interface PeerProgress {
   readonly match: LogIndex;
   readonly next: LogIndex;
   readonly state: "probe" | "replicate" | "snapshot";
-  /** 3.1: `Paused`; 3.4: `ProbeSent`. */
+  /** Corresponds to `Paused` in 3.1 and to `ProbeSent` in 3.4. */
   readonly paused: boolean;
   readonly recentActive: boolean;
   /** The last index of each append in flight, oldest first. */
   readonly inflights: readonly LogIndex[];
-  /** 3.6 only: the commit index last sent to it, absent before the first append or heartbeat. */
+  /**
+   * The commit index that was last sent to the peer. Only 3.6 tracks it, from the first append or
+   * heartbeat on.
+   */
   readonly sentCommit?: LogIndex;
-  /** The index of the snapshot sent to it, while it needs one. */
+  /** The index of the snapshot that is being sent to the peer. */
   readonly pendingSnapshot?: LogIndex;
 }
 
@@ -27,6 +30,7 @@ export interface ReceivedVote {
 }
 
 type Scalar = number | boolean | string;
+/** The additional fields that a variant module keeps for each member. */
 export type VariantModuleState = Readonly<Record<string, Scalar | readonly Scalar[]>>;
 
 export interface NodeState {
@@ -44,14 +48,14 @@ export interface NodeState {
    */
   readonly timeout: number;
   readonly timeoutOpen: boolean;
-  /** The upper end of an open timeout, if a variant module has made it differ from etcd's. */
+  /** The upper bound of an undrawn timeout, if a variant module uses a different one than etcd. */
   readonly maxTimeout?: number;
   /** The volatile state of a variant module. It is absent while it has its initial value. */
   readonly own?: VariantModuleState;
   /** The responses to the current campaign, sorted by member. */
   readonly votes: readonly ReceivedVote[];
   readonly leadTransferee: NodeId;
-  /** 3.4 only; 0 under 3.1, whose `pendingConf` is always false here. */
+  /** The index of the last entry that may be an unapplied membership change. It is 0 in 3.1. */
   readonly pendingConfIndex: LogIndex;
   readonly commit: LogIndex;
   /** The applied index. It is tracked only if the membership can change. */
@@ -69,7 +73,9 @@ export interface ReadIndexQueue {
   readonly pending: readonly PendingRead[];
   /** Reads that wait until the leader has committed an entry of its own term. */
   readonly postponed: readonly ReadRequest[];
-  /** The number of reads in this term, if heartbeats are numbered (`Rules.heartbeatContext`). */
+  /**
+   * The number of reads in this term, if heartbeats are numbered (`RaftRules.heartbeatContext`).
+   */
   readonly count: number;
 }
 
@@ -89,13 +95,18 @@ export interface PendingRead extends ReadRequest {
   readonly number: number;
 }
 
-/* The log, as runs of entries of one term: a thousand entries cost no more than one. */
+/* The log is run-length encoded by term, so its size does not depend on the number of entries. */
 
-/** Entries of one term, from the end of the run before up to and including index `last`. */
+/**
+ * Consecutive entries of one term, from the end of the previous run up to and including index
+ * `last`.
+ */
 export interface LogEntryRun {
   readonly term: Term;
   readonly last: LogIndex;
-  /** The membership change in its last entry. An entry that changes the membership always ends a run. */
+  /**
+   * The membership change in the run's last entry, if any. A membership change always ends a run.
+   */
   readonly change?: ConfChange;
 }
 
@@ -111,6 +122,7 @@ export interface Membership {
   readonly learners: readonly NodeId[];
 }
 
+/** The last entry that a snapshot has replaced, or term 0 and index 0 for an uncompacted log. */
 export interface CompactionPoint {
   readonly term: Term;
   readonly last: LogIndex;
@@ -122,8 +134,8 @@ export interface CompactionPoint {
 export interface RaftLog {
   readonly base: CompactionPoint;
   /**
-   * Ascending by `last` and by term; two runs have the same term only if a change ends the first. None
-   * is empty.
+   * Non-empty runs in ascending order of index and term. Adjacent runs have the same term only if a
+   * membership change ends the first.
    */
   readonly runs: readonly LogEntryRun[];
 }

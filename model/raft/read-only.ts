@@ -9,12 +9,12 @@ import type { NodeId } from "./ids.ts";
 import { votersOf } from "./membership.ts";
 import type { RaftRules } from "./rules.ts";
 
-type Reader = { -readonly [Field in keyof NodeState]: NodeState[Field] };
+type WritableNode = { -readonly [Field in keyof NodeState]: NodeState[Field] };
 
-const none: ReadIndexQueue = { pending: [], postponed: [], count: 0 };
+const emptyQueue: ReadIndexQueue = { pending: [], postponed: [], count: 0 };
 
-function change(node: Reader, changed: Partial<ReadIndexQueue>): void {
-  const reads = { ...none, ...node.reads, ...changed };
+function updateQueue(node: WritableNode, changed: Partial<ReadIndexQueue>): void {
+  const reads = { ...emptyQueue, ...node.reads, ...changed };
   if (reads.pending.length + reads.postponed.length + reads.count > 0) node.reads = reads;
   else delete node.reads;
 }
@@ -24,16 +24,16 @@ function change(node: Reader, changed: Partial<ReadIndexQueue>): void {
  * pending id is not recorded again (`addRequest`).
  */
 export function addReadRequest(
-  node: Reader,
+  node: WritableNode,
   read: ReadRequest,
   { heartbeatContext }: RaftRules,
 ): string {
-  const { pending, count } = node.reads ?? none;
+  const { pending, count } = node.reads ?? emptyQueue;
   const isNumbered = heartbeatContext === "number";
-  const isKnown = !isNumbered && pending.some(({ context }) => context === read.context);
+  const isDuplicate = !isNumbered && pending.some(({ context }) => context === read.context);
   const number = isNumbered ? count + 1 : 0;
   const added = { ...read, index: node.commit, acks: [node.id], number };
-  if (!isKnown) change(node, { pending: [...pending, added], count: number });
+  if (!isDuplicate) updateQueue(node, { pending: [...pending, added], count: number });
   return isNumbered ? String(number) : read.context;
 }
 
@@ -51,39 +51,39 @@ export function lastPendingReadContext({ reads }: NodeState): string {
  * Records a heartbeat response (`recvAck`). Removes and returns the confirmed reads (`advance`).
  */
 export function receiveReadAck(
-  node: Reader,
+  node: WritableNode,
   from: NodeId,
   context: string,
   rules: RaftRules,
 ): readonly PendingRead[] {
-  const { pending } = node.reads ?? none;
+  const { pending } = node.reads ?? emptyQueue;
   const isNumbered = rules.heartbeatContext === "number";
-  const isMeant = (read: PendingRead): boolean =>
+  const isAcknowledged = (read: PendingRead): boolean =>
     isNumbered ? read.number <= Number(context) : read.context === context;
   const voters = votersOf(node, rules);
   const isConfirmed = ({ acks }: PendingRead): boolean =>
     acks.filter((id) => voters.includes(id)).length >= quorumSize(voters.length);
   const after = pending.map((read) =>
-    isMeant(read) && !read.acks.includes(from)
+    isAcknowledged(read) && !read.acks.includes(from)
       ? { ...read, acks: [...read.acks, from].sort((a, b) => a - b) }
       : read,
   );
-  const last = after.findLastIndex((read) => isMeant(read) && isConfirmed(read));
-  if (pending.length > 0) change(node, { pending: after.slice(last + 1) });
+  const last = after.findLastIndex((read) => isAcknowledged(read) && isConfirmed(read));
+  if (pending.length > 0) updateQueue(node, { pending: after.slice(last + 1) });
   return after.slice(0, last + 1);
 }
 
-export const postponeRead = (node: Reader, read: ReadRequest): void =>
-  change(node, { postponed: [...(node.reads ?? none).postponed, read] });
+export const postponeRead = (node: WritableNode, read: ReadRequest): void =>
+  updateQueue(node, { postponed: [...(node.reads ?? emptyQueue).postponed, read] });
 
 /** Removes and returns the postponed reads. */
-export function takePostponedReads(node: Reader): readonly ReadRequest[] {
-  const { postponed } = node.reads ?? none;
-  change(node, { postponed: [] });
+export function takePostponedReads(node: WritableNode): readonly ReadRequest[] {
+  const { postponed } = node.reads ?? emptyQueue;
+  updateQueue(node, { postponed: [] });
   return postponed;
 }
 
 /** Drops pending reads on a change of role or term. Postponed reads are kept (raft.go `reset`). */
-export function clearPendingReads(node: Reader): void {
-  if (node.reads !== undefined) change(node, { pending: [], count: 0 });
+export function clearPendingReads(node: WritableNode): void {
+  if (node.reads !== undefined) updateQueue(node, { pending: [], count: 0 });
 }

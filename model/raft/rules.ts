@@ -1,6 +1,7 @@
 /**
- * The rules of one member as plain data: each difference between versions is one rule, with its values and
- * what it decides. `quorate list rules` prints them. Sources: raft.go of etcd 3.1.4 to 3.6, and those named.
+ * The protocol rules as plain data. Each difference between versions or libraries is one rule,
+ * which has a description and a list of values. `quorate list rules` prints them. Unless another
+ * source is given, the rules follow raft.go of etcd 3.1.4 to 3.6.
  */
 
 import type { NodeId } from "./ids.ts";
@@ -31,7 +32,7 @@ export const requiredRuleDefinitions = {
     false,
   ),
   higherTermLead: rule(
-    "Whom a member follows after a message of a higher term: any sender that asks for no vote, or only a leader.",
+    "Which sender of a higher term is assumed to be the leader: any that does not request a vote, or only a real leader.",
     "sender",
     "leadersOnly",
   ),
@@ -43,7 +44,7 @@ export const requiredRuleDefinitions = {
     "never",
   ),
   lowerTermPreVote: rule(
-    "What happens to a request for a pre-vote of a lower term.",
+    "Whether a pre-vote request of a lower term is ignored or rejected.",
     "ignored",
     "rejected",
   ),
@@ -63,23 +64,23 @@ export const requiredRuleDefinitions = {
     "noVoteAndNoLead",
   ),
   tally: rule(
-    "A campaign is decided by exactly a quorum of answers, or by a quorum or more; it is then lost once that is out of reach.",
+    "Whether exactly a quorum of grants or rejections decides a campaign, or it is won with at least a quorum and lost once that is impossible.",
     "exactly",
     "atLeast",
   ),
   newLeader: rule(
-    "How a new leader tracks itself; 3.4: as a replica, active from the first quorum check on; 3.6: active at once.",
+    "How a new leader initializes its own progress: probing (3.1), replicating (3.4), or replicating and already active (3.6).",
     "3.1",
     "3.4",
     "3.6",
   ),
   appendsAfterAccept: rule(
-    "What a leader sends after an accepted append: one more, or as many as the window has room for.",
+    "How many appends a leader sends after an accepted one: one, or as many as fit into the in-flight window.",
     "once",
     "whileRoom",
   ),
   restartTicks: rule(
-    "By how many ticks a server advances the election timer after a restart, and when.",
+    "How far and when a server advances the election timer after a restart.",
     "electionTickLess1AtOnce",
     "electionTickLess2OncePeersConnect",
     "none",
@@ -87,75 +88,81 @@ export const requiredRuleDefinitions = {
   wording: rule("The etcd version whose log messages are printed.", "3.1", "3.4", "3.5"),
 };
 
-/** What changed after 3.4. The first value of each rule is that of 3.4, and the default. */
+/**
+ * The rules that changed after 3.4. The first value of each is the behaviour of 3.4, and the
+ * default.
+ */
 export const ruleDefinitionsAfterEtcd34 = {
   rejectionHint: rule(
-    "3.5: what a refused append hints at: the last index, or the last at which the logs may agree, a term at a time.",
+    "The hint in a rejected append: the last index or, from 3.5 on, the last index at which the terms of the logs may match.",
     "lastIndex",
     "byTerm",
   ),
   timeoutNow: rule(
-    "3.5: MsgTimeoutNow is handled, and logged, as an election timeout.",
+    "Whether MsgTimeoutNow starts a campaign directly or, from 3.5 on, is handled and logged as an election timeout.",
     "campaigns",
     "asTimeout",
   ),
   forwardsAs: rule(
-    "3.5: a forwarded request keeps its original sender, so a transfer reaches the intended member.",
+    "The sender of a forwarded request: the forwarding member or, from 3.5 on, the original sender.",
     "itself",
     "sender",
   ),
   ownVote: rule(
-    "3.6: a candidate counts its own vote once it is on disk.",
+    "When a candidate counts its own vote: before it sends its requests or, from 3.6 on, afterwards, once the vote is persisted.",
     "first",
     "afterRequests",
   ),
   commitUpdate: rule(
-    "Who gets another append after one that commits nothing: a member that was paused; 3.6: one whose commit can move.",
+    "Which peer gets another append after a response that commits nothing: a paused one or, from 3.6 on, one whose commit index can advance.",
     "toPaused",
     "ifCommitAdvances",
   ),
   fullWindow: rule(
-    "The effect of a heartbeat response on a full in-flight window; 3.6: the member gets an empty append.",
+    "Whether a heartbeat response frees one slot of a full in-flight window or, from 3.6 on, triggers an empty append.",
     "freesOne",
     "emptyAppend",
   ),
   knownMatch: rule(
-    "3.6: a probed member that confirms its known match replicates again.",
+    "Whether a probed peer that confirms its known match index stays in the probe state or, from 3.6 on, resumes replication.",
     "ignored",
     "replicates",
   ),
   snapshotEnds: rule(
-    "When appends follow a snapshot: once it is held; 3.6: as soon as the log goes on from what the member holds.",
+    "When appends resume after a snapshot: once the peer has it or, from 3.6 on, once the peer's log reaches the leader's compaction point.",
     "onceHeld",
     "onceLogConnects",
   ),
   staleRejection: rule(
-    "3.6: a late refusal never moves `next` back to `match` or below.",
+    "Whether a stale rejection can lower the next index arbitrarily or, from 3.6 on, only to just above the match index.",
     "anyNext",
     "aboveMatch",
   ),
 };
 
-/** How reads are answered. The first value of each rule is that of the latest releases, and the default. */
+/**
+ * The rules for reads. The first value of each is the behaviour of the latest releases, and the
+ * default.
+ */
 const readRuleDefinitions = {
   readOnly: rule(
-    "Whether reads are confirmed by a quorum or rely on the leader lease (before etcd 0.4 always).",
+    "Whether a quorum confirms each read, or the leader relies on its lease.",
     "safe",
     "leaseBased",
   ),
   earlyRead: rule(
-    "A read before the leader's first commit. Up to 3.1.1 it is answered (etcd#7331), up to 3.4.19 dropped.",
+    "How a leader handles a read before its first commit. It is answered up to 3.1.1 (etcd#7331), dropped up to 3.4.19, and postponed since.",
     "postponed",
     "dropped",
     "answered",
   ),
   heartbeatContext: rule(
-    "What heartbeats confirm: one request, by its id; from raft 3.7 on all reads up to one, by number.",
+    "How a heartbeat identifies the reads that it confirms: by request ID or, from raft 3.7 on, by sequence number.",
     "request",
     "number",
   ),
   repeatedRead: rule(
-    "The id of a retried ReadIndex request. The same id: up to 3.4.41, 3.5.27 and 3.6.8 (etcd#20418); none: up to 3.4.19.",
+    "The ID of a retried ReadIndex request. There are no retries up to 3.4.19, and the ID is reused up to 3.4.41, 3.5.27 and 3.6.8 (etcd#20418).",
     "newId",
     "sameId",
     "none",
@@ -168,40 +175,44 @@ const readRuleDefinitions = {
  */
 export const nonEtcdRuleDefinitions = {
   preVoteNeeds: rule(
-    "When a pre-vote is granted: for a later term; if the present vote is free; or while no leader is known, whatever the logs.",
+    "When a pre-vote is granted: for any later term, only if the member has not voted for another, or whenever no leader is known, regardless of the logs.",
     "laterTerm",
     "freeVote",
     "noLeader",
   ),
-  preCandidateVote: rule("What asking for pre-votes does to the vote on disk.", "kept", "cleared"),
+  preCandidateVote: rule(
+    "Whether a new pre-candidate keeps or clears its persisted vote.",
+    "kept",
+    "cleared",
+  ),
   grantedPreVote: rule(
-    "What granting a pre-vote does to a follower's election timer.",
+    "Whether granting a pre-vote resets the election timer.",
     "changesNothing",
     "resetsTimer",
   ),
   preVoteTerm: rule(
-    "For which term pre-votes are asked: the next, or the present one.",
+    "Whether a pre-vote request carries the next term or the current one.",
     "next",
     "present",
   ),
   candidateOnPreVote: rule(
-    "What a candidate does with a pre-vote request of its own term.",
+    "Whether a candidate answers a pre-vote request of its own term.",
     "answers",
     "ignores",
   ),
   candidateOnTimeout: rule(
-    "With pre-vote, what a candidate does at a timeout.",
+    "With PreVote, whether a candidate that times out requests pre-votes again or campaigns directly.",
     "preCampaigns",
     "campaigns",
   ),
   lease: rule(
-    "When voters that know a leader refuse requests: with check-quorum, always, or until their own timer expires.",
+    "When a member that knows a leader refuses vote requests: only with CheckQuorum, always, or until its own timer expires.",
     "withCheckQuorum",
     "always",
     "untilTimeout",
   ),
   refusedVote: rule(
-    "Is a vote request that a lease or a lower term forbids ignored, or answered as an RPC whose late result nobody reads?",
+    "Whether a vote request that has a lower term or arrives during a lease is ignored, or rejected as an RPC whose late result is discarded.",
     "silent",
     "answered",
   ),
@@ -211,22 +222,26 @@ export const nonEtcdRuleDefinitions = {
     "granted",
   ),
   deposedTerm: rule(
-    "The term of a leader that a follower has answered with a higher one.",
+    "Whether a leader that receives a response of a higher term adopts that term, or steps down in its own.",
     "higher",
     "own",
   ),
-  lostCampaign: rule("What a candidate does that can no longer win.", "follows", "waits"),
+  lostCampaign: rule(
+    "Whether a candidate that can no longer win becomes a follower or waits for its timeout.",
+    "follows",
+    "waits",
+  ),
   /**
    * A free-running timer restarts if it expires within an election timeout of a leader's message or
    * a granted vote. The follower therefore campaigns one to three timeouts after the last one.
    */
   followerTimer: rule(
-    "What a follower's timer does when it hears its leader, grants a vote, or enters a higher term.",
+    "Whether a follower's timer restarts or keeps running after a leader's message, a granted vote or a higher term.",
     "restarts",
     "freeRunning",
   ),
   timeoutDrawn: rule(
-    "When the random election timeout is drawn: at every reset, or once in a process.",
+    "When the random election timeout is drawn: at every reset, or once per process.",
     "atReset",
     "once",
   ),
@@ -237,13 +252,13 @@ export const nonEtcdRuleDefinitions = {
     "hibernatesUntilVoteRequest",
   ),
   rejectedAppend: rule(
-    "What an append that a follower refuses does to its timer.",
+    "Whether a rejected append resets the follower's election timer.",
     "resetsTimer",
     "changesNothing",
   ),
   changeTakesEffect: rule("When a membership change takes effect.", "onceApplied", "onceInLog"),
   changeNeeds: rule(
-    "When a leader accepts a membership change: once all from before its term is applied; always; or once it has committed.",
+    "When a leader accepts a membership change: once all entries of earlier terms are applied, always, or once it has committed an entry of its own term.",
     "allApplied",
     "nothing",
     "ownTermCommitted",
@@ -277,7 +292,9 @@ export interface VersionRules
     Partial<ValuesOf<typeof optionalRuleDefinitions>> {
   /** The mutation of a mutant, or null for a real version. */
   readonly bug: MutationName | null;
-  /** The hash of the variant module that replaces the built-in step (cluster/variant-modules.ts). */
+  /**
+   * The hash of the variant module that replaces the built-in step (cluster/variant-modules.ts).
+   */
   readonly module?: string;
 }
 
@@ -290,17 +307,19 @@ export const mutationNames = [
   "minorityQuorum",
   "commitsOlderTermByCounting",
   "appendWithoutConsistencyCheck",
-  /** A follower truncates its log before every append, whether or not anything differs. */
+  /** A follower truncates its log on every append, even without a conflict. */
   "truncatesCommittedEntries",
-  /** A pre-candidate enters the term that it asks for. */
+  /** A pre-candidate enters the term for which it requests pre-votes. */
   "preVoteChangesTerm",
-  /** A proposal is written right after the leader's commit index, over uncommitted entries. */
+  /**
+   * A leader writes a proposal directly after its commit index, overwriting uncommitted entries.
+   */
   "leaderOverwritesItsLog",
   "commitTakenFromMessage",
 ] as const;
 export type MutationName = (typeof mutationNames)[number];
 
-/** A cluster's settings. */
+/** The size and timing of a cluster, and its flow-control limits. */
 export interface ClusterSettings {
   /** The ids of all current and future members, in ascending order. */
   readonly members: readonly NodeId[];
@@ -308,7 +327,7 @@ export interface ClusterSettings {
   readonly electionTick: number;
   /** The heartbeat interval, in ticks. */
   readonly heartbeatTick: number;
-  /** How many appends may be in flight to a replicating member. */
+  /** The maximum number of appends in flight to a replicating peer. */
   readonly maxInflight: number;
   /** Limits each MsgApp to one entry (maxSizePerMsg 0). Otherwise there is no limit. */
   readonly oneEntryPerAppend: boolean;

@@ -9,19 +9,24 @@ import type { Scenario } from "../cluster/scenarios.ts";
 import type { RaftRules, VersionRules } from "../raft/rules.ts";
 
 /**
- * Where each soundness argument stands. "renumbering": canonical.ts. "symmetry": symmetry.ts.
- * "partialOrder": partial-order.ts. "stableTimers": stable-leader.ts and idle-members.ts.
- * "deadMessages": dead-messages.ts.
+ * Identifies a soundness argument. Each is stated at the top of a file:
+ * - "renumbering": canonical.ts;
+ * - "symmetry": symmetry.ts;
+ * - "partialOrder": partial-order.ts;
+ * - "stableTimers": stable-leader.ts and idle-members.ts;
+ * - "deadMessages": dead-messages.ts.
  */
 export type SoundnessArgumentName =
   "renumbering" | "symmetry" | "partialOrder" | "stableTimers" | "deadMessages";
 
-type Known<Of> = {
-  readonly [Field in Exclude<keyof Of, "module">]: readonly Required<Of>[Field][];
+type SupportedValues<T> = {
+  readonly [Field in Exclude<keyof T, "module">]: readonly Required<T>[Field][];
 };
 
-/** The rule values of etcd's versions. The timer reductions are argued for these only. */
-const etcdRuleValues: Known<VersionRules> = {
+/**
+ * The rule values of etcd's versions. The timer reductions are shown to be sound for these only.
+ */
+const etcdRuleValues: SupportedValues<VersionRules> = {
   checkQuorum: [true, false],
   preVote: [true, false],
   higherTermLead: ["sender", "leadersOnly"],
@@ -73,7 +78,7 @@ const etcdRuleValues: Known<VersionRules> = {
 };
 
 /** The rule values of all libraries and mutants. */
-const allRuleValues: Known<VersionRules> = {
+const allRuleValues: SupportedValues<VersionRules> = {
   ...etcdRuleValues,
   answersOldLeader: [...etcdRuleValues.answersOldLeader, "never"],
   preVoteNeeds: ["laterTerm", "freeVote", "noLeader"],
@@ -109,25 +114,28 @@ const allRuleValues: Known<VersionRules> = {
 };
 
 /** These mutations lower a term or move an entry, which makes renumbering unsound. */
-const unnumbered = [
+const orderBreakingMutations = [
   "termNotKeptOverRestart",
   "truncatesCommittedEntries",
   "appendWithoutConsistencyCheck",
 ] as const;
 
-const rulesKnown: Readonly<Record<SoundnessArgumentName, Known<VersionRules>>> = {
-  renumbering: allRuleValues,
-  symmetry: { ...allRuleValues, bug: [...allRuleValues.bug, ...unnumbered] },
-  partialOrder: { ...allRuleValues, bug: [...allRuleValues.bug, ...unnumbered] },
-  stableTimers: etcdRuleValues,
-  deadMessages: allRuleValues,
-};
+const supportedRuleValues: Readonly<Record<SoundnessArgumentName, SupportedValues<VersionRules>>> =
+  {
+    renumbering: allRuleValues,
+    symmetry: { ...allRuleValues, bug: [...allRuleValues.bug, ...orderBreakingMutations] },
+    partialOrder: { ...allRuleValues, bug: [...allRuleValues.bug, ...orderBreakingMutations] },
+    stableTimers: etcdRuleValues,
+    deadMessages: allRuleValues,
+  };
 
 /** Maps each fault or option to the reductions that remain sound with it. */
-type KnownBy<Names extends string> = Readonly<Record<Names, readonly SoundnessArgumentName[]>>;
+type SoundArgumentsByField<Names extends string> = Readonly<
+  Record<Names, readonly SoundnessArgumentName[]>
+>;
 
 /** Every reduction supports these fields. */
-type StartFields =
+type AlwaysSupportedFields =
   | "name"
   | "start"
   | "defaultNetwork"
@@ -141,7 +149,7 @@ type StartFields =
   | "oneEntryPerAppend"
   | "cluster";
 
-const scenarioKnownBy: KnownBy<Exclude<keyof Scenario, StartFields>> = {
+const scenarioSupport: SoundArgumentsByField<Exclude<keyof Scenario, AlwaysSupportedFields>> = {
   broken: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
   flappingLinks: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
   unlimitedFaults: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
@@ -153,7 +161,7 @@ const scenarioKnownBy: KnownBy<Exclude<keyof Scenario, StartFields>> = {
 };
 
 /** The reductions that remain sound with each budget. */
-const budgetsKnownBy: KnownBy<keyof FaultBudgets> = {
+const budgetSupport: SoundArgumentsByField<keyof FaultBudgets> = {
   crashes: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
   restarts: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
   partitions: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
@@ -170,12 +178,13 @@ const budgetsKnownBy: KnownBy<keyof FaultBudgets> = {
 /** Every reduction either supports these fields or checks them itself. */
 type NetworkFields = "delay" | "order" | "loss" | "dup" | "skew";
 
-const networkKnownBy: KnownBy<Exclude<keyof SearchConfig["network"], NetworkFields> | "lockStep"> =
-  {
-    // Members then tick in the order of their names.
-    lockStep: ["renumbering"],
-    timers: ["renumbering", "symmetry", "deadMessages"],
-  };
+const networkSupport: SoundArgumentsByField<
+  Exclude<keyof SearchConfig["network"], NetworkFields> | "lockStep"
+> = {
+  // In lockstep, members tick in the order of their numbers.
+  lockStep: ["renumbering"],
+  timers: ["renumbering", "symmetry", "deadMessages"],
+};
 
 /** Tests whether a reduction is sound for all members' rules, the scenario and the network. */
 export function isReductionApplicable(
@@ -184,20 +193,22 @@ export function isReductionApplicable(
   scenario: Scenario,
   searchConfig: SearchConfig,
 ): boolean {
-  const knows = (given: object, knownBy: KnownBy<string>): boolean =>
-    Object.entries(given).every(
-      ([name, value]) => !value || knownBy[name]?.includes(reduction) !== false,
+  const supports = (fields: object, support: SoundArgumentsByField<string>): boolean =>
+    Object.entries(fields).every(
+      ([name, value]) => !value || support[name]?.includes(reduction) !== false,
     );
-  const knowsRules = memberRules.every((rules) => findUnsupportedRule(reduction, rules) === null);
+  const supportsRules = memberRules.every(
+    (rules) => findUnsupportedRule(reduction, rules) === null,
+  );
   const { budgets } = scenario;
   return (
-    knowsRules &&
+    supportsRules &&
     // A membership change in an initial log has the same effect as one that an operator makes.
-    knows({ ...scenario, steps: mayMembershipChange(scenario) }, scenarioKnownBy) &&
-    knows(budgets, budgetsKnownBy) &&
-    knows(
+    supports({ ...scenario, steps: mayMembershipChange(scenario) }, scenarioSupport) &&
+    supports(budgets, budgetSupport) &&
+    supports(
       { ...searchConfig.network, lockStep: searchConfig.network.delay === "lockstep" },
-      networkKnownBy,
+      networkSupport,
     )
   );
 }
@@ -209,8 +220,8 @@ export function findUnsupportedRule(
 ): string | null {
   // Only the assumptions of term normalization are checked on the transitions of a module.
   if (rules.module !== undefined && reduction !== "renumbering") return "module";
-  const known: Readonly<Record<string, readonly unknown[]>> = rulesKnown[reduction];
-  const isUnknown = ([name, value]: readonly [string, unknown]): boolean =>
-    value !== undefined && known[name]?.includes(value) === false;
-  return Object.entries(rules).find(isUnknown)?.[0] ?? null;
+  const supported: Readonly<Record<string, readonly unknown[]>> = supportedRuleValues[reduction];
+  const isUnsupported = ([name, value]: readonly [string, unknown]): boolean =>
+    value !== undefined && supported[name]?.includes(value) === false;
+  return Object.entries(rules).find(isUnsupported)?.[0] ?? null;
 }

@@ -1,25 +1,30 @@
 /**
- * The canonical form of a cluster: one state for all that differ only in how terms and log positions are
- * numbered. It makes the graph of an endless election finite, and a livelock a real cycle.
+ * Term normalization: maps all states that differ only in the numbering of terms and log indexes to
+ * one canonical state. This makes the state graph of an endless election finite, so that a livelock
+ * is a cycle.
  *
- * Terms. The rules compare terms, and add one to a member's own. A term is *live* if it is no lower than
- * the lowest term of a member or a message, and *dead* otherwise. Terms of members never decrease, so only
- * entries have dead terms, and no new entry gets one.
- *  - Live terms are shifted by one constant: that keeps order and successors.
- *  - Dead terms are read in two ways: entries are compared by (term, index), and terms at the same index
- *    are compared for equality. (The commit rule compares with a live term, which a dead one never equals.)
- *    Numbering them by rank keeps both. Two neighbours in rank may share a number if every position of the
- *    lower term, in any log or message, is below every position of the higher: the index then decides as
- *    the term did, and no index has both. Entries are only copied to the index that they had, so this stays
- *    true.
- * Term 0 marks local messages and unknown entries, and stays 0; a state in which it is live is left alone.
+ * Terms. The rules only compare terms and increment a member's own. A term is *live* if it is at
+ * least the lowest term of any member or message, and *dead* otherwise. A member's term never
+ * decreases, so only log entries have dead terms, and no new entry gets one.
+ * - All live terms are shifted by the same constant, which preserves order and successors.
+ * - Dead terms are read in two ways: entries are ordered by (term, index), and terms at the same
+ *   index are compared for equality. (The commit rule compares with a live term, which never equals
+ *   a dead one.) Numbering dead terms by rank preserves both. Two terms of adjacent rank can share
+ *   a number if every index of the lower term, in any log or message, is below every index of the
+ *   higher one. The index then gives the same order as the term did, and no index has both terms.
+ *   This remains true, because an entry is only ever copied to the same index.
  *
- * Positions. The rules compare indexes, copy them, and go one up or down. Each index in the state counts
- * together with the neighbours that a step may make of it. A gap between such indexes stays if it is
- * shorter than `nearGap`, and becomes `farGap` otherwise. That keeps order and neighbours, so every step
- * commutes with it, unless a step makes a new index within a far gap: its true length would then matter. A
- * leader does so if it appends entry after entry below another's last index. Such a step leaves a gap just
- * below `farGap`, which counts as a hit of the bound "farGap", so that a verdict says if it rests on this.
+ * Term 0 marks local messages and unknown entries, and is never renumbered. If it is live, all
+ * terms stay unchanged.
+ *
+ * Indexes. The rules only compare, copy, increment and decrement indexes. The numbering covers
+ * every index in the state and the adjacent ones that a step can derive from it. A gap between two
+ * such indexes keeps its length if that is below `nearGap`, and gets the length `farGap` otherwise.
+ * This preserves order and adjacency, so it commutes with every step that does not create a new
+ * index inside a far gap, where the true length would matter. A leader creates such indexes if it
+ * keeps appending below another member's last index. The step leaves a gap slightly shorter than
+ * `farGap`, which is reported as a hit of the bound "farGap", so that a verdict shows whether it
+ * depends on this abstraction.
  */
 
 import { permuteEnvironment } from "../cluster/environment.ts";
@@ -68,7 +73,7 @@ import {
 import type { LogStalenessSummary } from "./idle-members.ts";
 import type { StableLeaderReduction } from "./stable-leader.ts";
 
-/** Which reductions apply: to the numbers of terms and positions, and to the names of members. */
+/** Selects the reductions that the canonicalizer applies. */
 export interface CanonicalizerOptions {
   readonly normalizesTerms: boolean;
   /** The classes of interchangeable members. An empty list disables symmetry. */
@@ -98,20 +103,20 @@ export function createCanonicalizer(
     areCrashesPermanent,
     hasClients,
   } = reductions;
-  const forgetsTerms = normalizesTerms && stableLeader !== null;
-  if (forgetsTerms && searchConfig.reductions.abstraction === "progress")
-    return progressForm(stableLeader, reductions);
+  const abstractsTerms = normalizesTerms && stableLeader !== null;
+  if (abstractsTerms && searchConfig.reductions.abstraction === "progress")
+    return createProgressCanonicalizer(stableLeader, reductions);
   const signatureOf = createNumberingSignatureFunction(
-    forgetsTerms ? "terms" : "nothing",
+    abstractsTerms ? "terms" : "nothing",
     true,
     termsMayDiverge,
   );
   const numbered = (_processIndex: number, member: Member): string => signatureOf(member);
   if (classes.length > 0)
-    return symmetricForm(members, normalizesTerms ? numbered : () => "", reductions);
+    return createSymmetricCanonicalizer(members, normalizesTerms ? numbered : () => "", reductions);
   if (!normalizesTerms) return null;
-  // Nobody reads the state of a member that stays down, and its old term would keep all later terms live.
-  // A member that has never run may still start.
+  // No step reads the state of a member that stays down, and its old term would keep all later
+  // terms live. A member that has never run is not ignored, because it may still start.
   const ignoresDown = areCrashesPermanent && searchConfig.reductions.abstraction === "progress";
   const isIgnored = ({ up, node }: Member): boolean =>
     ignoresDown && !up && node.applied !== noIndex;
@@ -119,8 +124,8 @@ export function createCanonicalizer(
     signature: (_processIndex, member) =>
       isIgnored(member) ? emptyNumberingSignature : signatureOf(member),
     relabelling: (signatures) => {
-      const found = relabellingOf(
-        computeTermIndexRenumbering(signatures, forgetsTerms, termsMayDiverge, false, hasClients),
+      const found = createRelabelling(
+        computeTermIndexRenumbering(signatures, abstractsTerms, termsMayDiverge, false, hasClients),
         null,
         searchConfig,
       );
@@ -136,57 +141,65 @@ export function createCanonicalizer(
 }
 
 /** Maps all stable states with the same leader to one, and keeps only what progress depends on. */
-function progressForm(
+function createProgressCanonicalizer(
   stableLeader: StableLeaderReduction,
   { searchConfig, rules }: CanonicalizerOptions,
 ): ClusterCanonicalizer {
-  // A leader of 3.6 reads its followers' commit indexes to decide what to send.
+  // In 3.6, a leader uses its followers' commit indexes to decide what to send.
   const commitsAreRead = rules.commitUpdate === "ifCommitAdvances";
-  const forgetsCommits =
+  const abstractsCommits =
     !commitsAreRead && searchConfig.network.order === "fifo" && searchConfig.network.loss === 0;
   const signatureOf = createNumberingSignatureFunction(
-    forgetsCommits ? "termsAndCommits" : "terms",
+    abstractsCommits ? "termsAndCommits" : "terms",
   );
-  const read = memoizeByString((signature) => JSON.parse(signature) as readonly [string, string]);
-  const known = new Map<string, MemberRelabelling | null>();
+  const parse = memoizeByString((signature) => JSON.parse(signature) as readonly [string, string]);
+  const cache = new Map<string, MemberRelabelling | null>();
   return {
     signature: (_processIndex, member) =>
       JSON.stringify([signatureOf(member), stableLeader.localView(member)]),
     relabelling: (signatures) => {
-      const found = signatures.map(read);
+      const found = signatures.map(parse);
       const leader = stableLeader.findStableLeader(found.map(([, localView]) => localView));
       if (leader !== null) {
         const apply = (processIndex: number): Member =>
           stableLeader.createRepresentativeMember(processIndex, leader);
         const applyShared = (environment: ClusterEnvironment) => ({ ...environment, inFlight: 0 });
-        return { key: `settled ${leader}`, apply, applyShared, hit: null };
+        return { key: `stable ${leader}`, apply, applyShared, hit: null };
       }
       const texts = found.map(([text]) => text).sort();
       const key = texts.join(" ");
-      const before = known.get(key);
-      if (before !== undefined) return before;
-      const relabelling = relabellingOf(
+      const cached = cache.get(key);
+      if (cached !== undefined) return cached;
+      const relabelling = createRelabelling(
         computeTermIndexRenumbering(texts, true),
         null,
         searchConfig,
       );
-      known.set(key, relabelling);
+      cache.set(key, relabelling);
       return relabelling;
     },
     symmetries: [],
   };
 }
 
-function signatureRead(signature: string, numberOf: (text: string) => number) {
-  const [text = "", sortKey = "", localView = "", settled = "", standing = ""] =
+function parseSignature(signature: string, internText: (text: string) => number) {
+  const [text = "", sortKey = "", localView = "", stable = "", staleness = ""] =
     signature.split(separator);
-  const numbered = { number: numberOf(text), settled: numberOf(settled) };
-  const standings = standing === "" ? [] : [JSON.parse(standing) as LogStalenessSummary];
-  return { ...numbered, localView, standings, sortKey: JSON.parse(sortKey) as MemberSortKey };
+  const numbered = { number: internText(text), stable: internText(stable) };
+  const stalenessSummaries = staleness === "" ? [] : [JSON.parse(staleness) as LogStalenessSummary];
+  return {
+    ...numbered,
+    localView,
+    stalenessSummaries,
+    sortKey: JSON.parse(sortKey) as MemberSortKey,
+  };
 }
 
-/** The same numberings recur with different sort keys, so both are memoized apart. */
-function symmetricForm(
+/**
+ * Creates a canonicalizer that also sorts interchangeable members. The same numbering recurs with
+ * different sort keys, so the two are memoized separately.
+ */
+function createSymmetricCanonicalizer(
   members: number,
   numbered: ClusterCanonicalizer["signature"],
   {
@@ -199,44 +212,48 @@ function symmetricForm(
     hasClients,
   }: CanonicalizerOptions,
 ): ClusterCanonicalizer {
-  const seeksOutdated =
+  const findsStaleMembers =
     stableLeader !== null && deliversBeforeNextTick(searchConfig) && rejectsStalePreVotes(rules);
   const texts: string[] = [];
-  const numberOf = memoizeByString((text) => texts.push(text) - 1);
-  const read = memoizeByString((signature) => signatureRead(signature, numberOf));
-  // In a stable cluster nobody appends a new entry, so distances between logs stay as they are.
-  const settledSignature =
+  const internText = memoizeByString((text) => texts.push(text) - 1);
+  const parse = memoizeByString((signature) => parseSignature(signature, internText));
+  // No entry is appended in a stable cluster, so the distances between logs do not grow.
+  const stableSignature =
     normalizesTerms && stableLeader !== null
       ? createNumberingSignatureFunction("terms", false)
       : () => "";
-  const known = new Map<string, MemberRelabelling | null>();
+  const cache = new Map<string, MemberRelabelling | null>();
   return {
     signature: (processIndex, member) => {
       const sortKey = JSON.stringify(
         computeMemberSortKey(member, stableLeader !== null || hasClients),
       );
       const localView = stableLeader?.localView(member) ?? "";
-      const settled = localView === "" ? "" : settledSignature(member);
-      const standing = seeksOutdated ? JSON.stringify(summarizeLogStaleness(member)) : "";
-      return [numbered(processIndex, member), sortKey, localView, settled, standing].join(
+      const stable = localView === "" ? "" : stableSignature(member);
+      const staleness = findsStaleMembers ? JSON.stringify(summarizeLogStaleness(member)) : "";
+      return [numbered(processIndex, member), sortKey, localView, stable, staleness].join(
         separator,
       );
     },
     relabelling: (signatures) => {
-      const found = signatures.map(read);
-      const leader = stableLeader?.findStableLeader(found.map((one) => one.localView)) ?? null;
+      const found = signatures.map(parse);
+      const leader =
+        stableLeader?.findStableLeader(found.map((signature) => signature.localView)) ?? null;
       const timers = stableLeader === null || leader === null ? null : stableLeader.withoutTimers;
-      const sortKeys = found.map((one) =>
-        timers === null ? one.sortKey : sortKeyWithoutTimer(one.sortKey),
+      const sortKeys = found.map((signature) =>
+        timers === null ? signature.sortKey : sortKeyWithoutTimer(signature.sortKey),
       );
       const permutation = findSortingPermutation(sortKeys, classes);
-      // A numbering depends on all members together, whatever their order.
-      const numbersOf = found.map(({ number, settled }) => (timers === null ? number : settled));
-      const ordered = numbersOf.sort((a, b) => a - b);
-      const outdated = findStaleMembers(found.flatMap(({ standings }) => standings));
-      const key = `${ordered.join()} ${permutation?.join() ?? ""} ${timers === null} ${outdated.join()}`;
-      const before = known.get(key);
-      if (before !== undefined) return before;
+      // The numbering does not depend on the order of the members, so sorting improves the cache's
+      // hit rate.
+      const signatureIds = found.map(({ number, stable }) => (timers === null ? number : stable));
+      const ordered = signatureIds.sort((a, b) => a - b);
+      const staleMembers = findStaleMembers(
+        found.flatMap(({ stalenessSummaries }) => stalenessSummaries),
+      );
+      const key = `${ordered.join()} ${permutation?.join() ?? ""} ${timers === null} ${staleMembers.join()}`;
+      const cached = cache.get(key);
+      if (cached !== undefined) return cached;
       const signatureTexts = ordered.map((number) => texts[number] ?? "");
       const relabelling = relabelForBothGaps(
         (isNear) =>
@@ -250,52 +267,55 @@ function symmetricForm(
               )
             : null,
         (numbering) => {
-          const plain = relabellingOf(numbering, permutation, searchConfig);
-          const timed = outdated.length === 0 ? plain : afterOutdated(plain, outdated, rules);
-          return timers === null ? timed : followedBy(timed, timers, isLosslessFifo(searchConfig));
+          const base = createRelabelling(numbering, permutation, searchConfig);
+          const withoutStale =
+            staleMembers.length === 0 ? base : withStalePreVotesDropped(base, staleMembers, rules);
+          return timers === null
+            ? withoutStale
+            : withTimersCleared(withoutStale, timers, isLosslessFifo(searchConfig));
         },
         stableLeader !== null,
       );
-      known.set(key, relabelling);
+      cache.set(key, relabelling);
       return relabelling;
     },
     symmetries: listSymmetryPermutations(members, classes).flatMap(
-      (permutation) => relabellingOf(null, permutation, searchConfig) ?? [],
+      (permutation) => createRelabelling(null, permutation, searchConfig) ?? [],
     ),
   };
 }
 
-/** Composes an optional relabelling with a change to each member. */
-const followedBy = (
-  plain: MemberRelabelling | null,
+/** Applies an optional relabelling, and then clears each member's timers with `change`. */
+const withTimersCleared = (
+  base: MemberRelabelling | null,
   change: (member: Member) => Member,
   clearsClocks: boolean,
 ): MemberRelabelling => ({
-  ...plain,
+  ...base,
   ...(clearsClocks ? { applyShared: withoutClocks } : {}),
-  key: `${plain?.key ?? ""} without timers`,
-  hit: plain?.hit ?? null,
-  apply: (processIndex, member) => change(plain?.apply(processIndex, member) ?? member),
+  key: `${base?.key ?? ""} without timers`,
+  hit: base?.hit ?? null,
+  apply: (processIndex, member) => change(base?.apply(processIndex, member) ?? member),
 });
 
-/** In a stable cluster all members are up. */
+/** Resets all clocks. This is valid in a stable cluster, where every member is up. */
 const withoutClocks = (environment: ClusterEnvironment): ClusterEnvironment => ({
   ...environment,
   clocks: environment.clocks.map(() => 0),
 });
 
-/** Removes the pre-votes of outdated members, then applies a relabelling. */
-const afterOutdated = (
-  plain: MemberRelabelling | null,
-  outdated: readonly number[],
+/** Removes the pre-votes of stale members, and then applies a relabelling. */
+const withStalePreVotesDropped = (
+  base: MemberRelabelling | null,
+  staleMembers: readonly number[],
   rules: RaftRules,
 ): MemberRelabelling => ({
-  ...plain,
-  key: `${plain?.key ?? ""} without ${outdated.join()}`,
-  hit: plain?.hit ?? null,
+  ...base,
+  key: `${base?.key ?? ""} without ${staleMembers.join()}`,
+  hit: base?.hit ?? null,
   apply: (processIndex, member) => {
-    const rest = dropStalePreVotes(processIndex, member, outdated, rules);
-    return plain?.apply(processIndex, rest) ?? rest;
+    const rest = dropStalePreVotes(processIndex, member, staleMembers, rules);
+    return base?.apply(processIndex, rest) ?? rest;
   },
 });
 
@@ -303,8 +323,9 @@ const afterOutdated = (
 const separator = " ";
 
 /**
- * After a step shortens a far gap by one, it may be near or still far. A safety search explores
- * both, and confirms any violation without this abstraction.
+ * Returns the relabelling for a state in which a far gap may have shrunk. After a step shortens
+ * such a gap by one, its true length may be near or still far. A safety search explores both cases,
+ * and confirms any violation without this abstraction.
  */
 function relabelForBothGaps(
   numberingIf: (isNear: boolean) => TermIndexRenumbering | null,
@@ -318,7 +339,7 @@ function relabelForBothGaps(
 }
 
 /** Combines a renumbering and a permutation, which are independent. */
-function relabellingOf(
+function createRelabelling(
   numbering: TermIndexRenumbering | null,
   permutation: MemberPermutation | null,
   searchConfig: SearchConfig,
@@ -332,13 +353,13 @@ function relabellingOf(
     key: `${numbering?.key ?? ""} ${permutation?.join() ?? ""}`,
     hit: numbering?.isWithinFarGap === true ? "farGap" : null,
   };
-  const positioned = (environment: ClusterEnvironment): ClusterEnvironment =>
-    numbering === null ? environment : renumberedClients(environment, numbering);
+  const renumberEnvironment = (environment: ClusterEnvironment): ClusterEnvironment =>
+    numbering === null ? environment : renumberClients(environment, numbering);
   if (permutation === null) {
     return {
       ...common,
       apply: (_processIndex, member) => numbered(member),
-      applyShared: positioned,
+      applyShared: renumberEnvironment,
     };
   }
   const renamed = createMemberPermuter(permutation, searchConfig);
@@ -346,7 +367,7 @@ function relabellingOf(
     ...common,
     apply: (_processIndex, member) => renamed(numbered(member)),
     processIndexes: permutation,
-    applyShared: (environment) => permuteEnvironment(positioned(environment), permutation),
+    applyShared: (environment) => permuteEnvironment(renumberEnvironment(environment), permutation),
   };
 }
 
@@ -354,13 +375,14 @@ function relabellingOf(
  * Rounds a read's floor up to the next index in the state. This is exact, because the floor is only
  * compared with read indexes, which derive from indexes in the state.
  */
-function renumberedClients(
+function renumberClients(
   environment: ClusterEnvironment,
   { indexOf, ceilingOf }: TermIndexRenumbering,
 ): ClusterEnvironment {
   const { clients } = environment;
   if (clients === undefined) return environment;
-  const ceiling = (at: LogIndex): LogIndex => (at === noIndex ? at : asIndex(ceilingOf(at)));
+  const ceiling = (index: LogIndex): LogIndex =>
+    index === noIndex ? index : asIndex(ceilingOf(index));
   const { committed, floors, stale } = clients;
   return {
     ...environment,
@@ -377,10 +399,10 @@ function createMemberRenumberer(
   numbering: TermIndexRenumbering,
   searchConfig: SearchConfig,
 ): (member: Member) => Member {
-  const shared = hashConsTablesFor(searchConfig);
-  const nodeOf = memoizeByObject((node: NodeState) => shared.node(renumberedNode(node, numbering)));
+  const hashCons = hashConsTablesFor(searchConfig);
+  const nodeOf = memoizeByObject((node: NodeState) => hashCons.node(renumberNode(node, numbering)));
   const messageOf = memoizeByObject((message: Message) =>
-    shared.message(renumberedMessage(message, numbering)),
+    hashCons.message(renumberMessage(message, numbering)),
   );
   return (member) => {
     const inbox = member.inbox.map(({ message, age }) => ({ message: messageOf(message), age }));
@@ -392,7 +414,7 @@ function createMemberRenumberer(
   };
 }
 
-function renumberedNode(node: NodeState, numbering: TermIndexRenumbering): NodeState {
+function renumberNode(node: NodeState, numbering: TermIndexRenumbering): NodeState {
   return {
     ...node,
     term: mapTerm(numbering, node.term),
@@ -401,28 +423,25 @@ function renumberedNode(node: NodeState, numbering: TermIndexRenumbering): NodeS
       : mapCommit(numbering, node.commit),
     ...(node.applied !== undefined && { applied: mapIndex(numbering, node.applied) }),
     pendingConfIndex: mapIndex(numbering, node.pendingConfIndex),
-    log: renumberedLog(node.log, numbering),
-    ...(node.reads && { reads: renumberedReads(node.reads, numbering) }),
-    progress: node.progress.map((progress) => renumberedProgress(progress, numbering)),
+    log: renumberLog(node.log, numbering),
+    ...(node.reads && { reads: renumberReads(node.reads, numbering) }),
+    progress: node.progress.map((progress) => renumberProgress(progress, numbering)),
   };
 }
 
-const renumberedReads = (
-  reads: ReadIndexQueue,
-  numbering: TermIndexRenumbering,
-): ReadIndexQueue => ({
+const renumberReads = (reads: ReadIndexQueue, numbering: TermIndexRenumbering): ReadIndexQueue => ({
   ...reads,
   pending: reads.pending.map((read) => ({ ...read, index: mapIndex(numbering, read.index) })),
 });
 
-const renumberedProgress = (
+const renumberProgress = (
   progress: PeerProgress,
   numbering: TermIndexRenumbering,
 ): PeerProgress => ({
   ...progress,
   match: mapIndex(numbering, progress.match),
   next: mapIndex(numbering, progress.next),
-  inflights: progress.inflights.map((at) => mapIndex(numbering, at)),
+  inflights: progress.inflights.map((index) => mapIndex(numbering, index)),
   ...(progress.sentCommit === undefined
     ? {}
     : { sentCommit: mapIndex(numbering, progress.sentCommit) }),
@@ -431,29 +450,32 @@ const renumberedProgress = (
     : { pendingSnapshot: mapIndex(numbering, progress.pendingSnapshot) }),
 });
 
-const renumberedMessage = (message: Message, numbering: TermIndexRenumbering): Message => ({
+const renumberMessage = (message: Message, numbering: TermIndexRenumbering): Message => ({
   ...message,
   term: mapTerm(numbering, message.term),
   logTerm: mapEntryTerm(numbering, message.logTerm),
   index: mapIndex(numbering, message.index),
   commit: mapCommit(numbering, message.commit),
   rejectHint: mapIndex(numbering, message.rejectHint),
-  entries: renumberedRuns(message.entries, numbering),
+  entries: renumberRuns(message.entries, numbering),
 });
 
-function renumberedLog({ base, runs }: RaftLog, numbering: TermIndexRenumbering): RaftLog {
+function renumberLog({ base, runs }: RaftLog, numbering: TermIndexRenumbering): RaftLog {
   return {
     base: {
       ...base,
       term: mapEntryTerm(numbering, base.term),
       last: mapIndex(numbering, base.last),
     },
-    runs: renumberedRuns(runs, numbering),
+    runs: renumberRuns(runs, numbering),
   };
 }
 
-/** Neighbours that now have the same term are merged, unless a membership change ends the first. */
-const renumberedRuns = (
+/**
+ * Renumbers runs. Adjacent runs that get the same term are merged, unless a membership change ends
+ * the first.
+ */
+const renumberRuns = (
   runs: readonly LogEntryRun[],
   numbering: TermIndexRenumbering,
 ): readonly LogEntryRun[] =>

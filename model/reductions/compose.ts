@@ -30,21 +30,21 @@ export function createReducedCluster(
   searchConfig: SearchConfig,
 ): ClusterTransitionSystem {
   const selected = selectReductions(rules, scenario, searchConfig);
-  const plain = createUnreducedCluster(
+  const unreducedCluster = createUnreducedCluster(
     name,
     rules,
     scenario,
     searchConfig,
     selected.includes("partial order") ? findAmpleTransition : undefined,
   );
-  const hasClients = plain.initial[0].shared.clients !== undefined;
+  const hasClients = unreducedCluster.initial[0].shared.clients !== undefined;
   const { abstraction = "none" } = searchConfig.reductions;
   const termsMayDiverge = mayTermsDiverge(rules, scenario);
   const stableLeader = selected.includes("stable leader")
     ? createStableLeaderReduction(rules, searchConfig, scenario.budgets)
     : null;
-  const whole: ClusterTransitionSystem = {
-    ...plain,
+  const cluster: ClusterTransitionSystem = {
+    ...unreducedCluster,
     canonical: createCanonicalizer(rules.members.length, {
       normalizesTerms: selected.includes("term normalization"),
       classes: selected.includes("symmetry")
@@ -60,90 +60,106 @@ export function createReducedCluster(
     abstraction: stableLeader === null ? "none" : abstraction,
   };
   if (searchConfig.network.timers === "free")
-    return withTimersFree(whole, scenario, searchConfig, selected.includes("dead messages"));
-  if (stableLeader === null) return whole;
-  return (abstraction === "safety" ? withMembersAtRest : withDeliveriesMade)(whole, searchConfig);
+    return withFreeTimers(cluster, scenario, searchConfig, selected.includes("dead messages"));
+  if (stableLeader === null) return cluster;
+  return (abstraction === "safety" ? withSafetyAbstraction : withProgressAbstraction)(
+    cluster,
+    searchConfig,
+  );
 }
 
-function withTimersFree(
-  whole: ClusterTransitionSystem,
+function withFreeTimers(
+  cluster: ClusterTransitionSystem,
   scenario: Scenario,
   searchConfig: SearchConfig,
   dropsMessages: boolean,
 ): ClusterTransitionSystem {
-  const normalizeTimers = createFreeTimerNormalizer(whole.memberRules);
-  const dropDeadMessages = createDeadMessageFilter(whole, scenario, searchConfig, normalizeTimers);
-  const rested = (member: Member): Member => {
+  const normalizeTimers = createFreeTimerNormalizer(cluster.memberRules);
+  const dropDeadMessages = createDeadMessageFilter(
+    cluster,
+    scenario,
+    searchConfig,
+    normalizeTimers,
+  );
+  const normalizeMember = (member: Member): Member => {
     if (!member.up) return member;
     const node = normalizeTimers(member.node);
     const normalized = node === member.node ? member : { ...member, node };
     return dropsMessages ? dropDeadMessages(normalized) : normalized;
   };
-  const atRest = (_processIndex: number, member: Member): Member => rested(member);
-  const [{ localStates, shared }] = whole.initial;
-  const initial = [
-    { localStates: localStates.map((localState) => rested(localState)), shared },
-  ] as const;
-  return withNormalizedMembers({ ...whole, initial }, atRest);
+  const normalize = (_processIndex: number, member: Member): Member => normalizeMember(member);
+  const [{ localStates, shared }] = cluster.initial;
+  const initial = [{ localStates: localStates.map(normalizeMember), shared }] as const;
+  return withNormalizedMembers({ ...cluster, initial }, normalize);
 }
 
 /**
- * Normalizes idle members. A synchronous network counts messages, so its deliveries stay separate.
+ * For safety searches, takes ample deliveries immediately and normalizes the timers of idle
+ * members. A synchronous network counts messages, so there each delivery remains a separate step.
  */
-function withMembersAtRest(
-  whole: ClusterTransitionSystem,
+function withSafetyAbstraction(
+  cluster: ClusterTransitionSystem,
   searchConfig: SearchConfig,
 ): ClusterTransitionSystem {
-  const delivered = createAmpleDeliveryRunner(whole.transitions, whole.compactLocalStateKey);
-  const atRest = (processIndex: number, member: Member): Member =>
+  const takeAmpleDeliveries = createAmpleDeliveryRunner(
+    cluster.transitions,
+    cluster.compactLocalStateKey,
+  );
+  const normalize = (processIndex: number, member: Member): Member =>
     normalizeIdleTimer(
-      searchConfig.network.delay === "sync" ? member : delivered(processIndex, member),
-      whole.rules,
+      searchConfig.network.delay === "sync" ? member : takeAmpleDeliveries(processIndex, member),
+      cluster.rules,
       searchConfig,
     );
-  const delivering: ClusterTransitionSystem = {
-    ...whole,
+  const withOrderedDeliveries: ClusterTransitionSystem = {
+    ...cluster,
     transitions: (processIndex, member) =>
-      prioritizeFirstDelivery(whole.transitions(processIndex, member), member, whole.rules),
+      prioritizeFirstDelivery(cluster.transitions(processIndex, member), member, cluster.rules),
   };
-  return withNormalizedMembers(isLosslessFifo(searchConfig) ? delivering : whole, atRest);
+  return withNormalizedMembers(
+    isLosslessFifo(searchConfig) ? withOrderedDeliveries : cluster,
+    normalize,
+  );
 }
 
 /**
  * For progress searches, takes ample steps immediately and clears timers that a message will reset.
  */
-function withDeliveriesMade(
-  whole: ClusterTransitionSystem,
+function withProgressAbstraction(
+  cluster: ClusterTransitionSystem,
   searchConfig: SearchConfig,
 ): ClusterTransitionSystem {
-  const delivered = createAmpleDeliveryRunner(whole.transitions, whole.compactLocalStateKey);
-  return withNormalizedMembers(whole, (processIndex, member) => {
-    const next = delivered(processIndex, member);
-    return deliversBeforeNextTick(searchConfig) ? clearIrrelevantTimer(next, whole.rules) : next;
+  const takeAmpleDeliveries = createAmpleDeliveryRunner(
+    cluster.transitions,
+    cluster.compactLocalStateKey,
+  );
+  return withNormalizedMembers(cluster, (processIndex, member) => {
+    const next = takeAmpleDeliveries(processIndex, member);
+    return deliversBeforeNextTick(searchConfig) ? clearIrrelevantTimer(next, cluster.rules) : next;
   });
 }
 
-/** Applies `atRest` to each member that a step changes. */
+/** Applies `normalize` to each member that a step changes. */
 function withNormalizedMembers(
-  whole: ClusterTransitionSystem,
-  atRest: (processIndex: number, member: Member) => Member,
+  cluster: ClusterTransitionSystem,
+  normalize: (processIndex: number, member: Member) => Member,
 ): ClusterTransitionSystem {
-  const rested =
+  const normalizeOutcome =
     (processIndex: number) =>
     <Step extends { readonly localState: Member }>(step: Step): Step => ({
       ...step,
-      localState: atRest(processIndex, step.localState),
+      localState: normalize(processIndex, step.localState),
     });
   return {
-    ...whole,
-    unreduced: whole.unreduced ?? whole,
+    ...cluster,
+    unreduced: cluster.unreduced ?? cluster,
     transitions: (processIndex, member) => {
-      const found = whole.transitions(processIndex, member);
-      return { ...found, transitions: found.transitions.map(rested(processIndex)) };
+      const result = cluster.transitions(processIndex, member);
+      return { ...result, transitions: result.transitions.map(normalizeOutcome(processIndex)) };
     },
     receive: (processIndex, member, message) => {
-      const found = whole.receive(processIndex, member, message);
-      return { ...found, outcomes: found.outcomes.map(rested(processIndex)) };
+      const result = cluster.receive(processIndex, member, message);
+      return { ...result, outcomes: result.outcomes.map(normalizeOutcome(processIndex)) };
     },
   };
 }

@@ -1,14 +1,14 @@
 /**
- * Drops messages that can never have an effect. It applies with free timers, where a message may be
- * delayed indefinitely, so removing one that does nothing removes no behavior. These are dead:
+ * Dead-message elimination. With free timers a message may be delayed indefinitely, so removing one
+ * that can never have an effect removes no behaviour. The following messages are dead:
  *
  * - A message of a lower term that the receiver ignores now, because terms never decrease.
  * - The response to a read for which the server no longer waits.
- * - A response of the receiver's own term that changes nothing now. Only a leader or candidate reads
- *   it, and a member that is neither will not become one in this term. To a leader it reports the
- *   peer's log, which only grows, and confirms a read. It can therefore matter later only if the log
- *   is extended, or a read id is used again: by duplication, or by any member that retries with the
- *   same id. In those models such responses are kept.
+ * - A response of the receiver's own term that has no effect now. Only a leader or candidate reads
+ *   it, and a member that is neither cannot become one in this term. For a leader, the response
+ *   reports the peer's log, which only grows, and confirms a read. It can therefore have a later
+ *   effect only if the log is extended or a read ID is reused, either through duplication or by a
+ *   member that retries with the same ID. Models that allow this keep such responses.
  */
 
 import type { SearchConfig } from "../cluster/config.ts";
@@ -23,7 +23,10 @@ import type { NodeState } from "../raft/node.ts";
 
 const responseTypes: readonly Message["type"][] = ["MsgAppResp", "MsgHeartbeatResp", "MsgVoteResp"];
 
-/** Returns a function that removes the dead messages of a member whose timers are already normalized. */
+/**
+ * Returns a function that removes the dead messages of a member whose timers are already
+ * normalized.
+ */
 export function createDeadMessageFilter(
   { memberRules, steps }: ClusterTransitionSystem,
   scenario: Scenario,

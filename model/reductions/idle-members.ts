@@ -1,28 +1,35 @@
 /**
- * Idle members: differences between states that a safety search can ignore in a member that waits
- * (`reductions.abstraction`). A counterexample is searched for again without this reduction.
+ * The idle-member abstraction, which merges states of waiting members in a safety search
+ * (`reductions.abstraction`). Any counterexample is confirmed by a second search without it.
  *
- *  1. An ample delivery (partial-order.ts) is made at once, as part of the step that makes it possible. A state in
- *     which one waits has only that step, and no property sees a difference. A progress search does so
- *     too; for the rest it has an exact form of 3 alone (`clearIrrelevantTimer`).
- *  2. A random timeout may be any number of ticks from electionTick on; etcd's are below twice that. So all
- *     executions with etcd's timeouts are included. No safety property reads a timer. A violation that
- *     needs a longer timeout does not count: the second search uses etcd's own.
- *  3. A member that knows no leader reads its timer only at ticks. If every message arrives before the next
- *     tick, a message of a higher term, or from the leader of its term, resets the timer first.
- *  4. With PreVote, a member is *outdated* if it knows no leader and every other member holds its whole log
- *     and more, and no append in flight could change that. It gets no pre-vote until a leader appends to
- *     its log, so it raises no term. Its requests change nobody else. A rejection can change only the member
- *     itself, by a higher term. Nobody has one yet, and whoever gets one later also asks the outdated
- *     member for its vote, before that ticks. So its timer may as well never expire.
- *  5. In a stable cluster (stable-leader.ts) the leader's log no longer grows, and only it spreads. So messages
- *     are delivered in one order, before time passes. Another order changes when members learn what is
- *     committed, but not how the entries of a log are replaced: deliveries to different members commute,
- *     and the leader counts each follower's responses apart. Commit indexes only grow, so what a lower one
- *     violates, a higher one violates too. Two logs that disagree do so where one disagrees with the
- *     leader's, or did when the cluster became stable.
+ *  1. An ample delivery (partial-order.ts) is taken immediately, as part of the step that enables
+ *     it. It would be the only successor of the intermediate state, and no property can observe it.
+ *  2. A random timeout may have any length from `electionTick` on, whereas etcd's are below twice
+ *     that. This over-approximation includes all of etcd's executions, and no safety property reads
+ *     a timer. The second search uses etcd's timeouts, so it rejects a violation that needs a
+ *     longer one.
+ *  3. A member without a known leader reads its timer only when it ticks. If every message arrives
+ *     before the next tick, a message of a higher term, or from the leader of its term, resets the
+ *     timer first.
+ *  4. With PreVote, a member is *stale* if it knows no leader, its log is a proper prefix of every
+ *     other log, and no append in flight can change that. It is granted no pre-vote until a leader
+ *     appends to its log, so it cannot raise the term. Its requests do not change other members. A
+ *     rejection can change only the stale member itself, through a higher term. No member has a
+ *     higher term yet, and one that enters it later also sends the stale member a vote request,
+ *     which arrives before the next tick. The stale member's timer can therefore be treated as
+ *     never expiring.
+ *  5. In a stable cluster (stable-leader.ts), the leader's log no longer grows, and no other log is
+ *     replicated. It is therefore enough to deliver messages in one order, before time passes.
+ *     Another order changes when members learn the commit index, but not how entries are replaced:
+ *     deliveries to different members commute, and the leader tracks each follower separately.
+ *     Commit indexes only grow, so a violation at a lower one persists at a higher one. If two logs
+ *     conflict, one of them conflicts with the leader's log, or did so when the cluster became
+ *     stable.
  *
- * All this needs what stable-leader.ts needs: no budget left, no mutation, no link that may break.
+ * A progress search uses only item 1 and an exact form of item 3 (`clearIrrelevantTimer`).
+ *
+ * The preconditions are those of stable-leader.ts: no remaining budget, no mutation and no link
+ * faults.
  */
 
 import { maxDelayTicks } from "../cluster/config.ts";
@@ -41,24 +48,24 @@ import type { EnabledMemberTransitions } from "../cluster/system.ts";
 import type { SearchConfig } from "../cluster/config.ts";
 import { isInStableCluster } from "./stable-leader.ts";
 
-/** Takes ample deliveries until none is left. `nameOf` returns a member's key. */
+/** Returns a memoized function that takes a member's ample deliveries until none is left. */
 export function createAmpleDeliveryRunner(
   listTransitions: (processIndex: number, member: Member) => EnabledMemberTransitions,
-  nameOf: (member: Member) => string,
+  keyOf: (member: Member) => string,
 ): (processIndex: number, member: Member) => Member {
-  const known = new Map<string, Member>();
+  const cache = new Map<string, Member>();
   return (processIndex, member) => {
-    const passed: string[] = [];
-    let rested = member;
+    const visitedKeys: string[] = [];
+    let current = member;
     for (;;) {
-      const key = `${processIndex} ${nameOf(rested)}`;
-      const found = known.get(key);
-      if (found !== undefined) {
-        rested = found;
+      const key = `${processIndex} ${keyOf(current)}`;
+      const cached = cache.get(key);
+      if (cached !== undefined) {
+        current = cached;
         break;
       }
-      passed.push(key);
-      const { transitions, ample } = listTransitions(processIndex, rested);
+      visitedKeys.push(key);
+      const { transitions, ample } = listTransitions(processIndex, current);
       const transition = ample === null ? undefined : transitions[ample];
       if (
         transition === undefined ||
@@ -66,10 +73,10 @@ export function createAmpleDeliveryRunner(
         transition.messages.length > 0
       )
         break;
-      rested = transition.localState;
+      current = transition.localState;
     }
-    for (const key of passed) known.set(key, rested);
-    return rested;
+    for (const key of visitedKeys) cache.set(key, current);
+    return current;
   };
 }
 
@@ -77,7 +84,7 @@ export function createAmpleDeliveryRunner(
 export const deliversBeforeNextTick = ({ network }: SearchConfig): boolean =>
   maxDelayTicks(network) === 0 && network.loss === 0;
 
-/** Forgets which timeout was drawn, and resets a timer that a message will reset. */
+/** Discards the drawn timeout, and resets a timer that a message in flight is certain to reset. */
 export function normalizeIdleTimer(
   member: Member,
   rules: RaftRules,
@@ -95,49 +102,53 @@ export function normalizeIdleTimer(
   const resetsTimer =
     deliversBeforeNextTick(searchConfig) &&
     node.lead === noNode &&
-    inbox.some((message) => resetsTimerOf(message.message, node.term));
+    inbox.some((message) => willResetTimer(message.message, node.term));
   const electionElapsed = resetsTimer ? 0 : Math.min(node.electionElapsed, rules.electionTick);
   const { timeout, timeoutOpen } = createTimeoutWithLowerBound(rules.electionTick, rules);
-  const isSame =
+  const isUnchanged =
     node.electionElapsed === electionElapsed &&
     node.timeout === timeout &&
     node.timeoutOpen === timeoutOpen;
-  return isSame ? member : { ...member, node: { ...node, electionElapsed, timeout, timeoutOpen } };
+  return isUnchanged
+    ? member
+    : { ...member, node: { ...node, electionElapsed, timeout, timeoutOpen } };
 }
 
 /** Tests whether a message is certain to reset the timer of a leaderless member at term `own`. */
-function resetsTimerOf({ type, term }: Message, own: number): boolean {
+function willResetTimer({ type, term }: Message, own: number): boolean {
   if (type === "MsgPreVote" || type === "MsgPreVoteResp") return false;
   return term > own || (term === own && (type === "MsgApp" || type === "MsgHeartbeat"));
 }
 
 /**
- * For progress: the timer of a member that will be reset before it ticks, as the messages in flight to it
- * arrive first. A message of the leader of its term resets the ticks; one that raises its term also draws a
- * new timeout, and so do both if it campaigns. Until then the ticks only decide whether a lease holds, so
- * they stay once it does not. A vote request raises no term during a lease, so it counts only if none can
- * begin before.
+ * For a progress search, resets a timer in advance if a message in flight will reset it before the
+ * next tick.
+ *
+ * A message from the current leader resets the elapsed ticks. A new timeout is also drawn if the
+ * member is campaigning, or if a message raises its term. Until then, the elapsed ticks only decide
+ * whether the lease is valid, so they are kept once it has expired. A vote request cannot raise the
+ * term during a lease, so it counts only if no lease can begin before it arrives.
  */
 export function clearIrrelevantTimer(member: Member, rules: RaftRules): Member {
   const { node, up, pendingAdvanceTicks, advancing, inbox } = member;
   const isLeaseOver = node.lead !== noNode && node.electionElapsed >= rules.electionTick;
-  const isRead =
+  const isTimerRelevant =
     !up || node.role === "leader" || pendingAdvanceTicks > 0 || advancing || isLeaseOver;
-  if (isRead || inbox.length === 0 || rules.timeoutDrawn === "once") return member;
+  if (isTimerRelevant || inbox.length === 0 || rules.timeoutDrawn === "once") return member;
   const isCampaigning = node.role !== "follower";
   const mayHaveLease = !isCampaigning || node.lead !== noNode;
-  const isOfLeader = ({ type, term }: Message): boolean =>
+  const isFromLeader = ({ type, term }: Message): boolean =>
     (type === "MsgApp" || type === "MsgHeartbeat") && term >= node.term;
   const raisesTerm = ({ type, term, reject }: Message): boolean =>
     term > node.term &&
     type !== "MsgPreVote" &&
     (type !== "MsgPreVoteResp" || reject) &&
     (type !== "MsgVote" || !mayHaveLease);
-  const isHeard = inbox.some(({ message }) => isOfLeader(message));
-  const isDrawnAnew =
-    (isHeard && isCampaigning) || inbox.some(({ message }) => raisesTerm(message));
-  if (!isHeard && !isDrawnAnew) return member;
-  const timer = isDrawnAnew ? createTimeoutWithLowerBound(rules.electionTick, rules) : {};
+  const hasLeaderMessage = inbox.some(({ message }) => isFromLeader(message));
+  const drawsNewTimeout =
+    (hasLeaderMessage && isCampaigning) || inbox.some(({ message }) => raisesTerm(message));
+  if (!hasLeaderMessage && !drawsNewTimeout) return member;
+  const timer = drawsNewTimeout ? createTimeoutWithLowerBound(rules.electionTick, rules) : {};
   return { ...member, node: { ...node, ...timer, electionElapsed: 0 } };
 }
 
@@ -147,13 +158,13 @@ export const isLosslessFifo = ({ network: { loss, order } }: SearchConfig): bool
 
 /** In a stable cluster, makes the first delivery ample. */
 export function prioritizeFirstDelivery(
-  found: EnabledMemberTransitions,
+  enabled: EnabledMemberTransitions,
   member: Member,
   rules: RaftRules,
 ): EnabledMemberTransitions {
-  if (found.ample !== null || !isInStableCluster(member, rules)) return found;
-  const first = found.transitions.findIndex(({ kind }) => kind === "deliver");
-  return first === -1 ? found : { ...found, ample: first };
+  if (enabled.ample !== null || !isInStableCluster(member, rules)) return enabled;
+  const first = enabled.transitions.findIndex(({ kind }) => kind === "deliver");
+  return first === -1 ? enabled : { ...enabled, ample: first };
 }
 
 /**
@@ -161,8 +172,8 @@ export function prioritizeFirstDelivery(
  * other members' votes.
  */
 export function rejectsStalePreVotes(rules: RaftRules): boolean {
-  const [voter, asker] = rules.members;
-  if (voter === undefined || asker === undefined || !rules.preVote) return false;
+  const [voter, preCandidate] = rules.members;
+  if (voter === undefined || preCandidate === undefined || !rules.preVote) return false;
   const log = {
     base: { term: noTerm, last: noIndex },
     runs: [{ term: asTerm(1), last: asIndex(2) }],
@@ -174,14 +185,14 @@ export function rejectsStalePreVotes(rules: RaftRules): boolean {
     "open",
   );
   if (voterQuorumSize(node, rules) < 2) return false;
-  const asked = { term: asTerm(2), logTerm: asTerm(1), index: asIndex(1) };
-  const message = createMessage(voter, "MsgPreVote", { ...node, id: asker }, asked);
+  const request = { term: asTerm(2), logTerm: asTerm(1), index: asIndex(1) };
+  const message = createMessage(voter, "MsgPreVote", { ...node, id: preCandidate }, request);
   return stepNode(node, { kind: "deliver", message, draws: "open" }, rules).sent.every(
     ({ reject }) => reject,
   );
 }
 
-/** The fields that determine whether a member is outdated. */
+/** The fields that determine whether a member is stale. */
 export interface LogStalenessSummary {
   readonly log: RaftLog;
   readonly term: number;
@@ -214,7 +225,7 @@ export function summarizeLogStaleness({
   };
 }
 
-/** Returns the process indexes of all outdated members. */
+/** Returns the process indexes of all stale members, as defined in item 4 above. */
 export const findStaleMembers = (summaries: readonly LogStalenessSummary[]): readonly number[] =>
   summaries.flatMap((own, processIndex) => {
     // Members in equal states can share one summary object, so they are told apart by index.
@@ -224,23 +235,26 @@ export const findStaleMembers = (summaries: readonly LogStalenessSummary[]): rea
 
 function isBehind({ log, term }: LogStalenessSummary, other: LogStalenessSummary): boolean {
   const last = lastIndex(log);
-  const isHeld = lastIndex(other.log) > last && termAt(other.log, last) === lastTerm(log);
-  const staysHeld = other.minAppendIndex === null || other.minAppendIndex >= last;
-  return isHeld && staysHeld && other.term <= term;
+  const isProperPrefix = lastIndex(other.log) > last && termAt(other.log, last) === lastTerm(log);
+  const staysPrefix = other.minAppendIndex === null || other.minAppendIndex >= last;
+  return isProperPrefix && staysPrefix && other.term <= term;
 }
 
-/** Removes the pre-votes of outdated members from a member's state. */
+/**
+ * Removes the pre-vote messages of stale members from a member's inbox, and resets it if it is
+ * stale.
+ */
 export function dropStalePreVotes(
   processIndex: number,
   member: Member,
-  outdated: readonly number[],
+  staleMembers: readonly number[],
   rules: RaftRules,
 ): Member {
-  const isOutdated = outdated.includes(processIndex);
+  const isStale = staleMembers.includes(processIndex);
   const inbox = member.inbox.filter(({ message: { type, from } }) =>
-    isOutdated
+    isStale
       ? type !== "MsgPreVoteResp"
-      : !(type === "MsgPreVote" && outdated.includes(from - 1)),
+      : !(type === "MsgPreVote" && staleMembers.includes(from - 1)),
   );
   const idle = {
     role: "follower",
@@ -248,6 +262,6 @@ export function dropStalePreVotes(
     votes: [],
     ...createTimeoutWithLowerBound(rules.electionTick, rules),
   } as const;
-  const node = isOutdated ? { ...member.node, ...idle } : member.node;
+  const node = isStale ? { ...member.node, ...idle } : member.node;
   return { ...member, node, inbox };
 }

@@ -1,26 +1,31 @@
 /**
- * Deliveries that may come first: a partial-order reduction. A delivery is *ample* if it sends nothing, no
- * property can see it, and it commutes with everything that may happen before it. The explorer then takes
- * it at once: what an execution does before the delivery, it can do after it, with the same campaigns,
- * elections and step-downs at the same ticks. This ends, as each ample delivery leaves one message less.
+ * Partial-order reduction. A delivery is *ample* if it sends nothing, is invisible to every
+ * property, and commutes with every step that can precede it. The explorer then takes it first: any
+ * steps that precede it in an execution can follow it instead, with the same campaigns, elections
+ * and step-downs at the same ticks. The reduction terminates, because each ample delivery removes a
+ * message. There are three cases:
  *
- *  1. An ignored message of a lower term. Terms never decrease, so it stays ignored whatever comes first. A
- *     loss in its place only leaves less to lose later.
- *  2. With fifo channels, delay 0, and nobody who proposes or transfers: a response of the member's own term
- *     that changes nothing but `recentActive` of its sender. Only ticks read `recentActive`, and the member
- *     cannot tick before the delivery. Another message that comes first may
- *      - raise the term or end the leadership: the response is then ignored, and `recentActive` is gone in
- *        either order;
- *      - advance another member's progress, which the response does not touch;
- *      - elect the member, where responses to a decided campaign do not count. Only the sender's own messages
- *        change its progress, and they come later. If the response may be lost, alone or with the member's
- *        links, it must change nothing at all: a loss leaves `recentActive` as it was.
- *  3. With delay 0: a granted pre-vote at a member that is not asking for pre-votes. It carries a higher
- *     term but raises none. Only a tick could make the member ask, and that cannot come first. If another
- *     message raises the term, this one is ignored.
+ *  1. An ignored message of a lower term. Terms never decrease, so the message is ignored in any
+ *     order. Losing it instead would only reduce the remaining loss budget.
+ *  2. With FIFO channels, delay 0, and no proposals, transfers or reads: a response of the member's
+ *     own term that changes nothing except its sender's `recentActive`. Only ticks read that flag,
+ *     and the member cannot tick before the delivery. A message that arrives first can do one of
+ *     the following.
+ *     - It raises the term or ends the leadership. The response is then ignored, and `recentActive`
+ *       is cleared in either order.
+ *     - It advances another peer's progress, which the response does not affect.
+ *     - It elects the member. Responses to a decided campaign are ignored, and only later messages
+ *       from the same sender change that sender's progress.
  *
- * While a restarted member has a tick advance pending, the delay does not hold them back: only messages of the
- * first kind are ample then.
+ *     If the response can be lost, alone or through a partition, it must have no effect at all,
+ *     because a loss leaves `recentActive` unchanged.
+ *  3. With delay 0: a granted pre-vote at a member that is not a pre-candidate. The message carries
+ *     a higher term but does not raise the member's. Only a tick can make the member a
+ *     pre-candidate, and no tick can come first. If another message raises the term, this one is
+ *     ignored.
+ *
+ * The delay bound does not apply to the ticks of a tick advance, so only case 1 holds while a
+ * restarted member has one pending.
  */
 
 import { produce } from "immer";
@@ -34,7 +39,7 @@ import type { Member } from "../cluster/member.ts";
 import type { TransitionContext } from "../cluster/transitions.ts";
 import type { NodeState } from "../raft/node.ts";
 
-const answers: readonly MessageType[] = [
+const responseTypes: readonly MessageType[] = [
   "MsgAppResp",
   "MsgHeartbeatResp",
   "MsgVoteResp",
@@ -57,24 +62,24 @@ export function findAmpleTransition(
 ): number | null {
   // Nothing else can happen to a member during its tick advance, so a tick without effect is ample.
   if (member.advancing) {
-    const isQuiet = transitions.every(
+    const hasNoEffect = transitions.every(
       ({ sent, sharedEffect }) => sent.length === 0 && sharedEffect === null,
     );
-    return transitions.length === 1 && isQuiet ? 0 : null;
+    return transitions.length === 1 && hasNoEffect ? 0 : null;
   }
   // A pause disables the member's deliveries, so it commutes with none of them.
   const mayPause = faultConfig.pauseTicks !== undefined && hasBudget("partitions");
   if (mayPause && isTarget(processIndex)) return null;
   const mayChangeMembers = changes.length > 0 && searchConfig.network.delay !== "sync";
   // A response to a heartbeat may confirm a read that comes later (etcd#20418).
-  const mayBeAsked =
+  const mayReceiveRequests =
     hasBudget("proposals") || hasBudget("transfers") || hasBudget("reads") || mayChangeMembers;
   const deliversBeforeTick =
     maxDelayTicks(searchConfig.network) === 0 && member.pendingAdvanceTicks === 0;
   const mayLose = hasBudget("losses") || (isTarget(processIndex) && hasBudget("partitions"));
   const areResponsesIndependent =
-    searchConfig.network.order === "fifo" && deliversBeforeTick && !mayBeAsked;
-  const found = transitions.findIndex(({ action }) => {
+    searchConfig.network.order === "fifo" && deliversBeforeTick && !mayReceiveRequests;
+  const index = transitions.findIndex(({ action }) => {
     if (action.kind !== "deliver") return false;
     const [outcome, ...others] = steps.outcomes(member.node, {
       kind: "deliver",
@@ -87,7 +92,7 @@ export function findAmpleTransition(
       mayLose,
     });
   });
-  return found === -1 ? null : found;
+  return index === -1 ? null : index;
 }
 
 export function isAmpleDelivery(
@@ -103,13 +108,15 @@ export function isAmpleDelivery(
   if (message.term > node.term && isGrantedPreVote && node.role !== "preCandidate") {
     return deliversBeforeTick && nodeStateKey(step.node) === nodeStateKey(node);
   }
-  const isOwnAnswer = message.term === node.term && answers.includes(message.type);
-  const after = mayLose ? node : heardFrom(node, message);
-  return isOwnAnswer && areResponsesIndependent && nodeStateKey(step.node) === nodeStateKey(after);
+  const isCurrentResponse = message.term === node.term && responseTypes.includes(message.type);
+  const after = mayLose ? node : markSenderActive(node, message);
+  return (
+    isCurrentResponse && areResponsesIndependent && nodeStateKey(step.node) === nodeStateKey(after)
+  );
 }
 
 /** Returns the node with the message's sender marked as recently active. */
-const heardFrom = (node: NodeState, { from, type }: Message): NodeState =>
+const markSenderActive = (node: NodeState, { from, type }: Message): NodeState =>
   produce(node, (draft) => {
     const isCounted = type === "MsgAppResp" || type === "MsgHeartbeatResp";
     const progress = draft.progress.find(({ id }) => id === from);

@@ -1,6 +1,6 @@
 /**
- * The reductions of the exact search, and the option that disables each. A reduction is used only if
- * `selectReductions` returns it, so reports name exactly the reductions that were applied.
+ * The reductions of the exact search, and the option that disables each. A reduction is used only
+ * if `selectReductions` returns it, so reports name exactly the reductions that were applied.
  */
 
 import type { ReductionOptions, SearchConfig } from "../cluster/config.ts";
@@ -21,7 +21,10 @@ interface ReductionDefinition {
   readonly description: string;
   /** The option that disables it. */
   readonly option: keyof ReductionOptions;
-  /** The soundness argument that must cover every member's rules. Absent: it assumes nothing about them. */
+  /**
+   * The soundness argument that must cover every member's rules. It is absent if any rules are
+   * supported.
+   */
   readonly argument?: SoundnessArgumentName;
   /** Tests whether it is requested, and whether its other preconditions hold. */
   readonly isEnabled: (model: Model) => boolean;
@@ -56,7 +59,7 @@ const definitions = {
   },
   "stable leader": {
     description:
-      "Merges clusters whose leader can no longer change, and forgets timers that cannot matter.",
+      "Merges states in which the leader can no longer change, and ignores irrelevant timers.",
     option: "abstraction",
     argument: "stableTimers",
     isEnabled: (model) => {
@@ -84,7 +87,7 @@ const definitions = {
       cluster.some(({ condition }) => condition === "down"),
   },
   "finished reads": {
-    description: "Ends an execution once all of its reads are over.",
+    description: "Ends an execution once all of its reads have completed.",
     option: "abstraction",
     isEnabled: ({ reductions }) => reductions.abstraction === "reads",
   },
@@ -116,7 +119,9 @@ export function selectReductions(
   });
 }
 
-/** Tests whether a member can fall arbitrarily many terms behind, because it is down or never hears of them. */
+/**
+ * Tests whether a member can fall arbitrarily many terms behind, because it is down or unreachable.
+ */
 export function mayTermsDiverge(rules: RaftRules, scenario: Scenario): boolean {
   const {
     broken,

@@ -1,4 +1,7 @@
-/** The numbering of terms and log positions that makes a state canonical (argued in canonical.ts). */
+/**
+ * Computes the canonical numbering of terms and log indexes. The soundness argument is in
+ * canonical.ts.
+ */
 
 import { noTerm } from "../raft/ids.ts";
 import type { Member } from "../cluster/member.ts";
@@ -7,8 +10,8 @@ import type { NodeState, LogEntryRun } from "../raft/node.ts";
 import { memoizeByObject, memoizeByString } from "../memoize.ts";
 import { termAt } from "../raft/log.ts";
 
-/** The positions `first` to `last`, which hold entries of one term. */
-export interface TermIndexRange {
+/** The indexes from `first` to `last`, whose entries have the same term. */
+interface TermIndexRange {
   readonly term: number;
   readonly first: number;
   readonly last: number;
@@ -21,18 +24,19 @@ export interface NumberingSignature {
   readonly extents: readonly TermIndexRange[];
   /** Where one run of entries ends and the next begins. */
   readonly boundaries: readonly {
-    readonly at: number;
+    readonly index: number;
     readonly before: number;
     readonly after: number;
   }[];
   readonly positions: readonly number[];
   /**
-   * The remaining fields are empty unless unread numbers are abstracted; see `AbstractedLogDetail`.
+   * The commit indexes. This and the following fields are empty unless `AbstractedLogDetail`
+   * selects them.
    */
   readonly commits: readonly number[];
-  /** The index before each append that is in flight or comes next. */
+  /** The index that precedes each append that is in flight or is sent next. */
   readonly appends: readonly number[];
-  /** The terms of members that may append: they lead, or may win an election at this term. */
+  /** The terms of leaders and candidates, in which new entries can still be appended. */
   readonly appending: readonly number[];
 }
 
@@ -45,7 +49,7 @@ export interface TermIndexRenumbering {
   readonly entryTermOf: (term: number) => number;
   readonly commitOf: (index: number) => number;
   readonly indexOf: (index: number) => number;
-  /** The number of the first position in the state that is no lower than this one. */
+  /** Returns the new number of the lowest index in the state that is at least `index`. */
   readonly ceilingOf: (index: number) => number;
   /** Whether a step created an index inside a far gap, whose true length is unknown. */
   readonly isWithinFarGap: boolean;
@@ -53,16 +57,16 @@ export interface TermIndexRenumbering {
   readonly mayBeNear: boolean;
 }
 
-/** A gap of this many positions or more is far: its length is forgotten. */
+/** A gap of at least this many indexes is far, and its exact length is discarded. */
 const nearGap = 2;
-/** The length of every far gap: more than a near one can grow to. */
+/** The canonical length of a far gap. No near gap can grow to it. */
 const farGap = 2 ** 20;
 /** No step shortens a far gap by more than this. */
 const maxShrink = 2 ** 10;
 /** The corresponding threshold for gaps between terms. */
 const nearTerms = 3;
 
-/** Serializes a signature. Members that affect the numbering alike get equal strings. */
+/** Serializes a signature. Members with the same effect on the numbering get equal strings. */
 export function serializeNumberingSignature(
   signature: NumberingSignature,
   termsMayDiverge = false,
@@ -74,16 +78,21 @@ export function serializeNumberingSignature(
     const first = Math.min(...own.map((extent) => extent.first));
     return [term, first, Math.max(...own.map((extent) => extent.last))];
   });
-  const ends = boundaries.map(({ at, before, after }) => JSON.stringify([at, before, after]));
+  const ends = boundaries.map(({ index, before, after }) => JSON.stringify([index, before, after]));
   const distinctEnds = [...new Set(ends)].sort().map((end) => JSON.parse(end) as number[]);
-  const read = [live, byTerm, distinctEnds, sortedDistinct(positions)];
-  return JSON.stringify([...read, sortedDistinct(commits), leastOf(appends), leastOf(appending)]);
+  const parsed = [live, byTerm, distinctEnds, sortedDistinct(positions)];
+  return JSON.stringify([
+    ...parsed,
+    sortedDistinct(commits),
+    minAsList(appends),
+    minAsList(appending),
+  ]);
 }
 
-const leastOf = (numbers: readonly number[]): readonly number[] =>
+const minAsList = (numbers: readonly number[]): readonly number[] =>
   numbers.length === 0 ? [] : [Math.min(...numbers)];
 
-function signatureFrom(text: string): NumberingSignature {
+function parseSignature(text: string): NumberingSignature {
   const [liveTerms, extents, boundaries, positions, commits, appends, appending] = JSON.parse(
     text,
   ) as [
@@ -98,7 +107,7 @@ function signatureFrom(text: string): NumberingSignature {
   return {
     liveTerms,
     extents: extents.map(([term, first, last]) => ({ term, first, last })),
-    boundaries: boundaries.map(([at, before, after]) => ({ at, before, after })),
+    boundaries: boundaries.map(([index, before, after]) => ({ index, before, after })),
     positions,
     commits,
     appends,
@@ -109,43 +118,43 @@ function signatureFrom(text: string): NumberingSignature {
 /**
  * Computes the numbering of a state, or returns null if it is already canonical.
  *
- * @param forgets - Also abstracts unread numbers; see `AbstractedLogDetail`.
+ * @param abstractsTerms - Also merges the terms of entries; see `AbstractedLogDetail`.
  * @param isNear - Treats a far gap that has shrunk as near; see `mayBeNear`.
  * @param hasClients - Forces a numbering, because the environment holds indexes too.
  */
 export function computeTermIndexRenumbering(
   signatures: readonly string[],
-  forgets = false,
+  abstractsTerms = false,
   termsMayDiverge = false,
   isNear = false,
   hasClients = false,
 ): TermIndexRenumbering | null {
-  const read = signatures.map(signatureFrom);
-  const liveTerms = read.flatMap((signature) => signature.liveTerms);
+  const parsed = signatures.map(parseSignature);
+  const liveTerms = parsed.flatMap((signature) => signature.liveTerms);
   const deadBelow = Math.min(
-    ...(forgets ? read.flatMap((signature) => signature.appending) : liveTerms),
+    ...(abstractsTerms ? parsed.flatMap((signature) => signature.appending) : liveTerms),
   );
-  const extents = read.flatMap((signature) => signature.extents);
+  const extents = parsed.flatMap((signature) => signature.extents);
   const terms = termNumbers(liveTerms, extents, deadBelow);
   const live = termsMayDiverge && !liveTerms.includes(0) ? liveNumbers(liveTerms, extents) : null;
   const termOf = (term: number): number =>
     term === 0 ? 0 : (live?.numbers.get(term) ?? term) + terms.shift;
   const entryTermOf = (term: number): number => terms.dead.get(term) ?? termOf(term);
-  const ends = read
+  const ends = parsed
     .flatMap((signature) => signature.boundaries)
     .filter(({ before, after }) => entryTermOf(before) !== entryTermOf(after))
-    .flatMap(({ at }) => [at, at + 1]);
-  const commits = read.flatMap((signature) => signature.commits);
-  const leastAppend = Math.min(...read.flatMap((signature) => signature.appends));
-  const areCommitsUnread = commits.length > 0 && Math.max(...commits) <= leastAppend;
-  const readCommits = areCommitsUnread ? [] : commits.flatMap((at) => [at, at + 1]);
-  const positions = read.flatMap((signature) => signature.positions);
+    .flatMap(({ index }) => [index, index + 1]);
+  const commits = parsed.flatMap((signature) => signature.commits);
+  const lowestAppend = Math.min(...parsed.flatMap((signature) => signature.appends));
+  const areCommitsUnread = commits.length > 0 && Math.max(...commits) <= lowestAppend;
+  const readCommits = areCommitsUnread ? [] : commits.flatMap((index) => [index, index + 1]);
+  const positions = parsed.flatMap((signature) => signature.positions);
   const indexes = indexNumbers([...ends, ...readCommits, ...positions], isNear);
-  const isForgotten = areCommitsUnread && commits.some((at) => at !== 0);
-  const areTermsSame = terms.shift === 0 && (live === null || changeNothing(live.numbers));
-  const isSame =
-    areTermsSame && changeNothing(terms.dead) && changeNothing(indexes.numbers) && !isForgotten;
-  if (isSame && !hasClients) return null;
+  const isAbstracted = areCommitsUnread && commits.some((index) => index !== 0);
+  const areTermsUnchanged = terms.shift === 0 && (live === null || isIdentity(live.numbers));
+  const isUnchanged =
+    areTermsUnchanged && isIdentity(terms.dead) && isIdentity(indexes.numbers) && !isAbstracted;
+  if (isUnchanged && !hasClients) return null;
   const indexOf = (index: number): number => {
     const number = indexes.numbers.get(index);
     if (number === undefined) throw new Error(`index ${index} has no number`);
@@ -164,30 +173,33 @@ export function computeTermIndexRenumbering(
     commitOf: (index) => (areCommitsUnread ? 0 : indexOf(index)),
     indexOf,
     ceilingOf: (index) =>
-      indexOf(Math.min(...[...indexes.numbers.keys()].filter((at) => at >= index))),
+      indexOf(Math.min(...[...indexes.numbers.keys()].filter((known) => known >= index))),
     isWithinFarGap: indexes.shrunk.length > 0 || (live !== null && live.shrunk.length > 0),
     mayBeNear: indexes.shrunk.length === 1 && indexes.shrunk[0] === 1 && live === null,
   };
 }
 
 /** Renumbers the live terms, giving all far gaps the same length. */
-function liveNumbers(liveTerms: readonly number[], extents: readonly TermIndexRange[]): Gapped {
-  const least = Math.min(...liveTerms);
-  const terms = [...liveTerms, ...extents.map(({ term }) => term)].filter((term) => term > least);
-  return compressGaps(least, terms, nearTerms);
+function liveNumbers(
+  liveTerms: readonly number[],
+  extents: readonly TermIndexRange[],
+): CompressedNumbering {
+  const lowest = Math.min(...liveTerms);
+  const terms = [...liveTerms, ...extents.map(({ term }) => term)].filter((term) => term > lowest);
+  return compressGaps(lowest, terms, nearTerms);
 }
 
-const changeNothing = (numbers: ReadonlyMap<number, number>): boolean =>
+const isIdentity = (numbers: ReadonlyMap<number, number>): boolean =>
   [...numbers].every(([from, to]) => from === to);
 
-/** Returns numbers for dead terms, from 1; live terms follow, shifted. */
+/** Numbers the dead terms from 1, and returns the shift that places the live terms after them. */
 function termNumbers(
   liveTerms: readonly number[],
   extents: readonly TermIndexRange[],
   deadBelow: number,
 ): { readonly shift: number; readonly dead: ReadonlyMap<number, number> } {
-  const least = Math.min(...liveTerms);
-  if (least === 0) return { shift: 0, dead: new Map() };
+  const lowest = Math.min(...liveTerms);
+  if (lowest === 0) return { shift: 0, dead: new Map() };
   const deadExtents = extents.filter(({ term }) => term < deadBelow);
   const dead = new Map<number, number>();
   let group = 0;
@@ -200,37 +212,38 @@ function termNumbers(
     groupLast = last;
     dead.set(term, group);
   }
-  return { shift: group + 1 - least, dead };
+  return { shift: group + 1 - lowest, dead };
 }
 
-interface Gapped {
+interface CompressedNumbering {
   readonly numbers: ReadonlyMap<number, number>;
   /** The amount by which each shortened far gap has shrunk. */
   readonly shrunk: readonly number[];
 }
 
-/** Returns new numbers for 0, 1 and each position, with each far gap of the same length. */
-const indexNumbers = (positions: readonly number[], isNear: boolean): Gapped =>
-  compressGaps(0, [1, ...positions.filter((at) => at > 0)], nearGap, isNear);
+/** Renumbers 0, 1 and the given indexes, giving all far gaps the same length. */
+const indexNumbers = (positions: readonly number[], isNear: boolean): CompressedNumbering =>
+  compressGaps(0, [1, ...positions.filter((index) => index > 0)], nearGap, isNear);
 
 /** Renumbers the values above `first`. With `isNear`, far gaps that have shrunk become near. */
 function compressGaps(
   first: number,
-  greater: readonly number[],
+  values: readonly number[],
   near: number,
   isNear = false,
-): Gapped {
+): CompressedNumbering {
   const numbers = new Map<number, number>([[first, first]]);
   const shrunk: number[] = [];
   let before = first;
   let number = first;
-  for (const at of sortedDistinct(greater)) {
-    const gap = at - before;
+  for (const index of sortedDistinct(values)) {
+    const gap = index - before;
     const isShrunk = gap < farGap && gap >= farGap - maxShrink;
     if (isShrunk) shrunk.push(farGap - gap);
-    number += gap < near ? gap : isShrunk && isNear ? near - 1 : farGap;
-    numbers.set(at, number);
-    before = at;
+    if (gap < near) number += gap;
+    else number += isShrunk && isNear ? near - 1 : farGap;
+    numbers.set(index, number);
+    before = index;
   }
   return { numbers, shrunk };
 }
@@ -246,11 +259,11 @@ const sortedDistinct = (values: readonly number[]): readonly number[] =>
  * @param termsMayDiverge - Whether terms can diverge without bound.
  */
 export function createNumberingSignatureFunction(
-  forgets: AbstractedLogDetail = "nothing",
+  abstracted: AbstractedLogDetail = "nothing",
   growsLogs = true,
   termsMayDiverge = false,
 ): (member: Member) => string {
-  const forgetsCommits = forgets === "termsAndCommits";
+  const abstractsCommits = abstracted === "termsAndCommits";
   const added: NumberingSignature[] = [];
   const numberOfText = memoizeByString(
     (text) => added.push(JSON.parse(text) as NumberingSignature) - 1,
@@ -258,10 +271,10 @@ export function createNumberingSignatureFunction(
   const numberOf = (signature: NumberingSignature): number =>
     numberOfText(JSON.stringify(signature));
   const ofNode = memoizeByObject((node: NodeState) =>
-    numberOf(signatureOfNode(node, forgetsCommits, growsLogs)),
+    numberOf(signatureOfNode(node, abstractsCommits, growsLogs)),
   );
   const ofMessage = memoizeByObject((message: Message) =>
-    numberOf(signatureOfMessage(message, forgetsCommits)),
+    numberOf(signatureOfMessage(message, abstractsCommits)),
   );
   const textOf = memoizeByString((all) => {
     const signatures = all.split(",").flatMap((number) => added[Number(number)] ?? []);
@@ -273,7 +286,7 @@ export function createNumberingSignatureFunction(
         positions: signatures.flatMap(({ positions }) => positions),
         commits: signatures.flatMap(({ commits }) => commits),
         appends: signatures.flatMap(({ appends }) => appends),
-        appending: forgets === "nothing" ? [] : signatures.flatMap(({ appending }) => appending),
+        appending: abstracted === "nothing" ? [] : signatures.flatMap(({ appending }) => appending),
       },
       termsMayDiverge,
     );
@@ -286,32 +299,35 @@ export function createNumberingSignatureFunction(
 
 function signatureOfNode(
   node: NodeState,
-  forgetsCommits: boolean,
+  abstractsCommits: boolean,
   growsLogs: boolean,
 ): NumberingSignature {
-  const isForgotten = forgetsCommits && !committedEntryInCurrentTerm(node);
+  const isAbstracted = abstractsCommits && !committedEntryInCurrentTerm(node);
   const sendsNext = node.progress.filter(({ id }) => id !== node.id).map(({ next }) => next - 1);
   return {
     liveTerms: [node.term],
     extents: ofKnownTerms(runsExtents(node.log.base, node.log.runs)),
     boundaries: boundariesOf(node.log.runs),
-    positions: [...nodePositions(node, growsLogs), ...(isForgotten ? [] : withNext(node.commit))],
-    commits: isForgotten ? [node.commit] : [],
-    appends: forgetsCommits ? sendsNext : [],
+    positions: [...nodePositions(node, growsLogs), ...(isAbstracted ? [] : withNext(node.commit))],
+    commits: isAbstracted ? [node.commit] : [],
+    appends: abstractsCommits ? sendsNext : [],
     appending: node.role === "leader" || node.role === "candidate" ? [node.term] : [],
   };
 }
 
-function signatureOfMessage(message: Message, forgetsCommits: boolean): NumberingSignature {
-  const { term: sentAt, logTerm, index: at, entries } = message;
-  const end = { term: logTerm, first: at, last: at };
+function signatureOfMessage(message: Message, abstractsCommits: boolean): NumberingSignature {
+  const { term: sentAt, logTerm, index, entries } = message;
+  const end = { term: logTerm, first: index, last: index };
   return {
     liveTerms: sentAt === noTerm ? [] : [sentAt],
-    extents: ofKnownTerms([...runsExtents({ term: noTerm, last: at }, entries), end]),
+    extents: ofKnownTerms([...runsExtents({ term: noTerm, last: index }, entries), end]),
     boundaries: boundariesOf(entries),
-    positions: [...messagePositions(message), ...(forgetsCommits ? [] : withNext(message.commit))],
-    commits: forgetsCommits ? [message.commit] : [],
-    appends: forgetsCommits && message.type === "MsgApp" ? [at] : [],
+    positions: [
+      ...messagePositions(message),
+      ...(abstractsCommits ? [] : withNext(message.commit)),
+    ],
+    commits: abstractsCommits ? [message.commit] : [],
+    appends: abstractsCommits && message.type === "MsgApp" ? [index] : [],
     appending: [],
   };
 }
@@ -319,7 +335,7 @@ function signatureOfMessage(message: Message, forgetsCommits: boolean): Numberin
 const ofKnownTerms = (extents: readonly TermIndexRange[]): readonly TermIndexRange[] =>
   extents.filter((extent) => extent.term !== noTerm);
 
-/** Returns the extent of each run; of the base only its last index is known. */
+/** Returns the index range of each run. For the compacted prefix, only the last index is known. */
 function runsExtents(base: LogEntryRun, runs: readonly LogEntryRun[]): readonly TermIndexRange[] {
   const starts = [base, ...runs].map(({ last }) => last + 1);
   return [
@@ -331,19 +347,19 @@ function runsExtents(base: LogEntryRun, runs: readonly LogEntryRun[]): readonly 
 const boundariesOf = (runs: readonly LogEntryRun[]): NumberingSignature["boundaries"] =>
   runs.slice(1).map((next, i) => {
     const before = runs[i] ?? next;
-    return { at: before.last, before: before.term, after: next.term };
+    return { index: before.last, before: before.term, after: next.term };
   });
 
-/** Returns the indexes in a member's state, and those that a step may make of them. */
+/** Returns the indexes in a member's state, and those that one step can derive from them. */
 function nodePositions(node: NodeState, growsLogs: boolean): readonly number[] {
   const { log, progress, applied, pendingConfIndex, reads } = node;
   const last = log.runs[log.runs.length - 1]?.last ?? log.base.last;
   return [
     ...withNext(log.base.last),
-    // Its next entry, and the index from which a leader sends after that.
+    // These cover the next entry, and the leader's next index after sending it.
     ...withNext(last),
     ...(growsLogs ? [last + 2] : []),
-    // An append begins one before `next`, which is always set, never counted up.
+    // An append starts at `next - 1`. `next` itself is always assigned, never incremented.
     ...progress.flatMap(
       ({ match, next, inflights, sentCommit = match, pendingSnapshot = match }) => [
         ...withNext(match),
@@ -364,7 +380,10 @@ function nodePositions(node: NodeState, growsLogs: boolean): readonly number[] {
 const listChangeIndexes = (runs: readonly LogEntryRun[]): readonly number[] =>
   runs.flatMap(({ change, last }) => (change === undefined ? [] : withNext(last)));
 
-/** A response's index or hint becomes a match, or a `next`, which is one more. */
+/**
+ * Returns the indexes in a message and their successors, which can become a peer's `match` and
+ * `next`.
+ */
 const messagePositions = (message: Message): readonly number[] => [
   ...withNext(message.index),
   ...withNext(message.rejectHint),
@@ -372,27 +391,29 @@ const messagePositions = (message: Message): readonly number[] => [
   ...listChangeIndexes(message.entries),
 ];
 
-const withNext = (at: number): readonly number[] => [at, at + 1];
+const withNext = (index: number): readonly number[] => [index, index + 1];
 
-/*
- * Numbers that nobody reads any more. Some searches forget them (`reductions.abstraction`), on top of the canonical
- * form (canonical.ts): the first kind for progress and for safety, whose properties compare terms of
- * entries only with each other; the second kind for progress.
+/**
+ * The details that a search discards in addition to term normalization (`reductions.abstraction`),
+ * because no later step reads them. Progress and safety searches discard "terms", since their
+ * properties compare the terms of entries only with each other. Only progress searches discard
+ * commit indexes.
  *
- *  1. Terms of entries are compared with each other, and with a member's own term only if it leads or may
- *     still be elected at it. So an entry's term is dead below the lowest of those terms, not only below
- *     every live term. No later campaign has the term of an entry: a quorum elected the leader that made
- *     the latest entry, and grants nothing at its term or below.
- *  2. A commit index is read when an append arrives that begins below it. If no append that is in flight or
- *     comes next begins below any commit index, none is read. A leader also compares its own with what a
- *     quorum holds, but commits only entries of its own term: the first of those is above all commit
- *     indexes, and from then on this leader's index is kept (`committedEntryInCurrentTerm`). What may differ is the index
- *     of a repeated acceptance, which has no effect after the first. So this needs ordered channels, no
- *     loss, and a leader that ignores its followers' commit indexes, which that of 3.6 does not
- *     (`progressForm` in canonical.ts).
+ *  1. The term of an entry is compared with other entries, and with a member's own term only if
+ *     that member is a leader or candidate. It is therefore dead if it is below the terms of all
+ *     such members, even if it is not below every live term. No later campaign can win in the term
+ *     of an existing entry: a quorum elected the leader that created the latest entry, and grants
+ *     no vote at or below that term.
+ *  2. A commit index is read when an append that starts below it arrives. If no append that is in
+ *     flight or is sent next starts below any commit index, none is read. A leader also compares
+ *     its commit index with the quorum's match index, but commits only entries of its own term. The
+ *     first of those is above all commit indexes, and from then on the leader's commit index is
+ *     kept (`committedEntryInCurrentTerm`). The only remaining difference is the index in a
+ *     repeated MsgAppResp, which has no effect after the first. This argument requires FIFO
+ *     channels, no loss, and a leader that ignores its followers' commit indexes, which excludes
+ *     etcd 3.6 (`createProgressCanonicalizer` in canonical.ts).
  */
-
-export type AbstractedLogDetail = "nothing" | "terms" | "termsAndCommits";
+type AbstractedLogDetail = "nothing" | "terms" | "termsAndCommits";
 
 /** Tests whether the member is a leader that has committed an entry of its own term. */
 export const committedEntryInCurrentTerm = ({ role, log, commit, term }: NodeState): boolean =>

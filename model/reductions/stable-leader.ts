@@ -1,21 +1,25 @@
 /**
- * Stable clusters: the leader stays forever. A progress search keeps one state for each such leader. A
- * safety search keeps the logs and messages, which may still change, and forgets the timers: no timeout
- * expires, and a lease only decides on pre-votes that nobody waits for (`reductions.abstraction`).
+ * The stable-leader reduction (`reductions.abstraction`). A cluster is stable if its leader can no
+ * longer change. A progress search keeps one state per stable leader. A safety search keeps the
+ * logs and messages, which can still change, and discards the timers: no timeout expires, and a
+ * lease only affects pre-votes that no member is waiting for.
  *
- * A cluster is stable if one member leads at term T, every other one follows it at T or has a message from
- * it at T in flight, no restarted member has a tick advance pending, no message could raise a term above T, and
- *  - each follower hears from the leader before its timeout expires. From one heartbeat to the next it ticks
- *    at most `silence` times: clocks differ by at most `skew`, either way, and a message takes at most
- *    `delay` ticks. Each possible loss costs one more heartbeat;
- *  - the leader hears from a quorum before it checks. From one response of a member to the next it ticks at
- *    most `roundTrip` times.
- * Then no timeout expires, nobody campaigns, no term rises, and the leader stays. A message of a lower term
- * is ignored, or answered at T. A pre-vote changes no term; it matters only if a pre-candidate may still be
- * granted one. No term has two leaders (ElectionSafety).
+ * A cluster is stable if all of the following hold:
+ * - One member leads term T, and every other member follows it in T or has a message from it in
+ *   flight.
+ * - No restarted member has a pending tick advance, and no message can raise a term above T.
+ * - Each follower hears from the leader before its timeout expires. It ticks at most `silence`
+ *   times between two heartbeats, because clocks differ by at most `skew` in either direction and a
+ *   message takes at most `delay` ticks. Each possible loss adds one heartbeat interval.
+ * - The leader hears from a quorum before each quorum check. It ticks at most `roundTrip` times
+ *   between two responses of a member.
  *
- * Nothing more may fail, so a budget that is left rules this out. applicability.ts lists the rules and faults for
- * which all this is argued.
+ * Then no timeout expires, no member campaigns, and no term increases. A message of a lower term is
+ * ignored or answered in T. A pre-vote changes no term, and matters only if a pre-candidate can
+ * still be granted one. The argument assumes that no term has two leaders (ElectionSafety).
+ *
+ * The reduction is disabled if any fault budget remains. applicability.ts lists the rules and
+ * faults that the argument covers.
  */
 
 import { maxDelayTicks } from "../cluster/config.ts";
@@ -50,20 +54,25 @@ interface LocalView {
   readonly lead: number;
   readonly term: number;
   readonly isLeader: boolean;
-  /** The members to which it may still grant a pre-vote. */
+  /** The members to which this member may still grant a pre-vote. */
   readonly mayGrantTo: readonly number[];
   readonly isPreCandidate: boolean;
 }
 
-/** The longest times, in ticks, without a message from another member; see above. */
-interface Network {
+/**
+ * Upper bounds on the time without a message from another member, in ticks. See the argument above.
+ */
+interface TimingBounds {
   readonly silence: number;
   readonly roundTrip: number;
   readonly delay: number;
   readonly loss: number;
 }
 
-/** Returns null if no cluster can be shown to be stable under this configuration. */
+/**
+ * Creates the reduction, or returns null if no state can be shown to be stable under this
+ * configuration.
+ */
 export function createStableLeaderReduction(
   rules: RaftRules,
   searchConfig: SearchConfig,
@@ -71,55 +80,58 @@ export function createStableLeaderReduction(
 ): StableLeaderReduction | null {
   const { skew, loss, dup } = searchConfig.network;
   const delay = maxDelayTicks(searchConfig.network);
-  const isQuiet = dup === 0 && Object.values(budgets).every((budget) => budget === 0);
-  if (!isQuiet || delay === null || skew === "async") return null;
+  const isFaultFree = dup === 0 && Object.values(budgets).every((budget) => budget === 0);
+  if (!isFaultFree || delay === null || skew === "async") return null;
   const silence = 2 * skew + delay + rules.heartbeatTick * (1 + loss) - 1;
   const network = { silence, roundTrip: silence + delay, delay, loss };
   if (network.silence >= rules.electionTick || network.roundTrip > rules.electionTick) return null;
-  const read = memoizeByString((text) => JSON.parse(text) as LocalView);
+  const parseView = memoizeByString((text) => JSON.parse(text) as LocalView);
   return {
     localView: (member) => {
-      const found = localViewOf(member, network, rules);
+      const found = summarizeMember(member, network, rules);
       return found === null ? "" : JSON.stringify(found);
     },
-    findStableLeader: (texts) => (texts.includes("") ? null : leaderOf(texts.map(read))),
+    findStableLeader: (texts) =>
+      texts.includes("") ? null : findStableLeader(texts.map(parseView)),
     createRepresentativeMember: (processIndex, leader) =>
-      settledMember(processIndex, leader, rules),
+      createRepresentativeMember(processIndex, leader, rules),
     withoutTimers: (member) => withoutTimers(member, rules),
   };
 }
 
 /** Returns the agreed leader, or null if a pre-candidate may still be granted a pre-vote. */
-function leaderOf(localViews: readonly LocalView[]): number | null {
+function findStableLeader(localViews: readonly LocalView[]): number | null {
   const leader = localViews.find(({ isLeader }) => isLeader);
   if (leader === undefined) return null;
-  const isShared = localViews.every(
-    ({ lead, term: at }) => lead === leader.id && at === leader.term,
-  );
+  const isAgreed = localViews.every(({ lead, term }) => lead === leader.id && term === leader.term);
   const granted = localViews.flatMap(({ mayGrantTo }) => mayGrantTo);
   const mayCampaign = localViews.some(
     ({ id, isPreCandidate }) => isPreCandidate && granted.includes(id),
   );
-  return isShared && !mayCampaign ? leader.id : null;
+  return isAgreed && !mayCampaign ? leader.id : null;
 }
 
 /** Summarizes one member, or returns null if its state rules out a stable cluster. */
-function localViewOf(member: Member, network: Network, rules: RaftRules): LocalView | null {
+function summarizeMember(
+  member: Member,
+  network: TimingBounds,
+  rules: RaftRules,
+): LocalView | null {
   const { node, up, isolated, pendingAdvanceTicks, advancing, inbox } = member;
   if (!up || isolated || pendingAdvanceTicks > 0 || advancing) return null;
-  const leaderMessage = node.role === "leader" ? null : leaderMessageTo(member);
+  const leaderMessage = node.role === "leader" ? null : findLeaderMessage(member);
   const { term: leaderTerm, from: lead } = leaderMessage?.message ?? {
     term: node.term,
     from: node.lead,
   };
-  const isHarmless = inbox.every(({ message }) => raisesNothing(message, leaderTerm));
-  const stays =
+  const isHarmless = inbox.every(({ message }) => preservesTerm(message, leaderTerm));
+  const keepsRole =
     node.role === "leader"
       ? keepsQuorum(member, network, rules)
       : leaderMessage === null
         ? followsInTime(member, network)
-        : hearsInTime(member, leaderMessage, network);
-  if (lead === noNode || !isHarmless || !stays) return null;
+        : receivesLeaderMessageInTime(member, leaderMessage, network);
+  if (lead === noNode || !isHarmless || !keepsRole) return null;
   const isFollowing = node.term === leaderTerm && node.lead === lead;
   const mayGrantTo = inbox
     .filter(({ message }) => message.type === "MsgPreVote" && message.from !== lead)
@@ -136,14 +148,14 @@ function localViewOf(member: Member, network: Network, rules: RaftRules): LocalV
 }
 
 /** Tests whether the leader will pass its quorum checks. */
-const keepsQuorum = ({ node }: Member, { roundTrip }: Network, rules: RaftRules): boolean =>
+const keepsQuorum = ({ node }: Member, { roundTrip }: TimingBounds, rules: RaftRules): boolean =>
   !rules.checkQuorum ||
   roundTrip < rules.electionTick ||
   node.progress.filter((peer) => peer.id === node.id || peer.recentActive).length >=
     quorumSize(rules.members.length);
 
 /** Tests whether a follower's timeout exceeds the longest gap between heartbeats. */
-const followsInTime = ({ node }: Member, { silence }: Network): boolean =>
+const followsInTime = ({ node }: Member, { silence }: TimingBounds): boolean =>
   node.role === "follower" &&
   node.lead !== node.id &&
   node.electionElapsed + silence < node.timeout;
@@ -151,10 +163,10 @@ const followsInTime = ({ node }: Member, { silence }: Network): boolean =>
 /**
  * Tests whether the leader's message arrives before the member times out or wins an older election.
  */
-function hearsInTime(
+function receivesLeaderMessageInTime(
   { node, inbox }: Member,
   leaderMessage: InFlightMessage,
-  network: Network,
+  network: TimingBounds,
 ): boolean {
   const leaderTerm = leaderMessage.message.term;
   const wait = network.loss > 0 ? network.silence : network.delay - leaderMessage.age;
@@ -169,35 +181,35 @@ function hearsInTime(
  * Returns the oldest message in flight from the latest leader, which makes or keeps this member a
  * follower.
  */
-function leaderMessageTo({ node, inbox }: Member): InFlightMessage | null {
+function findLeaderMessage({ node, inbox }: Member): InFlightMessage | null {
   let found: InFlightMessage | null = null;
   for (const envelope of inbox) {
-    const { type, term: at } = envelope.message;
-    if ((type !== "MsgApp" && type !== "MsgHeartbeat") || at < node.term) continue;
+    const { type, term } = envelope.message;
+    if ((type !== "MsgApp" && type !== "MsgHeartbeat") || term < node.term) continue;
     const latest = found?.message.term ?? noTerm;
-    if (at > latest || (at === latest && envelope.age > (found?.age ?? 0))) found = envelope;
+    if (term > latest || (term === latest && envelope.age > (found?.age ?? 0))) found = envelope;
   }
   return found;
 }
 
 /** Tests for a vote that may still decide an election of an earlier term. */
-const isOfOldElection = ({ type, term: at, reject }: Message, latest: number): boolean =>
-  at < latest && (type === "MsgVote" || (type === "MsgVoteResp" && !reject));
+const isOfOldElection = ({ type, term, reject }: Message, latest: number): boolean =>
+  term < latest && (type === "MsgVote" || (type === "MsgVoteResp" && !reject));
 
 const isGrant = ({ type, reject }: Message): boolean => type === "MsgPreVoteResp" && !reject;
 
-/** Tests that a message can neither raise a term above `own` nor start a campaign. */
-function raisesNothing(message: Message, own: number): boolean {
-  const { type, term: at } = message;
+/** Tests whether a message can neither raise a term above `leaderTerm` nor start a campaign. */
+function preservesTerm(message: Message, leaderTerm: number): boolean {
+  const { type, term } = message;
   if (type === "MsgProp" || type === "MsgTransferLeader" || type === "MsgTimeoutNow") return false;
-  return at <= own || type === "MsgPreVote" || isGrant(message);
+  return term <= leaderTerm || type === "MsgPreVote" || isGrant(message);
 }
 
 /** Tests whether the current leader or its follower may grant this pre-vote. */
 function mayGrant(
   { node }: Member,
   { message, age }: InFlightMessage,
-  { delay }: Network,
+  { delay }: TimingBounds,
   rules: RaftRules,
 ): boolean {
   if (message.term < node.term || !isLogAtLeastAsUpToDate(node.log, message.logTerm, message.index))
@@ -220,7 +232,11 @@ function withoutTimers(member: Member, rules: RaftRules): Member {
 export const isInStableCluster = ({ node }: Member, { electionTick }: RaftRules): boolean =>
   node.timeout === 2 * electionTick;
 
-function settledMember(processIndex: number, leader: number, rules: RaftRules): Member {
+function createRepresentativeMember(
+  processIndex: number,
+  leader: number,
+  rules: RaftRules,
+): Member {
   const [id, lead, last] = [asNodeId(processIndex + 1), asNodeId(leader), asIndex(1)];
   const log = { base: { term: noTerm, last: noIndex }, runs: [{ term: asTerm(1), last }] };
   if (id !== lead) return createMember(createFollowerNode(id, asTerm(1), lead, log, last, rules));

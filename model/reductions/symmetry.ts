@@ -1,24 +1,25 @@
 /**
- * Member symmetry: states that differ only by which member is which are one.
+ * Symmetry reduction: merges states that differ only by a permutation of members.
  *
- * No rule reads a member's name except to compare it for equality: names are stored, sent to and answered,
- * never ordered. What is kept in the order of names (votes, progress, inboxes) is sorted again after a
- * renaming, and that order decides nothing: messages to different members commute. So a renaming commutes
- * with every step, with the environment's guard and with every bound; it also keeps the environment's
- * counts.
+ * The rules store member IDs, use them as addresses and compare them for equality, but never order
+ * them. Lists that are sorted by ID (votes, progress and inboxes) are sorted again after a
+ * permutation, and their order has no effect, because messages to different members commute. A
+ * permutation therefore commutes with every step, with the environment's guard and with every
+ * bound, and it preserves the environment's counters.
  *
- * Only the scenario tells members apart: by its targets, if it has faults that need one, by its loose
- * links, and by rules of single members. Two members are interchangeable if both are targets or neither is,
- * no flapping link ends at either, and neither has rules of its own. They need not start alike: two states
- * that are renamings of each other have the same future up to that renaming, however each was reached.
+ * Only the scenario distinguishes members: through its fault targets, its flapping links and its
+ * per-member rules. Two members are interchangeable if both or neither are targets, no flapping
+ * link ends at either, and neither has rule overrides. Their initial states may differ, because two
+ * states that are permutations of each other have the same future up to that permutation, however
+ * they were reached.
  *
- * This holds for every property of a state, or about one member's step, that names no member. A cycle of
- * representatives may return with its members exchanged, and edge labels name senders. So this reduction
- * is not for graphs; checker/check/plan.ts refuses it there.
+ * The reduction preserves every state or transition invariant that does not name a member. It is
+ * not used for graph analyses (checker/check/plan.ts), because a cycle of representatives may
+ * return with its members permuted, and edge labels name senders.
  *
- * The representative has interchangeable members sorted by a cheap key. Members with equal keys stay where
- * they are, so several representatives may stand for the same states. That costs states, never soundness:
- * each is a renaming of a state that was reached.
+ * The representative has its interchangeable members sorted by a cheap key. Members with equal keys
+ * keep their positions, so one equivalence class may have several representatives. This costs
+ * states but not soundness, because each representative is a permutation of a reachable state.
  */
 
 import { noNode, asNodeId } from "../raft/ids.ts";
@@ -36,21 +37,27 @@ import { memoizeByObject } from "../memoize.ts";
 /** Groups of two or more interchangeable process indexes. */
 export type SymmetryClasses = readonly (readonly number[])[];
 
-const targeted = ["crashes", "restarts", "partitions", "heals"] as const;
+const targetedBudgets = ["crashes", "restarts", "partitions", "heals"] as const;
 
-type FaultsOfMembers = Pick<Scenario, "targets" | "budgets"> &
+type MemberSpecificFields = Pick<Scenario, "targets" | "budgets"> &
   Partial<Pick<Scenario, "flappingLinks" | "unlimitedFaults" | "memberOverrides">>;
 
-/** Returns the classes of a scenario with this many members. */
+/** Returns the classes of interchangeable members in a scenario with this many members. */
 export function computeSymmetryClasses(
   members: number,
-  { targets, budgets, flappingLinks = [], unlimitedFaults, memberOverrides = {} }: FaultsOfMembers,
+  {
+    targets,
+    budgets,
+    flappingLinks = [],
+    unlimitedFaults,
+    memberOverrides = {},
+  }: MemberSpecificFields,
 ): SymmetryClasses {
   const ends = flappingLinks.flatMap(({ from, to }) => [from, to]).map(Number);
-  const named = [...ends, ...Object.keys(memberOverrides).map(Number)];
+  const distinguished = [...ends, ...Object.keys(memberOverrides).map(Number)];
   const all = Array.from({ length: members }, (_, processIndex) => processIndex);
-  const processIndexes = all.filter((processIndex) => !named.includes(processIndex + 1));
-  const haveTargets = unlimitedFaults === true || targeted.some((name) => budgets[name] > 0);
+  const processIndexes = all.filter((processIndex) => !distinguished.includes(processIndex + 1));
+  const haveTargets = unlimitedFaults === true || targetedBudgets.some((name) => budgets[name] > 0);
   const isTarget = (processIndex: number): boolean =>
     haveTargets && targets.includes(processIndex + 1);
   const classes = [
@@ -63,7 +70,10 @@ export function computeSymmetryClasses(
 /** The key by which interchangeable members are sorted. It names no member. */
 export interface MemberSortKey {
   readonly text: string;
-  /** Compared as numbers, one by one, so that a shift of all terms or positions changes no order. */
+  /**
+   * These are compared numerically and in order, so shifting all terms or indexes does not affect
+   * the result.
+   */
   readonly numbers: readonly number[];
 }
 
@@ -79,8 +89,9 @@ export function computeMemberSortKey(
   const messages = isFiner ? inbox.map(({ message }) => message.type).sort() : [inbox.length];
   const text = [role, up, isolated, kind(vote), kind(lead), ...messages].join();
   const numbers = [electionElapsed, term];
-  const asked = serverReads === undefined ? [] : [serverReads.count, serverReads.waiting.length];
-  return { text, numbers: isFiner ? [...numbers, lastIndex(log), commit, ...asked] : numbers };
+  const readCounts =
+    serverReads === undefined ? [] : [serverReads.count, serverReads.waiting.length];
+  return { text, numbers: isFiner ? [...numbers, lastIndex(log), commit, ...readCounts] : numbers };
 }
 
 /** Returns the same key without the timer. */
@@ -107,8 +118,8 @@ export function findSortingPermutation(
 function compare(a: MemberSortKey | undefined, b: MemberSortKey | undefined): number {
   if (a === undefined || b === undefined) throw new Error("a process has no sort key");
   if (a.text !== b.text) return a.text < b.text ? -1 : 1;
-  const differs = a.numbers.findIndex((number, i) => number !== b.numbers[i]);
-  return (a.numbers[differs] ?? 0) - (b.numbers[differs] ?? 0);
+  const firstDifference = a.numbers.findIndex((number, i) => number !== b.numbers[i]);
+  return (a.numbers[firstDifference] ?? 0) - (b.numbers[firstDifference] ?? 0);
 }
 
 /** Returns every permutation within the classes, without the identity. */
@@ -120,7 +131,7 @@ export function listSymmetryPermutations(
   const all = classes.reduce<readonly MemberPermutation[]>(
     (permutations, processIndexes) =>
       permutations.flatMap((permutation) =>
-        arrangements(processIndexes).map((arranged) =>
+        listOrderings(processIndexes).map((arranged) =>
           permutation.map(
             (to, processIndex) => arranged[processIndexes.indexOf(processIndex)] ?? to,
           ),
@@ -131,11 +142,11 @@ export function listSymmetryPermutations(
   return all.filter((permutation) => permutation.some((to, processIndex) => to !== processIndex));
 }
 
-const arrangements = (processIndexes: readonly number[]): readonly (readonly number[])[] =>
+const listOrderings = (processIndexes: readonly number[]): readonly (readonly number[])[] =>
   processIndexes.length === 0
     ? [[]]
     : processIndexes.flatMap((first) =>
-        arrangements(processIndexes.filter((processIndex) => processIndex !== first)).map(
+        listOrderings(processIndexes.filter((processIndex) => processIndex !== first)).map(
           (rest) => [first, ...rest],
         ),
       );
@@ -152,25 +163,27 @@ const permuteNodeId = (permutation: MemberPermutation, id: NodeId): NodeId =>
  * Requires every field, so that a new one must be considered here. Membership is not permuted,
  * because symmetry is off wherever it can change.
  */
-type Written<Noun> = { readonly [Field in keyof Required<Noun>]: Noun[Field] };
+type AllFields<T> = { readonly [Field in keyof Required<T>]: T[Field] };
 
 /** Creates a function that renames members, and sorts the inbox and per-member lists again. */
 export function createMemberPermuter(
   permutation: MemberPermutation,
   searchConfig: SearchConfig,
 ): (member: Member) => Member {
-  const shared = hashConsTablesFor(searchConfig);
-  const nodeOf = memoizeByObject((node: NodeState) => shared.node(renamedNode(node, permutation)));
+  const hashCons = hashConsTablesFor(searchConfig);
+  const nodeOf = memoizeByObject((node: NodeState) =>
+    hashCons.node(permuteNode(node, permutation)),
+  );
   const messageOf = memoizeByObject((message: Message) =>
-    shared.message(renamedMessage(message, permutation)),
+    hashCons.message(permuteMessage(message, permutation)),
   );
   return (member) => {
     const inbox = member.inbox.map(({ message, age }) => ({ message: messageOf(message), age }));
-    const renamed: Written<Member> = {
+    const renamed: AllFields<Member> = {
       node: nodeOf(member.node),
       up: member.up,
       isolated: member.isolated,
-      broken: renamedLinks(member.broken, permutation),
+      broken: permuteLinks(member.broken, permutation),
       paused: member.paused,
       pendingAdvanceTicks: member.pendingAdvanceTicks,
       advancing: member.advancing,
@@ -179,7 +192,7 @@ export function createMemberPermuter(
       panic: member.panic,
       serverReads: member.serverReads && {
         ...member.serverReads,
-        waiting: member.serverReads.waiting.map((id) => renamedContext(id, permutation)),
+        waiting: member.serverReads.waiting.map((id) => permuteContext(id, permutation)),
       },
       inbox: sortInbox(inbox, searchConfig),
     };
@@ -187,28 +200,28 @@ export function createMemberPermuter(
   };
 }
 
-const renamedLinks = (links: Member["broken"], permutation: MemberPermutation): Member["broken"] =>
+const permuteLinks = (links: Member["broken"], permutation: MemberPermutation): Member["broken"] =>
   links
     ?.map(({ to, oneWay }) => ({ to: permuteNodeId(permutation, to), oneWay }))
     .sort((a, b) => a.to - b.to);
 
-function renamedNode(node: NodeState, permutation: MemberPermutation): NodeState {
-  const named = (id: NodeId): NodeId => permuteNodeId(permutation, id);
-  const votes = node.votes.map(({ from, granted }) => ({ from: named(from), granted }));
-  const progress = node.progress.map((peer) => ({ ...peer, id: named(peer.id) }));
+function permuteNode(node: NodeState, permutation: MemberPermutation): NodeState {
+  const permute = (id: NodeId): NodeId => permuteNodeId(permutation, id);
+  const votes = node.votes.map(({ from, granted }) => ({ from: permute(from), granted }));
+  const progress = node.progress.map((peer) => ({ ...peer, id: permute(peer.id) }));
   // Variant modules, which alone set `own` and `maxTimeout`, are searched without symmetry.
-  const renamed: Written<Omit<NodeState, "applied" | "reads" | "own" | "maxTimeout">> = {
-    id: named(node.id),
+  const renamed: AllFields<Omit<NodeState, "applied" | "reads" | "own" | "maxTimeout">> = {
+    id: permute(node.id),
     term: node.term,
-    vote: named(node.vote),
-    lead: named(node.lead),
+    vote: permute(node.vote),
+    lead: permute(node.lead),
     role: node.role,
     electionElapsed: node.electionElapsed,
     heartbeatElapsed: node.heartbeatElapsed,
     timeout: node.timeout,
     timeoutOpen: node.timeoutOpen,
     votes: votes.sort((a, b) => a.from - b.from),
-    leadTransferee: named(node.leadTransferee),
+    leadTransferee: permute(node.leadTransferee),
     pendingConfIndex: node.pendingConfIndex,
     commit: node.commit,
     log: node.log,
@@ -216,20 +229,20 @@ function renamedNode(node: NodeState, permutation: MemberPermutation): NodeState
   };
   return node.reads === undefined
     ? renamed
-    : { ...renamed, reads: renamedReads(node.reads, permutation) };
+    : { ...renamed, reads: permuteReads(node.reads, permutation) };
 }
 
 /** Renames the member in the id of a read request. */
-const renamedContext = (context: string, permutation: MemberPermutation): string =>
+const permuteContext = (context: string, permutation: MemberPermutation): string =>
   context.replace(/^\d+(?=\.)/, (id) => String(permuteNodeId(permutation, asNodeId(Number(id)))));
 
-function renamedReads(
+function permuteReads(
   { pending, postponed, count }: ReadIndexQueue,
   permutation: MemberPermutation,
 ): ReadIndexQueue {
   const renamed = <Request extends ReadRequest>(request: Request): Request => ({
     ...request,
-    context: renamedContext(request.context, permutation),
+    context: permuteContext(request.context, permutation),
     from: permuteNodeId(permutation, request.from),
   });
   const acksOf = ({ acks }: PendingRead): readonly NodeId[] =>
@@ -241,8 +254,8 @@ function renamedReads(
   };
 }
 
-function renamedMessage(message: Message, permutation: MemberPermutation): Message {
-  const renamed: Written<Omit<Message, "membership">> = {
+function permuteMessage(message: Message, permutation: MemberPermutation): Message {
+  const renamed: AllFields<Omit<Message, "membership">> = {
     type: message.type,
     from: permuteNodeId(permutation, message.from),
     to: permuteNodeId(permutation, message.to),
@@ -253,7 +266,7 @@ function renamedMessage(message: Message, permutation: MemberPermutation): Messa
     reject: message.reject,
     rejectHint: message.rejectHint,
     entries: message.entries,
-    context: renamedContext(message.context, permutation),
+    context: permuteContext(message.context, permutation),
   };
   return renamed;
 }

@@ -1,6 +1,7 @@
 /**
- * Measures the CPU time and peak memory of typical checks, each in its own process: `npm run bench -- --help`.
- * CPU time varies with the machine and its load, so compare with a baseline measured in the same run.
+ * Measures the CPU time and peak memory of typical checks, each in its own process: `npm run bench
+ * -- --help`. CPU time varies with the machine and its load, so compare with a baseline measured in
+ * the same run.
  */
 
 import { spawnSync } from "node:child_process";
@@ -40,7 +41,7 @@ const asyncSafety = (members: number, entries: number, target: string): Benchmar
   legacyArgs: words(`etcd-3.5 --delay async --members ${members}`),
 });
 
-function prevention(heartbeat: string, timeout: string): Benchmark {
+function preVotePartition(heartbeat: string, timeout: string): Benchmark {
   const model = words(
     `etcd-3.4+prevote --scenario partition --delay 1 --heartbeat-interval ${heartbeat} --election-timeout ${timeout}`,
   );
@@ -56,8 +57,8 @@ const benchmarks: readonly Benchmark[] = [
   ...["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3.5", "etcd-3.6"].map(defaultCheck),
   asyncSafety(3, 3, "30 s"),
   asyncSafety(5, 2, "60 s, 1 GB"),
-  prevention("300ms", "1.5s"),
-  prevention("100ms", "1s"),
+  preVotePartition("300ms", "1.5s"),
+  preVotePartition("100ms", "1s"),
   {
     name: "LinearizableReads, etcd-3.4.42",
     target: "10 s",
@@ -74,7 +75,10 @@ const outcomeByExitCode: Readonly<Record<number, string>> = {
   3: "unknown",
 };
 
-/** Preloaded into the measured process, to write the resource usage of all its threads to descriptor 3. */
+/**
+ * Preloaded into the measured process, to write the resource usage of all its threads to descriptor
+ * 3.
+ */
 const usageReporter = `data:text/javascript,${encodeURIComponent(`
   import { writeSync } from "node:fs";
   import { isMainThread } from "node:worker_threads";
@@ -148,7 +152,7 @@ const {
   .name("npm run bench --")
   .option(
     "--only <text>",
-    'run the benchmarks whose name contains this text; "Spin" is the last one',
+    'run the benchmarks whose name contains this text; the comparison with Spin is named "Spin"',
   )
   .option("--baseline <dir>", "also measure another checkout")
   .option("--limit <seconds>", "CPU limit per run", integerParser(1), 180)
@@ -159,7 +163,7 @@ const {
 const selected = benchmarks.filter(({ name }) => name.includes(only));
 const includesSpin = "Spin".includes(only);
 if (selected.length === 0 && !includesSpin)
-  program.error(`--only ${only}: no benchmark has such a name`, { exitCode: 2 });
+  program.error(`--only ${only}: no benchmark name contains this text`, { exitCode: 2 });
 const isLegacy = baseline !== undefined && isLegacyCheckout(baseline);
 
 const columnWidths = [43, 11, 24, 24];

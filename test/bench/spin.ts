@@ -1,6 +1,7 @@
 /**
- * Compares the search kernel with Spin on REJOIN-T, a model on whose state counts four checkers agree.
- * `npm run bench` runs this file; `npx tsx test/bench/spin.ts "2 3 1 3"` selects other parameters.
+ * Compares the search kernel with Spin on REJOIN-T, a model on whose state counts four checkers
+ * agree. `npm run bench` runs this file; `npx tsx test/bench/spin.ts "2 3 1 3"` selects other
+ * parameters.
  */
 
 import { spawnSync } from "node:child_process";
@@ -19,14 +20,14 @@ import {
 import type { RejoinTInstanceName } from "../checker/searches/toys/rejoin-t-counts.ts";
 import { createRejoinTSystem } from "../checker/searches/toys/rejoin-t.ts";
 
-interface Run {
+interface Measurement {
   readonly states: number;
   readonly transitions: number;
   readonly cpuSeconds: number;
   readonly bytesPerState: number;
 }
 
-/** Spin's model checks it in every state, so ours has the same to do. */
+/** The Spin model checks this invariant in every state, so both checkers do the same work. */
 const oneLeaderPerTerm: InvariantProperty<
   { readonly role: string; readonly term: number },
   unknown
@@ -42,7 +43,7 @@ const oneLeaderPerTerm: InvariantProperty<
   relevant: ({ localStates }) => localStates.some(({ role }) => role === "leader"),
 };
 
-async function ourRun(parameters: RejoinTInstanceName): Promise<Run> {
+async function measureInProcess(parameters: RejoinTInstanceName): Promise<Measurement> {
   const before = process.cpuUsage();
   const { states, transitions, bytes } = await exploreStateSpace(
     createRejoinTSystem(parseRejoinTBounds(parameters)),
@@ -60,13 +61,13 @@ async function ourRun(parameters: RejoinTInstanceName): Promise<Run> {
   return { states, transitions, cpuSeconds: (user + system) / 1e6, bytesPerState: bytes / states };
 }
 
-/** In a process of its own, which has compiled nothing yet. */
-function ours(parameters: RejoinTInstanceName): Run {
+/** Measures quorate in a new process, so that it does not benefit from earlier JIT compilation. */
+function measureQuorate(parameters: RejoinTInstanceName): Measurement {
   const command = ["--import", "tsx", fileURLToPath(import.meta.url), parameters, "--one"];
-  return JSON.parse(ran(process.execPath, command, process.cwd()).stdout) as Run;
+  return JSON.parse(runProgram(process.execPath, command, process.cwd()).stdout) as Measurement;
 }
 
-function ran(
+function runProgram(
   program: string,
   args: readonly string[],
   cwd: string,
@@ -77,7 +78,9 @@ function ran(
   return { stdout, stderr };
 }
 
-/** Exact, depth first, its steps in embedded C: Spin at its fastest. */
+/**
+ * Builds Spin's fastest exact verifier: a depth-first search with the transitions in embedded C.
+ */
 function buildSpin(parameters: RejoinTInstanceName, folder: string): void {
   cpSync(fileURLToPath(new URL("./peers/", import.meta.url)), folder, { recursive: true });
   const { electionTick, termMax, capacity, inFlightMax } = parseRejoinTBounds(parameters);
@@ -87,15 +90,15 @@ function buildSpin(parameters: RejoinTInstanceName, folder: string): void {
     `-DCAP=${capacity}`,
     `-DKMAX=${inFlightMax}`,
   ];
-  ran("spin", [...model, "-a", "rejoin-t.pml"], folder);
+  runProgram("spin", [...model, "-a", "rejoin-t.pml"], folder);
   const exact = ["-O3", "-march=native", "-DNOREDUCE", "-DSAFETY", "-DNOFAIR"];
-  ran("gcc", [...exact, ...model, "-w", "-o", "pan", "pan.c"], folder);
+  runProgram("gcc", [...exact, ...model, "-w", "-o", "pan", "pan.c"], folder);
 }
 
-/** Its own start counts as one state and two transitions. */
-function spin(parameters: RejoinTInstanceName, folder: string): Run {
+/** Runs Spin. Its initialization adds one state and two transitions, which are subtracted. */
+function measureSpin(parameters: RejoinTInstanceName, folder: string): Measurement {
   const tableBits = Math.ceil(Math.log2(rejoinTReferenceCounts[parameters].states)) + 1;
-  const { stdout, stderr } = ran(
+  const { stdout, stderr } = runProgram(
     "bash",
     ["-c", `time -p ./pan -E -m100000 -w${tableBits}`],
     folder,
@@ -115,11 +118,11 @@ function compare(parameters: RejoinTInstanceName): void {
   try {
     buildSpin(parameters, folder);
     const { states, transitions } = rejoinTReferenceCounts[parameters];
-    const runs = { quorate: ours(parameters), Spin: spin(parameters, folder) };
+    const runs = { quorate: measureQuorate(parameters), Spin: measureSpin(parameters, folder) };
     console.log(`REJOIN-T: ${states} states, ${transitions} transitions`);
     for (const [name, run] of Object.entries(runs)) {
       if (run.states !== states || run.transitions !== transitions)
-        throw new Error(`${name} found other counts: ${JSON.stringify(run)}`);
+        throw new Error(`${name} reported unexpected counts: ${JSON.stringify(run)}`);
       console.log(
         `  ${name}: ${run.cpuSeconds.toFixed(1)} CPU s, ${run.bytesPerState.toFixed(0)} bytes per state`,
       );
@@ -129,9 +132,11 @@ function compare(parameters: RejoinTInstanceName): void {
   }
 }
 
-const asked = process.argv[2] ?? "2 3 1 6";
-const parameters = rejoinTInstanceNames.find((one) => one === asked);
+const requested = process.argv[2] ?? "2 3 1 6";
+const parameters = rejoinTInstanceNames.find((name) => name === requested);
 if (parameters === undefined)
-  throw new Error(`"${asked}" is not known. Known: ${rejoinTInstanceNames.join("; ")}`);
-if (process.argv.includes("--one")) console.log(JSON.stringify(await ourRun(parameters)));
+  throw new Error(
+    `unknown parameters "${requested}"; expected one of: ${rejoinTInstanceNames.join("; ")}`,
+  );
+if (process.argv.includes("--one")) console.log(JSON.stringify(await measureInProcess(parameters)));
 else compare(parameters);

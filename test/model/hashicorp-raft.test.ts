@@ -7,35 +7,35 @@ import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
 import { createRejoinScenario } from "../integration/hashicorp-raft/scenario.ts";
 import { slowTest } from "../support/suite.ts";
 
-async function checkReturn(variant: string, termsAhead: number, property: string) {
+async function checkRejoin(variant: string, termsAhead: number, property: string) {
   const config = { variant, scenario: createRejoinScenario(termsAhead), electionTick: 3 };
   return (await check(config, { properties: [property] })).results[0]!;
 }
 
-test("a late refusal does not reveal its term, so a third leader can be deposed", async () => {
-  const { verdict, worst, reason } = await checkReturn("hashicorp-raft-1.3", 12, "StepDowns");
+test("a late vote rejection does not reveal the higher term, so a third leader can be deposed", async () => {
+  const { verdict, worst, reason } = await checkRejoin("hashicorp-raft-1.3", 12, "StepDowns");
   assert.deepEqual([verdict, worst, reason], ["unknown", undefined, "at least 3 step-downs"]);
 });
 
 slowTest("no upper bound is claimed for hashicorp/raft", async () => {
   for (const property of ["StepDowns:9", "TimeToStableLeader:99"]) {
-    const { verdict, notes } = await checkReturn("hashicorp-raft-1.3", 1, property);
+    const { verdict, notes } = await checkRejoin("hashicorp-raft-1.3", 1, property);
     assert.equal(verdict, "unknown");
     assert.match(notes?.join() ?? "", /no upper bound/);
   }
 });
 
 slowTest(
-  "with PreVote, a returning member deposes one leader for each term that it is ahead",
+  "with PreVote, a rejoining member deposes one leader for each term that it is ahead",
   async () => {
     for (const termsAhead of [2, 4]) {
-      const { reason } = await checkReturn("hashicorp-raft-1.7", termsAhead, "StepDowns");
+      const { reason } = await checkRejoin("hashicorp-raft-1.7", termsAhead, "StepDowns");
       assert.equal(reason, `at least ${termsAhead} step-downs`);
     }
   },
 );
 
-test("with hashicorp/raft such a return takes two election timeouts on average", () => {
+test("recovery from a rejoin takes about two election timeouts on average", () => {
   const electionTick = 5;
   const { meanTicks, neverStableProbability, truncatedProbability } = odds({
     variant: "hashicorp-raft-1.3",
@@ -43,7 +43,7 @@ test("with hashicorp/raft such a return takes two election timeouts on average",
     electionTick,
   });
   assert.deepEqual([neverStableProbability, truncatedProbability], [0, 0]);
-  // 150 clusters of the real library took 2.2 on average, and 3.6 at most.
+  // In 150 runs of the real library, the mean was 2.2 election timeouts and the maximum was 3.6.
   assert.ok(
     meanTicks !== null && meanTicks > 2 * electionTick && meanTicks < 2.3 * electionTick,
     `${meanTicks} ticks`,
@@ -55,8 +55,8 @@ const autopilot = fileURLToPath(
 );
 
 test("a member that autopilot adds again may depose three leaders", async () => {
-  const asked = { variant: "hashicorp-raft-1.3", scenario: autopilot };
-  const { results } = await check(asked, { properties: ["StepDowns:2"] });
+  const config = { variant: "hashicorp-raft-1.3", scenario: autopilot };
+  const { results } = await check(config, { properties: ["StepDowns:2"] });
   assert.equal(results[0]?.verdict, "violated");
 });
 

@@ -8,13 +8,16 @@ import type { RaftLog, LogEntryRun } from "../../model/raft/node.ts";
 import type { LogIndex, Term } from "../../model/raft/ids.ts";
 import * as logs from "../../model/raft/log.ts";
 
-/** A log as a plain list of terms, the first of them the base's, and where that stands. */
-interface Plain {
+/**
+ * A reference log as a list of terms. The first is the term of the compaction point, whose index is
+ * `base`.
+ */
+interface ListLog {
   readonly base: number;
   readonly terms: readonly number[];
 }
 
-const plains: fc.Arbitrary<Plain> = fc
+const listLogs: fc.Arbitrary<ListLog> = fc
   .tuple(fc.nat({ max: 3 }), fc.array(fc.nat({ max: 2 }), { minLength: 1, maxLength: 9 }))
   .map(([base, steps]) => ({
     base,
@@ -27,7 +30,7 @@ const runsOf = (terms: readonly number[], after: number): readonly LogEntryRun[]
     terms.map((value, i) => ({ term: asTerm(value), last: asIndex(after + i + 1) })),
   ).runs;
 
-const logOf = ({ base, terms }: Plain): RaftLog => ({
+const logOf = ({ base, terms }: ListLog): RaftLog => ({
   base: { term: asTerm(terms[0] ?? 0), last: asIndex(base) },
   runs: runsOf(terms.slice(1), base),
 });
@@ -36,36 +39,36 @@ const termsAfter = (log: RaftLog, after: LogIndex): readonly Term[] =>
   logs.expandEntryTerms(logs.entriesAfter(log, after), after);
 
 test("a run-length encoded log has the same terms as a list", () => {
-  const property = fc.property(plains, fc.nat({ max: 14 }), (plain, at) => {
-    const log = logOf(plain);
-    const expected = at < plain.base ? 0 : (plain.terms[at - plain.base] ?? 0);
-    assert.equal(logs.termAt(log, asIndex(at)), expected);
-    assert.equal(logs.lastIndex(log), plain.base + plain.terms.length - 1);
-    assert.equal(logs.lastTerm(log), plain.terms.at(-1));
-    const from = Math.max(at, plain.base);
-    assert.deepEqual(termsAfter(log, asIndex(from)), plain.terms.slice(from - plain.base + 1));
+  const property = fc.property(listLogs, fc.nat({ max: 14 }), (list, index) => {
+    const log = logOf(list);
+    const expected = index < list.base ? 0 : (list.terms[index - list.base] ?? 0);
+    assert.equal(logs.termAt(log, asIndex(index)), expected);
+    assert.equal(logs.lastIndex(log), list.base + list.terms.length - 1);
+    assert.equal(logs.lastTerm(log), list.terms.at(-1));
+    const from = Math.max(index, list.base);
+    assert.deepEqual(termsAfter(log, asIndex(from)), list.terms.slice(from - list.base + 1));
   });
   fc.assert(property);
 });
 
-test("truncating and appending agree with a list", () => {
-  const [keeps, mores] = [fc.nat({ max: 9 }), fc.nat({ max: 3 })];
-  const property = fc.property(plains, keeps, mores, (plain, kept, more) => {
-    const log = logOf(plain);
-    const to = asIndex(plain.base + Math.min(kept, plain.terms.length - 1));
-    const cut = logs.truncateLog(log, to);
-    const terms = plain.terms.slice(0, to - plain.base + 1);
-    assert.deepEqual(cut, logOf({ ...plain, terms }));
-    const added = Array.from({ length: more }, () => terms.at(-1) ?? 0);
-    const appended = logs.appendEntryRuns(cut, runsOf(added, to));
-    assert.deepEqual(appended, logOf({ ...plain, terms: [...terms, ...added] }));
+test("truncating and appending give the same results as on a list", () => {
+  const [keptCounts, addedCounts] = [fc.nat({ max: 9 }), fc.nat({ max: 3 })];
+  const property = fc.property(listLogs, keptCounts, addedCounts, (list, kept, addedCount) => {
+    const log = logOf(list);
+    const to = asIndex(list.base + Math.min(kept, list.terms.length - 1));
+    const truncated = logs.truncateLog(log, to);
+    const terms = list.terms.slice(0, to - list.base + 1);
+    assert.deepEqual(truncated, logOf({ ...list, terms }));
+    const added = Array.from({ length: addedCount }, () => terms.at(-1) ?? 0);
+    const appended = logs.appendEntryRuns(truncated, runsOf(added, to));
+    assert.deepEqual(appended, logOf({ ...list, terms: [...terms, ...added] }));
     assert.equal(appended.runs.length, new Set([...terms, ...added].slice(1)).size);
   });
   fc.assert(property);
 });
 
 test("finds the first entry with a different term", () => {
-  const property = fc.property(plains, plains, (own, offered) => {
+  const property = fc.property(listLogs, listLogs, (own, offered) => {
     const log = logOf(own);
     const after = asIndex(own.base);
     const entries = runsOf(offered.terms, own.base);
@@ -78,7 +81,7 @@ test("finds the first entry with a different term", () => {
   fc.assert(property);
 });
 
-test("one entry is the first of its run", () => {
+test("takes the first entry of a run, and finds the last index of entries", () => {
   const entries = runsOf([1, 1, 2], 4);
   assert.deepEqual(logs.takeFirstEntry(entries, asIndex(4)), [{ term: 1, last: 5 }]);
   assert.equal(logs.lastIndexOfEntries(entries, asIndex(4)), 7);
@@ -100,7 +103,7 @@ test("compares logs by last term, then by length", () => {
   }
 });
 
-test("the entries after an index begin just after it, at the ends of runs too", () => {
+test("returns the runs after an index, including at run boundaries", () => {
   const log = logOf({ base: 2, terms: [1, 1, 1, 3, 3] });
   const [first, second] = log.runs;
   for (const [after, runs] of [
@@ -114,7 +117,7 @@ test("the entries after an index begin just after it, at the ends of runs too", 
   }
 });
 
-test("one more entry lengthens the last run of its term, or begins one", () => {
+test("appending an entry extends the last run if it has the same term, and otherwise starts a new run", () => {
   const empty = logOf({ base: 4, terms: [2] });
   const log = logs.appendSingleEntry(empty, asTerm(2));
   assert.deepEqual(log, { base: empty.base, runs: [{ term: 2, last: 5 }] });

@@ -1,4 +1,4 @@
-/** The effect of the order of membership changes. */
+/** Tests how the order of membership changes affects liveness. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -6,13 +6,16 @@ import test from "node:test";
 import { check } from "../../checker/api.ts";
 import type { MemberReplacementStep } from "../../model/cluster/config.ts";
 
-const dead = { scenario: "replace-dead-member" };
-const alone = { scenario: "replace-member", members: 2, crashes: 0 };
+const deadMember = { scenario: "replace-dead-member" };
+const singleServer = { scenario: "replace-member", members: 2, crashes: 0 };
 
-/** Whether every execution keeps or regains a leader, and whether one stays possible. */
-async function leaderWhile(
+/**
+ * Returns the verdicts of EventuallyStableLeader and StableLeaderReachable for a sequence of
+ * changes.
+ */
+async function checkLiveness(
   changes: readonly MemberReplacementStep[],
-  start = dead,
+  start = deadMember,
 ): Promise<readonly string[]> {
   const setup = { variant: "etcd-3.5", changes, delay: "sync", ...start } as const;
   const { results } = await check(setup, {
@@ -21,13 +24,16 @@ async function leaderWhile(
   return results.map(({ verdict }) => verdict);
 }
 
-test("adding before removing a dead member loses the quorum until the new one starts", async () => {
-  assert.deepEqual(await leaderWhile(["remove", "add"]), ["holds", "holds"]);
-  assert.deepEqual(await leaderWhile(["learner", "promote", "remove"]), ["holds", "holds"]);
-  assert.deepEqual(await leaderWhile(["add", "remove"]), ["violated", "holds"]);
+test("adding a voter before removing a dead member loses the quorum until the new member starts", async () => {
+  assert.deepEqual(await checkLiveness(["remove", "add"]), ["holds", "holds"]);
+  assert.deepEqual(await checkLiveness(["learner", "promote", "remove"]), ["holds", "holds"]);
+  assert.deepEqual(await checkLiveness(["add", "remove"]), ["violated", "holds"]);
 });
 
-test("a single server loses its quorum by adding a voter, but not a learner", async () => {
-  assert.deepEqual(await leaderWhile(["add", "remove"], alone), ["violated", "holds"]);
-  assert.deepEqual(await leaderWhile(["learner", "promote", "remove"], alone), ["holds", "holds"]);
+test("a single server loses its quorum when it adds a voter, but not when it adds a learner", async () => {
+  assert.deepEqual(await checkLiveness(["add", "remove"], singleServer), ["violated", "holds"]);
+  assert.deepEqual(await checkLiveness(["learner", "promote", "remove"], singleServer), [
+    "holds",
+    "holds",
+  ]);
 });

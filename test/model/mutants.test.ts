@@ -1,4 +1,4 @@
-/** Each mutant violates its property, and its base variant does not. */
+/** Tests that each mutant violates its property, and that its base variant does not. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -19,95 +19,101 @@ import type { MemberObservation } from "../../model/cluster/member.ts";
 import { exploreWithTestDefaults } from "../checker/searches/search-helpers.ts";
 import { isSlowSuite, slowTest } from "../support/suite.ts";
 
-type ClusterProperty = InvariantProperty<MemberObservation, EnvironmentObservation>;
+type ObservedInvariant = InvariantProperty<MemberObservation, EnvironmentObservation>;
 type State = ClusterTransitionSystem["initial"][number];
 
-function named(name: string): ClusterProperty {
+function getInvariant(name: string): ObservedInvariant {
   const property = findInvariant(name);
   assert.ok(property !== null, `no property ${name}`);
   return property;
 }
 
-/** A bound on depositions needs them counted, up to one beyond it; nothing else differs by this. */
-const questionAbout = ({ name, scenario }: (typeof mutantVariants)[number]): ModelSetup =>
+/** Resolves a mutant's scenario. The step-down counter is enabled because StepDowns:0 needs it. */
+const resolveMutantSetup = ({ name, scenario }: (typeof mutantVariants)[number]): ModelSetup =>
   resolveSetup(name, { scenario, searchConfig: { countedStepDowns: 1 } });
 
-const withoutBug = (question: ModelSetup): ModelSetup => ({
-  ...question,
-  variant: { ...question.variant, rules: { ...question.variant.rules, bug: null } },
+const withoutBug = (setup: ModelSetup): ModelSetup => ({
+  ...setup,
+  variant: { ...setup.variant, rules: { ...setup.variant.rules, bug: null } },
 });
 
-const upTo = (maxStates: number) => ({ ...noSearchLimits, maxStates });
+const limitStates = (maxStates: number) => ({ ...noSearchLimits, maxStates });
 
-/** The steps of the plain search from one state to another. */
+/** Returns the steps of the naive search that lead from one state to another. */
 const stepsBetween = (system: ClusterTransitionSystem, from: State, to: State) =>
   computeReducedSuccessors(system, from).steps.filter(
     ({ after }) =>
       globalStateKey(system, canonicalizeState(system, after)) === globalStateKey(system, to),
   );
 
-/** Checks a counterexample by the plain search: all are steps, and the last breaks the property. */
-function assertBreaks(
+/**
+ * Asserts that the naive search can take every step of a path, and that the last one violates the
+ * property.
+ */
+function assertCounterexample(
   system: ClusterTransitionSystem,
-  property: ClusterProperty,
+  property: ObservedInvariant,
   path: readonly State[],
 ): void {
-  const seenBy = ({ localStates }: State): readonly MemberObservation[] =>
+  const observeMembers = ({ localStates }: State): readonly MemberObservation[] =>
     localStates.map((localState, processIndex) => system.observe(processIndex, localState));
   path.slice(1).forEach((to, i) => {
     assert.ok(stepsBetween(system, path[i] ?? to, to).length > 0, `no step to state ${i + 1}`);
   });
   const [from, to] = path.slice(-2);
   assert.ok(from !== undefined && to !== undefined);
-  const broken = property.checkState?.({
-    localStates: seenBy(to),
+  const stateViolation = property.checkState?.({
+    localStates: observeMembers(to),
     shared: system.observeShared(to.shared),
   });
   const reasons = stepsBetween(system, from, to).flatMap(({ after }) =>
-    seenBy(from).map((before, processIndex) =>
-      property.checkTransition?.(before, seenBy(after)[processIndex] ?? before),
+    observeMembers(from).map((before, processIndex) =>
+      property.checkTransition?.(before, observeMembers(after)[processIndex] ?? before),
     ),
   );
-  assert.ok([broken, ...reasons].some((reason) => typeof reason === "string"));
+  assert.ok([stateViolation, ...reasons].some((reason) => typeof reason === "string"));
 }
 
 for (const mutant of mutantVariants) {
   const declareTest = mutant.rules.bug === "commitsOlderTermByCounting" ? slowTest : test;
   declareTest(
-    `${mutant.name} is caught by ${mutant.caughtBy}, its variant is not`,
+    `${mutant.name} violates ${mutant.caughtBy}, and its base variant does not`,
     async (context) => {
-      const question = questionAbout(mutant);
-      const property = named(mutant.caughtBy);
-      const system = createCluster(question);
-      const limits = upTo(1_000_000);
+      const setup = resolveMutantSetup(mutant);
+      const property = getInvariant(mutant.caughtBy);
+      const system = createCluster(setup);
+      const limits = limitStates(1_000_000);
       const explored = await exploreWithTestDefaults(system, {
         properties: [property],
         limits,
         exploresAll: false,
       });
       const violation = explored.violations[0] ?? null;
-      assert.ok(violation !== null, "not caught");
-      assert.ok(violation.depth > 0, "the initial state is broken already");
+      assert.ok(violation !== null, "the mutant does not violate the property");
+      assert.ok(violation.depth > 0, "the initial state already violates the property");
       const path = violation.path();
       assert.equal(path.length, violation.depth + 1);
-      assertBreaks(system, property, path);
+      assertCounterexample(system, property, path);
       context.diagnostic(`${violation.depth} steps, ${explored.states} states`);
 
-      const sound = await exploreWithTestDefaults(createCluster(withoutBug(question)), {
+      const baseline = await exploreWithTestDefaults(createCluster(withoutBug(setup)), {
         properties: [property],
-        limits: upTo(
+        limits: limitStates(
           isSlowSuite
             ? Math.max(20_000, 2 * explored.states)
             : 3_000 + Math.ceil(1.2 * explored.states),
         ),
       });
-      assert.deepEqual(sound.violations, [null]);
-      assert.ok(sound.frontier === 0 || sound.depth > violation.depth, "not searched as deep");
+      assert.deepEqual(baseline.violations, [null]);
+      assert.ok(
+        baseline.frontier === 0 || baseline.depth > violation.depth,
+        "the base variant was not searched to the depth of the violation",
+      );
     },
   );
 }
 
-test("every mutation has a mutant, and every property of Raft's safety catches one", () => {
+test("every mutation has a mutant, and a mutant violates every invariant except NoPanic", () => {
   assert.deepEqual(
     mutantVariants.map(({ rules }) => rules.bug),
     [...mutationNames],
@@ -117,30 +123,32 @@ test("every mutation has a mutant, and every property of Raft's safety catches o
   assert.deepEqual(uncaught, ["NoPanic"]);
 });
 
-/** Single fixes and options differ little from their version. */
-const asked = isSlowSuite
+/**
+ * The fast suite checks three versions only, because the other variants differ little from them.
+ */
+const checkedVariants = isSlowSuite
   ? etcdVariants
   : etcdVariants.filter(({ name }) =>
       ["etcd-3.1.4", "etcd-3.4+prevote", "etcd-3.6"].includes(name),
     );
 
-for (const variant of asked) {
+for (const variant of checkedVariants) {
   test(`${variant.name} satisfies every invariant, none vacuously`, async () => {
-    const idle = new Set(safetyProperties.map(({ name }) => name));
+    const unexercised = new Set(safetyProperties.map(({ name }) => name));
     for (const scenario of scenarioNames) {
       const system = createCluster(
         resolveSetup(variant.name, { scenario, budgets: {}, searchConfig: {} }),
       );
-      const limits = upTo(isSlowSuite ? 8_000 : 1_500);
+      const limits = limitStates(isSlowSuite ? 8_000 : 1_500);
       const explored = await exploreWithTestDefaults(system, {
         properties: safetyProperties,
         limits,
       });
       safetyProperties.forEach(({ name }, i) => {
         assert.equal(explored.violations[i], null, `${scenario}: ${name}`);
-        if ((explored.relevant[i] ?? 0) > 0) idle.delete(name);
+        if ((explored.relevant[i] ?? 0) > 0) unexercised.delete(name);
       });
     }
-    assert.deepEqual([...idle], []);
+    assert.deepEqual([...unexercised], []);
   });
 }

@@ -1,4 +1,6 @@
-/** Which heartbeat responses confirm a read, and that no reduction discards one that does. */
+/**
+ * Tests which heartbeat responses confirm a read, and that no reduction discards such a response.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -48,7 +50,10 @@ test("a numbered heartbeat confirms its own read and earlier ones, but no later 
   assert.deepEqual(acknowledge(voter, third), ["c"]);
 });
 
-/** The shortest execution that shows etcd#20418. Following it is much faster than finding it. */
+/**
+ * The shortest execution that reproduces etcd#20418. Replaying it is much faster than searching for
+ * it.
+ */
 const staleReadSteps = [
   "1 read",
   "1 retryRead",

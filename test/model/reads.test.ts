@@ -1,4 +1,4 @@
-/** Stale reads in each release. */
+/** Tests which releases can serve stale reads. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -11,7 +11,7 @@ import { UsageError } from "../../checker/usage-error.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { isSlowSuite, slowTest } from "../support/suite.ts";
 
-const asked = (
+const checkReads = (
   variant: ModelConfig["variant"],
   budgets: Partial<ModelConfig> = {},
   searchConfig: Partial<ModelConfig> = {},
@@ -20,7 +20,10 @@ const asked = (
 const withRules = (rules: Partial<VersionRules>) =>
   ({ format: "quorate-variant", version: 2, name: "other", extends: "etcd-3.4", rules }) as const;
 
-/** The verdict and the length of the counterexample, which must replay. */
+/**
+ * Returns the verdict and the length of any counterexample, and asserts that the counterexample
+ * replays.
+ */
 function verdictOf({ results: [result], traces }: CheckResult): string {
   const trace = traces["LinearizableReads"];
   if (trace !== undefined) assert.ok(replay(trace).ok);
@@ -28,26 +31,29 @@ function verdictOf({ results: [result], traces }: CheckResult): string {
 }
 
 test("a leader that skips the quorum check serves a stale read (etcd#741)", async () => {
-  const alone = withRules({ readOnly: "leaseBased", checkQuorum: false });
-  assert.equal(verdictOf(await asked(alone, { reads: 1, readRetries: 0 })), "violated 6");
+  const withoutQuorumCheck = withRules({ readOnly: "leaseBased", checkQuorum: false });
+  assert.equal(
+    verdictOf(await checkReads(withoutQuorumCheck, { reads: 1, readRetries: 0 })),
+    "violated 6",
+  );
 });
 
 test("a new leader serves a stale read in 3.1.1 but not in 3.1.2 (etcd#7331)", async () => {
-  const one = { reads: 1, readRetries: 0 };
-  assert.equal(verdictOf(await asked("etcd-3.1.1", one)), "violated 8");
-  assert.equal(verdictOf(await asked("etcd-3.1.2", one)), "holds");
+  const singleRead = { reads: 1, readRetries: 0 };
+  assert.equal(verdictOf(await checkReads("etcd-3.1.1", singleRead)), "violated 8");
+  assert.equal(verdictOf(await checkReads("etcd-3.1.2", singleRead)), "holds");
 });
 
-slowTest("a repeated request may keep its id while there is one read", async () => {
-  assert.equal(verdictOf(await asked("etcd-3.4.41", { reads: 1 })), "holds");
-  assert.equal(verdictOf(await asked("etcd-3.4.42", { reads: 1 })), "holds");
+slowTest("reusing the ID of a retried request is safe if there is only one read", async () => {
+  assert.equal(verdictOf(await checkReads("etcd-3.4.41", { reads: 1 })), "holds");
+  assert.equal(verdictOf(await checkReads("etcd-3.4.42", { reads: 1 })), "holds");
 });
 
 slowTest(
-  "an old answer to a repeated request confirms a later read of 3.4.41 (etcd#20418)",
+  "in 3.4.41, a delayed response to a retried request confirms a later read (etcd#20418)",
   async () => {
-    assert.equal(verdictOf(await asked("etcd-3.4.41")), "violated 14");
-    assert.equal(verdictOf(await asked("etcd-3.4.42")), "holds");
+    assert.equal(verdictOf(await checkReads("etcd-3.4.41")), "violated 14");
+    assert.equal(verdictOf(await checkReads("etcd-3.4.42")), "holds");
   },
 );
 
@@ -71,7 +77,7 @@ slowTest("compares the read modes across networks", async () => {
   );
 });
 
-test("lease reads go stale as soon as a follower can time out, with clocks half an election timeout apart", async () => {
+test("lease-based reads can be stale once the clock skew reaches half an election timeout", async () => {
   const start = { variant: "etcd-3.4.42+lease-reads", reads: 1, readRetries: 0 };
   for (const electionTick of isSlowSuite ? [3, 4, 5, 10] : [3]) {
     const half = Math.ceil(electionTick / 2);
@@ -93,9 +99,9 @@ test("lease reads go stale as soon as a follower can time out, with clocks half 
   }
 });
 
-test("reductions change no verdict about reads", async () => {
-  const one = { reads: 1, readRetries: 0 };
-  const plain = {
+test("reductions do not change the verdict of LinearizableReads", async () => {
+  const singleRead = { reads: 1, readRetries: 0 };
+  const noReductions = {
     delay: "async",
     skew: "async",
     termNormalization: false,
@@ -106,24 +112,26 @@ test("reductions change no verdict about reads", async () => {
     [{}, "holds"],
     [{ earlyRead: "answered" }, "violated 8"],
   ] as const) {
-    const [reduced, whole] = [
-      await asked(withRules(rules), one),
-      await asked(withRules(rules), one, plain),
+    const [reduced, unreduced] = [
+      await checkReads(withRules(rules), singleRead),
+      await checkReads(withRules(rules), singleRead, noReductions),
     ];
-    assert.deepEqual([reduced, whole].map(verdictOf), [verdict, verdict]);
-    const [fewer, more] = [reduced, whole].map(({ explorations: [found] }) => found?.states ?? 0);
+    assert.deepEqual([reduced, unreduced].map(verdictOf), [verdict, verdict]);
+    const [fewer, more] = [reduced, unreduced].map(
+      ({ explorations: [found] }) => found?.states ?? 0,
+    );
     assert.ok((fewer ?? 0) < (more ?? 0));
   }
 });
 
-test("a release has the rules of its version, but for what its patch changed", () => {
+test("a patch release has the rules of its minor version, except for those that patches changed", () => {
   const rulesOf = (name: string) => resolveSetup(name).variant.rules;
   assert.equal(resolveSetup("3.5.9").variant.name, "etcd-3.5.9");
   assert.deepEqual(rulesOf("etcd-3.4.45"), rulesOf("etcd-3.4"));
   assert.deepEqual(rulesOf("etcd-3.6.9+no-tick-advance"), rulesOf("etcd-3.6+no-tick-advance"));
-  const repeated = ["3.4.19", "3.4.20", "3.4.41", "3.4.42", "3.5.27", "3.5.28", "3.6.8", "3.6.9"];
+  const releases = ["3.4.19", "3.4.20", "3.4.41", "3.4.42", "3.5.27", "3.5.28", "3.6.8", "3.6.9"];
   assert.deepEqual(
-    repeated.map((name) => rulesOf(name).repeatedRead ?? "newId"),
+    releases.map((name) => rulesOf(name).repeatedRead ?? "newId"),
     ["none", "sameId", "sameId", "newId", "sameId", "newId", "sameId", "newId"],
   );
   const { earlyRead, repeatedRead } = rulesOf("3.3.10");

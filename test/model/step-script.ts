@@ -1,19 +1,23 @@
 /**
- * Scripts of protocol behaviour. Blocks of comments and commands, each followed by `----` and what
- * the commands print: the log lines of the members, then what they send. The commands:
+ * Runs data-driven protocol scenarios. A script consists of blocks of comments and commands. Each
+ * block is followed by `----` and its expected output: the members' log lines and the messages that
+ * they send.
  *
- *   cluster 3.1 electionTick=3 …   members that know nothing; any field of the rules may follow. Also 3.4
- *                                  and the variants of other programs
- *   member 2 term=2 log=1,2,2 …    one of them with another disk; the terms of its entries
- *   timeout 1                      ticks until member 1 campaigns
- *   tick 1 5                       so many ticks (one, if no number is given)
- *   deliver 1->2 vote              the oldest such message; `all` delivers each, until none is left
- *   drop 1->2 append               the oldest such message
- *   propose 1, transfer 1 2, restart 1 4
- *   read 1 a                       its server asks how far the log must be applied for the read "a"
- *   show 1                         its state
+ *   cluster 3.1 electionTick=3    Creates an empty cluster: 3.1, 3.4 or a non-etcd variant.
+ *                                 Any rule can be overridden.
+ *   member 2 term=2 log=1,2,2     Sets the persistent state. `log` lists each entry's term.
+ *   timeout 1                     Ticks member 1 until it campaigns.
+ *   tick 1 5                      Ticks member 1 five times. The default is once.
+ *   deliver 1->2 vote             Delivers the oldest matching message.
+ *   deliver all                   Delivers messages until none is left.
+ *   drop 1->2 append              Drops the oldest matching message.
+ *   propose 1                     Proposes an entry at member 1.
+ *   transfer 1 2                  Requests a leadership transfer to member 2 at member 1.
+ *   restart 1 4                   Restarts member 1 with a tick advance of 4.
+ *   read 1 a                      Sends a ReadIndex request with the ID "a" to member 1.
+ *   show 1                        Prints the state of member 1.
  *
- * Every random timeout is electionTick, so `timeout` follows no draw that a reader cannot see.
+ * Every random timeout equals `electionTick`, so scripts are deterministic.
  */
 
 import { createNode } from "../../model/raft/restart.ts";
@@ -28,36 +32,39 @@ import { stepNode } from "../../model/raft/step.ts";
 import { etcd314Rules, etcd34Rules, nonEtcdVariants } from "../../model/cluster/variants.ts";
 import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
 
-/** The script with what its commands print now. */
+/**
+ * Runs a script, and returns it with the expected output of each block replaced by the actual
+ * output.
+ */
 export function runScenarioScript(script: string): string {
-  const cluster = emptyCluster();
+  const cluster = createEmptyCluster();
   const blocks = script.trim().split(/\n\n+/);
-  return `${blocks.map((block) => rerunBlock(block, cluster)).join("\n\n")}\n`;
+  return `${blocks.map((block) => runBlock(block, cluster)).join("\n\n")}\n`;
 }
 
-interface Cluster {
+interface ScriptCluster {
   rules: RaftRules;
   nodes: Map<NodeId, NodeState>;
-  /** In the order in which they were sent. */
-  flying: Message[];
+  /** The messages in flight, in send order. */
+  inFlight: Message[];
 }
 
-const emptyCluster = (): Cluster => ({
-  rules: rulesOf("3.1", {}),
+const createEmptyCluster = (): ScriptCluster => ({
+  rules: parseRules("3.1", {}),
   nodes: new Map(),
-  flying: [],
+  inFlight: [],
 });
 
-function rerunBlock(block: string, cluster: Cluster): string {
+function runBlock(block: string, cluster: ScriptCluster): string {
   const [commands = ""] = block.split(/^----$/m);
   const lines = commands.trim().split("\n");
-  const printed = lines
+  const output = lines
     .filter((line) => !line.startsWith("#"))
-    .flatMap((line) => run(line, cluster));
-  return [...lines, "----", ...printed].join("\n");
+    .flatMap((line) => runCommand(line, cluster));
+  return [...lines, "----", ...output].join("\n");
 }
 
-function run(command: string, cluster: Cluster): readonly string[] {
+function runCommand(command: string, cluster: ScriptCluster): readonly string[] {
   const [verb = "", ...rest] = command.split(" ");
   const words = rest.filter((word) => !word.includes("="));
   const fields = Object.fromEntries(
@@ -72,18 +79,18 @@ function run(command: string, cluster: Cluster): readonly string[] {
   const draws = drawsOf(cluster);
   switch (verb) {
     case "cluster":
-      return begin(cluster, first, fields);
+      return resetCluster(cluster, first, fields);
     case "member":
-      return place(cluster, id, fields);
+      return setPersistentState(cluster, id, fields);
     case "timeout":
-      return untilCampaign(cluster, id);
+      return tickUntilCampaign(cluster, id);
     case "tick":
-      return ticks(cluster, id, Number(second || "1"));
+      return tickTimes(cluster, id, Number(second || "1"));
     case "deliver":
       if (first === "all") return deliverAll(cluster);
-      return deliver(cluster, oldest(cluster, from, to, second));
+      return deliver(cluster, findOldestMessage(cluster, from, to, second));
     case "drop":
-      cluster.flying = without(cluster.flying, oldest(cluster, from, to, second));
+      cluster.inFlight = without(cluster.inFlight, findOldestMessage(cluster, from, to, second));
       return [];
     case "propose":
       return apply(cluster, id, { kind: "propose", draws });
@@ -94,13 +101,13 @@ function run(command: string, cluster: Cluster): readonly string[] {
     case "restart":
       return apply(cluster, id, { kind: "restart", advance: Number(second || "0"), draws });
     case "show":
-      return [shown(nodeOf(cluster, id))];
+      return [formatNode(nodeOf(cluster, id))];
     default:
-      throw new Error(`no command "${command}"`);
+      throw new Error(`unknown command "${command}"`);
   }
 }
 
-function rulesOf(version: string, fields: Readonly<Record<string, string>>): RaftRules {
+function parseRules(version: string, fields: Readonly<Record<string, string>>): RaftRules {
   const values = Object.entries(fields).map(([name, text]) => [name, JSON.parse(text) as unknown]);
   const { members = 3, ...rules } = Object.fromEntries(values) as { members?: number };
   const other = nonEtcdVariants.find(({ name }) => name === version)?.rules;
@@ -115,72 +122,72 @@ function rulesOf(version: string, fields: Readonly<Record<string, string>>): Raf
   };
 }
 
-const nothing: RaftLog = { base: { term: noTerm, last: noIndex }, runs: [] };
+const emptyLog: RaftLog = { base: { term: noTerm, last: noIndex }, runs: [] };
 
-function begin(
-  cluster: Cluster,
+function resetCluster(
+  cluster: ScriptCluster,
   version: string,
   fields: Readonly<Record<string, string>>,
 ): readonly string[] {
-  cluster.rules = rulesOf(version, fields);
-  cluster.flying = [];
+  cluster.rules = parseRules(version, fields);
+  cluster.inFlight = [];
   cluster.nodes = new Map();
-  for (const id of cluster.rules.members) place(cluster, id, {});
+  for (const id of cluster.rules.members) setPersistentState(cluster, id, {});
   return [];
 }
 
-function place(
-  cluster: Cluster,
+function setPersistentState(
+  cluster: ScriptCluster,
   id: NodeId,
   fields: Readonly<Record<string, string>>,
 ): readonly string[] {
   const number = (name: string): number => Number(fields[name] ?? "0");
   const terms = (fields["log"] ?? "").split(",").filter((text) => text !== "");
   const runs = terms.map((text, i) => ({ term: asTerm(Number(text)), last: asIndex(i + 1) }));
-  const disk = {
+  const persistent = {
     term: asTerm(number("term")),
     vote: asNodeId(number("vote")),
     commit: asIndex(number("commit")),
-    log: appendEntryRuns(nothing, runs),
+    log: appendEntryRuns(emptyLog, runs),
   };
-  cluster.nodes.set(id, createNode(id, disk, cluster.rules, cluster.rules.electionTick));
+  cluster.nodes.set(id, createNode(id, persistent, cluster.rules, cluster.rules.electionTick));
   return [];
 }
 
-function untilCampaign(cluster: Cluster, id: NodeId): readonly string[] {
+function tickUntilCampaign(cluster: ScriptCluster, id: NodeId): readonly string[] {
   const ticksLeft = nodeOf(cluster, id).timeout - nodeOf(cluster, id).electionElapsed;
-  return ticks(cluster, id, Math.max(1, ticksLeft));
+  return tickTimes(cluster, id, Math.max(1, ticksLeft));
 }
 
-const ticks = (cluster: Cluster, id: NodeId, count: number): readonly string[] =>
+const tickTimes = (cluster: ScriptCluster, id: NodeId, count: number): readonly string[] =>
   Array.from({ length: count }).flatMap(() =>
     apply(cluster, id, { kind: "tick", fires: false, draws: drawsOf(cluster) }),
   );
 
-/** More than any step takes. */
-const drawsOf = ({ rules }: Cluster): readonly number[] =>
+/** Returns enough draws for any step, all equal to the shortest timeout. */
+const drawsOf = ({ rules }: ScriptCluster): readonly number[] =>
   Array.from({ length: 4 }, () => rules.electionTick);
 
-function apply(cluster: Cluster, id: NodeId, input: NodeInput): readonly string[] {
-  const taken = stepNode(nodeOf(cluster, id), input, cluster.rules);
-  cluster.nodes.set(id, taken.node);
-  cluster.flying = [...cluster.flying, ...taken.sent];
-  return printed(taken, cluster.rules);
+function apply(cluster: ScriptCluster, id: NodeId, input: NodeInput): readonly string[] {
+  const result = stepNode(nodeOf(cluster, id), input, cluster.rules);
+  cluster.nodes.set(id, result.node);
+  cluster.inFlight = [...cluster.inFlight, ...result.sent];
+  return formatStep(result, cluster.rules);
 }
 
-function printed(taken: RaftStepResult, { wording }: RaftRules): readonly string[] {
-  const { events, sent, error, panic, readStates = [] } = taken;
+function formatStep(result: RaftStepResult, { wording }: RaftRules): readonly string[] {
+  const { events, sent, error, panic, readStates = [] } = result;
   const lines = events.flatMap((event) => formatRaftEvent(event, wording, String)?.text ?? []);
   return [
     ...lines,
-    ...sent.map((message) => `send ${described(message)}`),
-    ...readStates.map(({ context, index: at }) => `read ${context} sees index ${at}`),
+    ...sent.map((message) => `send ${formatMessage(message)}`),
+    ...readStates.map(({ context, index }) => `read ${context} sees index ${index}`),
     ...(error === null ? [] : [`error ${error}`]),
     ...(panic === null ? [] : [`panic ${panic}`]),
   ];
 }
 
-const names: { readonly [Type in MessageType]: string } = {
+const messageNames: { readonly [Type in MessageType]: string } = {
   MsgProp: "proposal",
   MsgApp: "append",
   MsgAppResp: "appendResponse",
@@ -198,8 +205,8 @@ const names: { readonly [Type in MessageType]: string } = {
   MsgReadIndexResp: "readIndexResponse",
 };
 
-/** The fields that its type uses, where they are not empty. */
-function described(message: Message): string {
+/** Formats a message, omitting empty fields. */
+function formatMessage(message: Message): string {
   const { type, from, to, reject } = message;
   const fields = [
     `term=${message.term}`,
@@ -213,51 +220,55 @@ function described(message: Message): string {
     reject && type === "MsgAppResp" ? `hint=${message.rejectHint}` : "",
     message.context,
   ];
-  return [`${from}->${to}`, names[type], ...fields.filter((text) => text !== "")].join(" ");
+  return [`${from}->${to}`, messageNames[type], ...fields.filter((text) => text !== "")].join(" ");
 }
 
-function deliver(cluster: Cluster, message: Message): readonly string[] {
-  cluster.flying = without(cluster.flying, message);
+function deliver(cluster: ScriptCluster, message: Message): readonly string[] {
+  cluster.inFlight = without(cluster.inFlight, message);
   const draws = drawsOf(cluster);
   return apply(cluster, message.to, { kind: "deliver", message, draws });
 }
 
-/** More than any script needs: members that answer each other for ever are a bug. */
-const linesMax = 10_000;
+/** Stops `deliver all` if the members exchange messages forever. */
+const maxOutputLines = 10_000;
 
-function deliverAll(cluster: Cluster): readonly string[] {
+function deliverAll(cluster: ScriptCluster): readonly string[] {
   const lines: string[] = [];
-  for (let next = cluster.flying[0]; next !== undefined; next = cluster.flying[0]) {
-    if (lines.length > linesMax) throw new Error("deliver all: the deliveries have no end");
-    lines.push(`deliver ${described(next)}`, ...deliver(cluster, next).map((line) => `  ${line}`));
+  for (let next = cluster.inFlight[0]; next !== undefined; next = cluster.inFlight[0]) {
+    if (lines.length > maxOutputLines)
+      throw new Error("deliver all: the members keep sending messages");
+    lines.push(
+      `deliver ${formatMessage(next)}`,
+      ...deliver(cluster, next).map((line) => `  ${line}`),
+    );
   }
   return lines;
 }
 
-function oldest(
-  { flying }: Cluster,
+function findOldestMessage(
+  { inFlight }: ScriptCluster,
   from: NodeId | undefined,
   to: NodeId | undefined,
   name: string,
 ): Message {
-  const found = flying.find(
-    (message) => message.from === from && message.to === to && names[message.type] === name,
+  const found = inFlight.find(
+    (message) => message.from === from && message.to === to && messageNames[message.type] === name,
   );
   if (found !== undefined) return found;
-  const inFlight = flying.map(described).join("; ");
-  throw new Error(`no ${name} from ${from} to ${to}. In flight: ${inFlight}`);
+  const available = inFlight.map(formatMessage).join("; ");
+  throw new Error(`no ${name} from ${from} to ${to}; in flight: ${available}`);
 }
 
-const without = (flying: readonly Message[], message: Message): Message[] =>
-  flying.filter((other) => other !== message);
+const without = (inFlight: readonly Message[], message: Message): Message[] =>
+  inFlight.filter((other) => other !== message);
 
-function nodeOf({ nodes }: Cluster, id: NodeId): NodeState {
+function nodeOf({ nodes }: ScriptCluster, id: NodeId): NodeState {
   const node = nodes.get(id);
   if (node === undefined) throw new Error(`no member ${id}`);
   return node;
 }
 
-function shown(node: NodeState): string {
+function formatNode(node: NodeState): string {
   const { base, runs } = node.log;
   const lead = node.lead === noNode ? "nobody" : node.lead;
   return (

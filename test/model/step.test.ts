@@ -8,15 +8,20 @@ const folder = new URL("scenarios/", import.meta.url);
 const scripts = readdirSync(folder).filter((name) => name.endsWith(".txt"));
 const isUpdate = process.env["UPDATE"] === "1";
 
-/** The first comment of a script says what it shows. */
+/** Returns the first comment of a script, which describes the behaviour that it tests. */
 const titleOf = (text: string): string => /^# (.*)$/m.exec(text)?.[1] ?? "";
 
 for (const name of scripts) {
   const path = new URL(name, folder);
   const text = readFileSync(path, "utf8");
   test(`${name}: ${titleOf(text)}`, () => {
-    const now = runScenarioScript(text);
-    if (isUpdate) writeFileSync(path, now);
-    else assert.equal(now, text, `${name} prints something else now; UPDATE=1 rewrites it`);
+    const actual = runScenarioScript(text);
+    if (isUpdate) writeFileSync(path, actual);
+    else
+      assert.equal(
+        actual,
+        text,
+        `the output of ${name} has changed; run with UPDATE=1 to rewrite it`,
+      );
   });
 }

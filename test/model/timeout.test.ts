@@ -25,35 +25,44 @@ const variants: readonly RaftRules[] = [etcd314Rules, etcd34Rules].flatMap((vers
   [false, true].map((preVote) => ({ ...version, ...settings, preVote })),
 );
 
-/** What may come to member 1: time, its leader, votes, and a term that is ahead. */
+/**
+ * The events at member 1: a tick, a heartbeat, a vote response, a message of a higher term, or a
+ * restart.
+ */
 const kinds = ["tick", "heartbeat", "grant", "rejection", "ahead", "restart"] as const;
-type Happening = (typeof kinds)[number];
-const happening = fc.constantFrom<Happening>("tick", "tick", ...kinds);
-const happenings = fc.array(fc.tuple(happening, fc.integer({ min: 3, max: 5 })), { maxLength: 40 });
+type EventKind = (typeof kinds)[number];
+const arbitraryKind = fc.constantFrom<EventKind>("tick", "tick", ...kinds);
+const arbitraryEvents = fc.array(fc.tuple(arbitraryKind, fc.integer({ min: 3, max: 5 })), {
+  maxLength: 40,
+});
 
-function inputOf(
-  happening: Happening,
+function createInput(
+  kind: EventKind,
   node: NodeState,
   draws: NodeInput["draws"],
   fires: boolean,
 ): NodeInput {
-  const two = { ...node, id: asNodeId(2) };
-  const answer = node.role === "preCandidate" ? "MsgPreVoteResp" : "MsgVoteResp";
-  switch (happening) {
+  const peer = { ...node, id: asNodeId(2) };
+  const responseType = node.role === "preCandidate" ? "MsgPreVoteResp" : "MsgVoteResp";
+  switch (kind) {
     case "tick":
       return { kind: "tick", fires, draws };
     case "restart":
       return { kind: "restart", advance: 2, draws };
     case "heartbeat":
-      return { kind: "deliver", message: createMessage(node.id, "MsgHeartbeat", two), draws };
+      return { kind: "deliver", message: createMessage(node.id, "MsgHeartbeat", peer), draws };
     case "ahead": {
       const ahead = { term: asTerm(node.term + 1) };
-      return { kind: "deliver", message: createMessage(node.id, "MsgAppResp", two, ahead), draws };
+      return { kind: "deliver", message: createMessage(node.id, "MsgAppResp", peer, ahead), draws };
     }
     case "grant":
     case "rejection": {
-      const reject = { reject: happening === "rejection" };
-      return { kind: "deliver", message: createMessage(node.id, answer, two, reject), draws };
+      const reject = { reject: kind === "rejection" };
+      return {
+        kind: "deliver",
+        message: createMessage(node.id, responseType, peer, reject),
+        draws,
+      };
     }
   }
 }
@@ -64,29 +73,33 @@ const withoutTimeout = (node: NodeState): NodeState => ({
   timeoutOpen: false,
 });
 
-test("a lazy timeout behaves like its eager draw", () => {
-  const property = fc.property(happenings, fc.constantFrom(...variants), (happened, rules) => {
-    const disk = {
+test("a lazily drawn timeout produces the same steps as an eagerly drawn one", () => {
+  const property = fc.property(arbitraryEvents, fc.constantFrom(...variants), (events, rules) => {
+    const persistent = {
       term: asTerm(1),
       vote: noNode,
       commit: asIndex(0),
       log: { base: { term: asTerm(0), last: asIndex(0) }, runs: [] },
     };
-    let drawn = createNode(asNodeId(1), disk, rules, 4);
-    let open = createNode(asNodeId(1), disk, rules, "open");
-    for (const [happening, draw] of happened) {
+    let drawn = createNode(asNodeId(1), persistent, rules, 4);
+    let open = createNode(asNodeId(1), persistent, rules, "open");
+    for (const [kind, draw] of events) {
       const fires = drawn.role !== "leader" && drawn.electionElapsed + 1 >= drawn.timeout;
       const draws = [draw, draw, draw, draw];
-      const ofDrawn: RaftStepResult = stepNode(
+      const eagerStep: RaftStepResult = stepNode(
         drawn,
-        inputOf(happening, drawn, draws, false),
+        createInput(kind, drawn, draws, false),
         rules,
       );
-      const ofOpen: RaftStepResult = stepNode(open, inputOf(happening, open, "open", fires), rules);
-      [drawn, open] = [ofDrawn.node, ofOpen.node];
+      const lazyStep: RaftStepResult = stepNode(
+        open,
+        createInput(kind, open, "open", fires),
+        rules,
+      );
+      [drawn, open] = [eagerStep.node, lazyStep.node];
       assert.equal(nodeStateKey(withoutTimeout(open)), nodeStateKey(withoutTimeout(drawn)));
-      assert.deepEqual(ofOpen.sent, ofDrawn.sent);
-      assert.equal(ofOpen.drawn, 0);
+      assert.deepEqual(lazyStep.sent, eagerStep.sent);
+      assert.equal(lazyStep.drawn, 0);
       if (drawn.role === "leader") assert.equal(open.timeout, rules.electionTick);
       else if (open.timeoutOpen) assert.ok(open.timeout <= drawn.timeout);
       else assert.equal(open.timeout, drawn.timeout);
@@ -95,13 +108,13 @@ test("a lazy timeout behaves like its eager draw", () => {
   fc.assert(property, { numRuns: 2000 });
 });
 
-test("the last timeout that is left needs no choice", () => {
+test("an undrawn timeout becomes fixed once only the longest value remains", () => {
   const rules: RaftRules = { ...etcd314Rules, ...settings };
   const tick = (node: NodeState): NodeState =>
     stepNode(node, { kind: "tick", fires: false, draws: "open" }, rules).node;
   const log = { base: { term: asTerm(0), last: asIndex(0) }, runs: [] };
-  const disk = { term: asTerm(1), vote: noNode, commit: asIndex(0), log };
-  const start = createNode(asNodeId(1), disk, rules, "open");
+  const persistent = { term: asTerm(1), vote: noNode, commit: asIndex(0), log };
+  const start = createNode(asNodeId(1), persistent, rules, "open");
   assert.deepEqual([start.timeout, start.timeoutOpen], [3, true]);
   const after3 = tick(tick(tick(start)));
   assert.deepEqual([after3.timeout, after3.timeoutOpen], [4, true]);

@@ -21,7 +21,10 @@ interface Progress {
   readonly unusableTests: string[];
 }
 
-/** A test that runs longer than this is timed without mutants, to see whether they are the cause. */
+/**
+ * A test that exceeds this CPU time is run again without mutants, to determine whether they caused
+ * the delay.
+ */
 const suspiciousCpuSeconds = 4;
 const maxTestCpuSeconds = 15;
 const workerFile = "test/mutation/worker.ts";
@@ -92,7 +95,9 @@ async function findKills(bundleUrl: string, index: number, label: string): Promi
   return true;
 }
 
-/** Runs a file with all survivors active at once, so that a test which kills none runs only once. */
+/**
+ * Runs a file with all survivors active at once, so that a test which kills none runs only once.
+ */
 async function runFile(file: string): Promise<void> {
   const bundleUrl = pathToFileURL(testBundlePath(folder, file)).href;
   for (let from = 0; ;) {
@@ -131,7 +136,7 @@ const bundles = pendingFiles.map((file) => ({
   file,
   code: readFileSync(testBundlePath(folder, file), "utf8"),
 }));
-// Unit tests, whose folders mirror the sources, kill most cheaply. Then small bundles go first.
+// Unit tests kill mutants most cheaply, so they run first. Smaller bundles run before larger ones.
 const rankFile = (file: string) =>
   mutatedFolders.some((name) => file.startsWith(`test/${name}`)) ? 0 : 1;
 for (const { file, code } of sortBy(bundles, [

@@ -1,10 +1,12 @@
-/** Runs tests in a worker thread under a limit on CPU time, which does not depend on system load. */
+/**
+ * Runs tests in a worker thread under a limit on CPU time, which does not depend on system load.
+ */
 
 import { Worker } from "node:worker_threads";
 
 import type { TestRunRequest, TestWorkerMessage } from "./worker.ts";
 
-export interface TestRunResult {
+interface TestRunResult {
   readonly outcome: "passed" | "failed" | "timeout";
   /** The last test that started. Its index is -1 if none did. */
   readonly test: { readonly index: number; readonly title: string };

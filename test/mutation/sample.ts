@@ -17,7 +17,7 @@ export const mutatedFolders = [
 /** A range of source text. Lines and columns start at 0. */
 type Range = Record<"start" | "end", { line: number; column: number }>;
 
-export interface StrykerMutant {
+interface StrykerMutant {
   readonly id: string;
   readonly fileName: string;
   readonly location: Range;

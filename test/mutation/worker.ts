@@ -8,7 +8,7 @@ export interface TestRunRequest {
   readonly bundleUrl: string;
   /** Indices of the mutants to switch on. */
   readonly active: readonly number[];
-  /** The tests from index `from` up to, but excluding, `to` run until one fails. */
+  /** The range of test indexes to run, excluding `to`. The run stops at the first failure. */
   readonly from: number;
   readonly to: number;
 }
@@ -62,12 +62,12 @@ async function runTests({ bundleUrl, active, from, to }: TestRunRequest): Promis
 // A child process would load the original sources, so tests that start one are left out.
 for (const name of ["spawn", "spawnSync", "execFile", "execFileSync", "fork"] as const) {
   childProcess[name] = (() => {
-    throw new Error("Mutants do not reach child processes.");
+    throw new Error("Tests cannot start child processes during mutation testing.");
   }) as never;
 }
-// So would a thread, and comparing its results with mutated ones would produce false kills.
+// A thread would also load the original sources, and its unmutated results would cause false kills.
 workerThreads.Worker = function () {
-  throw new Error("Mutants do not reach threads.");
+  throw new Error("Tests cannot start threads during mutation testing.");
 } as never;
 syncBuiltinESMExports();
 

@@ -16,7 +16,10 @@ export function assertFieldsEqual(actual: unknown, expected: object): void {
   assert.deepEqual(project(actual, expected), expected);
 }
 
-/** Asserts that a predicate accepts every input in `yes` and none in `no`. A failure lists the inputs. */
+/**
+ * Asserts that a predicate accepts every input in `yes` and none in `no`. A failure lists the
+ * inputs.
+ */
 export function assertAcceptsAndRejects<Input>(
   predicate: (input: Input) => boolean,
   { yes, no }: Record<"yes" | "no", readonly NoInfer<Input>[]>,

@@ -1,7 +1,7 @@
 /**
- * Builds model values for unit tests. By default, member 1 of 3 follows member 2 in term 5 under the
- * rules of etcd 3.4, with an election timeout of 5 ticks. Its log holds entries 1 to 3 of term 4,
- * which are committed, and entries 4 to 6 of term 5.
+ * Builds model values for unit tests. By default, member 1 of 3 follows member 2 in term 5 under
+ * the rules of etcd 3.4, with an election timeout of 5 ticks. Its log holds entries 1 to 3 of term
+ * 4, which are committed, and entries 4 to 6 of term 5.
  */
 
 import { omit, pick } from "es-toolkit";
@@ -19,6 +19,7 @@ import type { RaftRules } from "../../model/raft/rules.ts";
 
 /** Replaces terms, indexes and member ids by plain numbers. */
 export type Unbranded<T> = T extends number ? number : { [Key in keyof T]: Unbranded<T[Key]> };
+/** The fields in which a built value differs from the default. */
 export type FieldOverrides<T> = Partial<Unbranded<T>>;
 
 export const buildRules = (fields: FieldOverrides<RaftRules> = {}) =>
@@ -45,7 +46,9 @@ export function buildScenario(fields: ScenarioFieldOverrides = {}): Scenario {
   return { ...rejoin, ...fields, budgets: { ...rejoin.budgets, ...fields.budgets } } as Scenario;
 }
 
-/** Builds a log from one digit per entry, its term. Entries before a "|" are compacted: "44|455". */
+/**
+ * Builds a log from one digit per entry, its term. Entries before a "|" are compacted: "44|455".
+ */
 export function buildLog(text: string): RaftLog {
   const compacted = Math.max(0, text.indexOf("|"));
   const entries = [...text.replace("|", "")].map((term, i) => ({
@@ -57,7 +60,9 @@ export function buildLog(text: string): RaftLog {
   return log as RaftLog;
 }
 
-/** Returns the fields of a node whose membership can change. `change` is its last entry, number 6. */
+/**
+ * Returns the fields of a node whose membership can change. `change` is its last entry, number 6.
+ */
 export function buildMembershipFields(
   voters: number[],
   learners: number[] = [],
@@ -105,7 +110,9 @@ export const buildNode = (fields: FieldOverrides<NodeState> = {}) =>
     ...fields,
   }) as NodeState;
 
-/** Builds member 1 as a leader that has committed its whole log. `peer` applies to both followers. */
+/**
+ * Builds member 1 as a leader that has committed its whole log. `peer` applies to both followers.
+ */
 export const buildLeader = (
   fields: FieldOverrides<NodeState> = {},
   peer: FieldOverrides<PeerProgress> = {},
@@ -136,7 +143,7 @@ export const buildMessage = (type: MessageType, fields: FieldOverrides<Message> 
     ...fields,
   }) as Message;
 
-/** Builds an item of an inbox. */
+/** Builds a message in flight. `age` is in ticks. */
 export const buildInFlightMessage = (
   type: MessageType,
   fields: FieldOverrides<Message> = {},

@@ -1,4 +1,6 @@
-/** Results of long searches, stored in test/golden. `npm run figures` computes them again. */
+/**
+ * The results of long searches that are stored in test/golden. `npm run figures` recomputes them.
+ */
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,14 +13,14 @@ import { quorate } from "../checker/commands/in-process.ts";
 import { writeGoldenReductionSavings } from "../checker/searches/reduction-savings.ts";
 
 export const repositoryRoot = join(fileURLToPath(new URL(".", import.meta.url)), "../..");
-const golden = (name: string): string => join(repositoryRoot, "test", "golden", `${name}.json`);
+const goldenPath = (name: string): string => join(repositoryRoot, "test", "golden", `${name}.json`);
 
 /** Options of 3.5 and 3.6 are omitted, because they give the same results as in 3.4. */
 const comparedVariants = etcdVariants
   .map(({ name }) => name)
   .filter((name) => !/^etcd-3\.[56]./.test(name));
 
-export interface GoldenComparison {
+interface GoldenComparison {
   readonly name: string;
   /** The arguments of `quorate compare`. */
   readonly args: readonly string[];
@@ -37,7 +39,7 @@ export const computeGoldenComparison = async ({
   name,
   args,
 }: GoldenComparison): Promise<VariantComparison> =>
-  read(await runCommand(["compare", ...args, "--format", "json", "--quiet"]), name);
+  parseComparison(await runCommand(["compare", ...args, "--format", "json", "--quiet"]), name);
 
 /** Returns a command's output. Exit code 3 is allowed, as a table may have unknown cells. */
 async function runCommand(args: readonly string[]): Promise<string> {
@@ -47,25 +49,25 @@ async function runCommand(args: readonly string[]): Promise<string> {
 }
 
 export const readGoldenComparison = (name: string): VariantComparison =>
-  read(readFileSync(golden(name), "utf8"), name);
+  parseComparison(readFileSync(goldenPath(name), "utf8"), name);
 
-function read(text: string, name: string): VariantComparison {
-  const found = parseDocument("quorate-comparison", text);
-  if (!found.ok) throw new Error(`${name}: ${found.error}`);
-  const { format, version, rows } = found.value;
+function parseComparison(text: string, name: string): VariantComparison {
+  const parsed = parseDocument("quorate-comparison", text);
+  if (!parsed.ok) throw new Error(`${name}: ${parsed.error}`);
+  const { format, version, rows } = parsed.value;
   return { format, version, rows };
 }
 
 async function main(names: readonly string[]): Promise<void> {
-  const wanted =
+  const selected =
     names.length === 0
       ? goldenComparisons
       : goldenComparisons.filter(({ name }) => names.includes(name));
-  for (const figure of wanted) {
-    process.stderr.write(`${figure.name} …\n`);
+  for (const comparison of selected) {
+    process.stderr.write(`${comparison.name} …\n`);
     writeFileSync(
-      golden(figure.name),
-      `${JSON.stringify(await computeGoldenComparison(figure), null, 1)}\n`,
+      goldenPath(comparison.name),
+      `${JSON.stringify(await computeGoldenComparison(comparison), null, 1)}\n`,
     );
   }
   if (names.length === 0 || names.includes("reductions")) await writeGoldenReductionSavings();

@@ -1,4 +1,7 @@
-/** Regenerates the README's screenshots in traces/examples. Run `npm run pictures`; it needs Chromium. */
+/**
+ * Regenerates the README's screenshots in traces/examples. Run `npm run pictures`; it needs
+ * Chromium.
+ */
 
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * The generator of random model configurations. Most fields are absent most of the time, because each
- * fault multiplies the state space, and so that fast-check shrinks a failure to the fields that matter.
+ * Generates random model configurations. Most fields are usually absent, because each fault
+ * multiplies the state space, and so that fast-check shrinks a failure to the relevant fields.
  */
 
 import type { TestContext } from "node:test";
@@ -38,8 +38,8 @@ const rarely = <Value>(value: fc.Arbitrary<Value>, weight = 6): fc.Arbitrary<Val
 
 const withoutUndefined = <Result>(value: object): Result =>
   JSON.parse(JSON.stringify(value)) as Result;
-const merge = (localStates: readonly (object | undefined)[]): object =>
-  Object.assign({}, ...localStates) as object;
+const merge = (parts: readonly (object | undefined)[]): object =>
+  Object.assign({}, ...parts) as object;
 
 const ruleChange = (definitions: Readonly<Record<string, RuleDefinition>>): fc.Arbitrary<object> =>
   fc.constantFrom(
@@ -48,10 +48,10 @@ const ruleChange = (definitions: Readonly<Record<string, RuleDefinition>>): fc.A
     ),
   );
 
-/** One rule with one of its values. */
+/** Generates one rule with one of its values. */
 const anyRuleChange = ruleChange({ ...requiredRuleDefinitions, ...optionalRuleDefinitions });
 
-/** A release with a few arbitrary rules changed, or with the rules of several releases mixed. */
+/** Generates a release with a few rules changed, or with the rules of several releases mixed. */
 export const arbitraryVariantFile = fc
   .tuple(
     fc.constantFrom("etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.1.4", "raft-basic"),
@@ -97,7 +97,7 @@ const budgets = fc
 const link = fc
   .tuple(memberName, fc.constantFrom("--", "->"), memberName)
   .filter(([from, , to]) => from !== to)
-  .map((localStates) => [localStates.join("")]);
+  .map((parts) => [parts.join("")]);
 
 const follower = (name: string) =>
   fc.record({
@@ -157,7 +157,10 @@ export function tryResolveModel({ variant, ...options }: RandomModelConfig): Mod
   }
 }
 
-/** A valid configuration in which time is counted, so that every property can be checked. */
+/**
+ * Generates a valid configuration in which ticks are counted, so that every property can be
+ * checked.
+ */
 export const arbitraryModelConfig: fc.Arbitrary<RandomModelConfig> = fc
   .record({
     variant,
@@ -172,7 +175,9 @@ export const arbitraryModelConfig: fc.Arbitrary<RandomModelConfig> = fc
   .map(withoutUndefined<RandomModelConfig>)
   .filter((config) => tryResolveModel(config) !== null);
 
-/** A valid configuration in which one client reads while a timer may expire at any time. */
+/**
+ * Generates a valid configuration in which one client reads while a timer may expire at any time.
+ */
 export const arbitraryConfigWithReads: fc.Arbitrary<RandomModelConfig> = fc
   .record({
     variant: fc.oneof(
@@ -202,8 +207,9 @@ export const withSearchOverrides = (
 });
 
 /**
- * A resolved configuration with few campaigns, for tests of the explorer and the reductions. It also
- * covers the async network, the step-down counter, and mutations of arbitrary rules.
+ * Generates a resolved configuration with few campaigns, for tests of the explorer and the
+ * reductions. It also covers the async network, the step-down counter, and mutations of arbitrary
+ * rules.
  */
 export const arbitraryModelSetup: fc.Arbitrary<ModelSetup> = fc
   .tuple(
@@ -226,7 +232,7 @@ export const arbitraryModelSetup: fc.Arbitrary<ModelSetup> = fc
     return { ...setup, variant: { ...setup.variant, rules: { ...setup.variant.rules, bug } } };
   });
 
-/** Asserts a claim for random setups. `choices` are random numbers with which it can walk the model. */
+/** Runs an assertion on random setups. `choices` are random numbers for selecting transitions. */
 export async function assertForRandomSetups(
   context: TestContext,
   numRuns: number,
@@ -241,10 +247,11 @@ export async function assertForRandomSetups(
 }
 
 /**
- * Runs a comparison on random inputs until `numRuns` of them were conclusive. QUORATE_RUNS overrides
- * that number.
+ * Runs a comparison on random inputs until `numRuns` of them were conclusive. QUORATE_RUNS
+ * overrides that number.
  *
- * @param compare - Asserts agreement and returns the number of results compared; 0 discards the input.
+ * @param compare - Asserts agreement and returns the number of results compared; 0 discards the
+ *   input.
  */
 export async function compareOnRandomInputs<Input>(
   context: TestContext,
@@ -261,7 +268,7 @@ export async function compareOnRandomInputs<Input>(
     results += compared;
     fc.pre(compared > 0);
   });
-  // Every attempt to shrink costs several searches, so that is done only on request.
+  // Each shrinking attempt costs several searches, so shrinking runs only if QUORATE_SHRINK is set.
   const endOnFailure = process.env["QUORATE_SHRINK"] === undefined;
   await fc.assert(property, { ...options, endOnFailure, includeErrorInReport: true });
   context.diagnostic(

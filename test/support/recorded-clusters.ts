@@ -9,7 +9,7 @@ export interface RecordedCluster {
   readonly name: string;
   /** `MEMBER.log` is etcd's own output; `MEMBER.journal` is the same in journald's format. */
   readonly logs: readonly { readonly name: string; readonly text: string }[];
-  /** What the recording harness observed. */
+  /** The outcome that the recording harness observed. */
   readonly outcome: {
     readonly time_to_stable_s: number;
     readonly final_leader: string;

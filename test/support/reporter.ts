@@ -7,7 +7,8 @@ import { inspect } from "node:util";
  * Consumes the events of `node:test`. A skipped test, or a file that did not finish, is a failure.
  *
  * @param files - The files that are expected to run; each is a top-level suite.
- * @param isVerbose - Also prints the duration of files and of slow tests, and the tests' diagnostics.
+ * @param isVerbose - Also prints the duration of files and of slow tests, and the tests'
+ *   diagnostics.
  * @returns Whether every test passed.
  */
 export async function printTestResults(

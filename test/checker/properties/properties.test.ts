@@ -52,7 +52,7 @@ const observe = (
   localStates: buildMembers(members).map(observeMember),
   shared: { campaigns: 0, stepDowns: 0, ...shared } as EnvironmentObservation,
 });
-const holding = (log: string, commit = 0) => ({ log: buildLog(log), commit });
+const withLog = (log: string, commit = 0) => ({ log: buildLog(log), commit });
 
 test("every listed property is described and can be found by its name", () => {
   for (const listed of propertyCatalog) {
@@ -86,7 +86,7 @@ test("every listed property is described and can be found by its name", () => {
   assert.equal(linearizableReads.kind, "reads");
 });
 
-test("a bound is a plain number of up to six digits", () => {
+test("a bound in a property name is an integer of up to six digits", () => {
   assertAcceptsAndRejects((name: string) => findInvariant(name) !== null, {
     yes: ["StepDowns:0", "StepDowns:999999"],
     no: [
@@ -128,11 +128,11 @@ test("liveness is checked by default only if delay and skew are bounded", () => 
 
 test("each invariant is relevant exactly in the states that exercise it", () => {
   const down = { ...leader, up: false };
-  const compacted = holding("444|", 3);
+  const compacted = withLog("444|", 3);
   const cases: Record<string, Record<"yes" | "no", MemberFieldOverrides[][]>> = {
     ElectionSafety: { yes: [[{}, leader]], no: [[{}, down]] },
     LeaderAppendOnly: { yes: [[{}, leader]], no: [[{}, { ...leader, ...compacted }]] },
-    LogMatching: { yes: [[{}, {}]], no: [[{}], [{}, compacted], [{}, holding("33")]] },
+    LogMatching: { yes: [[{}, {}]], no: [[{}], [{}, compacted], [{}, withLog("33")]] },
     LeaderCompleteness: {
       yes: [
         [leader, {}],
@@ -181,21 +181,21 @@ test("a violated state invariant names the members and entries involved", () => 
     checkState!(observe(members)) ?? "holds";
   assert.match(check(electionSafety, leader, {}, leader), /member 1.*member 3.*term 5/);
   assert.match(
-    check(logMatching, holding("1244"), holding("1344")),
+    check(logMatching, withLog("1244"), withLog("1344")),
     /member 2.*index 4.*term 4.*index 2.*2 and 3/,
   );
   assert.match(
-    check(stateMachineSafety, holding("12", 2), holding("13", 2)),
+    check(stateMachineSafety, withLog("12", 2), withLog("13", 2)),
     /member 2.*index 2.*2 and 3/,
   );
   assert.match(
-    check(leaderCompleteness, leader, holding("45", 2)),
+    check(leaderCompleteness, leader, withLog("45", 2)),
     /member 1.*member 2.*index 2.*term 4.*term 5/,
   );
-  assert.match(check(leaderCompleteness, leader, holding("4445555", 7)), /index 7.*index 6/);
+  assert.match(check(leaderCompleteness, leader, withLog("4445555", 7)), /index 7.*index 6/);
   assert.match(check(noPanic, {}, { panic: "bug" }), /member 2.*bug/);
   assert.equal(
-    check(leaderCompleteness, leader, holding("4445555", 6), { ...holding("45", 2), term: 6 }),
+    check(leaderCompleteness, leader, withLog("4445555", 6), { ...withLog("45", 2), term: 6 }),
     "holds",
   );
   assert.equal(check(linearizableReads), "holds");
@@ -206,41 +206,41 @@ test("a violated state invariant names the members and entries involved", () => 
   );
 });
 
-test("a violated transition invariant names what was lost", () => {
+test("a violated transition invariant reports the old and new values", () => {
   const check = ({ checkTransition }: ClusterInvariant, after: MemberFieldOverrides) =>
     checkTransition!(
       observeMember(buildMember(leader)),
       observeMember(buildMember({ ...leader, ...after })),
     ) ?? "holds";
   for (const property of [leaderAppendOnly, committedEntriesSurvive]) {
-    assert.match(check(property, holding("44455")), /member 1.*index 6.*index 5/);
-    assert.match(check(property, holding("445555")), /index 3.*term 4.*term 5/);
-    assert.equal(check(property, holding("4445|55")), "holds");
+    assert.match(check(property, withLog("44455")), /member 1.*index 6.*index 5/);
+    assert.match(check(property, withLog("445555")), /index 3.*term 4.*term 5/);
+    assert.equal(check(property, withLog("4445|55")), "holds");
   }
   for (const after of [{ term: 6 }, { up: false }])
-    assert.equal(check(leaderAppendOnly, { ...holding("4"), ...after }), "holds");
+    assert.equal(check(leaderAppendOnly, { ...withLog("4"), ...after }), "holds");
   assert.match(check(voteOncePerTerm, { vote: 0 }), /forgot/);
   assert.match(check(voteOncePerTerm, { vote: 3 }), /member 3/);
   assert.match(check(termMonotonic, { term: 4 }), /term 5.*term 4/);
   assert.match(check(commitMonotonic, { commit: 4 }), /from 6 to 4/);
 });
 
-test("a disruptive server is stale while a quorum of up-to-date members is in contact", () => {
-  const stale = holding("44455");
+test("a server is disruptive if its log is stale and a quorum of up-to-date members is connected", () => {
+  const stale = withLog("44455");
   assertAcceptsAndRejects(
     (members: MemberFieldOverrides[]) => isDisruptiveServer(buildMembers(members), 3),
     {
       yes: [
         [{}, {}, stale],
-        [{}, {}, holding("44444444")],
-        [{}, holding("6"), holding("4|")],
+        [{}, {}, withLog("44444444")],
+        [{}, withLog("6"), withLog("4|")],
       ],
       no: [
         [{}, {}],
         [{}, {}, {}],
         [{}, stale, stale],
         [stale, {}, {}],
-        [{}, {}, holding("6")],
+        [{}, {}, withLog("6")],
         [{}, { up: false }, stale],
         [{}, { isolated: true }, stale],
       ],
@@ -248,7 +248,7 @@ test("a disruptive server is stale while a quorum of up-to-date members is in co
   );
 });
 
-test("a leader's quorum consists of linked voters in its term", () => {
+test("a leader's quorum consists of connected voters in its term", () => {
   const down = { up: false };
   const promoted = {
     ...leader,
@@ -258,7 +258,7 @@ test("a leader's quorum consists of linked voters in its term", () => {
     ...leader,
     ...buildMembershipFields([1, 2, 3], [], { kind: "remove", member: 2 }),
   };
-  const alone = { ...leader, ...buildMembershipFields([1]) };
+  const soleVoter = { ...leader, ...buildMembershipFields([1]) };
   assertAcceptsAndRejects(
     (members: MemberFieldOverrides[]) => hasLeaderWithQuorum(buildMembers([...members, down])),
     {
@@ -267,7 +267,7 @@ test("a leader's quorum consists of linked voters in its term", () => {
         [leader, buildBrokenLinkFields(3)],
         [{ ...promoted, applied: 6 }, {}],
         [removed, {}],
-        [{ ...alone, isolated: true }, {}],
+        [{ ...soleVoter, isolated: true }, {}],
       ],
       no: [
         [{}, {}],
@@ -278,7 +278,7 @@ test("a leader's quorum consists of linked voters in its term", () => {
         [{ ...leader, ...buildBrokenLinkFields(2) }, {}],
         [promoted, {}],
         [{ ...removed, applied: 6 }, {}],
-        [{ ...alone, ...down }, {}],
+        [{ ...soleVoter, ...down }, {}],
       ],
     },
   );
@@ -295,8 +295,8 @@ test("every member that can reach the leader, even indirectly, must follow and c
   assertAcceptsAndRejects(
     (third: MemberFieldOverrides) => isLogReplicatedToAll(buildMembers([leader, {}, third])),
     {
-      yes: [{}, holding("444555|")],
-      no: [holding("44455"), holding("444444")],
+      yes: [{}, withLog("444555|")],
+      no: [withLog("44455"), withLog("444444")],
     },
   );
   assert.ok(!isLogReplicatedToAll(buildMembers([{}, {}, {}])));

@@ -76,23 +76,23 @@ test("a timeout starts a campaign in the next term", () => {
   }
 });
 
-test("a pre-vote changes only what the rules say", () => {
-  const ask = (rules: FieldOverrides<RaftRules>, role: Role = "follower") =>
+test("starting a pre-vote keeps the term and the vote, unless a rule changes them", () => {
+  const timeOut = (rules: FieldOverrides<RaftRules>, role: Role = "follower") =>
     tickOnce({ ...expiring, vote: 2, role }, { preVote: true, ...rules });
-  assertFieldsEqual(ask({}), {
+  assertFieldsEqual(timeOut({}), {
     node: { role: "preCandidate", term: 5, vote: 2, lead: 0, timeoutOpen: false },
     sent: [{ type: "MsgPreVote", term: 6 }, { context: "" }],
   });
-  assert.equal(ask({ preCandidateKeeps: "votesAndLead" }).node.lead, 2);
-  assert.equal(ask({ preCandidateVote: "cleared" }).node.vote, 0);
-  assert.equal(ask({ preVoteTerm: "present" }).sent[0]!.term, 5);
-  assert.equal(ask({ bug: "preVoteChangesTerm" }).node.term, 6);
-  assert.equal(ask({}, "candidate").node.role, "preCandidate");
-  assert.equal(ask({ candidateOnTimeout: "campaigns" }).node.role, "preCandidate");
-  assert.equal(ask({ candidateOnTimeout: "campaigns" }, "candidate").node.role, "candidate");
+  assert.equal(timeOut({ preCandidateKeeps: "votesAndLead" }).node.lead, 2);
+  assert.equal(timeOut({ preCandidateVote: "cleared" }).node.vote, 0);
+  assert.equal(timeOut({ preVoteTerm: "present" }).sent[0]!.term, 5);
+  assert.equal(timeOut({ bug: "preVoteChangesTerm" }).node.term, 6);
+  assert.equal(timeOut({}, "candidate").node.role, "preCandidate");
+  assert.equal(timeOut({ candidateOnTimeout: "campaigns" }).node.role, "preCandidate");
+  assert.equal(timeOut({ candidateOnTimeout: "campaigns" }, "candidate").node.role, "candidate");
 });
 
-test("learners, sleeping followers and members with an unapplied change do not campaign", () => {
+test("learners, hibernating followers and members with an unapplied change do not campaign", () => {
   assertFieldsEqual(tickOnce({ ...expiring, ...buildMembershipFields([2, 3], [1]) }), {
     node: { electionElapsed: 5 },
     logged: [],
@@ -115,7 +115,7 @@ test("learners, sleeping followers and members with an unapplied change do not c
   );
 });
 
-test("a quorum of grants wins, and each voter counts once", () => {
+test("a candidate wins with a quorum of votes, and counts each voter once", () => {
   assertFieldsEqual(deliverToNode(candidate, "MsgVoteResp"), {
     node: {
       role: "leader",
@@ -152,8 +152,8 @@ test("a quorum of grants wins, and each voter counts once", () => {
     term: 6,
   });
   assert.deepEqual(deliverToNode(candidate, "MsgPreVoteResp").node, candidate);
-  const refused = deliverToNode(candidate, "MsgVoteResp", { reject: true }).node;
-  assert.deepEqual(deliverToNode(refused, "MsgVoteResp").node, refused);
+  const afterRejection = deliverToNode(candidate, "MsgVoteResp", { reject: true }).node;
+  assert.deepEqual(deliverToNode(afterRejection, "MsgVoteResp").node, afterRejection);
   assert.equal(
     deliverToNode({ ...candidate, ...buildMembershipFields([1, 3], [2]) }, "MsgVoteResp").node.role,
     "candidate",
@@ -165,10 +165,11 @@ test("a quorum of grants wins, and each voter counts once", () => {
 });
 
 test("the tally rule decides when a campaign is lost or won", () => {
-  const refused = deliverToNode(candidate, "MsgVoteResp", { from: 3, reject: true }).node;
+  const afterRejection = deliverToNode(candidate, "MsgVoteResp", { from: 3, reject: true }).node;
   assertAcceptsAndRejects(
     (rules: FieldOverrides<RaftRules>) =>
-      deliverToNode(refused, "MsgVoteResp", { reject: true }, rules).node.role === "follower",
+      deliverToNode(afterRejection, "MsgVoteResp", { reject: true }, rules).node.role ===
+      "follower",
     {
       yes: [{}, { tally: "exactly" }, { members: [1, 2, 3, 4] }],
       no: [
@@ -187,7 +188,7 @@ test("the tally rule decides when a campaign is lost or won", () => {
   ]);
 });
 
-test("a vote needs a free vote and an up-to-date log", () => {
+test("a member grants a vote only if it has not voted for another and the candidate's log is up to date", () => {
   const staleLog = { ...upToDate, index: 5 };
   assertFieldsEqual(deliverToNode({ lead: 0, ...expiring }, "MsgVote", upToDate), {
     ...granted,
@@ -265,7 +266,7 @@ test("a pre-vote is granted without being recorded", () => {
   assertFieldsEqual(deliverToNode({}, "MsgPreVote", upToDate, ignoring), rejected);
 });
 
-test("a rejected request wakes only a follower that sleeps until asked", () => {
+test("a rejected vote request ends hibernation only under hibernatesUntilVoteRequest", () => {
   assert.equal(deliverToNode({}, "MsgVote").node.electionElapsed, 0);
   assert.deepEqual(
     [{}, expiring].map(
@@ -310,21 +311,21 @@ test("a lease blocks vote requests, except those of a transfer", () => {
     );
 });
 
-test("only a leader's message names the leader, except in etcd 3.1", () => {
-  const findNaming = (term: number, rules = {}) =>
+test("only appends, heartbeats and snapshots set the known leader, except in etcd 3.1", () => {
+  const findLeaderNamingTypes = (term: number, rules = {}) =>
     messageTypes.filter((type) => deliverToNode(candidate, type, { term }, rules).node.lead === 2);
   for (const term of [5, 6])
-    assert.deepEqual(findNaming(term), ["MsgApp", "MsgHeartbeat", "MsgSnap"]);
-  assert.ok(findNaming(6, etcd314Rules).includes("MsgAppResp"));
-  assert.ok(!findNaming(6, etcd314Rules).includes("MsgVote"));
+    assert.deepEqual(findLeaderNamingTypes(term), ["MsgApp", "MsgHeartbeat", "MsgSnap"]);
+  assert.ok(findLeaderNamingTypes(6, etcd314Rules).includes("MsgAppResp"));
+  assert.ok(!findLeaderNamingTypes(6, etcd314Rules).includes("MsgVote"));
 });
 
 test("a message of a lower term is answered only to reveal the current term", () => {
-  const findAnswered = (rules = {}) =>
+  const findAnsweredTypes = (rules = {}) =>
     messageTypes.filter((type) => deliverToNode({}, type, { term: 4 }, rules).sent.length > 0);
-  assert.deepEqual(findAnswered(), ["MsgApp", "MsgPreVote", "MsgHeartbeat"]);
+  assert.deepEqual(findAnsweredTypes(), ["MsgApp", "MsgPreVote", "MsgHeartbeat"]);
   assert.deepEqual(
-    findAnswered({
+    findAnsweredTypes({
       answersOldLeader: "never",
       lowerTermPreVote: "ignored",
       refusedVote: "answered",
@@ -345,7 +346,7 @@ const responses = ["MsgAppResp", "MsgHeartbeatResp", "MsgVoteResp", "MsgPreVoteR
 
 test("in hashicorp/raft only the role that sent a request reads its response", () => {
   const rpc = { refusedVote: "answered", deposedTerm: "own" } as const;
-  const findRead = (
+  const findHandledResponses = (
     node: FieldOverrides<NodeState>,
     term = 7,
     rules: FieldOverrides<RaftRules> = rpc,
@@ -353,12 +354,12 @@ test("in hashicorp/raft only the role that sent a request reads its response", (
     responses.filter((type) =>
       deliverToNode(node, type, { term, reject: true }, rules).logged.includes("becameFollower"),
     );
-  assert.deepEqual(findRead({}, 6, {}), responses);
-  assert.deepEqual(findRead({}), []);
-  assert.deepEqual(findRead(candidate), ["MsgVoteResp"]);
-  assert.deepEqual(findRead(preCandidate), ["MsgPreVoteResp"]);
-  assert.deepEqual(findRead(preCandidate, 6), []);
-  assert.deepEqual(findRead(buildLeader()), ["MsgAppResp", "MsgHeartbeatResp"]);
+  assert.deepEqual(findHandledResponses({}, 6, {}), responses);
+  assert.deepEqual(findHandledResponses({}), []);
+  assert.deepEqual(findHandledResponses(candidate), ["MsgVoteResp"]);
+  assert.deepEqual(findHandledResponses(preCandidate), ["MsgPreVoteResp"]);
+  assert.deepEqual(findHandledResponses(preCandidate, 6), []);
+  assert.deepEqual(findHandledResponses(buildLeader()), ["MsgAppResp", "MsgHeartbeatResp"]);
   assert.equal(
     deliverToNode(preCandidate, "MsgPreVoteResp", { term: 6 }, rpc).node.role,
     "candidate",
@@ -448,7 +449,7 @@ test("a restart keeps only the hard state and the log", () => {
   ]);
 });
 
-test("a step leaves its argument unchanged and does not mistake a bug for a panic", () => {
+test("a step does not mutate its argument, and rethrows errors that are not library panics", () => {
   const node = buildNode({ ...expiring, ...buildMembershipFields([1, 2, 3]), commit: 6 });
   const input: NodeInput = { kind: "tick", fires: true, draws: "open" };
   assert.deepEqual(

@@ -21,7 +21,7 @@ const appendAfter = (index: number, logTerm: number, term: number, last: number)
   entries: [{ term, last }],
 });
 
-test("appends after a matching entry, and commits no further than the append reaches", () => {
+test("appends after a matching entry, and commits at most up to the end of the append", () => {
   assertFieldsEqual(deliverToNode({}, "MsgApp", { ...appendAfter(6, 5, 5, 8), commit: 7 }), {
     node: { log: buildLog("44455555"), commit: 7 },
     sent: [{ type: "MsgAppResp", index: 8 }],
@@ -56,7 +56,7 @@ test("replaces the log from the first conflict on", () => {
   );
 });
 
-test("a rejection hints at where the logs may agree", () => {
+test("a rejection contains a hint at the last index where the logs may match", () => {
   const mismatch = { index: 5, logTerm: 4 };
   assertFieldsEqual(deliverToNode({}, "MsgApp", mismatch), {
     sent: [{ type: "MsgAppResp", reject: true, index: 5, rejectHint: 6, logTerm: 0 }],
@@ -75,7 +75,7 @@ test("a rejection hints at where the logs may agree", () => {
   );
 });
 
-test("a rejected append keeps the timer only by rule, until the log has the leader's term", () => {
+test("a rejected append resets the timer, unless a rule keeps it until the log has the leader's term", () => {
   const elapsedAfter = (log: string, rules: FieldOverrides<RaftRules>) =>
     deliverToNode(
       { electionElapsed: 2, log: buildLog(log) },
@@ -88,7 +88,7 @@ test("a rejected append keeps the timer only by rule, until the log has the lead
   assert.equal(elapsedAfter("445", { rejectedAppend: "changesNothing" }), 0);
 });
 
-test("a heartbeat raises the commit index, and panics beyond the log", () => {
+test("a heartbeat raises the commit index, and causes a panic if that index is beyond the log", () => {
   assertFieldsEqual(deliverToNode({}, "MsgHeartbeat", { commit: 6, context: "a" }), {
     node: { commit: 6 },
     sent: [{ type: "MsgHeartbeatResp", context: "a" }],
@@ -194,7 +194,7 @@ test("MsgTimeoutNow makes a voting follower campaign without a pre-vote", () => 
   ]);
 });
 
-test("a membership change counts once it is applied or, by rule, appended", () => {
+test("a membership change takes effect when it is applied or, under onceInLog, when it is appended", () => {
   const cases = [
     ["addVoter", 2, [1, 2, 3], []],
     ["addLearner", 1, [3], [1, 2]],

@@ -29,6 +29,6 @@ export const deliverToNode = (
   rules: FieldOverrides<RaftRules> = {},
 ) => applyInputToNode(node, { kind: "deliver", message: buildMessage(type, fields) }, rules);
 
-/** Applies a tick on which an open timeout expires if it has been reached. */
+/** Applies a tick on which an undrawn timeout expires if its lower bound has been reached. */
 export const tickOnce = (node: FieldOverrides<NodeState>, rules: FieldOverrides<RaftRules> = {}) =>
   applyInputToNode(node, { kind: "tick", fires: true }, rules);

@@ -42,18 +42,21 @@ test("sends heartbeats periodically, with no commit index beyond the peer's matc
 
 test("steps down unless a quorum of voters was active during an election timeout", () => {
   const due = buildLeader({ electionElapsed: 4, leadTransferee: 2 });
-  const { node: heard } = respond(due, "MsgHeartbeatResp");
+  const { node: withActivePeer } = respond(due, "MsgHeartbeatResp");
   assertFieldsEqual(tickOnce(due), {
     sent: [],
     logged: ["quorumNotActive", "becameFollower", "lostLeader"],
   });
   assert.equal(tickOnce(due, { checkQuorum: false }).node.role, "leader");
-  assertFieldsEqual(tickOnce(heard).node, {
+  assertFieldsEqual(tickOnce(withActivePeer).node, {
     leadTransferee: 0,
     progress: [true, false, false].map((recentActive) => ({ recentActive })),
   });
-  assert.equal(tickOnce(heard, etcd314Rules).node.progress[0]!.recentActive, false);
-  assert.equal(tickOnce({ ...heard, ...buildMembershipFields([1, 3], [2]) }).node.role, "follower");
+  assert.equal(tickOnce(withActivePeer, etcd314Rules).node.progress[0]!.recentActive, false);
+  assert.equal(
+    tickOnce({ ...withActivePeer, ...buildMembershipFields([1, 3], [2]) }).node.role,
+    "follower",
+  );
 });
 
 test("replicates a proposal, unless it is transferring leadership or has been removed", () => {
@@ -84,7 +87,7 @@ test("replicates a proposal, unless it is transferring leadership or has been re
   );
 });
 
-test("commits only entries of its own term that a quorum of voters holds", () => {
+test("commits only entries of its own term that a quorum of voters has replicated", () => {
   const node = buildLeader({ commit: 1 }, probing);
   assert.equal(respond(node, "MsgAppResp", { index: 4 }).node.commit, 4);
   assert.equal(respond(node, "MsgAppResp", { index: 3 }).node.commit, 1);
@@ -152,7 +155,7 @@ test("sends its commit index to a paused peer or, in etcd 3.6, to one that lacks
   assert.deepEqual(becomeProbe(buildProgress(2)), buildProgress(2, { state: "probe" }));
 });
 
-test("a heartbeat response lets one more append through", () => {
+test("a heartbeat response allows one more append", () => {
   assertFieldsEqual(respond(buildLeader({}, fullWindow), "MsgHeartbeatResp").peer, {
     inflights: [5, 6],
     sentCommit: undefined,
@@ -174,7 +177,7 @@ test("a heartbeat response lets one more append through", () => {
   assert.deepEqual(respond(leader, "MsgHeartbeatResp", {}, etcd36Rules).sent, []);
 });
 
-test("a rejection moves the next append back, unless it is stale", () => {
+test("a rejection lowers the peer's next index, unless it is stale", () => {
   const reject = (
     peer: FieldOverrides<PeerProgress>,
     fields: FieldOverrides<Message>,
@@ -272,7 +275,7 @@ test("accepts one membership change at a time", () => {
   );
 });
 
-test("applying a change updates the tracked peers, the commit index and a transfer", () => {
+test("applying a change updates the tracked peers, the commit index and a pending transfer", () => {
   const apply = (node: FieldOverrides<NodeState>) =>
     tickOnce(buildLeader(node), { heartbeatTick: 2 });
   const adding = buildMembershipFields([1, 3], [], { kind: "addLearner", member: 2 });
@@ -303,7 +306,7 @@ test("applying a change updates the tracked peers, the commit index and a transf
   assertFieldsEqual(removing(1), { node: { commit: 6 }, sent: [] });
 });
 
-test("transfers leadership to a voter as soon as that has the whole log", () => {
+test("transfers leadership to a voter as soon as the voter has caught up", () => {
   const transfer = (node: FieldOverrides<NodeState>, to = 2) =>
     applyInputToNode(node, { kind: "transferLeader", to });
   assertFieldsEqual(transfer(leader), {
@@ -367,7 +370,7 @@ test("each voter confirms a read once", () => {
   assertFieldsEqual(node.reads, { pending: [{ acks: [1, 2, 3] }] });
 });
 
-test("a lease or a cluster of one answers reads at once", () => {
+test("serves reads immediately with lease-based reads or as the only voter", () => {
   const lease = { readOnly: "leaseBased" } as const;
   assertFieldsEqual(read(leader, "a", { members: [1] }), answered("a"));
   assertFieldsEqual(

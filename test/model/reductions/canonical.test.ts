@@ -31,7 +31,10 @@ const environment = createInitialEnvironment(
 );
 
 /** Returns a function that canonicalizes states. Its calls share the canonicalizer's caches. */
-function setUp(overrides: SearchConfigOverrides = {}, options: Partial<CanonicalizerOptions> = {}) {
+function createCanonicalize(
+  overrides: SearchConfigOverrides = {},
+  options: Partial<CanonicalizerOptions> = {},
+) {
   const config = buildSearchConfig(overrides);
   const { rules = buildRules() } = options;
   const canonicalizer = createCanonicalizer(3, {
@@ -94,7 +97,7 @@ test("states that differ only in their numbering have the same canonical form", 
       ),
     ],
   });
-  const canonicalize = setUp();
+  const canonicalize = createCanonicalize();
   assert.deepEqual(canonicalize(build(9, 40)).members, buildMembers([build(2, far + 1)]));
   assert.equal(canonicalize(build(2, far + 1)).relabelling, null);
   assert.equal(canonicalize(build(2, far)).relabelling?.hit, "farGap");
@@ -106,18 +109,18 @@ test("sorts an inbox again only if the network is unordered", () => {
     buildInFlightMessage("MsgVote", { term: 9 }),
   ];
   const listTerms = (order: "any" | "fifo") =>
-    setUp({ order })({ inbox }).members[0]!.inbox.map(({ message }) => message.term);
+    createCanonicalize({ order })({ inbox }).members[0]!.inbox.map(({ message }) => message.term);
   assert.deepEqual(listTerms("any"), [6, 7]);
   assert.deepEqual(listTerms("fifo"), [7, 6]);
 });
 
-test("rounds the indexes that clients know up to an index of the state", () => {
+test("rounds the floor of a read up to the next index in the state", () => {
   const clients = {
     committed: 3,
     floors: [0, 2, 3],
     stale: { processIndex: 1, index: 1, floor: 2 },
   };
-  const { relabelling } = setUp({}, { hasClients: true })({}, {}, {});
+  const { relabelling } = createCanonicalize({}, { hasClients: true })({}, {}, {});
   assert.deepEqual(relabelling!.applyShared!({ ...environment, clients: clients as never }), {
     ...environment,
     clients: {
@@ -134,7 +137,7 @@ test("a progress search ignores a member that has run and stays down", () => {
     areCrashesPermanent: boolean,
     fields: MemberFieldOverrides = {},
   ) =>
-    setUp(config, { stableLeader: null, areCrashesPermanent })(
+    createCanonicalize(config, { stableLeader: null, areCrashesPermanent })(
       { up: false, ...fields },
       { term: 9 },
     ).nodes.map(({ term }) => term);
@@ -145,7 +148,7 @@ test("a progress search ignores a member that has run and stays down", () => {
 });
 
 test("a progress search keeps one state per stable leader", () => {
-  const canonicalize = setUp(progress);
+  const canonicalize = createCanonicalize(progress);
   const { members, relabelling } = canonicalize(
     leader,
     { electionElapsed: 1 },
@@ -159,34 +162,41 @@ test("a progress search keeps one state per stable leader", () => {
   );
 });
 
-test("commit indexes are forgotten only for progress on lossless FIFO links before etcd 3.6", () => {
+test("commit indexes are discarded only for progress on lossless FIFO links before etcd 3.6", () => {
   assertAcceptsAndRejects(
-    (config: SearchConfigOverrides) => setUp(config)({}, {}, {}).nodes[0]!.commit === 0,
+    (config: SearchConfigOverrides) =>
+      createCanonicalize(config)({}, {}, {}).nodes[0]!.commit === 0,
     {
       yes: [progress],
       no: [{}, safety, { ...progress, loss: 1 }, { ...progress, order: "any" }],
     },
   );
   assert.notEqual(
-    setUp(progress, { rules: buildRules({ commitUpdate: "ifCommitAdvances" }) })({}).nodes[0]!
-      .commit,
+    createCanonicalize(progress, { rules: buildRules({ commitUpdate: "ifCommitAdvances" }) })({})
+      .nodes[0]!.commit,
     0,
   );
-  assert.notEqual(setUp(progress)(leader, { lead: 0 }).nodes[0]!.commit, 0);
+  assert.notEqual(createCanonicalize(progress)(leader, { lead: 0 }).nodes[0]!.commit, 0);
 });
 
-test("an abstraction merges the terms of entries once nobody can append in them", () => {
+test("an abstraction merges the terms of entries once no member can append in those terms", () => {
   for (const config of [progress, safety, { ...safety, symmetry: false }]) {
-    assert.equal(setUp(config)({}, {}, {}).nodes[0]!.log.runs.length, 1);
-    assert.equal(setUp(config)({ role: "candidate" }, {}, {}).nodes[0]!.log.runs.length, 2);
+    assert.equal(createCanonicalize(config)({}, {}, {}).nodes[0]!.log.runs.length, 1);
+    assert.equal(
+      createCanonicalize(config)({ role: "candidate" }, {}, {}).nodes[0]!.log.runs.length,
+      2,
+    );
   }
   for (const symmetry of [false, true])
-    assert.equal(setUp({ symmetry })({}, {}, {}).nodes[0]!.log.runs.length, 2);
+    assert.equal(createCanonicalize({ symmetry })({}, {}, {}).nodes[0]!.log.runs.length, 2);
 });
 
 test("symmetry sorts the members together with their clocks", () => {
   const members = [7, 5, 6].map((term) => ({ term, lead: 0 }));
-  const { relabelling, nodes } = setUp({ symmetry: true }, { normalizesTerms: false })(...members);
+  const { relabelling, nodes } = createCanonicalize(
+    { symmetry: true },
+    { normalizesTerms: false },
+  )(...members);
   assertFieldsEqual(nodes, [
     { id: 3, term: 7 },
     { id: 1, term: 5 },
@@ -201,16 +211,20 @@ test("symmetry sorts the members together with their clocks", () => {
 
 test("commit indexes break ties between members only for safety and reads", () => {
   const members = [4, 3, 5].map((commit) => ({ commit, lead: 0 }));
-  assert.equal(setUp({ symmetry: true })(...members).relabelling!.processIndexes, undefined);
+  assert.equal(
+    createCanonicalize({ symmetry: true })(...members).relabelling!.processIndexes,
+    undefined,
+  );
   assert.deepEqual(
-    setUp({ symmetry: true }, { hasClients: true })(...members).relabelling!.processIndexes,
+    createCanonicalize({ symmetry: true }, { hasClients: true })(...members).relabelling!
+      .processIndexes,
     [1, 0, 2],
   );
-  assert.deepEqual(setUp(safety)(...members).relabelling!.processIndexes, [1, 0, 2]);
+  assert.deepEqual(createCanonicalize(safety)(...members).relabelling!.processIndexes, [1, 0, 2]);
 });
 
 test("a safety search drops the timers of a stable cluster, and on FIFO links its clocks", () => {
-  const { nodes, relabelling } = setUp(safety)(leader, { electionElapsed: 1 }, {});
+  const { nodes, relabelling } = createCanonicalize(safety)(leader, { electionElapsed: 1 }, {});
   assertFieldsEqual(
     nodes,
     [3, 1, 2].map((id) => ({ id, term: 2, electionElapsed: 0, timeout: 10 })),
@@ -219,10 +233,12 @@ test("a safety search drops the timers of a stable cluster, and on FIFO links it
   const skewed = { ...environment, clocks: [1, 0, 0] };
   assert.deepEqual(relabelling!.applyShared!(skewed), environment);
   assert.deepEqual(
-    setUp({ ...safety, order: "any" })(leader, {}, {}).relabelling!.applyShared!(skewed).clocks,
+    createCanonicalize({ ...safety, order: "any" })(leader, {}, {}).relabelling!.applyShared!(
+      skewed,
+    ).clocks,
     [0, 0, 1],
   );
-  const sorted = setUp(safety, { normalizesTerms: false })(
+  const sorted = createCanonicalize(safety, { normalizesTerms: false })(
     { lead: 3 },
     { lead: 3 },
     { ...leader, lead: 3 },
@@ -234,8 +250,8 @@ const stale: MemberFieldOverrides = { role: "preCandidate", lead: 0, log: buildL
 const withPreVote = { rules: buildRules({ preVote: true }) };
 
 test("a safety search without delay cancels the pre-vote of a stale member", () => {
-  const reduce = (...args: Parameters<typeof setUp>) =>
-    setUp(...args)({ lead: 0 }, { lead: 0 }, stale).nodes[2]!;
+  const reduce = (...args: Parameters<typeof createCanonicalize>) =>
+    createCanonicalize(...args)({ lead: 0 }, { lead: 0 }, stale).nodes[2]!;
   assertFieldsEqual(reduce(safety, withPreVote), { role: "follower", term: 2 });
   assertFieldsEqual(reduce(safety, { ...withPreVote, normalizesTerms: false }), {
     role: "follower",
@@ -247,7 +263,7 @@ test("a safety search without delay cancels the pre-vote of a stale member", () 
 });
 
 test("a safety search keeps the pre-votes of two members whose logs are equally short", () => {
-  const { nodes } = setUp(safety, withPreVote)({ lead: 0 }, stale, stale);
+  const { nodes } = createCanonicalize(safety, withPreVote)({ lead: 0 }, stale, stale);
   assertFieldsEqual(nodes, [{}, { role: "preCandidate" }, { role: "preCandidate" }]);
 });
 
@@ -261,33 +277,33 @@ test("relabellings are cached, and different ones have different keys", () => {
     [leader, {}, { ...stale, lead: 1 }],
     [{}, {}, stale],
   ];
-  const canonicalize = setUp(safety, withPreVote);
+  const canonicalize = createCanonicalize(safety, withPreVote);
   assert.equal(
     new Set(states.map((state) => canonicalize(...state).relabelling!.key)).size,
     states.length,
   );
-  for (const cached of [canonicalize, setUp(progress)])
+  for (const cached of [canonicalize, createCanonicalize(progress)])
     assert.equal(cached({}, {}, stale).relabelling, cached({}, {}, stale).relabelling);
 });
 
 test("a safety search follows both lengths of a shortened gap; other searches hit a bound", () => {
   const member = { lead: 0, commit: far, log: { base: { term: 4, last: far }, runs: [] } };
-  const { relabelling, nodes } = setUp(safety)(member, member, member);
+  const { relabelling, nodes } = createCanonicalize(safety)(member, member, member);
   assertFieldsEqual(relabelling, { hit: null, other: { hit: null } });
   assert.equal(nodes[0]!.commit, far + 1);
   assert.equal(relabelling!.other!.apply(0, buildMember(member)).node.commit, 2);
-  assertFieldsEqual(setUp({ symmetry: true })(member, member, member).relabelling, {
+  assertFieldsEqual(createCanonicalize({ symmetry: true })(member, member, member).relabelling, {
     hit: "farGap",
     other: undefined,
   });
-  assert.equal(setUp(safety)({}, {}, {}).relabelling!.other, undefined);
+  assert.equal(createCanonicalize(safety)({}, {}, {}).relabelling!.other, undefined);
 });
 
-test("a bound that the numbering hits is reported after every further reduction", () => {
+test("a hit of the farGap bound is still reported when other reductions also apply", () => {
   const last = far - 5;
   const short = { commit: last, log: { base: { term: 4, last }, runs: [] } };
   const long = { ...short, log: { ...short.log, runs: [{ term: 5, last: last + 1 }] } };
-  const canonicalize = setUp(safety, withPreVote);
+  const canonicalize = createCanonicalize(safety, withPreVote);
   assert.equal(canonicalize(long, long, { ...stale, ...short }).relabelling!.hit, "farGap");
   assert.equal(
     canonicalize({ ...leader, ...long, progress: [] }, long, long).relabelling!.hit,
@@ -295,7 +311,7 @@ test("a bound that the numbering hits is reported after every further reduction"
   );
 });
 
-test("timers order the members of a cluster that is not stable", () => {
+test("members are sorted by their timers unless the cluster is stable", () => {
   const members = [2, 1, 3].map((electionElapsed) => ({ electionElapsed, lead: 0 }));
-  assert.deepEqual(setUp(safety)(...members).relabelling!.processIndexes, [1, 0, 2]);
+  assert.deepEqual(createCanonicalize(safety)(...members).relabelling!.processIndexes, [1, 0, 2]);
 });

@@ -39,7 +39,7 @@ const createCluster = (
     buildScenario(scenario),
     buildSearchConfig(config),
   );
-const receiving = (
+const withMessage = (
   node: MemberFieldOverrides,
   ...args: Parameters<typeof buildInFlightMessage>
 ) => ({
@@ -49,9 +49,9 @@ const receiving = (
 const hasAmple = (fields: MemberFieldOverrides, cluster = createCluster()) =>
   cluster.transitions(0, buildMember(fields)).ample !== null;
 const leader = buildLeader();
-const oldVote = receiving({}, "MsgVote", { term: 4 });
-const acknowledgement = receiving(leader, "MsgHeartbeatResp");
-const lateGrant = receiving({}, "MsgPreVoteResp", { term: 6 });
+const oldVote = withMessage({}, "MsgVote", { term: 4 });
+const acknowledgement = withMessage(leader, "MsgHeartbeatResp");
+const lateGrant = withMessage({}, "MsgPreVoteResp", { term: 6 });
 
 test("a delivery is ample if it sends nothing and at most marks its sender active", () => {
   assertAcceptsAndRejects(hasAmple, {
@@ -60,19 +60,19 @@ test("a delivery is ample if it sends nothing and at most marks its sender activ
       acknowledgement,
       lateGrant,
       { ...oldVote, pendingAdvanceTicks: 1 },
-      receiving(leader, "MsgAppResp", { index: 6 }),
-      receiving(leader, "MsgVoteResp"),
-      receiving(leader, "MsgPreVoteResp"),
-      receiving({}, "MsgAppResp"),
+      withMessage(leader, "MsgAppResp", { index: 6 }),
+      withMessage(leader, "MsgVoteResp"),
+      withMessage(leader, "MsgPreVoteResp"),
+      withMessage({}, "MsgAppResp"),
     ],
     no: [
       {},
-      receiving({}, "MsgApp", { term: 4 }),
-      receiving({ lead: 0 }, "MsgProp", { term: 0 }),
-      receiving({ lead: 0 }, "MsgTransferLeader"),
-      receiving({ role: "candidate" }, "MsgVoteResp"),
-      receiving({}, "MsgPreVoteResp", { term: 6, reject: true }),
-      receiving({}, "MsgVote", { term: 6 }),
+      withMessage({}, "MsgApp", { term: 4 }),
+      withMessage({ lead: 0 }, "MsgProp", { term: 0 }),
+      withMessage({ lead: 0 }, "MsgTransferLeader"),
+      withMessage({ role: "candidate" }, "MsgVoteResp"),
+      withMessage({}, "MsgPreVoteResp", { term: 6, reject: true }),
+      withMessage({}, "MsgVote", { term: 6 }),
       { ...lateGrant, role: "preCandidate", votes: [{ from: 2, granted: true }] },
       { ...lateGrant, pendingAdvanceTicks: 1 },
     ],
@@ -119,10 +119,10 @@ test("a response is not ample if a tick, a loss or a request can come first", ()
   assert.ok(!hasAmple(acknowledgement, createCluster({}, replacement)));
   assert.ok(hasAmple(acknowledgement, createCluster({ delay: "sync" }, replacement)));
   assert.ok(hasAmple(lateGrant, createCluster({ order: "any" })));
-  assert.ok(!hasAmple(receiving({}, "MsgPreVoteResp"), createCluster({ order: "any" })));
+  assert.ok(!hasAmple(withMessage({}, "MsgPreVoteResp"), createCluster({ order: "any" })));
 });
 
-test("a tick that is made up after a restart is ample unless the timeout may expire", () => {
+test("a tick of the tick advance is ample unless the timeout may expire", () => {
   assertAcceptsAndRejects(
     (timer: MemberFieldOverrides) =>
       hasAmple({ advancing: true, pendingAdvanceTicks: 2, ...timer }),
@@ -154,37 +154,37 @@ test("a message is dead if it can never have an effect", () => {
   assertAcceptsAndRejects(isDead, {
     yes: [
       oldVote,
-      receiving({}, "MsgAppResp"),
-      receiving({}, "MsgVoteResp"),
-      receiving(activeLeader, "MsgHeartbeatResp"),
-      receiving({}, "MsgReadIndexResp"),
-      receiving(reader, "MsgReadIndexResp", { context: "1.0" }),
+      withMessage({}, "MsgAppResp"),
+      withMessage({}, "MsgVoteResp"),
+      withMessage(activeLeader, "MsgHeartbeatResp"),
+      withMessage({}, "MsgReadIndexResp"),
+      withMessage(reader, "MsgReadIndexResp", { context: "1.0" }),
     ],
     no: [
       acknowledgement,
       lateGrant,
-      receiving({}, "MsgPreVoteResp"),
-      receiving({}, "MsgApp", { term: 4 }),
-      receiving({ lead: 0 }, "MsgProp", { term: 0 }),
-      receiving({}, "MsgReadIndexResp", { term: 6 }),
-      receiving(reader, "MsgReadIndexResp", { context: "1.1" }),
+      withMessage({}, "MsgPreVoteResp"),
+      withMessage({}, "MsgApp", { term: 4 }),
+      withMessage({ lead: 0 }, "MsgProp", { term: 0 }),
+      withMessage({}, "MsgReadIndexResp", { term: 6 }),
+      withMessage(reader, "MsgReadIndexResp", { context: "1.1" }),
     ],
   });
 });
 
-test("a leader keeps responses if its log may grow or a read id may recur", () => {
-  const response = receiving(activeLeader, "MsgHeartbeatResp", { context: "1.1" });
+test("a leader keeps responses if its log may grow or a read ID may be reused", () => {
+  const response = withMessage(activeLeader, "MsgHeartbeatResp", { context: "1.1" });
   const reusingIds: ScenarioFieldOverrides = { memberOverrides: { 3: { repeatedRead: "sameId" } } };
   assertAcceptsAndRejects((scenario: ScenarioFieldOverrides) => isDead(response, scenario), {
     yes: [{}],
     no: [reusingIds, { budgets: { proposals: 1 } }, { steps: [] }],
   });
   assert.ok(!isDead(response, {}, { dup: 1 }));
-  assert.ok(isDead(receiving({}, "MsgAppResp"), {}, { dup: 1 }));
-  assert.ok(isDead(receiving(activeLeader, "MsgHeartbeatResp"), reusingIds));
+  assert.ok(isDead(withMessage({}, "MsgAppResp"), {}, { dup: 1 }));
+  assert.ok(isDead(withMessage(activeLeader, "MsgHeartbeatResp"), reusingIds));
 });
 
-test("a cluster reports the abstraction that it really uses", () => {
+test("a cluster reports the abstraction that it actually applies", () => {
   for (const loss of [0, 1]) {
     for (const config of [{ loss }, { loss, abstraction: "safety", delay: 2 } as const]) {
       assertFieldsEqual(createCluster(config), { abstraction: "none", unreduced: undefined });
@@ -234,7 +234,7 @@ test("abstractions consume an ignored message on arrival", () => {
   assert.deepEqual(receive(free, down, heartbeat), buildMember(down));
 });
 
-test("each abstraction normalizes timers in its own way", () => {
+test("the safety abstraction resets the timeout, and the progress abstraction resets the elapsed ticks", () => {
   const hearLeader = (config: SearchConfigOverrides) =>
     receive(config, { electionElapsed: 2, timeout: 7 }, buildMessage("MsgHeartbeat")).node;
   assertFieldsEqual(hearLeader({ abstraction: "safety" }), { electionElapsed: 2, timeout: 5 });
@@ -243,12 +243,12 @@ test("each abstraction normalizes timers in its own way", () => {
     electionElapsed: 2,
     timeout: 7,
   });
-  const stable = receiving({ timeout: 10 }, "MsgHeartbeat");
+  const stable = withMessage({ timeout: 10 }, "MsgHeartbeat");
   assert.ok(hasAmple(stable, createCluster({ abstraction: "safety" })));
   assert.ok(!hasAmple(stable, createCluster({ abstraction: "safety", order: "any" })));
 });
 
-test("a tick that is made up is not ample if it asks for pre-votes", () => {
+test("a tick of the tick advance is not ample if it sends pre-vote requests", () => {
   const expiring = {
     advancing: true,
     pendingAdvanceTicks: 2,

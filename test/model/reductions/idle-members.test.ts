@@ -40,7 +40,7 @@ const busyMembers: MemberFieldOverrides[] = [
   { advancing: true },
 ];
 
-test("classifies networks", () => {
+test("detects networks that deliver before the next tick, and lossless FIFO networks", () => {
   assertAcceptsAndRejects(
     (config: SearchConfigOverrides) => deliversBeforeNextTick(buildSearchConfig(config)),
     {
@@ -57,7 +57,7 @@ test("classifies networks", () => {
   );
 });
 
-test("normalizeIdleTimer forgets the drawn timeout and caps the elapsed ticks", () => {
+test("normalizeIdleTimer discards the drawn timeout and caps the elapsed ticks", () => {
   const normalize = (member: Member) => normalizeIdleTimer(member, rules, buildSearchConfig());
   for (const fields of [{ timeout: 7 }, { timeoutOpen: false }, { electionElapsed: 6 }]) {
     assert.deepEqual(
@@ -223,7 +223,7 @@ test("a stale member is idle, leaderless and has no pre-vote but its own", () =>
   );
 });
 
-test("every other member must hold a stale member's log and more, and keep it", () => {
+test("a stale member's log must be a proper prefix of every other log, and remain one", () => {
   const appends = (...indexes: number[]) => ({
     inbox: indexes.map((index) => buildInFlightMessage("MsgApp", { index })),
   });

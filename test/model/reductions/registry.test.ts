@@ -63,7 +63,7 @@ const withCondition = (condition: string) => ({
   })) as unknown as InitialMemberSpec[],
 });
 
-test("every argument covers etcd's rules, and all but the timer argument cover other libraries", () => {
+test("every soundness argument covers etcd's rules, and all except stableTimers cover other libraries", () => {
   for (const [name, { values }] of Object.entries({
     ...requiredRuleDefinitions,
     ...optionalRuleDefinitions,
@@ -82,7 +82,7 @@ test("every argument covers etcd's rules, and all but the timer argument cover o
   }
 });
 
-test("bugs that lower a term or move an entry disable the arguments about numbers", () => {
+test("mutations that lower a term or move an entry disable term normalization and dead-message elimination", () => {
   const renumbering = [
     "termNotKeptOverRestart",
     "truncatesCommittedEntries",
@@ -182,7 +182,7 @@ test("a requested reduction is not selected unless its preconditions hold", () =
   );
 });
 
-test("terms may diverge if a member can stay out of touch", () => {
+test("terms may diverge if a member can stay down or unreachable", () => {
   assertAcceptsAndRejects(
     (fields: ScenarioFieldOverrides) => mayTermsDiverge(buildRules(), buildScenario(fields)),
     {

@@ -19,7 +19,7 @@ import {
 } from "../../support/builders.ts";
 import type { MemberFieldOverrides } from "../../support/builders.ts";
 
-/** The length that every gap of two or more positions gets. */
+/** The length that every gap of two or more indexes gets. */
 const far = 2 ** 20;
 const serialize = (fields: Partial<NumberingSignature>, termsMayDiverge = false) =>
   serializeNumberingSignature(
@@ -37,11 +37,11 @@ const serialize = (fields: Partial<NumberingSignature>, termsMayDiverge = false)
   );
 const renumber = (
   fields: Partial<NumberingSignature>,
-  { forgets = false, termsMayDiverge = false, isNear = false } = {},
+  { abstractsTerms = false, termsMayDiverge = false, isNear = false } = {},
 ) =>
   computeTermIndexRenumbering(
     [serialize(fields, termsMayDiverge), emptyNumberingSignature],
-    forgets,
+    abstractsTerms,
     termsMayDiverge,
     isNear,
   )!;
@@ -73,11 +73,13 @@ test("shifts live terms, and merges dead terms whose entries do not overlap", ()
   assert.deepEqual([0, 2, 4, 5, 9].map(numbering.entryTermOf), [0, 1, 1, 2, 3]);
   assert.deepEqual([0, 9, 20].map(numbering.termOf), [0, 3, 14]);
   assert.equal(
-    renumber({ liveTerms: [9], extents, appending: [10] }, { forgets: true }).entryTermOf(9),
+    renumber({ liveTerms: [9], extents, appending: [10] }, { abstractsTerms: true }).entryTermOf(9),
     2,
   );
   assert.equal(
-    renumber({ liveTerms: [9], extents, appending: [10, 9] }, { forgets: true }).entryTermOf(9),
+    renumber({ liveTerms: [9], extents, appending: [10, 9] }, { abstractsTerms: true }).entryTermOf(
+      9,
+    ),
     3,
   );
 });
@@ -89,7 +91,7 @@ test("dead terms stay distinct if they overlap across members", () => {
   assert.deepEqual([2, 4, 9].map(computeTermIndexRenumbering(signatures)!.entryTermOf), [1, 2, 3]);
 });
 
-test("forgets gaps of three or more terms if terms may diverge", () => {
+test("abstracts gaps of three or more terms if terms may diverge", () => {
   const numbering = renumber(
     { liveTerms: [5, 7, 11], extents: [extent(2, 1, 1), extent(10, 2, 2)] },
     { termsMayDiverge: true },
@@ -99,7 +101,7 @@ test("forgets gaps of three or more terms if terms may diverge", () => {
   assert.equal(renumber({ liveTerms: [1, far] }, { termsMayDiverge: true }).isWithinFarGap, true);
 });
 
-test("keeps adjacent indexes adjacent and forgets longer gaps", () => {
+test("keeps adjacent indexes adjacent and abstracts longer gaps", () => {
   const numbering = renumber({ positions: [10, -1, 2, 4, 5] });
   assert.deepEqual([0, 1, 2, 4, 5, 10].map(numbering.indexOf), [
     0,
@@ -118,8 +120,8 @@ test("keeps a boundary between runs only if their terms stay distinct", () => {
     liveTerms: [5],
     extents: [extent(2, 1, 3), extent(3, 4, 7)],
     boundaries: [
-      { at: 3, before: 2, after: 3 },
-      { at: 7, before: 3, after: 5 },
+      { index: 3, before: 2, after: 3 },
+      { index: 7, before: 3, after: 5 },
     ],
   });
   assert.deepEqual([7, 8].map(numbering.indexOf), [far + 1, far + 2]);
@@ -142,7 +144,7 @@ test("reports a far gap that a step has shortened", () => {
   );
 });
 
-test("forgets commit indexes unless an append starts below one", () => {
+test("discards commit indexes unless an append starts below one", () => {
   assert.equal(renumber({ commits: [0, 4], appends: [4] }).commitOf(4), 0);
   assert.equal(renumber({ positions: [4] }).commitOf(4), far + 1);
   const numbering = computeTermIndexRenumbering([

@@ -52,7 +52,7 @@ test("applies only if heartbeats and their responses arrive within an election t
   );
 });
 
-test("a stable follower is healthy and can wait for the next heartbeat", () => {
+test("a follower in a stable cluster is connected and cannot time out before the next heartbeat", () => {
   assertAcceptsAndRejects(mayBeStable, {
     yes: [{}, { electionElapsed: 1 }, { electionElapsed: 2, timeout: 6 }],
     no: [
@@ -155,7 +155,7 @@ test("all members must agree on the leader and the term", () => {
 test("a pre-candidate prevents stability only if it may still be granted a pre-vote", () => {
   const fromLeader = buildInFlightMessage("MsgHeartbeat", { from: 1 });
   const preCandidate: MemberFieldOverrides = { role: "preCandidate", inbox: [fromLeader] };
-  const asked = (fields: FieldOverrides<Message> = {}, age = 0) => ({
+  const withPreVoteRequest = (fields: FieldOverrides<Message> = {}, age = 0) => ({
     timeout: 9,
     inbox: [
       fromLeader,
@@ -171,26 +171,32 @@ test("a pre-candidate prevents stability only if it may still be granted a pre-v
     (voter: MemberFieldOverrides) => findLeader([leader, voter, preCandidate]) === 1,
     {
       yes: [
-        { ...asked(), electionElapsed: 3 },
-        { ...asked({}, 1), ...leaseEnding },
-        { ...asked({ index: 5 }), ...leaseEnding },
-        { ...asked({ term: 4 }), ...leaseEnding },
-        { ...asked({ term: 5 }), vote: 1 },
-        asked({ type: "MsgVote", term: 5 }),
+        { ...withPreVoteRequest(), electionElapsed: 3 },
+        { ...withPreVoteRequest({}, 1), ...leaseEnding },
+        { ...withPreVoteRequest({ index: 5 }), ...leaseEnding },
+        { ...withPreVoteRequest({ term: 4 }), ...leaseEnding },
+        { ...withPreVoteRequest({ term: 5 }), vote: 1 },
+        withPreVoteRequest({ type: "MsgVote", term: 5 }),
       ],
       no: [
-        { ...asked(), ...leaseEnding },
-        asked({ term: 5 }),
-        { ...asked({ term: 5 }), vote: 3 },
-        { ...asked(), lead: 0 },
-        { ...asked(), term: 4 },
+        { ...withPreVoteRequest(), ...leaseEnding },
+        withPreVoteRequest({ term: 5 }),
+        { ...withPreVoteRequest({ term: 5 }), vote: 3 },
+        { ...withPreVoteRequest(), lead: 0 },
+        { ...withPreVoteRequest(), term: 4 },
       ],
     },
   );
-  assert.equal(findLeader([leader, asked({ term: 5 }), {}]), 1);
-  assert.equal(findLeader([{ ...leader, ...asked(), ...leaseEnding }, {}, preCandidate]), 1);
+  assert.equal(findLeader([leader, withPreVoteRequest({ term: 5 }), {}]), 1);
   assert.equal(
-    findLeader([leader, asked(), preCandidate], createReduction({}, { checkQuorum: false })!),
+    findLeader([{ ...leader, ...withPreVoteRequest(), ...leaseEnding }, {}, preCandidate]),
+    1,
+  );
+  assert.equal(
+    findLeader(
+      [leader, withPreVoteRequest(), preCandidate],
+      createReduction({}, { checkQuorum: false })!,
+    ),
     null,
   );
 });

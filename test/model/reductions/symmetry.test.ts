@@ -21,7 +21,7 @@ import {
 } from "../../support/builders.ts";
 import type { MemberFieldOverrides, ScenarioFieldOverrides } from "../../support/builders.ts";
 
-test("members are interchangeable unless the scenario tells them apart", () => {
+test("members are interchangeable unless the scenario distinguishes them", () => {
   const classify = (fields: ScenarioFieldOverrides) =>
     computeSymmetryClasses(4, buildScenario({ targets: [1, 3], ...fields }));
   const byTarget = [
@@ -36,7 +36,7 @@ test("members are interchangeable unless the scenario tells them apart", () => {
   assert.deepEqual(classify({ flappingLinks: [{ from: 1, to: 4, oneWay: true }] }), [[1, 2]]);
 });
 
-test("sort keys distinguish states, but not names", () => {
+test("sort keys distinguish states, but do not depend on member IDs", () => {
   const keyOf = (fields: MemberFieldOverrides, isFiner = true) =>
     computeMemberSortKey(buildMember(fields), isFiner);
   const countKeys = (list: MemberFieldOverrides[], isFiner: boolean) =>

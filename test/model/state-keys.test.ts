@@ -54,8 +54,8 @@ const node: NodeState = {
 
 const read = { context: "a", from: asNodeId(1), index: asIndex(1), acks: [asNodeId(1)], number: 0 };
 
-/** The node with each of its fields changed, most of them in more than one way. */
-const others: readonly NodeState[] = [
+/** Copies of the node that each differ from it in one field. */
+const otherNodes: readonly NodeState[] = [
   { id: asNodeId(2) },
   { term: asTerm(2) },
   { vote: asNodeId(2) },
@@ -123,11 +123,11 @@ const otherMessages: readonly Message[] = [
   { rejectHint: asIndex(1) },
   { entries: [] },
   { context: "CampaignTransfer" as const },
-  { entries: [1, 2].map((at) => ({ term: asTerm(at), last: asIndex(at + 1) })) },
+  { entries: [1, 2].map((term) => ({ term: asTerm(term), last: asIndex(term + 1) })) },
 ].map((change) => ({ ...message, ...change }));
 
 test("nodes and messages that differ in any field have different keys", () => {
-  const nodeKeys = [node, ...others].map(nodeStateKey);
+  const nodeKeys = [node, ...otherNodes].map(nodeStateKey);
   assert.equal(new Set(nodeKeys).size, nodeKeys.length);
   const messageKeys = [message, ...otherMessages].map(messageKey);
   assert.equal(new Set(messageKeys).size, messageKeys.length);
@@ -197,14 +197,14 @@ const sharedEffect: SharedEffect = {
   inFlight: 0,
 };
 
-const nothingRead = {
+const emptyReadEffect = {
   committed: asIndex(0),
   isInvoked: false,
   servedIndex: null,
   isFinished: false,
 };
 
-const otherDemands: readonly SharedEffect[] = [
+const otherEffects: readonly SharedEffect[] = [
   { processIndex: 1 },
   { campaigns: 1 },
   { stepDowns: 1 },
@@ -216,36 +216,36 @@ const otherDemands: readonly SharedEffect[] = [
     { isInvoked: true },
     { servedIndex: asIndex(0) },
     { isFinished: true },
-  ].map((change) => ({ read: { ...nothingRead, ...change } })),
+  ].map((change) => ({ read: { ...emptyReadEffect, ...change } })),
   ...(["ticks", "stops", "starts"] as const).map((clock) => ({ clock })),
   ...(["losses", "dups", "crashes", "restarts"] as const).map((spends) => ({ spends })),
 ].map((change) => ({ ...sharedEffect, ...change }));
 
-test("members, environments and demands that differ in any field have different keys", () => {
+test("members, environments and shared effects that differ in any field have different keys", () => {
   for (const keys of [
     [member, ...otherMembers].map(memberKey),
     [environment, ...otherEnvironments].map(environmentKey),
-    [sharedEffect, ...otherDemands].map(sharedEffectKey),
+    [sharedEffect, ...otherEffects].map(sharedEffectKey),
   ]) {
     assert.equal(new Set(keys).size, keys.length);
   }
 });
 
-test("names are the same exactly where keys are, of nodes, messages and members", () => {
-  const names = createStateInterners();
-  const nameOf = createCompactMemberKey(names);
-  const nodes = [node, ...others].map(names.node);
+test("interned IDs and compact keys are equal exactly when the values are", () => {
+  const interners = createStateInterners();
+  const compactKey = createCompactMemberKey(interners);
+  const nodes = [node, ...otherNodes].map(interners.node);
   assert.equal(new Set(nodes).size, nodes.length);
-  const messages = [message, ...otherMessages].map(names.message);
+  const messages = [message, ...otherMessages].map(interners.message);
   assert.equal(new Set(messages).size, messages.length);
-  const members = [member, ...otherMembers].map(nameOf);
+  const members = [member, ...otherMembers].map(compactKey);
   assert.equal(new Set(members).size, members.length);
   assert.deepEqual(
-    [node, ...others].map((state) => names.node(structuredClone(state))),
+    [node, ...otherNodes].map((state) => interners.node(structuredClone(state))),
     nodes,
   );
   assert.deepEqual(
-    [member, ...otherMembers].map((member) => nameOf(structuredClone(member))),
+    [member, ...otherMembers].map((member) => compactKey(structuredClone(member))),
     members,
   );
 });

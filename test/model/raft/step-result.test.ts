@@ -1,0 +1,45 @@
+/** Tests the result of a step after a panic and after role changes. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
+import { createMessage } from "../../../model/raft/message.ts";
+import { lastIndex } from "../../../model/raft/log.ts";
+import { nextIndex } from "../../../model/raft/ids.ts";
+import type { NodeId } from "../../../model/raft/ids.ts";
+import { stepNode } from "../../../model/raft/step.ts";
+
+const setup = resolveSetup("etcd-3.4", { budgets: {}, searchConfig: {} });
+const [{ node }] = createCluster(setup).initial[0].localStates as readonly [Member, ...Member[]];
+const rules = { ...setup.variant.rules, ...clusterSettingsOf(setup.scenario) };
+
+test("a panic leaves the member unchanged and sends no messages", () => {
+  const commit = nextIndex(lastIndex(node.log));
+  const message = createMessage(node.id, "MsgHeartbeat", node, {
+    from: rules.members[1] as NodeId,
+    commit,
+  });
+  const result = stepNode(node, { kind: "deliver", message, draws: "open" }, rules);
+  assert.match(result.panic ?? "", /out of range/);
+  assert.equal(result.node, node);
+  assert.deepEqual([result.sent, result.events], [[], []]);
+});
+
+test("each role change draws a timeout, and the last draw takes effect", () => {
+  const soleMemberRules = { ...rules, members: [node.id] };
+  const waiting = { ...node, electionElapsed: 0, timeout: 1, timeoutOpen: false };
+  const elected = stepNode(
+    waiting,
+    { kind: "tick", fires: false, draws: [5, 6, 7] },
+    soleMemberRules,
+  );
+  assert.deepEqual(
+    [elected.node.role, elected.drawn, elected.node.timeout, elected.node.timeoutOpen],
+    ["leader", 2, 6, false],
+  );
+  const open = stepNode(waiting, { kind: "tick", fires: false, draws: "open" }, soleMemberRules);
+  assert.deepEqual([open.drawn, open.node.timeoutOpen], [0, true]);
+});
