@@ -37,18 +37,18 @@ function spawnExplain(...args: readonly string[]) {
   child.stdout.on("data", (text: Buffer) => (output.out += text.toString()));
   child.stderr.on("data", (text: Buffer) => (output.err += text.toString()));
   const exitCode = new Promise<number | null>((resolve) => child.on("close", resolve));
-  return { child, said: output, ended: exitCode };
+  return { child, output, exitCode };
 }
 
 test("explains a complete log from standard input", async () => {
-  const { child, said: output, ended: exitCode } = spawnExplain();
+  const { child, output, exitCode } = spawnExplain();
   child.stdin.end(readFileSync(join(repositoryRoot, "test/traces/logs/samples/incident.txt")));
   assert.equal(await exitCode, 0);
   assert.match(output.out, /^No stable leader for 13\.0 s/);
 });
 
 test("reports changes in a busy log as they happen, and prints one document on Ctrl-C", async (context) => {
-  const { child, said: output, ended: exitCode } = spawnExplain("--format", "json");
+  const { child, output, exitCode } = spawnExplain("--format", "json");
   const waitFor = (status: RegExp): Promise<void> =>
     pollUntil(String(status), 60, () => status.test(output.err));
   const noise = setInterval(() => child.stdin.write(line("apply request took too long")), 100);
