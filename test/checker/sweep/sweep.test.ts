@@ -45,6 +45,7 @@ test("returns the same results as the equivalent commands, and runs only new job
       join(folder, "store"),
       "--format",
       "json",
+      "--quiet",
       "--jobs",
       "1",
     );

@@ -187,6 +187,22 @@ test("continues after a line whose fields are objects with a toString key", asyn
   assert.deepEqual(sources[0]?.warnings, []);
 });
 
+test("recognizes failed health checks and reads in capnslog lines", async () => {
+  const messages = [
+    "etcdserver/api/etcdhttp: /health error; no leader (status code 503)",
+    "etcdserver/api/etcdhttp: /health error; QGET failed context deadline exceeded",
+    "etcdserver/api/etcdhttp: serving /health false; Range failed context deadline exceeded",
+    "etcdserver: timed out sending read state",
+  ];
+  const { members } = await readHistoryFromTexts({
+    "a.log": messages.map((message) => `2020-05-19 10:00:00.100000 W | ${message}`).join("\n"),
+  });
+  assert.deepEqual(
+    members[0]?.server.map(({ event }) => event.kind),
+    messages.map(() => "requestFailed"),
+  );
+});
+
 test("attaches the warning about a duplicate log to the ignored file", async () => {
   const log = [becameFollowerLine, electedLeaderLine, becameFollowerLine, electedLeaderLine].join(
     "\n",

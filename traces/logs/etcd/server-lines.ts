@@ -435,7 +435,7 @@ for (const [event, ...matchers] of eventTable) {
 const serverLinePrefilter = new RegExp(
   "became|is unavailable|addrConn|CrashLoop|read index|removed member|^Starting |added member|initial cluster|TCP streaming|health check|clock difference|ignored|heartbeat|overloaded|sync duration|is unhealthy|Killed process|process exited|ExecStart=|roundtripping|operation timed out|failed because|\\.service (?:entered )?failed|\\.service: Failed|is un(?:healthy|reachable)|cluster is |database snapshot|^-- (?:Re)?[Bb]oot|error posting|could not (?:get|resolve) |removed peer|stopped peer|is stopped|" +
     "took too long|etcdserver: |RAFT NO|[vV]ersion|starting |name = |published|election|fast-forwarding|" +
-    "leadership|/health OK|client (?:requests|traffic)|environment variable ETCD_NAME|signal|panic|fatal|^alarm |^failed to |resolving |dropped|rejected (?:connection|the stream)|mismatch|" +
+    "leadership|/health |read state|client (?:requests|traffic)|environment variable ETCD_NAME|signal|panic|fatal|^alarm |^failed to |resolving |dropped|rejected (?:connection|the stream)|mismatch|" +
     String.raw`^[A-Za-z][\w.-]*: [0-9a-f]{12,16}$`,
 );
 
