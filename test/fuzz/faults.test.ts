@@ -144,7 +144,10 @@ test("reports an unwritable output path once", async (context) => {
   assert.equal(readFileSync(path, "utf8"), "kept");
 });
 
-/** The first variant fails quickly and writes a trace. The second would take minutes. */
+/**
+ * The first variant fails quickly and writes a trace. The second runs until it is interrupted. The
+ * time limit only guards against a hang.
+ */
 const twoChecks = [
   "check",
   "mutant:two-votes-in-one-term",
@@ -154,15 +157,18 @@ const twoChecks = [
   "--delay",
   "0",
   "--max-seconds",
-  "60",
+  "1200",
   "--quiet",
 ];
 
 /** Sends the signal during the second search, once the first trace exists. */
 async function runAndSignal(signal: NodeJS.Signals, out: string): Promise<ProcessResult> {
   const run = spawnQuorate([...twoChecks, "--out", out]);
-  await pollUntil("the first trace", 60, () => listJsonFiles(out).length > 0);
-  run.child.kill(signal);
+  try {
+    await pollUntil("the first trace", 600, () => listJsonFiles(out).length > 0);
+  } finally {
+    run.child.kill(signal);
+  }
   return { status: await run.ended, stdout: run.out(), stderr: run.err() };
 }
 
