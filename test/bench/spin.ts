@@ -83,12 +83,12 @@ function runProgram(
  */
 function buildSpin(parameters: RejoinTInstanceName, folder: string): void {
   cpSync(fileURLToPath(new URL("./peers/", import.meta.url)), folder, { recursive: true });
-  const { electionTick, termMax, capacity, inFlightMax } = parseRejoinTBounds(parameters);
+  const { electionTick, maxTerm, capacity, maxInFlight } = parseRejoinTBounds(parameters);
   const model = [
     `-DET=${electionTick}`,
-    `-DTMAX=${termMax}`,
+    `-DTMAX=${maxTerm}`,
     `-DCAP=${capacity}`,
-    `-DKMAX=${inFlightMax}`,
+    `-DKMAX=${maxInFlight}`,
   ];
   runProgram("spin", [...model, "-a", "rejoin-t.pml"], folder);
   const exact = ["-O3", "-march=native", "-DNOREDUCE", "-DSAFETY", "-DNOFAIR"];

@@ -27,20 +27,20 @@ interface Step {
   readonly after: State;
 }
 
-const stepsFrom = (system: ClusterTransitionSystem, state: State): readonly Step[] =>
+const listSteps = (system: ClusterTransitionSystem, state: State): readonly Step[] =>
   computeSuccessors(system, state).steps.map(({ transition, after }) => {
     const { action } = transition as MemberTransition;
     return { action: JSON.stringify(action), kind: action.kind, after };
   });
 
-/** The steps of a state that its members call ample. */
-function ampleSteps(system: ClusterTransitionSystem, state: State): readonly Step[] {
+/** Returns the steps of a state that any member marks as ample. */
+function listAmpleSteps(system: ClusterTransitionSystem, state: State): readonly Step[] {
   const ample = state.localStates.flatMap((localState, processIndex) => {
-    const offered = system.transitions(processIndex, localState);
-    const transition = offered.ample === null ? undefined : offered.transitions[offered.ample];
+    const enabled = system.transitions(processIndex, localState);
+    const transition = enabled.ample === null ? undefined : enabled.transitions[enabled.ample];
     return transition === undefined ? [] : [JSON.stringify(transition.action)];
   });
-  return stepsFrom(system, state).filter(({ action }) => ample.includes(action));
+  return listSteps(system, state).filter(({ action }) => ample.includes(action));
 }
 
 const withoutBudgets = ({ localStates, shared }: State): State => {
@@ -57,73 +57,84 @@ const withoutBudgets = ({ localStates, shared }: State): State => {
 };
 
 /**
- * Where the two orders lead to; a step that uses up the same message leaves nothing to come after.
- * Equal messages of different age are one action: one of them has to fit.
+ * Asserts that both orders of two steps reach the same state, or that `other` consumes the message
+ * and has the same effect. Equal messages of different ages share one action, so one match
+ * suffices.
  */
 function assertCommute(system: ClusterTransitionSystem, ample: Step, other: Step): void {
   const key = (state: State): string => globalStateKey(system, state);
-  const again = (state: State, action: string): readonly Step[] =>
-    stepsFrom(system, state).filter((step) => step.action === action);
-  const [otherFirst, urgentFirst] = [
-    again(other.after, ample.action),
-    again(ample.after, other.action),
+  const listStepsWithAction = (state: State, action: string): readonly Step[] =>
+    listSteps(system, state).filter((step) => step.action === action);
+  const [otherFirst, ampleFirst] = [
+    listStepsWithAction(other.after, ample.action),
+    listStepsWithAction(ample.after, other.action),
   ];
-  const what = `${ample.action} and ${other.action}`;
-  const { action } = JSON.parse(`{"action":${other.action}}`) as { action: { message?: unknown } };
-  const own = JSON.parse(ample.action) as { member: number; message?: unknown };
-  const isOfSameMessage = JSON.stringify(action.message) === JSON.stringify(own.message);
-  if (isOfSameMessage && (other.kind === "lose" || other.kind === "duplicate")) {
+  const label = `${ample.action} and ${other.action}`;
+  const action = JSON.parse(other.action) as { message?: unknown };
+  const ampleAction = JSON.parse(ample.action) as { member: number; message?: unknown };
+  const isSameMessage = JSON.stringify(action.message) === JSON.stringify(ampleAction.message);
+  if (isSameMessage && (other.kind === "lose" || other.kind === "duplicate")) {
     const last = other.kind === "lose" ? [other] : otherFirst;
-    const ends = last.map(({ after }) => key(withoutBudgets(after)));
-    if (ends.includes(key(withoutBudgets(ample.after)))) return;
-    // Then it is the same text of another age.
+    const endKeys = last.map(({ after }) => key(withoutBudgets(after)));
+    if (endKeys.includes(key(withoutBudgets(ample.after)))) return;
+    // Otherwise the two steps concern equal messages of different ages.
   }
-  assert.ok(urgentFirst.length > 0, `${what}: no more after it`);
-  const isOwn = ({ node }: State["localStates"][number]): boolean => node.id === own.member;
-  if (otherFirst.length === 0 && other.after.localStates.find(isOwn)?.advancing === true) {
-    const next = stepsFrom(system, other.after).filter(({ kind }) => kind === "advance");
-    for (const after of urgentFirst) assertAdvance(system, ample.action, after.after, next);
+  assert.ok(ampleFirst.length > 0, `${label}: the ample step disables the other step`);
+  const isReceiver = ({ node }: State["localStates"][number]): boolean =>
+    node.id === ampleAction.member;
+  if (otherFirst.length === 0 && other.after.localStates.find(isReceiver)?.advancing === true) {
+    const next = listSteps(system, other.after).filter(({ kind }) => kind === "advance");
+    for (const after of ampleFirst)
+      assertCommutesWithAdvance(system, ample.action, after.after, next);
     return;
   }
-  const ends = (otherFirst.length === 0 ? [other] : otherFirst).map(({ after }) => key(after));
+  const endKeys = (otherFirst.length === 0 ? [other] : otherFirst).map(({ after }) => key(after));
   assert.ok(
-    urgentFirst.some(({ after }) => ends.includes(key(after))),
-    what,
+    ampleFirst.some(({ after }) => endKeys.includes(key(after))),
+    label,
   );
 }
 
-/** A restarted member's ticks pass before it receives: the delivery comes after them, to the same end. */
-function assertAdvance(
+/**
+ * Asserts that a delivery commutes with the tick advance of a restarted member, which receives no
+ * message until the advance is complete.
+ */
+function assertCommutesWithAdvance(
   system: ClusterTransitionSystem,
   delivery: string,
   delivered: State,
   next: readonly Step[],
 ): void {
-  assert.ok(next.length > 0, `${delivery} has to wait, and nothing advances`);
+  assert.ok(next.length > 0, `${delivery} is blocked, but no tick advance is enabled`);
   for (const { action, after } of next) {
-    const same = stepsFrom(system, delivered).find((step) => step.action === action);
-    assert.ok(same !== undefined, `${action} is gone after ${delivery}`);
-    const steps = stepsFrom(system, after);
-    const late = steps.filter((step) => step.action === delivery);
+    const advanceAfterDelivery = listSteps(system, delivered).find(
+      (step) => step.action === action,
+    );
+    assert.ok(advanceAfterDelivery !== undefined, `${action} is disabled after ${delivery}`);
+    const steps = listSteps(system, after);
+    const deliveryAfterAdvance = steps.filter((step) => step.action === delivery);
     const advances = steps.filter(({ kind }) => kind === "advance");
-    if (late.length === 0 && advances.length > 0) {
-      assertAdvance(system, delivery, same.after, advances);
+    if (deliveryAfterAdvance.length === 0 && advances.length > 0) {
+      assertCommutesWithAdvance(system, delivery, advanceAfterDelivery.after, advances);
       continue;
     }
-    const ends = late.map((step) => globalStateKey(system, step.after));
-    assert.ok(ends.includes(globalStateKey(system, same.after)), `${delivery} and ${action}`);
+    const endKeys = deliveryAfterAdvance.map((step) => globalStateKey(system, step.after));
+    assert.ok(
+      endKeys.includes(globalStateKey(system, advanceAfterDelivery.after)),
+      `${delivery} and ${action}`,
+    );
   }
 }
 
-function walk(question: ModelSetup, choices: readonly number[]): number {
-  const system = createCluster(question);
+function checkRandomWalk(setup: ModelSetup, choices: readonly number[]): number {
+  const system = createCluster(setup);
   let compared = 0;
   let [state] = system.initial as readonly State[];
   for (const choice of choices) {
     if (state === undefined) break;
     const before: State = state;
-    const steps = stepsFrom(system, before);
-    for (const ample of ampleSteps(system, before)) {
+    const steps = listSteps(system, before);
+    for (const ample of listAmpleSteps(system, before)) {
       for (const other of steps) {
         if (other.action === ample.action) continue;
         assertCommute(system, ample, other);
@@ -147,19 +158,25 @@ test("an ample delivery commutes with every other step", (context) => {
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
   let compared = 0;
   fc.assert(
-    fc.property(arbitraryModelSetup, budgets, faults, choices, (asked, own, network, some) => {
-      const scenario = {
-        ...asked.scenario,
-        targets: [1, 2, 3],
-        budgets: { ...asked.scenario.budgets, ...own },
-      };
-      const searchConfig = overrideSearchConfig(asked.searchConfig, {
-        ...network,
-        maxCampaigns: null,
-        ...(asked.searchConfig.network.delay === "async" && { delay: 0 }),
-      });
-      compared += walk({ ...asked, scenario, searchConfig }, some);
-    }),
+    fc.property(
+      arbitraryModelSetup,
+      budgets,
+      faults,
+      choices,
+      (setup, extraBudgets, network, walkChoices) => {
+        const scenario = {
+          ...setup.scenario,
+          targets: [1, 2, 3],
+          budgets: { ...setup.scenario.budgets, ...extraBudgets },
+        };
+        const searchConfig = overrideSearchConfig(setup.searchConfig, {
+          ...network,
+          maxCampaigns: null,
+          ...(setup.searchConfig.network.delay === "async" && { delay: 0 }),
+        });
+        compared += checkRandomWalk({ ...setup, scenario, searchConfig }, walkChoices);
+      },
+    ),
     seededFastCheckOptions(context, isSlowSuite ? 1000 : 12),
   );
   context.diagnostic(`${compared} pairs of steps`);

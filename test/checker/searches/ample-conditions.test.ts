@@ -1,4 +1,6 @@
-/** Commutativity and preconditions of ample steps. */
+/**
+ * Tests the preconditions of ample deliveries, and that the one which the search chooses commutes.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -29,15 +31,17 @@ interface Step {
   readonly after: State;
 }
 
-const stepsFrom = (cluster: ClusterTransitionSystem, state: State): readonly Step[] =>
+const listSteps = (cluster: ClusterTransitionSystem, state: State): readonly Step[] =>
   computeSuccessors(cluster, state).steps.map(({ processIndex, transition, after }) => ({
     processIndex,
     action: transition.action,
     after,
   }));
 
-/** The step that a reduced search takes here, and only that one; null: it takes all. */
-function ampleStep(
+/**
+ * Returns the only step that the reduced search takes from a state, or null if it takes all steps.
+ */
+function findAmpleStep(
   cluster: ClusterTransitionSystem,
   state: State,
   steps: readonly Step[],
@@ -46,46 +50,48 @@ function ampleStep(
     const { transitions, ample } = cluster.transitions(processIndex, localState);
     const transition = ample === null ? undefined : transitions[ample];
     if (transition === undefined) continue;
-    // Alike messages may be of different ages, so the action alone does not say which one it is.
+    // Equal messages can differ in age, so the action alone does not identify the step.
     const key = cluster.localStateKey(transition.localState);
-    const isIt = (step: Step): boolean =>
+    const isAmple = (step: Step): boolean =>
       step.processIndex === processIndex &&
       JSON.stringify(step.action) === JSON.stringify(transition.action) &&
       cluster.localStateKey(
         step.after.localStates[processIndex] as State["localStates"][number],
       ) === key;
-    return steps.find(isIt) ?? null;
+    return steps.find(isAmple) ?? null;
   }
   return null;
 }
 
 /**
- * The environment takes the message away, or gives it twice; the search has that from less. Or the member
- * makes up its ticks before it reads on, and what it ignores now it ignores then.
+ * Tests whether an action of the same member is exempt from the check, because it drops or
+ * duplicates the message, or runs the tick advance first. ample-commutativity.test.ts covers these
+ * actions.
  */
-const takesAway = ({ kind }: ClusterAction): boolean =>
+const isExempt = ({ kind }: ClusterAction): boolean =>
   ["lose", "duplicate", "crash", "isolate", "peersConnect"].includes(kind);
 
-/** Why the step may not come first: another that it does not commute with; null: there is none. */
-function disagreement(
+/** Describes a step that does not commute with the ample step, or returns null if there is none. */
+function findNonCommutingStep(
   cluster: ClusterTransitionSystem,
   steps: readonly Step[],
   ample: Step,
 ): string | null {
-  const text = JSON.stringify(ample.action);
-  const afterFirst = new Set(
-    stepsFrom(cluster, ample.after).map(({ after }) => globalStateKey(cluster, after)),
+  const ampleAction = JSON.stringify(ample.action);
+  const afterAmpleFirst = new Set(
+    listSteps(cluster, ample.after).map(({ after }) => globalStateKey(cluster, after)),
   );
   for (const other of steps) {
-    if (other === ample || (other.processIndex === ample.processIndex && takesAway(other.action)))
+    if (other === ample || (other.processIndex === ample.processIndex && isExempt(other.action)))
       continue;
-    const later = stepsFrom(cluster, other.after).filter(
+    const ampleSecond = listSteps(cluster, other.after).filter(
       ({ processIndex, action }) =>
-        processIndex === ample.processIndex && JSON.stringify(action) === text,
+        processIndex === ample.processIndex && JSON.stringify(action) === ampleAction,
     );
-    if (later.length === 0) return `${text} cannot be taken after ${JSON.stringify(other.action)}`;
-    if (!later.some(({ after }) => afterFirst.has(globalStateKey(cluster, after)))) {
-      return `${text} and ${JSON.stringify(other.action)} lead elsewhere in the other order`;
+    if (ampleSecond.length === 0)
+      return `${ampleAction} cannot be taken after ${JSON.stringify(other.action)}`;
+    if (!ampleSecond.some(({ after }) => afterAmpleFirst.has(globalStateKey(cluster, after)))) {
+      return `${ampleAction} and ${JSON.stringify(other.action)} do not commute`;
     }
   }
   return null;
@@ -93,33 +99,37 @@ function disagreement(
 
 test("the chosen ample step commutes with every other step", async (context) => {
   let compared = 0;
-  await assertForRandomSetups(context, runs, async (question, random) => {
-    const cluster = createCluster(question);
+  await assertForRandomSetups(context, runs, async (setup, choices) => {
+    const cluster = createCluster(setup);
     let state: State = cluster.initial[0];
-    for (const number of random) {
-      const steps = stepsFrom(cluster, state);
-      const ample = ampleStep(cluster, state, steps);
+    for (const choice of choices) {
+      const steps = listSteps(cluster, state);
+      const ample = findAmpleStep(cluster, state, steps);
       if (ample !== null) {
-        assert.equal(disagreement(cluster, steps, ample), null);
+        assert.equal(findNonCommutingStep(cluster, steps, ample), null);
         compared += 1;
       }
-      const step = steps[number % Math.max(1, steps.length)];
+      const step = steps[choice % Math.max(1, steps.length)];
       if (step === undefined) return;
       state = step.after;
     }
   });
-  context.diagnostic(`${compared} steps that come first`);
-  assert.ok(compared > 0, "nothing came first");
+  context.diagnostic(`${compared} ample steps checked`);
+  assert.ok(compared > 0, "no step was ample");
 });
 
 const [follower, , leader] = createCluster(
   resolveSetup("etcd-3.4", { budgets: {}, searchConfig: {} }),
 ).initial[0].localStates.map(({ node }) => node) as [NodeState, NodeState, NodeState];
 
-const answer = (type: MessageType, ahead: number, rest: Partial<Message> = {}): Message =>
-  createMessage(leader.id, type, follower, { term: asTerm(leader.term + ahead), ...rest });
+const buildMessage = (
+  type: MessageType,
+  termOffset: number,
+  rest: Partial<Message> = {},
+): Message =>
+  createMessage(leader.id, type, follower, { term: asTerm(leader.term + termOffset), ...rest });
 
-const without = (node: NodeState): NodeStep => ({
+const buildSilentStep = (node: NodeState): NodeStep => ({
   node,
   sent: [],
   events: [],
@@ -128,136 +138,212 @@ const without = (node: NodeState): NodeStep => ({
   panic: null,
 });
 
-/** The leader with what it knows of who is active. */
-const knowing = (id: NodeState["id"], recentActive: boolean): NodeState => ({
+/** Returns the leader with the `recentActive` flag of one peer changed. */
+const withRecentActive = (id: NodeState["id"], recentActive: boolean): NodeState => ({
   ...leader,
   progress: leader.progress.map((peer) => (peer.id === id ? { ...peer, recentActive } : peer)),
 });
 
-const everywhere: AmpleConditions = {
+const permissive: AmpleConditions = {
   areResponsesIndependent: true,
   deliversBeforeTick: true,
   mayLose: false,
 };
-const nowhere: AmpleConditions = {
+const restrictive: AmpleConditions = {
   areResponsesIndependent: false,
   deliversBeforeTick: false,
   mayLose: true,
 };
 
 interface Case {
-  readonly says: string;
+  readonly description: string;
   readonly node?: NodeState;
   readonly message: Message;
   readonly step?: NodeStep;
-  readonly where?: Partial<AmpleConditions>;
-  readonly is: boolean;
+  readonly conditions?: Partial<AmpleConditions>;
+  readonly expected: boolean;
 }
 
-const silent = knowing(follower.id, false);
-const heard = without(knowing(follower.id, true));
-const elsewhere = without({ ...leader, lead: noNode });
+const withInactivePeer = withRecentActive(follower.id, false);
+const marksActive = buildSilentStep(withRecentActive(follower.id, true));
+const changesState = buildSilentStep({ ...leader, lead: noNode });
 const preCandidate: NodeState = { ...leader, role: "preCandidate" };
-const appended = answer("MsgAppResp", 0);
-const granted = answer("MsgPreVoteResp", 1);
+const appendResponse = buildMessage("MsgAppResp", 0);
+const grantedPreVote = buildMessage("MsgPreVoteResp", 1);
 
 const cases: readonly Case[] = [
-  { says: "old and ignored", message: answer("MsgApp", -1), where: nowhere, is: true },
-  { says: "old, but not ignored", message: answer("MsgApp", -1), step: elsewhere, is: false },
   {
-    says: "old, but answered",
-    message: answer("MsgApp", -1),
-    step: { ...without(leader), sent: [appended] },
-    is: false,
+    description: "a stale message that is ignored",
+    message: buildMessage("MsgApp", -1),
+    conditions: restrictive,
+    expected: true,
   },
   {
-    says: "old, but a panic",
-    message: answer("MsgApp", -1),
-    step: { ...without(leader), panic: "it panics" },
-    is: false,
-  },
-  { says: "local, and so not old", message: answer("MsgProp", 0, { term: noTerm }), is: false },
-  { says: "an answer that changes nothing", message: appended, where: { mayLose: true }, is: true },
-  { says: "not an answer", message: answer("MsgApp", 0), is: false },
-  { says: "an answer where answers are not quiet", message: appended, where: nowhere, is: false },
-  { says: "an answer that changes more", message: appended, step: elsewhere, is: false },
-  { says: "an answer of a term ahead", message: answer("MsgAppResp", 1), is: false },
-  { says: "an append's answer, heard", node: silent, message: appended, step: heard, is: true },
-  {
-    says: "a heartbeat's answer, heard",
-    node: silent,
-    message: answer("MsgHeartbeatResp", 0),
-    step: heard,
-    is: true,
+    description: "a stale message that changes the state",
+    message: buildMessage("MsgApp", -1),
+    step: changesState,
+    expected: false,
   },
   {
-    says: "an answer that is heard, or lost",
-    node: silent,
-    message: appended,
-    step: heard,
-    where: { mayLose: true },
-    is: false,
+    description: "a stale message that causes a response",
+    message: buildMessage("MsgApp", -1),
+    step: { ...buildSilentStep(leader), sent: [appendResponse] },
+    expected: false,
   },
   {
-    says: "an answer that makes another member active",
-    node: knowing(leader.id, false),
-    message: appended,
-    step: without(knowing(leader.id, true)),
-    is: false,
+    description: "a stale message that causes a panic",
+    message: buildMessage("MsgApp", -1),
+    step: { ...buildSilentStep(leader), panic: "test panic" },
+    expected: false,
   },
   {
-    says: "a vote, heard",
-    node: silent,
-    message: answer("MsgVoteResp", 0),
-    step: heard,
-    is: false,
-  },
-  { says: "a vote that changes nothing", message: answer("MsgVoteResp", 0), is: true },
-  { says: "a pre-vote that changes nothing", message: answer("MsgPreVoteResp", 0), is: true },
-  {
-    says: "a pre-vote of this term where answers are not quiet",
-    message: answer("MsgPreVoteResp", 0),
-    where: { ...nowhere, deliversBeforeTick: true },
-    is: false,
+    description: "a local message, which has no term",
+    message: buildMessage("MsgProp", 0, { term: noTerm }),
+    expected: false,
   },
   {
-    says: "a granted pre-vote",
-    message: granted,
-    where: { ...nowhere, deliversBeforeTick: true },
-    is: true,
+    description: "a response without effect",
+    message: appendResponse,
+    conditions: { mayLose: true },
+    expected: true,
+  },
+  { description: "a request", message: buildMessage("MsgApp", 0), expected: false },
+  {
+    description: "a response when responses are not independent",
+    message: appendResponse,
+    conditions: restrictive,
+    expected: false,
   },
   {
-    says: "a granted pre-vote, with a tick first",
-    message: granted,
-    where: { deliversBeforeTick: false },
-    is: false,
+    description: "a response that changes the state",
+    message: appendResponse,
+    step: changesState,
+    expected: false,
   },
-  { says: "a granted pre-vote that is counted", node: preCandidate, message: granted, is: false },
-  { says: "a granted pre-vote that changes more", message: granted, step: elsewhere, is: false },
-  { says: "a refused pre-vote", message: answer("MsgPreVoteResp", 1, { reject: true }), is: false },
-  { says: "a request that a lease ignores", message: answer("MsgVote", 1), is: false },
+  {
+    description: "a response with a higher term",
+    message: buildMessage("MsgAppResp", 1),
+    expected: false,
+  },
+  {
+    description: "a MsgAppResp that only marks its sender active",
+    node: withInactivePeer,
+    message: appendResponse,
+    step: marksActive,
+    expected: true,
+  },
+  {
+    description: "a MsgHeartbeatResp that only marks its sender active",
+    node: withInactivePeer,
+    message: buildMessage("MsgHeartbeatResp", 0),
+    step: marksActive,
+    expected: true,
+  },
+  {
+    description: "a response that marks its sender active but may be lost",
+    node: withInactivePeer,
+    message: appendResponse,
+    step: marksActive,
+    conditions: { mayLose: true },
+    expected: false,
+  },
+  {
+    description: "a response that marks another member active",
+    node: withRecentActive(leader.id, false),
+    message: appendResponse,
+    step: buildSilentStep(withRecentActive(leader.id, true)),
+    expected: false,
+  },
+  {
+    description: "a MsgVoteResp that marks its sender active",
+    node: withInactivePeer,
+    message: buildMessage("MsgVoteResp", 0),
+    step: marksActive,
+    expected: false,
+  },
+  {
+    description: "a MsgVoteResp without effect",
+    message: buildMessage("MsgVoteResp", 0),
+    expected: true,
+  },
+  {
+    description: "a MsgPreVoteResp without effect",
+    message: buildMessage("MsgPreVoteResp", 0),
+    expected: true,
+  },
+  {
+    description: "a MsgPreVoteResp of the current term when responses are not independent",
+    message: buildMessage("MsgPreVoteResp", 0),
+    conditions: { ...restrictive, deliversBeforeTick: true },
+    expected: false,
+  },
+  {
+    description: "a granted pre-vote",
+    message: grantedPreVote,
+    conditions: { ...restrictive, deliversBeforeTick: true },
+    expected: true,
+  },
+  {
+    description: "a granted pre-vote that a tick may precede",
+    message: grantedPreVote,
+    conditions: { deliversBeforeTick: false },
+    expected: false,
+  },
+  {
+    description: "a granted pre-vote that is counted",
+    node: preCandidate,
+    message: grantedPreVote,
+    expected: false,
+  },
+  {
+    description: "a granted pre-vote that changes the state",
+    message: grantedPreVote,
+    step: changesState,
+    expected: false,
+  },
+  {
+    description: "a rejected pre-vote",
+    message: buildMessage("MsgPreVoteResp", 1, { reject: true }),
+    expected: false,
+  },
+  {
+    description: "a vote request that is ignored because of the lease",
+    message: buildMessage("MsgVote", 1),
+    expected: false,
+  },
 ];
 
-test("a delivery is ample only under the argument's preconditions", () => {
-  for (const { says, node = leader, message, step = without(node), where = {}, is } of cases) {
-    assert.equal(isAmpleDelivery(node, message, step, { ...everywhere, ...where }), is, says);
+test("a delivery is ample only under the preconditions of the soundness argument", () => {
+  for (const {
+    description,
+    node = leader,
+    message,
+    step = buildSilentStep(node),
+    conditions = {},
+    expected,
+  } of cases) {
+    assert.equal(
+      isAmpleDelivery(node, message, step, { ...permissive, ...conditions }),
+      expected,
+      description,
+    );
   }
 });
 
 test("a response is not ample if a partition or tick advance can precede it", () => {
-  const message = answer("MsgHeartbeatResp", 0);
-  const isFirst = (partitions: number, pendingAdvanceTicks: number): boolean => {
+  const message = buildMessage("MsgHeartbeatResp", 0);
+  const isAmple = (partitions: number, pendingAdvanceTicks: number): boolean => {
     const searchConfig = { delay: 0 } as const;
-    const question = resolveSetup("etcd-3.4", {
+    const setup = resolveSetup("etcd-3.4", {
       budgets: { ...zeroFaultBudgets, partitions },
       searchConfig,
     });
-    const scenario = { ...question.scenario, targets: [leader.id] };
-    const { initial, transitions } = createCluster({ ...question, scenario });
+    const scenario = { ...setup.scenario, targets: [leader.id] };
+    const { initial, transitions } = createCluster({ ...setup, scenario });
     const processIndex = leader.id - 1;
     const member = {
       ...initial[0].localStates[processIndex],
-      node: knowing(follower.id, false),
+      node: withRecentActive(follower.id, false),
       pendingAdvanceTicks,
     };
     return (
@@ -265,5 +351,5 @@ test("a response is not ample if a partition or tick advance can precede it", ()
       null
     );
   };
-  assert.deepEqual([isFirst(0, 0), isFirst(1, 0), isFirst(0, 1)], [true, false, false]);
+  assert.deepEqual([isAmple(0, 0), isAmple(1, 0), isAmple(0, 1)], [true, false, false]);
 });

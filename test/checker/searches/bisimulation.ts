@@ -1,4 +1,6 @@
-/** Counts the equivalence classes of states under progress, which an exact reduction preserves. */
+/**
+ * Counts the bisimulation classes of a state graph. An exact abstraction preserves their number.
+ */
 
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
@@ -6,58 +8,67 @@ import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import { edgeLabelBits, decodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 
-type Found = SearchResult<Member, ClusterEnvironment>;
+type ClusterResult = SearchResult<Member, ClusterEnvironment>;
 
-/** An edge as progress sees it, and where it leads. */
-interface Edge {
-  readonly shows: number;
+/** An edge with the label bits that progress properties observe. An edge without any is silent. */
+interface ObservedEdge {
+  readonly observed: number;
   readonly to: number;
 }
 
-const disturbance = 1 << 5;
+const disruptionBit = 1 << 5;
 
-function edgesOf({ graph, stateAt }: Found): readonly (readonly Edge[])[] {
-  if (graph === null) throw new Error("the search kept no graph");
-  const { states, starts, targets, edgeLabels: all } = graph;
-  const shown = (source: number, own: number): number => {
-    const isDeposed = (own & edgeLabelBits.stepDown) !== 0 && decodeStepDownSender(own) !== 0;
-    const isDisturbance =
-      isDeposed && isDisruptiveServer(stateAt(source).localStates, decodeStepDownSender(own));
-    // What is settled is one state, whatever may still be lost there.
-    return (own & (disturbance - 1) & ~edgeLabelBits.fault) | (isDisturbance ? disturbance : 0);
+function listObservedEdges({
+  graph,
+  stateAt,
+}: ClusterResult): readonly (readonly ObservedEdge[])[] {
+  if (graph === null) throw new Error("the search did not keep its graph");
+  const { states, starts, targets, edgeLabels } = graph;
+  const observe = (source: number, labels: number): number => {
+    const isStepDown =
+      (labels & edgeLabelBits.stepDown) !== 0 && decodeStepDownSender(labels) !== 0;
+    const isDisruption =
+      isStepDown && isDisruptiveServer(stateAt(source).localStates, decodeStepDownSender(labels));
+    // The fault bit is hidden, because the abstraction merges stable states with different loss
+    // budgets.
+    return (
+      (labels & (disruptionBit - 1) & ~edgeLabelBits.fault) | (isDisruption ? disruptionBit : 0)
+    );
   };
   return Array.from({ length: states }, (_, source) =>
-    Array.from({ length: (starts[source + 1] ?? 0) - (starts[source] ?? 0) }, (_none, at) => {
-      const edge = (starts[source] ?? 0) + at;
-      return { shows: shown(source, all[edge] ?? 0), to: targets[edge] ?? 0 };
+    Array.from({ length: starts[source + 1]! - starts[source]! }, (_, i) => {
+      const edge = starts[source]! + i;
+      return { observed: observe(source, edgeLabels[edge]!), to: targets[edge]! };
     }),
   );
 }
 
 /**
- * The classes of branching bisimilarity, by refinement with signatures (Blom and Orzan, 2003): states are
- * alike if what they can come to show is, after steps that show nothing and stay in their class. The
- * graph must be whole, and have no cycle of steps that show nothing.
+ * Counts the classes of branching bisimilarity by signature refinement (Blom and Orzan, 2003). A
+ * state's signature is the set of observable steps that it can take after silent steps within its
+ * class. The graph must be complete and must have no cycle of silent steps.
  */
-export function countBisimulationClasses(found: Found): number {
-  const edges = edgesOf(found);
+export function countBisimulationClasses(result: ClusterResult): number {
+  const edges = listObservedEdges(result);
   let classes: readonly number[] = Array.from(
-    found.flagStates((_processIndex, { up, node }) => up && node.role === "leader"),
+    result.flagStates((_processIndex, { up, node }) => up && node.role === "leader"),
   );
-  const order = silentTargetsFirst(edges, classes);
+  const order = sortBySilentEdges(edges, classes);
   for (let count = new Set(classes).size; ;) {
     const [before, signatures] = [classes, new Map<string, number>()];
     const sets: (readonly string[])[] = [];
     const next: number[] = [];
     for (const state of order) {
-      const own = (edges[state] ?? []).flatMap(({ shows, to }) =>
-        shows === 0 && before[to] === before[state] ? (sets[to] ?? []) : [`${shows}.${before[to]}`],
+      const steps = (edges[state] ?? []).flatMap(({ observed, to }) =>
+        observed === 0 && before[to] === before[state]
+          ? (sets[to] ?? [])
+          : [`${observed}.${before[to]}`],
       );
-      const set = [...new Set(own)].sort();
+      const set = [...new Set(steps)].sort();
       const signature = `${before[state]} ${set.join()}`;
       sets[state] = set;
       next[state] = signatures.get(signature) ?? signatures.size;
-      signatures.set(signature, next[state] ?? 0);
+      signatures.set(signature, next[state]!);
     }
     if (signatures.size === count) return count;
     count = signatures.size;
@@ -65,27 +76,29 @@ export function countBisimulationClasses(found: Found): number {
   }
 }
 
-/** Every state after those to which it has a step that shows nothing. */
-function silentTargetsFirst(
-  edges: readonly (readonly Edge[])[],
+/** Sorts the states so that each follows the targets of its silent edges. */
+function sortBySilentEdges(
+  edges: readonly (readonly ObservedEdge[])[],
   flags: readonly number[],
 ): readonly number[] {
   const order: number[] = [];
   const sources: number[][] = edges.map(() => []);
-  const left = edges.map((own, state) => {
-    const silent = own.filter(({ shows, to }) => shows === 0 && flags[to] === flags[state]);
+  const pendingCounts = edges.map((outgoing, state) => {
+    const silent = outgoing.filter(
+      ({ observed, to }) => observed === 0 && flags[to] === flags[state],
+    );
     for (const { to } of silent) sources[to]?.push(state);
     return silent.length;
   });
-  left.forEach((count, state) => {
+  pendingCounts.forEach((count, state) => {
     if (count === 0) order.push(state);
   });
   for (const state of order) {
     for (const source of sources[state] ?? []) {
-      left[source] = (left[source] ?? 0) - 1;
-      if (left[source] === 0) order.push(source);
+      pendingCounts[source] = pendingCounts[source]! - 1;
+      if (pendingCounts[source] === 0) order.push(source);
     }
   }
-  if (order.length < edges.length) throw new Error("a cycle of steps that show nothing");
+  if (order.length < edges.length) throw new Error("the graph has a cycle of silent steps");
   return order;
 }

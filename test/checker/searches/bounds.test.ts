@@ -12,7 +12,7 @@ import { mutantVariants } from "../../../model/cluster/variants.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-const shrunk: readonly SearchConfigOverrides[] = [
+const tightBounds: readonly SearchConfigOverrides[] = [
   { maxCampaigns: 0 },
   { maxCampaigns: 1 },
   { capacity: 1 },
@@ -20,11 +20,11 @@ const shrunk: readonly SearchConfigOverrides[] = [
 ];
 
 for (const mutant of mutantVariants) {
-  test(`${mutant.name} holds under no bound that refused a step`, async () => {
+  test(`${mutant.name} is never reported as holding under a tight bound`, async () => {
     const property = findInvariant(mutant.caughtBy);
     assert.ok(property !== null);
-    for (const searchConfig of shrunk) {
-      const question = resolveSetup(mutant, {
+    for (const searchConfig of tightBounds) {
+      const setup = resolveSetup(mutant, {
         scenario: mutant.scenario,
         searchConfig: { countedStepDowns: 1, ...searchConfig },
       });
@@ -32,9 +32,9 @@ for (const mutant of mutantVariants) {
         ...noSearchLimits,
         maxStates: isSlowSuite ? 60_000 : 8_000,
       });
-      const { evaluated, exploration } = await evaluateInvariants(question, [property], false, run);
-      const told = `${JSON.stringify(searchConfig)}: ${exploration.states} states`;
-      assert.notEqual(evaluated[0]?.result.verdict, "holds", told);
+      const { evaluated, exploration } = await evaluateInvariants(setup, [property], false, run);
+      const label = `${JSON.stringify(searchConfig)}: ${exploration.states} states`;
+      assert.notEqual(evaluated[0]?.result.verdict, "holds", label);
     }
   });
 }

@@ -1,4 +1,6 @@
-/** Steps and the canonical form commute, and what differs by a shift has one canonical form. */
+/**
+ * Canonicalization commutes with every step, and merges states that differ only by a term offset.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -25,11 +27,13 @@ import { isSlowSuite } from "../../support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
 
-const keyOf = (system: ClusterTransitionSystem, state: State): string =>
+const canonicalKeyOf = (system: ClusterTransitionSystem, state: State): string =>
   globalStateKey(system, canonicalizeState(system, state));
 
-/** Does the form of this state rest on the length of a gap that was forgotten? A search tells that. */
-function hasHit(system: ClusterTransitionSystem, state: State): boolean {
+/**
+ * Tests whether canonicalizing a state hits a bound, because it depends on the length of a far gap.
+ */
+function hitsBound(system: ClusterTransitionSystem, state: State): boolean {
   const { canonical } = system;
   if (canonical === null) return true;
   const signatures = state.localStates.map((localState, processIndex) =>
@@ -39,104 +43,114 @@ function hasHit(system: ClusterTransitionSystem, state: State): boolean {
 }
 
 /**
- * Whatever can happen to a state can happen to its canonical form, and leads to the same form; but for
- * what rests on a far gap, as when so many entries are sent one by one that a channel is full.
+ * Asserts that a state and its canonical form have the same canonical successors. States in which a
+ * bound is hit are skipped, such as those in which sending a far gap entry by entry fills a
+ * channel.
  */
 function assertCommutes(system: ClusterTransitionSystem, state: State): void {
   const form = canonicalizeState(system, state);
   assert.equal(
-    keyOf(system, form),
+    canonicalKeyOf(system, form),
     globalStateKey(system, form),
-    "the form of the form is another",
+    "canonicalization is not idempotent",
   );
-  const [real, reduced] = [state, form].map((from) => computeSuccessors(system, from));
-  const isTold = reduced?.refused.includes("capacity") === true;
-  if (isTold || reduced?.steps.some(({ after }) => hasHit(system, after)) === true) return;
-  const keys = (found: typeof real): readonly string[] =>
-    (found?.steps ?? [])
-      .map(({ after, edgeLabels }) => `${edgeLabels} ${keyOf(system, after)}`)
+  const [concrete, reduced] = [state, form].map((from) => computeSuccessors(system, from));
+  const hitsCapacity = reduced?.refused.includes("capacity") === true;
+  if (hitsCapacity || reduced?.steps.some(({ after }) => hitsBound(system, after)) === true) return;
+  const keys = (successors: typeof concrete): readonly string[] =>
+    (successors?.steps ?? [])
+      .map(({ after, edgeLabels }) => `${edgeLabels} ${canonicalKeyOf(system, after)}`)
       .toSorted();
-  assert.deepEqual(keys(reduced), keys(real));
-  assert.deepEqual(reduced?.refused.toSorted(), real?.refused.toSorted());
+  assert.deepEqual(keys(reduced), keys(concrete));
+  assert.deepEqual(reduced?.refused.toSorted(), concrete?.refused.toSorted());
 }
 
 function walk(
-  question: ModelSetup,
+  setup: ModelSetup,
   choices: readonly number[],
   visit: (system: ClusterTransitionSystem, state: State) => void,
 ): void {
-  const system = createCluster(question);
+  const system = createCluster(setup);
   let [state] = system.initial as readonly State[];
   for (const choice of choices) {
-    if (state === undefined || hasHit(system, state)) return;
+    if (state === undefined || hitsBound(system, state)) return;
     visit(system, state);
-    // In an order that does not depend on numbers' digits.
+    // Sort by canonical key, so that the choice does not depend on concrete terms and indexes.
     const { steps } = computeSuccessors(system, state);
-    const keyed = steps.map(({ after }) => [keyOf(system, after), after] as const);
-    const sorted = keyed.toSorted(([one], [other]) => (one < other ? -1 : 1));
+    const keyed = steps.map(({ after }) => [canonicalKeyOf(system, after), after] as const);
+    const sorted = keyed.toSorted(([a], [b]) => (a < b ? -1 : 1));
     state = sorted[choice % Math.max(1, sorted.length)]?.[1];
   }
 }
 
-/** Long, with several campaigns and entries: terms and logs must come to differ. */
-const question = fc
-  .record({ asked: arbitraryModelSetup, proposals: fc.nat(3), crashes: fc.nat(2) })
-  .map(({ asked, proposals, crashes }): ModelSetup => ({
-    ...asked,
+/** These setups allow several campaigns and entries, so that terms and logs diverge. */
+const arbitraryLongSetup = fc
+  .record({ setup: arbitraryModelSetup, proposals: fc.nat(3), crashes: fc.nat(2) })
+  .map(({ setup, proposals, crashes }): ModelSetup => ({
+    ...setup,
     scenario: {
-      ...asked.scenario,
-      budgets: { ...asked.scenario.budgets, proposals, crashes, restarts: crashes },
+      ...setup.scenario,
+      budgets: { ...setup.scenario.budgets, proposals, crashes, restarts: crashes },
     },
-    searchConfig: overrideSearchConfig(asked.searchConfig, { maxCampaigns: null }),
+    searchConfig: overrideSearchConfig(setup.searchConfig, { maxCampaigns: null }),
   }));
 const choices = fc.array(fc.nat(), { minLength: 60, maxLength: 160, size: "max" });
 
-test("a step from a state and one from its canonical form lead to one canonical form", (context) => {
+test("a state and its canonical form have the same canonical successors", (context) => {
   fc.assert(
-    fc.property(question, choices, (asked, some) => walk(asked, some, assertCommutes)),
+    fc.property(arbitraryLongSetup, choices, (setup, walkChoices) =>
+      walk(setup, walkChoices, assertCommutes),
+    ),
     { ...seededFastCheckOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
   );
 });
 
-test("messages without order have one canonical order, whatever their numbers' digits", () => {
-  const { variant, ...asked } = resolveSetup("etcd-3.4", {
+test("the canonical order of unordered messages does not depend on the digits of their indexes", () => {
+  const { variant, ...setup } = resolveSetup("etcd-3.4", {
     budgets: {},
     searchConfig: { order: "any" },
   });
-  const system = createCluster({ variant, ...asked });
+  const system = createCluster({ variant, ...setup });
   const [initial] = system.initial;
-  const answer = (from: NodeState, at: number): Message =>
-    createMessage(asNodeId(3), "MsgAppResp", from, { index: asIndex(at) });
-  const forms = [9, 99, 2000].map((at) => {
+  const buildResponse = (from: NodeState, index: number): Message =>
+    createMessage(asNodeId(3), "MsgAppResp", from, { index: asIndex(index) });
+  const forms = [9, 99, 2000].map((index) => {
     const localStates = initial.localStates.map((localState, processIndex) => {
       const from = initial.localStates[0]?.node;
       if (processIndex !== 2 || from === undefined) return localState;
-      const both = [at + 1, at].map((own) => answer(from, own));
+      const both = [index + 1, index].map((messageIndex) => buildResponse(from, messageIndex));
       return both.reduce(
-        (member, message) => enqueueMessage(member, message, asked.searchConfig),
+        (member, message) => enqueueMessage(member, message, setup.searchConfig),
         localState,
       );
     });
-    return keyOf(system, { ...initial, localStates });
+    return canonicalKeyOf(system, { ...initial, localStates });
   });
   assert.equal(new Set(forms).size, 1);
 });
 
-test("a walk that begins at another term has the same canonical forms", (context) => {
+test("a walk that starts at a different term has the same canonical forms", (context) => {
   fc.assert(
-    fc.property(question, fc.integer({ min: 2, max: 300 }), choices, (asked, term, some) => {
-      const { scenario } = asked;
-      // A new member begins at term 0, wherever the others are.
-      fc.pre(scenario.steps === undefined && scenario.start !== "figure-8");
-      fc.pre(scenario.start !== "bootstrap" && scenario.term > 1 && scenario.cluster === undefined);
-      const shifted = { ...asked, scenario: { ...scenario, term } };
-      const [forms, others] = [asked, shifted].map((one) => {
-        const keys: string[] = [];
-        walk(one, some, (system, state) => keys.push(keyOf(system, state)));
-        return keys;
-      });
-      assert.deepEqual(others, forms);
-    }),
+    fc.property(
+      arbitraryLongSetup,
+      fc.integer({ min: 2, max: 300 }),
+      choices,
+      (setup, term, walkChoices) => {
+        const { scenario } = setup;
+        // A new member starts at term 0 regardless of the terms of the others.
+        fc.pre(scenario.steps === undefined && scenario.start !== "figure-8");
+        fc.pre(
+          scenario.start !== "bootstrap" && scenario.term > 1 && scenario.cluster === undefined,
+        );
+        const shifted = { ...setup, scenario: { ...scenario, term } };
+        const [forms, shiftedForms] = [setup, shifted].map((start) => {
+          const keys: string[] = [];
+          walk(start, walkChoices, (system, state) => keys.push(canonicalKeyOf(system, state)));
+          return keys;
+        });
+        assert.deepEqual(shiftedForms, forms);
+      },
+    ),
     { ...seededFastCheckOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
   );
 });

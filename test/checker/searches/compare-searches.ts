@@ -1,4 +1,4 @@
-/** Compares different searches of one model, with each reduction on and off. */
+/** Compares the explorer with the naive search, and each reduction with the unreduced search. */
 
 import assert from "node:assert/strict";
 
@@ -15,55 +15,60 @@ import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { pickSearchCounts, listOutgoingEdges, exploreWithTestDefaults } from "./search-helpers.ts";
+import {
+  pickSearchCounts,
+  omitZeroCounts,
+  pickProgressVerdicts,
+  listOutgoingEdges,
+  exploreWithTestDefaults,
+} from "./search-helpers.ts";
 
-type Found = SearchResult<Member, ClusterEnvironment>;
+type ClusterResult = SearchResult<Member, ClusterEnvironment>;
 
-const upTo = (maxStates: number) => ({ limits: { ...noSearchLimits, maxStates } });
+const limitTo = (maxStates: number) => ({ limits: { ...noSearchLimits, maxStates } });
 
-const withGraph = (question: ModelSetup, maxStates: number): Promise<Found> =>
-  exploreWithTestDefaults(createCluster(question), {
+const exploreWithGraph = (setup: ModelSetup, maxStates: number): Promise<ClusterResult> =>
+  exploreWithTestDefaults(createCluster(setup), {
     properties: safetyProperties,
     keepsGraph: true,
-    ...upTo(maxStates),
+    ...limitTo(maxStates),
   });
 
-const nonZero = (counts: Readonly<Record<string, number>>) =>
-  Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
-
-/** "whole": compared to the end; "beginning": the graph is larger, and its beginning was compared. */
+/**
+ * Asserts that the explorer finds the same graph as the naive search, with or without `keepsGraph`.
+ * If the graph exceeds `maxStates`, only the edges of its first states are compared.
+ */
 export async function assertExplorerMatchesNaiveSearch(
-  question: ModelSetup,
+  setup: ModelSetup,
   maxStates: number,
-): Promise<"whole" | "beginning"> {
-  const system = createCluster(question);
-  const first = await withGraph(question, maxStates);
-  const isWhole = first.stopReason === null;
-  if (isWhole) {
-    const plain = runNaiveSearch(system);
-    assert.deepEqual(pickSearchCounts(first), pickSearchCounts(plain));
-    // The plain search knows no numbers, so it cannot tell that a gap's length was forgotten.
-    assert.deepEqual(nonZero({ ...first.boundHits, farGap: 0 }), plain.refused);
+): Promise<void> {
+  const system = createCluster(setup);
+  const first = await exploreWithGraph(setup, maxStates);
+  const isComplete = first.stopReason === null;
+  if (isComplete) {
+    const naive = runNaiveSearch(system);
+    assert.deepEqual(pickSearchCounts(first), pickSearchCounts(naive));
+    // The naive search does not count the bounds that canonicalization hits.
+    assert.deepEqual(omitZeroCounts({ ...first.boundHits, farGap: 0 }), naive.refused);
   }
-  assertEdges(system, first, isWhole ? first.states : maxStates / 4);
-  const found = await exploreWithTestDefaults(createCluster(question), {
+  assertEdgesMatchNaiveSuccessors(system, first, isComplete ? first.states : maxStates / 4);
+  const result = await exploreWithTestDefaults(createCluster(setup), {
     properties: safetyProperties,
-    ...upTo(maxStates),
+    ...limitTo(maxStates),
   });
-  assert.deepEqual(toldOf(system, found), toldOf(system, first), "without the graph");
-  return isWhole ? "whole" : "beginning";
+  assert.deepEqual(summarize(system, result), summarize(system, first), "without the graph");
 }
 
-/** All that no way to search may change. */
-function toldOf(system: ClusterTransitionSystem, found: Found): unknown {
-  const { stopReason, frontier, boundHits, actions, relevant } = found;
-  const violations = found.violations.map((violation) =>
+/** Returns the results that must not depend on whether the search keeps its graph. */
+function summarize(system: ClusterTransitionSystem, result: ClusterResult): unknown {
+  const { stopReason, frontier, boundHits, actions, relevant } = result;
+  const violations = result.violations.map((violation) =>
     violation === null
       ? null
       : [violation.depth, violation.path().map((state) => globalStateKey(system, state))],
   );
   return {
-    ...pickSearchCounts(found),
+    ...pickSearchCounts(result),
     stopReason,
     frontier,
     boundHits,
@@ -73,97 +78,114 @@ function toldOf(system: ClusterTransitionSystem, found: Found): unknown {
   };
 }
 
-/** What leaves each of the first states, by the plain rules. */
-function assertEdges(
+/** Asserts that the edges of the first `maxStates` states match the naive successor function. */
+export function assertEdgesMatchNaiveSuccessors(
   system: ClusterTransitionSystem,
-  { graph, states, stateAt }: Found,
+  { graph, states, stateAt }: ClusterResult,
   maxStates: number,
 ): void {
   assert.ok(graph !== null);
-  const keys = Array.from({ length: states }, (_, number) =>
-    globalStateKey(system, stateAt(number)),
-  );
-  for (let number = 0; number < Math.min(graph.states, maxStates); number += 1) {
-    const found: readonly unknown[] = listOutgoingEdges(graph, number).map(([to, edgeLabels]) => [
+  const keys = Array.from({ length: states }, (_, state) => globalStateKey(system, stateAt(state)));
+  for (let state = 0; state < Math.min(graph.states, maxStates); state += 1) {
+    const actual: readonly unknown[] = listOutgoingEdges(graph, state).map(([to, edgeLabels]) => [
       keys[to],
       edgeLabels,
     ]);
-    const plain = computeReducedSuccessors(system, stateAt(number)).steps.map(
+    const expected = computeReducedSuccessors(system, stateAt(state)).steps.map(
       ({ after, edgeLabels }) => [
         globalStateKey(system, canonicalizeState(system, after)),
         edgeLabels,
       ],
     );
-    assert.deepEqual(found, plain, `state ${number}`);
+    assert.deepEqual(actual, expected, `${system.name}, state ${state}`);
   }
 }
 
-const depthsOf = ({ violations }: Found): readonly (number | null)[] =>
+const depthsOf = ({ violations }: ClusterResult): readonly (number | null)[] =>
   violations.map((violation) => violation?.depth ?? null);
 
-/** The reductions that leave depths as they are; the third makes them no less. */
-const off: readonly SearchConfigOverrides[] = [
+/**
+ * Each entry disables one reduction. Only partial-order reduction may lengthen a counterexample.
+ */
+const disabledReductions: readonly SearchConfigOverrides[] = [
   { termNormalization: false },
   { timeouts: "eager" },
   { por: false },
 ];
 
-/** How many reductions were compared: a graph that is too large without one is left out. */
+/**
+ * Asserts that disabling each reduction changes no result. Returns the number of reductions
+ * compared, which excludes those without which the graph is too large.
+ */
 export async function assertReductionsPreserveResults(
-  question: ModelSetup,
+  setup: ModelSetup,
   maxStates: number,
 ): Promise<number> {
-  const reduced = await wholeSearch(question, maxStates);
+  const reduced = await exploreCompletely(setup, maxStates);
   if (reduced === null) return 0;
   let compared = 0;
-  for (const searchConfig of off) {
+  for (const searchConfig of disabledReductions) {
     const unreduced = {
-      ...question,
-      searchConfig: overrideSearchConfig(question.searchConfig, searchConfig),
+      ...setup,
+      searchConfig: overrideSearchConfig(setup.searchConfig, searchConfig),
     };
-    const full = await wholeSearch(unreduced, 8 * maxStates);
+    const full = await exploreCompletely(unreduced, 8 * maxStates);
     if (full === null) continue;
     const name = JSON.stringify(searchConfig);
-    assert.deepEqual(answersOf(full), answersOf(reduced), name);
+    assert.deepEqual(
+      pickProgressVerdicts(analyzeProgressProperties(full)),
+      pickProgressVerdicts(analyzeProgressProperties(reduced)),
+      name,
+    );
     if (searchConfig.por === undefined) assert.deepEqual(depthsOf(full), depthsOf(reduced), name);
-    else assertNoLess(depthsOf(reduced), depthsOf(full));
-    if (searchConfig.termNormalization !== undefined) assertMerged(question, full, reduced);
+    else assertDepthsNotShorter(depthsOf(reduced), depthsOf(full));
+    if (searchConfig.termNormalization !== undefined)
+      assertSameCanonicalStates(setup, full, reduced);
     compared += 1;
   }
   return compared;
 }
 
-/** null: the graph is too large, or a bound was hit that may hide something. */
-async function wholeSearch(question: ModelSetup, maxStates: number): Promise<Found | null> {
-  const found = await withGraph(question, maxStates);
-  if (found.stopReason !== null) return null;
-  const isHiding = (found.boundHits["farGap"] ?? 0) > 0 || (found.boundHits["capacity"] ?? 0) > 0;
-  return isHiding ? null : found;
+/**
+ * Runs a search, and returns null if it exceeds `maxStates` or hits a bound that may hide
+ * behaviour.
+ */
+async function exploreCompletely(
+  setup: ModelSetup,
+  maxStates: number,
+): Promise<ClusterResult | null> {
+  const result = await exploreWithGraph(setup, maxStates);
+  if (result.stopReason !== null) return null;
+  const hitsBound =
+    (result.boundHits["farGap"] ?? 0) > 0 || (result.boundHits["capacity"] ?? 0) > 0;
+  return hitsBound ? null : result;
 }
 
-function answersOf(found: Found): unknown {
-  const { worst, liveness } = analyzeProgressProperties(found);
-  return [
-    worst.map(({ name, worst: most, atLeast }) => [name, most ?? atLeast]),
-    liveness.map(({ name, verdict }) => [name, verdict]),
-  ];
-}
-
-function assertNoLess(reduced: readonly (number | null)[], full: readonly (number | null)[]): void {
-  reduced.forEach((depth, at) => {
-    const least = full[at] ?? null;
-    assert.equal(depth === null, least === null, "a violation is found with both or with neither");
-    assert.ok((depth ?? 0) >= (least ?? 0), "none is found at a lesser depth by leaving steps out");
+function assertDepthsNotShorter(
+  reduced: readonly (number | null)[],
+  full: readonly (number | null)[],
+): void {
+  reduced.forEach((depth, i) => {
+    const minDepth = full[i] ?? null;
+    assert.equal(depth === null, minDepth === null, "only one of the searches found a violation");
+    assert.ok((depth ?? 0) >= (minDepth ?? 0), "the reduced search found a shorter counterexample");
   });
 }
 
-/** The canonical forms of all states are the states of the reduced graph. */
-function assertMerged(question: ModelSetup, full: Found, reduced: Found): void {
-  const system = createCluster(question);
-  const keysOf = ({ states, stateAt }: Found): ReadonlySet<string> =>
+/**
+ * Asserts that the reduced graph consists of exactly the canonical forms of the full graph's
+ * states.
+ */
+function assertSameCanonicalStates(
+  setup: ModelSetup,
+  full: ClusterResult,
+  reduced: ClusterResult,
+): void {
+  const system = createCluster(setup);
+  const keysOf = ({ states, stateAt }: ClusterResult): ReadonlySet<string> =>
     new Set(
-      Array.from({ length: states }, (_, at) =>
-        globalStateKey(system, canonicalizeState(system, stateAt(at))),
+      Array.from({ length: states }, (_, i) =>
+        globalStateKey(system, canonicalizeState(system, stateAt(i))),
       ),
     );
   assert.deepEqual(keysOf(full), keysOf(reduced));

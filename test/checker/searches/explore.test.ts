@@ -20,30 +20,30 @@ import type { RejoinTInstanceName } from "./toys/rejoin-t-counts.ts";
 import { createRejoinTSystem } from "./toys/rejoin-t.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-const rejoinLines: readonly RejoinTInstanceName[] = ["2 3 1 1", "2 4 1 1"];
-const deepRejoinLines: readonly RejoinTInstanceName[] = ["2 3 1 3", "2 3 1 6"];
+const smallInstances: readonly RejoinTInstanceName[] = ["2 3 1 1", "2 4 1 1"];
+const largeInstances: readonly RejoinTInstanceName[] = ["2 3 1 3", "2 3 1 6"];
 
-for (const parameters of [...rejoinLines, ...(isSlowSuite ? deepRejoinLines : [])]) {
-  test(`REJOIN-T ${parameters} has the counts that other checkers find`, async () => {
+for (const instance of [...smallInstances, ...(isSlowSuite ? largeInstances : [])]) {
+  test(`REJOIN-T ${instance} has the same counts as in TLC, Rumur and Spin`, async () => {
     const explored = await exploreWithTestDefaults(
-      createRejoinTSystem(parseRejoinTBounds(parameters)),
+      createRejoinTSystem(parseRejoinTBounds(instance)),
     );
-    assert.deepEqual(pickSearchCounts(explored), rejoinTReferenceCounts[parameters]);
+    assert.deepEqual(pickSearchCounts(explored), rejoinTReferenceCounts[instance]);
     assert.equal(explored.frontier, 0);
     assert.equal(explored.stopReason, null);
   });
 }
 
-slowTest("the plain search finds the counts of REJOIN-T 2 3 1 1 too", async () => {
+slowTest("the naive search also finds the reference counts of REJOIN-T 2 3 1 1", async () => {
   const system = createRejoinTSystem(parseRejoinTBounds("2 3 1 1"));
-  const plain = runNaiveSearch(system);
+  const naive = runNaiveSearch(system);
   const explored = await exploreWithTestDefaults(system);
-  assert.deepEqual(pickSearchCounts(plain), rejoinTReferenceCounts["2 3 1 1"]);
-  assert.deepEqual(explored.boundHits, plain.refused);
+  assert.deepEqual(pickSearchCounts(naive), rejoinTReferenceCounts["2 3 1 1"]);
+  assert.deepEqual(explored.boundHits, naive.refused);
 });
 
-test("n counters up to m have (m+1)^n states, n*m steps deep", async () => {
-  for (const [processCount, most] of [
+test("n counters up to m have (m+1)^n states and depth n*m", async () => {
+  for (const [processCount, max] of [
     [1, 7],
     [2, 5],
     [3, 4],
@@ -51,28 +51,32 @@ test("n counters up to m have (m+1)^n states, n*m steps deep", async () => {
     [8, 1],
   ] as const) {
     const counts = {
-      states: (most + 1) ** processCount,
-      transitions: processCount * most * (most + 1) ** (processCount - 1),
-      depth: processCount * most,
+      states: (max + 1) ** processCount,
+      transitions: processCount * max * (max + 1) ** (processCount - 1),
+      depth: processCount * max,
     };
     assert.deepEqual(
-      pickSearchCounts(await exploreWithTestDefaults(createCountersSystem(processCount, most))),
+      pickSearchCounts(await exploreWithTestDefaults(createCountersSystem(processCount, max))),
       counts,
-      `${processCount} ${most}`,
+      `${processCount} ${max}`,
     );
   }
 });
 
-test("counts stay exact when ids outgrow their bits", async () => {
+test("counts stay exact when ids overflow their bit width", async () => {
   for (const keepsGraph of [false, true]) {
-    // 4 slots have 13 bits each in one word, and 3 leave 10 bits to the shared part.
+    // In one word, four processes get 13 bits each, and three leave 10 bits for the shared state.
     const ring = await exploreWithTestDefaults(createTokenRingSystem(4, 3000), { keepsGraph });
     assert.deepEqual(pickSearchCounts(ring), { states: 12_004, transitions: 24_004, depth: 3003 });
-    const ledgers = await exploreWithTestDefaults(createSharedCounterSystem(3, 2000), {
+    const sharedCounter = await exploreWithTestDefaults(createSharedCounterSystem(3, 2000), {
       keepsGraph,
     });
-    assert.deepEqual(pickSearchCounts(ledgers), { states: 2001, transitions: 6000, depth: 2000 });
-    assert.equal(ledgers.actions["count"], 6000);
+    assert.deepEqual(pickSearchCounts(sharedCounter), {
+      states: 2001,
+      transitions: 6000,
+      depth: 2000,
+    });
+    assert.equal(sharedCounter.actions["count"], 6000);
   }
 });
 
@@ -103,30 +107,32 @@ test("a full cache of model results does not stop the search", () => {
 });
 
 test("passes a token by message to the next process", async () => {
-  for (const [processCount, most] of [
+  for (const [processCount, max] of [
     [2, 0],
     [3, 2],
     [6, 5],
-    // So many slots that a part has 4 bits, and the 17th part of a slot needs a fifth.
+    // With this many processes, a packed state needs four words.
     [13, 16],
   ] as const) {
-    const explored = await exploreWithTestDefaults(createTokenRingSystem(processCount, most));
+    const explored = await exploreWithTestDefaults(createTokenRingSystem(processCount, max));
     const counts = {
-      states: processCount * (most + 1),
-      transitions: processCount * most + processCount * (most + 1),
-      depth: processCount - 1 + most,
+      states: processCount * (max + 1),
+      transitions: processCount * max + processCount * (max + 1),
+      depth: processCount - 1 + max,
     };
-    assert.deepEqual(pickSearchCounts(explored), counts, `${processCount} ${most}`);
-    assert.equal(explored.actions["pass"], processCount * (most + 1));
-    assert.equal(explored.actions["work"], processCount * most);
+    assert.deepEqual(pickSearchCounts(explored), counts, `${processCount} ${max}`);
+    assert.equal(explored.actions["pass"], processCount * (max + 1));
+    assert.equal(explored.actions["work"], processCount * max);
   }
 });
 
-/** A ring of n has a Lucas number of sets without neighbours, a path a Fibonacci number. */
-function fibonacci(at: number): number {
-  return at < 2 ? at : fibonacci(at - 1) + fibonacci(at - 2);
+/**
+ * The number of independent sets is a Lucas number for a ring, and a Fibonacci number for a path.
+ */
+function fibonacci(n: number): number {
+  return n < 2 ? n : fibonacci(n - 1) + fibonacci(n - 2);
 }
-const lucas = (at: number): number => fibonacci(at - 1) + fibonacci(at + 1);
+const lucas = (n: number): number => fibonacci(n - 1) + fibonacci(n + 1);
 
 test("n dining philosophers have a Lucas number of states", async () => {
   for (const processCount of [3, 4, 5, 8, 13]) {
@@ -144,12 +150,12 @@ test("n dining philosophers have a Lucas number of states", async () => {
       clocks: 0,
     });
     const edgeLabels = explored.graph?.edgeLabels ?? new Uint8Array();
-    assert.equal(edgeLabels.filter((mark) => mark === 1).length, transitions / 2);
-    assert.equal(edgeLabels.filter((mark) => mark === 2).length, transitions / 2);
+    assert.equal(edgeLabels.filter((labels) => labels === 1).length, transitions / 2);
+    assert.equal(edgeLabels.filter((labels) => labels === 2).length, transitions / 2);
   }
 });
 
-test("a canonical form makes a graph without end finite", async () => {
+test("canonicalization makes an infinite graph finite", async () => {
   for (const processCount of [1, 2, 3, 6]) {
     const explored = await exploreWithTestDefaults(createLockstepClocksSystem(processCount));
     const counts = {
@@ -172,7 +178,7 @@ test("without canonicalization the same graph stops at the state limit", async (
 
 type CounterProperty = InvariantProperty<number, number>;
 
-const never: CounterProperty = {
+const alwaysHolds: CounterProperty = {
   name: "Never",
   description: "",
   source: "",
@@ -180,21 +186,24 @@ const never: CounterProperty = {
   checkTransition: null,
   relevant: () => false,
 };
-const sumBelow = (most: number): CounterProperty => ({
-  ...never,
+const sumBelow = (max: number): CounterProperty => ({
+  ...alwaysHolds,
   checkState: ({ localStates }) =>
-    localStates.reduce((sum, localState) => sum + localState, 0) < most ? null : "too much",
+    localStates.reduce((sum, localState) => sum + localState, 0) < max
+      ? null
+      : "the sum is too large",
   relevant: ({ localStates }) => localStates.every((localState) => localState > 0),
 });
 const noStepTo = (value: number): CounterProperty => ({
-  ...never,
+  ...alwaysHolds,
   checkState: null,
-  checkTransition: (before, after) => (after === value && before === value - 1 ? "stepped" : null),
+  checkTransition: (before, after) =>
+    after === value && before === value - 1 ? "the counter took the forbidden step" : null,
 });
 
-test("a property is found broken at the least depth, on a state or on a step", async () => {
+test("finds violations of state and step invariants at their minimum depth", async () => {
   const explored = await exploreWithTestDefaults(createCountersSystem(3, 4), {
-    properties: [sumBelow(7), noStepTo(3), sumBelow(0), never],
+    properties: [sumBelow(7), noStepTo(3), sumBelow(0), alwaysHolds],
   });
   const depths = explored.violations.map((violation) => violation?.depth ?? null);
   assert.deepEqual(depths, [7, 3, 0, null]);
@@ -202,7 +211,7 @@ test("a property is found broken at the least depth, on a state or on a step", a
   assert.equal(explored.relevant[0], 4 ** 3);
 });
 
-test("a violation names the step on which it happens, and the path to it is shortest", async () => {
+test("a counterexample is a shortest path and ends with the violating step", async () => {
   const explored = await exploreWithTestDefaults(createCountersSystem(2, 4), {
     properties: [noStepTo(3)],
   });
@@ -219,7 +228,7 @@ test("a violation names the step on which it happens, and the path to it is shor
   assert.ok(changed.some(([from, to]) => from === 2 && to === 3));
 });
 
-test("the search stops once every property is broken, unless it is to go on", async () => {
+test("stops once every property is violated, unless exploresAll is set", async () => {
   const stopped = await exploreWithTestDefaults(createCountersSystem(2, 400), {
     properties: [sumBelow(1)],
     exploresAll: false,
@@ -227,12 +236,12 @@ test("the search stops once every property is broken, unless it is to go on", as
   assert.equal(stopped.isDecided, true);
   assert.equal(stopped.stopReason, null);
   assert.ok(stopped.frontier > 0 && stopped.states < 401 ** 2);
-  const wentOn = await exploreWithTestDefaults(createCountersSystem(2, 400), {
+  const exhaustive = await exploreWithTestDefaults(createCountersSystem(2, 400), {
     properties: [sumBelow(1)],
     exploresAll: true,
   });
-  assert.equal(wentOn.isDecided, false);
-  assert.equal(wentOn.states, 401 ** 2);
+  assert.equal(exhaustive.isDecided, false);
+  assert.equal(exhaustive.states, 401 ** 2);
 });
 
 test("throws on an undeclared bound", async () => {
@@ -242,37 +251,38 @@ test("throws on an undeclared bound", async () => {
   );
 });
 
-test("states of one, two and three words are found alike, however far their table grows", async () => {
-  for (const [processCount, most] of [
+test("counts are exact for states of one to four words while the visited set grows", async () => {
+  for (const [processCount, max] of [
     [3, 79],
     [7, 5],
+    [10, 1],
     [15, 1],
   ] as const) {
     for (const keepsGraph of [false, true]) {
-      const explored = await exploreWithTestDefaults(createCountersSystem(processCount, most), {
+      const explored = await exploreWithTestDefaults(createCountersSystem(processCount, max), {
         keepsGraph,
       });
-      assert.equal(explored.states, (most + 1) ** processCount);
-      assert.equal(explored.transitions, processCount * most * (most + 1) ** (processCount - 1));
-      assert.equal(explored.depth, processCount * most);
+      assert.equal(explored.states, (max + 1) ** processCount);
+      assert.equal(explored.transitions, processCount * max * (max + 1) ** (processCount - 1));
+      assert.equal(explored.depth, processCount * max);
     }
   }
 });
 
-test("states that have all but their last word in common are told apart", async () => {
-  const most = 260;
-  for (const [runners, words] of [
+test("distinguishes states that differ only in their last word", async () => {
+  const max = 260;
+  for (const [sequentialCount, words] of [
     [6, 2],
-    [13, 3],
+    [13, 4],
   ] as const) {
     const counts = {
-      states: runners * most + (most + 1) ** 2,
-      transitions: runners * most + 2 * most * (most + 1),
-      depth: runners * most + 2 * most,
+      states: sequentialCount * max + (max + 1) ** 2,
+      transitions: sequentialCount * max + 2 * max * (max + 1),
+      depth: sequentialCount * max + 2 * max,
     };
     for (const keepsGraph of [false, true]) {
       const explored = await exploreWithTestDefaults(
-        createSequentialCountersSystem(runners, most),
+        createSequentialCountersSystem(sequentialCount, max),
         { keepsGraph },
       );
       assert.deepEqual(pickSearchCounts(explored), counts, `${words} words`);
@@ -280,14 +290,14 @@ test("states that have all but their last word in common are told apart", async 
   }
 });
 
-test("a table that grows loses none of its states: all of them are found again later", async () => {
-  const [processCount, most] = [3, 40];
-  const states = (most + 1) ** processCount;
-  const counts = { states, transitions: processCount * most * states, depth: processCount };
+test("the visited set keeps every state when it grows", async () => {
+  const [processCount, max] = [3, 40];
+  const states = (max + 1) ** processCount;
+  const counts = { states, transitions: processCount * max * states, depth: processCount };
   for (const keepsGraph of [false, true]) {
     assert.deepEqual(
       pickSearchCounts(
-        await exploreWithTestDefaults(createFullyConnectedSystem(processCount, most), {
+        await exploreWithTestDefaults(createFullyConnectedSystem(processCount, max), {
           keepsGraph,
         }),
       ),
@@ -297,20 +307,21 @@ test("a table that grows loses none of its states: all of them are found again l
 });
 
 test("reports each violation once and continues with the other properties", async () => {
-  const above = (most: number): InvariantProperty<number, number> => ({
-    name: `AtMost:${most}`,
+  const atMost = (max: number): InvariantProperty<number, number> => ({
+    name: `AtMost:${max}`,
     description: "",
     source: "",
-    checkState: ({ localStates }) => (Math.max(...localStates) > most ? "more" : null),
+    checkState: ({ localStates }) =>
+      Math.max(...localStates) > max ? "a counter is too large" : null,
     checkTransition: null,
     relevant: () => true,
   });
-  const heard: (readonly number[])[] = [];
+  const reported: (readonly number[])[] = [];
   const explored = await exploreWithTestDefaults(createCountersSystem(2, 5), {
-    properties: [above(1), above(9), above(3)],
-    onViolation: (...found) => heard.push(found),
+    properties: [atMost(1), atMost(9), atMost(3)],
+    onViolation: (...violation) => reported.push(violation),
   });
-  assert.deepEqual(heard, [
+  assert.deepEqual(reported, [
     [0, 2],
     [2, 4],
   ]);

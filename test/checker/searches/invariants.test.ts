@@ -1,4 +1,6 @@
-/** Safety properties on states made by hand, and their reading of logs against a plain one. */
+/**
+ * Tests the safety properties on hand-built states, and their log comparison against a naive one.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -22,208 +24,241 @@ import type { RaftLog } from "../../../model/raft/node.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { seededFastCheckOptions } from "../../support/seeded.ts";
 
-/** A log whose base is at `base`, followed by an entry of each of these terms. */
-function logOf(terms: readonly number[], base = 0, baseTerm = 0): RaftLog {
-  const entries = terms.map((at, offset) => ({
-    term: asTerm(at),
+/** Builds a log that is compacted up to index `base` and has one entry for each of `terms`. */
+function buildLog(terms: readonly number[], base = 0, baseTerm = 0): RaftLog {
+  const entries = terms.map((term, offset) => ({
+    term: asTerm(term),
     last: asIndex(base + offset + 1),
   }));
   return {
     base: { term: asTerm(baseTerm), last: asIndex(base) },
-    runs: entries.filter((entry, at) => entries[at + 1]?.term !== entry.term),
+    runs: entries.filter((entry, index) => entries[index + 1]?.term !== entry.term),
   };
 }
 
-type Written = Partial<Omit<MemberObservation, "id" | "term" | "vote" | "commit">> & {
+type MemberOverrides = Partial<Omit<MemberObservation, "id" | "term" | "vote" | "commit">> & {
   readonly term?: number;
   readonly vote?: number;
   readonly commit?: number;
 };
 
-const member = (
+const buildObservation = (
   id: number,
-  { term: at = 1, vote = 0, commit = 0, ...rest }: Written,
+  { term = 1, vote = 0, commit = 0, ...rest }: MemberOverrides,
 ): MemberObservation => ({
   id: asNodeId(id),
   up: true,
   role: "follower",
-  term: asTerm(at),
+  term: asTerm(term),
   vote: asNodeId(vote),
   commit: asIndex(commit),
-  log: logOf([]),
+  log: buildLog([]),
   panic: null,
   ...rest,
 });
 
-/** What a property says of a state of members 1, 2, …, written by what is not usual about them. */
-const onState = ({ checkState }: ClusterInvariant, ...members: readonly Written[]): string | null =>
+/**
+ * Checks a state of members 1, 2, and so on, each given by the fields that differ from the default.
+ */
+const checkMembers = (
+  { checkState }: ClusterInvariant,
+  ...members: readonly MemberOverrides[]
+): string | null =>
   checkState?.({
-    localStates: members.map((written, at) => member(at + 1, written)),
+    localStates: members.map((overrides, index) => buildObservation(index + 1, overrides)),
     shared: { campaigns: 0, stepDowns: 0 },
   }) ?? null;
 
-const onStep = (
+const checkStep = (
   { checkTransition }: ClusterInvariant,
-  before: Written,
-  after: Written,
-): string | null => checkTransition?.(member(1, before), member(1, after)) ?? null;
+  before: MemberOverrides,
+  after: MemberOverrides,
+): string | null =>
+  checkTransition?.(buildObservation(1, before), buildObservation(1, after)) ?? null;
 
-const leads = { role: "leader" } as const;
+const asLeader = { role: "leader" } as const;
 
-test("ElectionSafety is violated by two leaders of one term, and by nothing less", () => {
+test("ElectionSafety is violated only by two leaders in the same term", () => {
   const property = invariants.electionSafety;
   assert.equal(
-    onState(property, { ...leads, term: 3 }, {}, { ...leads, term: 3 }),
+    checkMembers(property, { ...asLeader, term: 3 }, {}, { ...asLeader, term: 3 }),
     "member 1 and member 3 both lead in term 3",
   );
-  assert.equal(onState(property, { ...leads, term: 3 }, { ...leads, term: 4 }), null);
-  assert.equal(onState(property, { ...leads, term: 3 }, { role: "candidate", term: 3 }), null);
+  assert.equal(checkMembers(property, { ...asLeader, term: 3 }, { ...asLeader, term: 4 }), null);
+  assert.equal(
+    checkMembers(property, { ...asLeader, term: 3 }, { role: "candidate", term: 3 }),
+    null,
+  );
 });
 
 test("LeaderAppendOnly is violated by a leader whose log shrinks or changes in its term", () => {
   const property = invariants.leaderAppendOnly;
-  const before = { ...leads, term: 3, log: logOf([1, 1, 3]) };
+  const before = { ...asLeader, term: 3, log: buildLog([1, 1, 3]) };
   assert.equal(
-    onStep(property, before, { ...before, log: logOf([1, 1]) }),
+    checkStep(property, before, { ...before, log: buildLog([1, 1]) }),
     "member 1 leads term 3, but its log, which held index 3, now ends at index 2",
   );
   assert.equal(
-    onStep(property, before, { ...before, log: logOf([1, 2, 3]) }),
+    checkStep(property, before, { ...before, log: buildLog([1, 2, 3]) }),
     "member 1 leads term 3, but its entry at index 2 was of term 1 and is now of term 2",
   );
-  assert.equal(onStep(property, before, { ...before, log: logOf([1, 1, 3, 3]) }), null);
-  assert.equal(onStep(property, before, before), null);
-  assert.equal(onStep(property, before, { term: 4, log: logOf([1]) }), null);
+  assert.equal(checkStep(property, before, { ...before, log: buildLog([1, 1, 3, 3]) }), null);
+  assert.equal(checkStep(property, before, before), null);
+  assert.equal(checkStep(property, before, { term: 4, log: buildLog([1]) }), null);
 });
 
 test("LogMatching is violated by logs that differ below an entry that they share", () => {
   const property = invariants.logMatching;
   assert.equal(
-    onState(property, { log: logOf([1, 1, 3]) }, { log: logOf([1, 2, 3]) }),
+    checkMembers(property, { log: buildLog([1, 1, 3]) }, { log: buildLog([1, 2, 3]) }),
     "member 1 and member 2 hold the same entry at index 3 (term 3), but at index 2 they hold entries of " +
       "terms 1 and 2",
   );
-  assert.equal(onState(property, { log: logOf([1, 1, 3]) }, { log: logOf([1, 1, 3, 4]) }), null);
-  assert.equal(onState(property, { log: logOf([1, 2, 2]) }, { log: logOf([1, 3, 3]) }), null);
-});
-
-test("LogMatching does not guess what lies below a base", () => {
-  const property = invariants.logMatching;
-  assert.equal(onState(property, { log: logOf([1, 2, 3]) }, { log: logOf([3], 2, 2) }), null);
-  assert.notEqual(onState(property, { log: logOf([1, 2, 3]) }, { log: logOf([3], 2, 1) }), null);
-});
-
-test("LeaderCompleteness is violated by a leader without what was committed before", () => {
-  const property = invariants.leaderCompleteness;
-  const behind = { term: 2, commit: 2, log: logOf([1, 2, 2]) };
   assert.equal(
-    onState(property, { ...leads, term: 3, log: logOf([1]) }, behind),
+    checkMembers(property, { log: buildLog([1, 1, 3]) }, { log: buildLog([1, 1, 3, 4]) }),
+    null,
+  );
+  assert.equal(
+    checkMembers(property, { log: buildLog([1, 2, 2]) }, { log: buildLog([1, 3, 3]) }),
+    null,
+  );
+});
+
+test("LogMatching makes no assumption about compacted entries", () => {
+  const property = invariants.logMatching;
+  assert.equal(
+    checkMembers(property, { log: buildLog([1, 2, 3]) }, { log: buildLog([3], 2, 2) }),
+    null,
+  );
+  assert.notEqual(
+    checkMembers(property, { log: buildLog([1, 2, 3]) }, { log: buildLog([3], 2, 1) }),
+    null,
+  );
+});
+
+test("LeaderCompleteness is violated by a leader that lacks a previously committed entry", () => {
+  const property = invariants.leaderCompleteness;
+  const behind = { term: 2, commit: 2, log: buildLog([1, 2, 2]) };
+  assert.equal(
+    checkMembers(property, { ...asLeader, term: 3, log: buildLog([1]) }, behind),
     "member 1 leads in term 3, but member 2 of term 2 has commit index 2, " +
       "and the leader's log ends at index 1",
   );
   assert.equal(
-    onState(property, { ...leads, term: 3, log: logOf([1, 1, 3]) }, behind),
+    checkMembers(property, { ...asLeader, term: 3, log: buildLog([1, 1, 3]) }, behind),
     "member 1 leads in term 3, but member 2 of term 2 has commit index 2, " +
       "and at index 2 the leader holds term 1 instead of term 2",
   );
-  assert.equal(onState(property, { ...leads, term: 3, log: logOf([1, 2, 3]) }, behind), null);
+  assert.equal(
+    checkMembers(property, { ...asLeader, term: 3, log: buildLog([1, 2, 3]) }, behind),
+    null,
+  );
   const sameTerm = { ...behind, term: 3 };
   assert.equal(
-    onState(property, { ...leads, term: 3, log: logOf([1]) }, sameTerm),
+    checkMembers(property, { ...asLeader, term: 3, log: buildLog([1]) }, sameTerm),
     "member 1 leads in term 3, but member 2 of term 3 has commit index 2, " +
       "and the leader's log ends at index 1",
   );
   const ahead = { ...behind, term: 4 };
-  assert.equal(onState(property, { ...leads, term: 3, log: logOf([1]) }, ahead), null);
-  assert.equal(onState(property, { ...leads, up: false, term: 3, log: logOf([1]) }, behind), null);
-  assert.equal(onState(property, { ...leads, term: 3, log: logOf([], 2, 2) }, behind), null);
+  assert.equal(checkMembers(property, { ...asLeader, term: 3, log: buildLog([1]) }, ahead), null);
+  assert.equal(
+    checkMembers(property, { ...asLeader, up: false, term: 3, log: buildLog([1]) }, behind),
+    null,
+  );
+  assert.equal(
+    checkMembers(property, { ...asLeader, term: 3, log: buildLog([], 2, 2) }, behind),
+    null,
+  );
 });
 
 test("StateMachineSafety is violated by different entries that two members may apply", () => {
   const property = invariants.stateMachineSafety;
-  const [one, other] = [{ log: logOf([1, 1]) }, { log: logOf([1, 2]) }];
+  const [a, b] = [{ log: buildLog([1, 1]) }, { log: buildLog([1, 2]) }];
   assert.equal(
-    onState(property, { ...one, commit: 2 }, { ...other, commit: 2 }),
+    checkMembers(property, { ...a, commit: 2 }, { ...b, commit: 2 }),
     "member 1 and member 2 have both committed index 2, with entries of terms 1 and 2",
   );
-  assert.equal(onState(property, { ...one, commit: 2 }, { ...other, commit: 1 }), null);
+  assert.equal(checkMembers(property, { ...a, commit: 2 }, { ...b, commit: 1 }), null);
 });
 
 test("VoteOncePerTerm is violated by a vote that changes or is forgotten within a term", () => {
   const property = invariants.voteOncePerTerm;
   assert.equal(
-    onStep(property, { term: 2, vote: 3 }, { term: 2, vote: 2 }),
+    checkStep(property, { term: 2, vote: 3 }, { term: 2, vote: 2 }),
     "member 1 voted for member 3 in term 2 and now votes for member 2",
   );
   assert.equal(
-    onStep(property, { term: 2, vote: 3 }, { term: 2, vote: 0 }),
+    checkStep(property, { term: 2, vote: 3 }, { term: 2, vote: 0 }),
     "member 1 voted for member 3 in term 2 and has forgotten it",
   );
-  assert.equal(onStep(property, { term: 2, vote: 0 }, { term: 2, vote: 2 }), null);
-  assert.equal(onStep(property, { term: 2, vote: 3 }, { term: 3, vote: 0 }), null);
+  assert.equal(checkStep(property, { term: 2, vote: 0 }, { term: 2, vote: 2 }), null);
+  assert.equal(checkStep(property, { term: 2, vote: 3 }, { term: 3, vote: 0 }), null);
 });
 
-test("TermMonotonic and CommitMonotonic are broken by what falls", () => {
+test("TermMonotonic and CommitMonotonic are violated by a decrease", () => {
   assert.equal(
-    onStep(invariants.termMonotonic, { term: 3 }, { term: 2 }),
+    checkStep(invariants.termMonotonic, { term: 3 }, { term: 2 }),
     "member 1 was in term 3 and is now in term 2",
   );
-  assert.equal(onStep(invariants.termMonotonic, { term: 3 }, { term: 3 }), null);
+  assert.equal(checkStep(invariants.termMonotonic, { term: 3 }, { term: 3 }), null);
   assert.equal(
-    onStep(invariants.commitMonotonic, { commit: 3 }, { commit: 0 }),
+    checkStep(invariants.commitMonotonic, { commit: 3 }, { commit: 0 }),
     "member 1 lowered its commit index from 3 to 0",
   );
-  assert.equal(onStep(invariants.commitMonotonic, { commit: 3 }, { commit: 3 }), null);
-  assert.equal(onStep(invariants.commitMonotonic, { commit: 3 }, { commit: 4 }), null);
+  assert.equal(checkStep(invariants.commitMonotonic, { commit: 3 }, { commit: 3 }), null);
+  assert.equal(checkStep(invariants.commitMonotonic, { commit: 3 }, { commit: 4 }), null);
 });
 
-test("CommittedEntriesSurvive is violated where a committed entry goes or changes", () => {
+test("CommittedEntriesSurvive is violated if a committed entry is removed or changed", () => {
   const property = invariants.committedEntriesSurvive;
-  const before = { commit: 2, log: logOf([1, 1, 1]) };
+  const before = { commit: 2, log: buildLog([1, 1, 1]) };
   assert.equal(
-    onStep(property, before, { commit: 2, log: logOf([1]) }),
+    checkStep(property, before, { commit: 2, log: buildLog([1]) }),
     "member 1 had committed index 2, but its log, which held index 2, now ends at index 1",
   );
   assert.equal(
-    onStep(property, before, { commit: 2, log: logOf([1, 2]) }),
+    checkStep(property, before, { commit: 2, log: buildLog([1, 2]) }),
     "member 1 had committed index 2, but its entry at index 2 was of term 1 and is now " +
       "of term 2",
   );
-  assert.equal(onStep(property, before, { commit: 2, log: logOf([1, 1, 2]) }), null);
-  assert.equal(onStep(property, before, { commit: 2, log: logOf([1, 1]) }), null);
+  assert.equal(checkStep(property, before, { commit: 2, log: buildLog([1, 1, 2]) }), null);
+  assert.equal(checkStep(property, before, { commit: 2, log: buildLog([1, 1]) }), null);
 });
 
 test("NoPanic is violated by a panic of the library", () => {
   const panicked = { up: false, panic: "tocommit(3) is out of range" };
   assert.equal(
-    onState(invariants.noPanic, {}, panicked),
+    checkMembers(invariants.noPanic, {}, panicked),
     "member 2 panicked: tocommit(3) is out of range",
   );
-  assert.equal(onState(invariants.noPanic, {}, {}), null);
+  assert.equal(checkMembers(invariants.noPanic, {}, {}), null);
 });
 
-test("a property has something to say of a state only where it could be broken there", () => {
-  const has = ({ relevant }: ClusterInvariant, ...members: readonly Written[]): boolean =>
+test("a property is relevant only in states that could violate it", () => {
+  const isRelevantIn = (
+    { relevant }: ClusterInvariant,
+    ...members: readonly MemberOverrides[]
+  ): boolean =>
     relevant({
-      localStates: members.map((written, at) => member(at + 1, written)),
+      localStates: members.map((overrides, index) => buildObservation(index + 1, overrides)),
       shared: { campaigns: 0, stepDowns: 0 },
     });
-  const [entry, other] = [{ log: logOf([1]) }, { log: logOf([2]) }];
+  const [entry, otherEntry] = [{ log: buildLog([1]) }, { log: buildLog([2]) }];
   const committed = { ...entry, commit: 1 };
-  const [leader, based] = [
-    { ...leads, term: 3 },
-    { commit: 2, log: logOf([1], 2) },
+  const [leader, compacted] = [
+    { ...asLeader, term: 3 },
+    { commit: 2, log: buildLog([1], 2) },
   ];
   const { electionSafety, leaderAppendOnly, logMatching, leaderCompleteness } = invariants;
   const { stateMachineSafety, voteOncePerTerm, termMonotonic, commitMonotonic } = invariants;
   const { committedEntriesSurvive, noPanic } = invariants;
-  const rows: readonly (readonly [ClusterInvariant, boolean, ...(readonly Written[])])[] = [
-    [electionSafety, true, {}, leads],
-    [electionSafety, false, {}, { ...leads, up: false }, { role: "candidate" }],
-    [leaderAppendOnly, true, { ...leads, ...entry }],
-    [leaderAppendOnly, false, leads, entry, { ...leads, log: logOf([], 2) }],
-    [logMatching, true, entry, { log: logOf([1, 2]) }],
-    [logMatching, false, entry, other, {}],
+  const rows: readonly (readonly [ClusterInvariant, boolean, ...(readonly MemberOverrides[])])[] = [
+    [electionSafety, true, {}, asLeader],
+    [electionSafety, false, {}, { ...asLeader, up: false }, { role: "candidate" }],
+    [leaderAppendOnly, true, { ...asLeader, ...entry }],
+    [leaderAppendOnly, false, asLeader, entry, { ...asLeader, log: buildLog([], 2) }],
+    [logMatching, true, entry, { log: buildLog([1, 2]) }],
+    [logMatching, false, entry, otherEntry, {}],
     [logMatching, false, entry],
     [leaderCompleteness, true, leader, { ...committed, term: 3 }],
     [leaderCompleteness, false, leader, { ...committed, term: 4 }, { ...entry, term: 2 }],
@@ -236,56 +271,61 @@ test("a property has something to say of a state only where it could be broken t
     [termMonotonic, false, { term: 0 }],
     [commitMonotonic, true, {}, { commit: 1 }],
     [commitMonotonic, false, {}],
-    [committedEntriesSurvive, true, {}, { ...based, commit: 3 }],
-    [committedEntriesSurvive, false, based],
+    [committedEntriesSurvive, true, {}, { ...compacted, commit: 3 }],
+    [committedEntriesSurvive, false, compacted],
     [noPanic, true, { up: false }, {}],
     [noPanic, false, { up: false }],
   ];
   for (const [property, isRelevant, ...members] of rows) {
     assert.equal(
-      has(property, ...members),
+      isRelevantIn(property, ...members),
       isRelevant,
       `${property.name}: ${JSON.stringify(members)}`,
     );
   }
 });
 
-/** Plainly: the term at each index that a log knows. */
+/** Expands a log into a map from each known index to its term. */
 function termsByIndex({ base, runs }: RaftLog): ReadonlyMap<number, number> {
   const known = new Map<number, number>([[base.last, base.term]]);
-  let at: number = base.last;
+  let index: number = base.last;
   for (const run of runs) {
-    for (at += 1; at <= run.last; at += 1) known.set(at, run.term);
-    at = run.last;
+    for (index += 1; index <= run.last; index += 1) known.set(index, run.term);
+    index = run.last;
   }
   return known;
 }
 
-const anyLog = fc
+const arbitraryLog = fc
   .record({
     terms: fc.array(fc.integer({ min: 1, max: 4 }), { maxLength: 6 }),
     base: fc.nat(4),
     baseTerm: fc.nat(2),
   })
-  .map(({ terms, base, baseTerm }) => logOf(terms, base, baseTerm));
+  .map(({ terms, base, baseTerm }) => buildLog(terms, base, baseTerm));
 
-test("two logs are compared exactly where both are known", (context) => {
-  const holds = (one: RaftLog, other: RaftLog, to: number): void => {
-    const [ofOne, ofOther] = [termsByIndex(one), termsByIndex(other)];
-    const both = [...ofOne].filter(([at]) => ofOther.has(at) && at <= to).sort(([a], [b]) => a - b);
-    const expected = both.map(([at, own]) => [at, own, ofOther.get(at)]);
-    const found = findLogOverlapsUpTo(one, other, to).flatMap(({ first, last, terms }) =>
+test("two logs are compared at exactly the indexes that both contain", (context) => {
+  const assertAgrees = (a: RaftLog, b: RaftLog, to: number): void => {
+    const [termsOfA, termsOfB] = [termsByIndex(a), termsByIndex(b)];
+    const both = [...termsOfA]
+      .filter(([index]) => termsOfB.has(index) && index <= to)
+      .sort(([x], [y]) => x - y);
+    const expected = both.map(([index, termInA]) => [index, termInA, termsOfB.get(index)]);
+    const actual = findLogOverlapsUpTo(a, b, to).flatMap(({ first, last, terms }) =>
       Array.from({ length: last - first + 1 }, (_, offset) => [first + offset, ...terms]),
     );
-    assert.deepEqual(found, expected);
-    const differs = expected.find(([, own, theirs]) => own !== theirs);
-    assert.equal(findFirstLogConflict(one, other, to)?.first, differs?.[0]);
-    assert.equal(lastEntryIndexOf(one), Math.max(...ofOne.keys()));
+    assert.deepEqual(actual, expected);
+    const firstConflict = expected.find(([, termInA, termInB]) => termInA !== termInB);
+    assert.equal(findFirstLogConflict(a, b, to)?.first, firstConflict?.[0]);
+    assert.equal(lastEntryIndexOf(a), Math.max(...termsOfA.keys()));
   };
-  fc.assert(fc.property(anyLog, anyLog, fc.nat(12), holds), seededFastCheckOptions(context, 2000));
+  fc.assert(
+    fc.property(arbitraryLog, arbitraryLog, fc.nat(12), assertAgrees),
+    seededFastCheckOptions(context, 2000),
+  );
 });
 
-test("a property is found by its name, a family's with its number", () => {
+test("finds a property by name, including a parameterized one", () => {
   for (const property of safetyProperties) assert.equal(findInvariant(property.name), property);
   assert.equal(findInvariant("ElectionRounds:3")?.name, "ElectionRounds:3");
   assert.equal(findInvariant("StepDowns:0")?.name, "StepDowns:0");
@@ -305,16 +345,16 @@ test("a property is found by its name, a family's with its number", () => {
   assert.equal(new Set(propertyCatalog.map(({ name }) => name)).size, propertyCatalog.length);
 });
 
-test("bounds on counts are broken just beyond their number", () => {
-  const seen = (campaigns: number, stepDowns: number) => ({
+test("a bound on a count is violated as soon as the count exceeds it", () => {
+  const buildState = (campaigns: number, stepDowns: number) => ({
     localStates: [],
     shared: { campaigns, stepDowns },
   });
   const rounds = findInvariant("ElectionRounds:3");
-  assert.equal(rounds?.checkState?.(seen(3, 9)), null);
-  assert.equal(rounds?.checkState?.(seen(4, 0)), "there have been 4 campaigns");
+  assert.equal(rounds?.checkState?.(buildState(3, 9)), null);
+  assert.equal(rounds?.checkState?.(buildState(4, 0)), "there have been 4 campaigns");
   const stepDowns = findInvariant("StepDowns:0");
-  assert.equal(stepDowns?.checkState?.(seen(9, 0)), null);
-  assert.equal(stepDowns?.checkState?.(seen(0, 1)), "leaders stepped down 1 time");
-  assert.equal(stepDowns?.relevant(seen(0, 0)), false);
+  assert.equal(stepDowns?.checkState?.(buildState(9, 0)), null);
+  assert.equal(stepDowns?.checkState?.(buildState(0, 1)), "leaders stepped down 1 time");
+  assert.equal(stepDowns?.relevant(buildState(0, 0)), false);
 });

@@ -1,4 +1,4 @@
-/** The kernel in the tree is what its source compiles to. */
+/** The checked-in WebAssembly kernel matches its source. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -15,10 +15,10 @@ const stored = readFileSync(
   "utf8",
 );
 
-test("the kernel was compiled from the sources that are here", () => {
+test("the kernel's source hash is up to date", () => {
   assert.equal(stored.split("\n")[0], computeKernelSourceHashHeader(), "run: npm run kernel");
 });
 
-slowTest("the kernel is what its AssemblyScript compiles to", () => {
+slowTest("recompiling the kernel reproduces the checked-in binary", () => {
   assert.equal(stored, generateWasmModuleSource(), "run: npm run kernel");
 });

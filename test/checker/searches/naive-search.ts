@@ -1,4 +1,6 @@
-/** The reference search, which the fast one is tested against: nothing is packed or memoized. */
+/**
+ * A reference implementation of the search, without packing or caching, for testing the explorer.
+ */
 
 import {
   listCanonicalForms,
@@ -9,7 +11,9 @@ import {
 import type { StateSuccessors } from "../../../checker/explore/successors.ts";
 import type { GlobalState, TransitionSystem } from "../../../checker/explore/system.ts";
 
-/** The steps that a search takes from a state: all, or only the ample one of the lowest slot. */
+/**
+ * Returns the steps of the first process's ample transition, or all steps if no process has one.
+ */
 export function computeReducedSuccessors<
   LocalState,
   Shared,
@@ -37,7 +41,7 @@ export function computeReducedSuccessors<
     const refused: string[] = [];
     const steps = applyTransition(system, state, processIndex, transition, refused);
     if (steps.length > 0) return { steps, refused };
-    // A bound refused the ample move, so nothing may be left out.
+    // A bound prevented the ample transition, so the state must be expanded fully.
     const all = computeSuccessors(system, state);
     return { steps: all.steps, refused: [...refused, ...all.refused] };
   }
@@ -49,11 +53,11 @@ export interface NaiveSearchResult {
   readonly transitions: number;
   readonly depth: number;
   readonly refused: Readonly<Record<string, number>>;
-  /** The least depth of each state, by its key. */
+  /** The minimum depth of each state, by key. */
   readonly depths: ReadonlyMap<string, number>;
 }
 
-/** Explores level by level; for small systems only. */
+/** Runs a breadth-first search. It is too slow for all but small systems. */
 export function runNaiveSearch<
   LocalState,
   Shared,
@@ -78,16 +82,20 @@ export function runNaiveSearch<
   type States = GlobalState<LocalState, Shared>[];
   let level: States = [];
   let transitions = 0;
-  const arrive = (state: GlobalState<LocalState, Shared>, depth: number, into: States): void => {
+  const visit = (
+    state: GlobalState<LocalState, Shared>,
+    depth: number,
+    nextLevel: States,
+  ): void => {
     for (const form of listCanonicalForms(system, state)) {
       transitions += 1;
       const key = globalStateKey(system, form);
       if (depths.has(key)) continue;
       depths.set(key, depth);
-      into.push(form);
+      nextLevel.push(form);
     }
   };
-  for (const state of system.initial) arrive(state, 0, level);
+  for (const state of system.initial) visit(state, 0, level);
   transitions = 0;
   let depth = 0;
   while (level.length > 0) {
@@ -95,7 +103,7 @@ export function runNaiveSearch<
     for (const state of level) {
       const successors = computeReducedSuccessors(system, state);
       for (const name of successors.refused) refused[name] = (refused[name] ?? 0) + 1;
-      for (const { after } of successors.steps) arrive(after, depth + 1, next);
+      for (const { after } of successors.steps) visit(after, depth + 1, next);
     }
     if (next.length > 0) depth += 1;
     level = next;

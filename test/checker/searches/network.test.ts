@@ -1,4 +1,4 @@
-/** Consistency of the network model across commands. */
+/** All commands use the same network model and describe it consistently. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -7,7 +7,7 @@ import { describeNetwork } from "../../../checker/check/network.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { quorate } from "../commands/in-process.ts";
 
-test("check, compare and odds name the same network and timing first, and agree", async () => {
+test("check, compare and odds report the same network, timing and results", async () => {
   const variant = "etcd-3.4+prevote";
   const shared = "synchronous network, heartbeat 300 ms, timeout 1500 ms";
   const checked = await quorate(
@@ -19,10 +19,10 @@ test("check, compare and odds name the same network and timing first, and agree"
   );
   const compared = await quorate("compare", variant, "--quiet");
   const odds = await quorate("odds", variant);
-  const firstOf = ({ out }: typeof odds): string => out.split("\n")[0] ?? "";
+  const firstLineOf = ({ out }: typeof odds): string => out.split("\n")[0] ?? "";
   assert.match(checked.out, /^Network +synchronous /m);
-  assert.equal(firstOf(compared), `From rejoin, ${shared}`);
-  assert.equal(firstOf(odds), `${variant}, rejoin, ${shared}`);
+  assert.equal(firstLineOf(compared), `From rejoin, ${shared}`);
+  assert.equal(firstLineOf(odds), `${variant}, rejoin, ${shared}`);
   assert.match(checked.out, /EventuallyStableLeader +holds\n/);
   assert.match(checked.out, /TimeToStableLeader +holds +at most 10 ticks\n/);
   assert.match(compared.out, /recovery, worst \(s\) +3\.0\nEventuallyStableLeader +holds\n/);
@@ -30,10 +30,13 @@ test("check, compare and odds name the same network and timing first, and agree"
 
 test("each network has a distinct description", () => {
   const delays = (["sync", "async", 0, 1, 2] as const).map((delay) => ({ delay }));
-  const texts = delays.flatMap((delay) =>
-    [{}, { order: "any" }, { loss: 1 }, { dup: 1 }, { skew: 2 }, { skew: "async" }].map((more) =>
-      describeNetwork(overrideSearchConfig(defaultSearchConfig, { ...delay, ...(more as object) })),
+  const descriptions = delays.flatMap((delay) =>
+    [{}, { order: "any" }, { loss: 1 }, { dup: 1 }, { skew: 2 }, { skew: "async" }].map(
+      (overrides) =>
+        describeNetwork(
+          overrideSearchConfig(defaultSearchConfig, { ...delay, ...(overrides as object) }),
+        ),
     ),
   );
-  assert.equal(new Set(texts).size, texts.length);
+  assert.equal(new Set(descriptions).size, descriptions.length);
 });

@@ -33,14 +33,14 @@ import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
 import type { MutationName } from "../../../model/raft/rules.ts";
 import { countBisimulationClasses } from "./bisimulation.ts";
-import { exploreWithTestDefaults } from "./search-helpers.ts";
+import { exploreWithTestDefaults, pickProgressVerdicts } from "./search-helpers.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-const asked = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
+const buildSetup = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
   resolveSetup(variant, { electionTick, budgets: {}, searchConfig });
 
-const found = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
-  exploreWithTestDefaults(createCluster(asked(variant, electionTick, searchConfig)), {
+const exploreGraph = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
+  exploreWithTestDefaults(createCluster(buildSetup(variant, electionTick, searchConfig)), {
     keepsGraph: true,
   });
 
@@ -52,7 +52,7 @@ const cases: readonly Case[] = [
   ["etcd-3.4", 3, { delay: "sync", order: "any" }],
   ["etcd-3.6", 3, { delay: "sync" }],
   ["etcd-3.4", 4, { delay: "sync", loss: 1, maxCampaigns: 1 }],
-  // Those of 3.5 are the rules of 3.4 with pre-vote.
+  // etcd 3.5 has the rules of 3.4 with PreVote.
   ...(isSlowSuite
     ? ([
         ["etcd-3.5", 3, { delay: "sync" }],
@@ -67,56 +67,58 @@ const cases: readonly Case[] = [
 for (const [variant, electionTick, searchConfig] of cases) {
   const title = `${variant}, election tick ${electionTick}, ${JSON.stringify(searchConfig)}`;
 
-  test(`reduced, the graph has the same answers and as many classes: ${title}`, async () => {
-    const [whole, reduced] = [
-      await found(variant, electionTick, searchConfig),
-      await found(variant, electionTick, { ...searchConfig, abstraction: "progress" }),
+  test(`the progress abstraction preserves verdicts and bisimulation classes: ${title}`, async () => {
+    const [full, reduced] = [
+      await exploreGraph(variant, electionTick, searchConfig),
+      await exploreGraph(variant, electionTick, { ...searchConfig, abstraction: "progress" }),
     ];
-    assert.ok(reduced.states < whole.states);
-    const answers = [whole, reduced].map((one) => {
-      const { worst, liveness } = analyzeProgressProperties(one);
-      const most = worst.map((one) => one.worst ?? one.atLeast);
-      return [most, liveness.map(({ verdict }) => verdict)];
-    });
-    assert.deepEqual(answers[0], answers[1]);
-    assert.equal(countBisimulationClasses(reduced), countBisimulationClasses(whole));
+    assert.ok(reduced.states < full.states);
+    assert.deepEqual(
+      pickProgressVerdicts(analyzeProgressProperties(reduced)),
+      pickProgressVerdicts(analyzeProgressProperties(full)),
+    );
+    assert.equal(countBisimulationClasses(reduced), countBisimulationClasses(full));
   });
 }
 
-/** Is a state of this question told to be settled? */
-function tellingSettled({
+/** Returns a predicate that tests whether the stable-leader reduction considers a state stable. */
+function createStabilityDetector({
   variant,
   scenario,
   searchConfig,
 }: ModelSetup): (state: MachineState) => boolean {
   const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
-  const settling = createStableLeaderReduction(rules, searchConfig, scenario.budgets);
+  const reduction = createStableLeaderReduction(rules, searchConfig, scenario.budgets);
   return ({ localStates }) =>
-    settling !== null && settling.findStableLeader(localStates.map(settling.localView)) !== null;
+    reduction !== null && reduction.findStableLeader(localStates.map(reduction.localView)) !== null;
 }
 
 test("detects only stable clusters as stable, and a sufficient share of them", async () => {
   for (const [variant, electionTick, searchConfig] of cases) {
     if (searchConfig.maxCampaigns !== undefined) continue;
-    const isSettled = tellingSettled(asked(variant, electionTick, searchConfig));
-    const { graph, states, stateAt, flagStates } = await found(variant, electionTick, searchConfig);
+    const isDetected = createStabilityDetector(buildSetup(variant, electionTick, searchConfig));
+    const { graph, states, stateAt, flagStates } = await exploreGraph(
+      variant,
+      electionTick,
+      searchConfig,
+    );
     assert.ok(graph !== null);
     const hasLeader = flagStates((_processIndex, { up, node }) => up && node.role === "leader");
-    // What is settled bears the losses that may still come.
+    // A detected state must stay stable under the remaining losses, so fault edges are included.
     const stable = findStableStates(graph, hasLeader, {
       destabilizing: edgeLabelBits.campaign | edgeLabelBits.stepDown,
       faults: 0,
     });
-    let told = 0;
+    let detectedCount = 0;
     for (let state = 0; state < states; state += 1) {
-      if (!isSettled(stateAt(state))) continue;
-      assert.equal(stable[state], 1, `${variant}: state ${state} is settled but not stable`);
-      told += 1;
+      if (!isDetected(stateAt(state))) continue;
+      assert.equal(stable[state], 1, `${variant}: state ${state} is detected as stable but is not`);
+      detectedCount += 1;
     }
     const all = stable.reduce((sum, flag) => sum + flag, 0);
     // The reduction always allows for the whole loss budget, even once it is spent.
-    const least = (searchConfig.loss ?? 0) > 0 ? 1 / 3 : 0.85;
-    assert.ok(told > least * all, `${variant}: ${told} of ${all}`);
+    const minimum = (searchConfig.loss ?? 0) > 0 ? 1 / 3 : 0.85;
+    assert.ok(detectedCount > minimum * all, `${variant}: ${detectedCount} of ${all}`);
   }
 });
 
@@ -128,35 +130,38 @@ slowTest("no campaign follows a detected stable state, even on slow networks", a
     ["etcd-3.5", 5, { delay: 0, loss: 1 }],
     ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
   ] as const) {
-    const question = asked(variant, electionTick, searchConfig);
+    const setup = buildSetup(variant, electionTick, searchConfig);
     const limits = { ...noSearchLimits, maxStates: 600_000 };
-    const { graph, states, stateAt } = await exploreWithTestDefaults(createCluster(question), {
+    const { graph, states, stateAt } = await exploreWithTestDefaults(createCluster(setup), {
       keepsGraph: true,
       limits,
     });
     assert.ok(graph !== null);
-    const restless = edgeLabelBits.campaign | edgeLabelBits.stepDown;
-    const flags = flagStatesWithEdge(graph, 0, (bits) => (bits & restless) !== 0);
+    const destabilizing = edgeLabelBits.campaign | edgeLabelBits.stepDown;
+    const flags = flagStatesWithEdge(graph, 0, (labels) => (labels & destabilizing) !== 0);
     flagBackwardReachable(graph, findSccsCached(graph, 0), 0, flags);
-    const isSettled = tellingSettled(question);
-    const settled = Array.from({ length: states }, (_, at) => at).filter((at) =>
-      isSettled(stateAt(at)),
+    const isDetected = createStabilityDetector(setup);
+    const detected = Array.from({ length: states }, (_, i) => i).filter((i) =>
+      isDetected(stateAt(i)),
     );
     assert.deepEqual(
-      settled.filter((at) => flags[at] === 1),
+      detected.filter((i) => flags[i] === 1),
       [],
       variant,
     );
-    assert.ok(settled.length > 100, `${variant}: ${settled.length} of ${states}`);
+    assert.ok(detected.length > 100, `${variant}: ${detected.length} of ${states}`);
   }
 });
 
-/** What safety reads of members, but for names and numbers: how they compare with each other. */
-function viewOf(members: readonly Member[]): string {
+/**
+ * Describes the members up to symmetry and renumbering: their roles and their relative terms and
+ * logs.
+ */
+function describeMembers(members: readonly Member[]): string {
   const rankIn = (values: readonly number[]) => (value: number) =>
-    values.filter((one) => one < value).length;
-  const isOlder = (one: Member, other: Member): boolean =>
-    !isLogAtLeastAsUpToDate(other.node.log, lastTerm(one.node.log), lastIndex(one.node.log));
+    values.filter((candidate) => candidate < value).length;
+  const isOlder = (a: Member, b: Member): boolean =>
+    !isLogAtLeastAsUpToDate(b.node.log, lastTerm(a.node.log), lastIndex(a.node.log));
   const terms = rankIn([...new Set(members.map(({ node }) => node.term))]);
   const positions = members.flatMap(({ node }) => [node.commit, lastIndex(node.log)]);
   const position = rankIn([...new Set(positions)]);
@@ -164,14 +169,14 @@ function viewOf(members: readonly Member[]): string {
     .map((member) => {
       const { role, term, commit, log } = member.node;
       const older = members.filter((other) => isOlder(other, member)).length;
-      const shown = role === "preCandidate" ? "follower" : role;
-      return [shown, terms(term), position(commit), position(lastIndex(log)), older].join();
+      const observedRole = role === "preCandidate" ? "follower" : role;
+      return [observedRole, terms(term), position(commit), position(lastIndex(log)), older].join();
     })
     .sort()
     .join(" ");
 }
 
-/** Does a member have a higher term than every leader? */
+/** Tests whether the highest term has no leader. */
 function isLeaderless(members: readonly Member[]): boolean {
   const termOf = ({ node }: Member): number => node.term;
   const leaders = members.filter(({ node }) => node.role === "leader");
@@ -189,10 +194,12 @@ slowTest(
     ] as const) {
       const views = async (searchConfig: SearchConfigOverrides): Promise<ReadonlySet<string>> => {
         const { states, stateAt } = await exploreWithTestDefaults(
-          createCluster(asked(variant, "loss" in bounds ? 4 : 3, { ...bounds, ...searchConfig })),
+          createCluster(
+            buildSetup(variant, "loss" in bounds ? 4 : 3, { ...bounds, ...searchConfig }),
+          ),
         );
-        const all = Array.from({ length: states }, (_, at) => stateAt(at).localStates);
-        return new Set(all.filter(isLeaderless).map(viewOf));
+        const all = Array.from({ length: states }, (_, i) => stateAt(i).localStates);
+        return new Set(all.filter(isLeaderless).map(describeMembers));
       };
       const reduced = await views({ abstraction: "safety", symmetry: true });
       const missed = [...(await views({}))].filter((view) => !reduced.has(view));
@@ -201,35 +208,41 @@ slowTest(
   },
 );
 
-/** Planted behind the back of the reductions, which otherwise are off with a bug. */
-async function violatedWith(
+/**
+ * Returns the properties that a mutation violates. The mutation is injected after the cluster is
+ * created, because the reductions are otherwise disabled for mutants.
+ */
+async function listViolatedProperties(
   bug: MutationName,
   variant: string,
   searchConfig: SearchConfigOverrides,
 ): Promise<readonly string[]> {
-  const system = createCluster(asked(variant, 4, { delay: "sync", ...searchConfig }));
+  const system = createCluster(buildSetup(variant, 4, { delay: "sync", ...searchConfig }));
   (system.rules as { bug: MutationName | null }).bug = bug;
   const { violations } = await exploreWithTestDefaults(system, { properties: safetyProperties });
-  return safetyProperties.flatMap(({ name }, at) => (violations[at] === null ? [] : [name]));
+  return safetyProperties.flatMap(({ name }, i) => (violations[i] === null ? [] : [name]));
 }
 
 slowTest("the safety abstraction preserves each mutant's violations", async () => {
-  for (const [loss, least] of [
+  for (const [loss, minimum] of [
     [0, 5],
     [1, 6],
   ] as const) {
     let violated = 0;
     for (const bug of mutationNames) {
-      const whole = await violatedWith(bug, "etcd-3.4", { loss });
-      const reduced = await violatedWith(bug, "etcd-3.4", {
+      const full = await listViolatedProperties(bug, "etcd-3.4", { loss });
+      const reduced = await listViolatedProperties(bug, "etcd-3.4", {
         loss,
         abstraction: "safety",
         symmetry: true,
       });
-      assert.deepEqual(reduced, whole, `${bug}, loss ${loss}`);
-      violated += Math.min(1, whole.length);
+      assert.deepEqual(reduced, full, `${bug}, loss ${loss}`);
+      violated += Math.min(1, full.length);
     }
-    assert.ok(violated >= least, `only ${violated} bugs violate anything with ${loss} losses`);
+    assert.ok(
+      violated >= minimum,
+      `only ${violated} mutations violate a property with ${loss} losses`,
+    );
   }
 });
 
@@ -250,25 +263,25 @@ test("ignoring a permanently crashed member changes no result", async () => {
     extends: "rejoin",
   } as const;
   const explored = (abstraction: "none" | "progress") => {
-    const asked = {
+    const options = {
       scenario: { ...header, electionTick: 3, cluster },
       searchConfig: { delay: "sync", abstraction },
     } as const;
-    return exploreWithTestDefaults(createCluster(resolveSetup("etcd-3.4", asked)), {
+    return exploreWithTestDefaults(createCluster(resolveSetup("etcd-3.4", options)), {
       keepsGraph: true,
     });
   };
-  const [whole, reduced] = [await explored("none"), await explored("progress")];
-  assert.ok(reduced.states < whole.states);
-  assert.equal(countBisimulationClasses(reduced), countBisimulationClasses(whole));
-  const answers = [whole, reduced].map((one) => {
-    const { worst, liveness } = analyzeProgressProperties(one, [
+  const [full, reduced] = [await explored("none"), await explored("progress")];
+  assert.ok(reduced.states < full.states);
+  assert.equal(countBisimulationClasses(reduced), countBisimulationClasses(full));
+  const verdicts = [full, reduced].map((result) => {
+    const { worst, liveness } = analyzeProgressProperties(result, [
       ...defaultProgressPropertyNames,
       "EventuallyFollowed",
     ]);
-    return [worst.map((one) => one.worst), liveness.map(({ verdict }) => verdict)];
+    return [worst.map((finding) => finding.worst), liveness.map(({ verdict }) => verdict)];
   });
-  assert.deepEqual(answers[1], answers[0]);
+  assert.deepEqual(verdicts[1], verdicts[0]);
 });
 
 slowTest("a lasso on the strictest network replays on a more permissive one", async () => {
@@ -279,26 +292,27 @@ slowTest("a lasso on the strictest network replays on a more permissive one", as
   const traces: Trace[] = [];
   const run = createSilentContext({ ...noSearchLimits, maxStates: 36_000 });
   const setup = resolveSetup("etcd-3.4", { searchConfig });
-  const keep = (trace: Trace): string => String(traces.push(trace));
-  const { results } = await evaluateProperties(setup, { properties: [], progress }, run, keep);
+  const saveTrace = (trace: Trace): string => String(traces.push(trace));
+  const { results } = await evaluateProperties(setup, { properties: [], progress }, run, saveTrace);
   assert.deepEqual(
     results.map(({ verdict }) => verdict),
     progress.map(() => "violated"),
   );
-  const loose = createStateMachine(createCluster(setup));
+  const permissive = createStateMachine(createCluster(setup));
   for (const trace of traces) {
     assert.ok(verifyTrace(trace, null).ok);
-    const states = [loose.initial];
+    const states = [permissive.initial];
     for (const { action } of trace.steps) {
-      const next = loose
-        .successors(states.at(-1) ?? loose.initial)
-        .find((one) => isJsonEqual(one.action, action));
+      const next = permissive
+        .successors(states.at(-1) ?? permissive.initial)
+        .find((step) => isJsonEqual(step.action, action));
       states.push(
-        (next ?? assert.fail(`a looser network refuses ${JSON.stringify(action)}`)).after,
+        (next ?? assert.fail(`the permissive network does not allow ${JSON.stringify(action)}`))
+          .after,
       );
     }
     const cycle = [states[trace.loop ?? 0], states.at(-1)].map(
-      (state) => state && loose.canonicalKey(state),
+      (state) => state && permissive.canonicalKey(state),
     );
     assert.equal(cycle[0], cycle[1]);
   }

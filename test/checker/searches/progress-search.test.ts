@@ -1,4 +1,4 @@
-/** The search for liveness stops at the first lasso, and its analysis obeys the limits. */
+/** The liveness search stops at the first lasso, and its analysis respects the search limits. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -24,7 +24,7 @@ slowTest("stops at the first lasso", async () => {
   assert.ok(replay(trace).ok);
 });
 
-test("does not call a cycle with a lasting leader a livelock", async () => {
+test("does not report a livelock if one leader lasts throughout the cycle", async () => {
   const { traces } = await check(
     { variant: "etcd-3.1.4", scenario: "partition", electionTick: 3 },
     { properties: ["EventuallyStableLeader"], maxStates: 10_000 },

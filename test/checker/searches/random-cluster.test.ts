@@ -1,4 +1,7 @@
-/** Compares the explorer with a naive search, and each reduction with its absence, on random clusters. */
+/**
+ * Compares the explorer with the naive search, and reduced with unreduced searches, on random
+ * setups.
+ */
 
 import test from "node:test";
 

@@ -1,4 +1,4 @@
-/** Every reduction against the search without it, on random questions. */
+/** Compares each reduction with the unreduced search on random setups. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -16,59 +16,63 @@ import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { EnvironmentObservation } from "../../../model/cluster/environment.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
-import { exploreWithTestDefaults } from "./search-helpers.ts";
+import { exploreWithTestDefaults, pickProgressVerdicts } from "./search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type ClusterProperty = InvariantProperty<MemberObservation, EnvironmentObservation>;
 type State = ClusterTransitionSystem["initial"][number];
 
-const times = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
-const sizeMax = isSlowSuite ? 2000 : 300;
+const scaleRuns = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
+const stateLimit = isSlowSuite ? 2000 : 300;
 
-function named(name: string): ClusterProperty {
+function getInvariant(name: string): ClusterProperty {
   const property = findInvariant(name);
-  if (property === null) throw new Error(`no property ${name}`);
+  if (property === null) throw new Error(`unknown property ${name}`);
   return property;
 }
 
-/** Broken in most searches, so that there are depths to compare. */
-const never = (
+/**
+ * Builds an invariant that forbids a condition. Most searches violate these, which yields depths to
+ * compare.
+ */
+const forbid = (
   name: string,
-  shows: (members: readonly MemberObservation[]) => boolean,
+  isForbidden: (members: readonly MemberObservation[]) => boolean,
 ): ClusterProperty => ({
   name,
   description: "",
   source: "",
-  checkState: ({ localStates }) => (shows(localStates) ? "it is so" : null),
+  checkState: ({ localStates }) =>
+    isForbidden(localStates) ? "the forbidden condition holds" : null,
   checkTransition: null,
   relevant: () => true,
 });
 
 const properties: readonly ClusterProperty[] = [
   ...safetyProperties,
-  ...["ElectionRounds:0", "ElectionRounds:1", "StepDowns:0"].map(named),
-  never(
+  ...["ElectionRounds:0", "ElectionRounds:1", "StepDowns:0"].map(getInvariant),
+  forbid(
     "two members lead",
     (members) => members.filter(({ role }) => role === "leader").length > 1,
   ),
-  never("nobody leads", (members) => members.every(({ role }) => role !== "leader")),
-  never("a candidate", (members) => members.some(({ role }) => role === "candidate")),
-  never("one term", (members) => new Set(members.map(({ term }) => term)).size === 1),
-  never("three terms", (members) => new Set(members.map(({ term }) => term)).size === 3),
+  forbid("no member leads", (members) => members.every(({ role }) => role !== "leader")),
+  forbid("a candidate", (members) => members.some(({ role }) => role === "candidate")),
+  forbid("one term", (members) => new Set(members.map(({ term }) => term)).size === 1),
+  forbid("three terms", (members) => new Set(members.map(({ term }) => term)).size === 3),
 ];
 
-interface Observation {
+interface SearchSummary {
   readonly states: number;
   /** All states up to this depth were found. */
-  readonly wholeTo: number;
-  /** Per property, the steps to where it is broken first; null: not seen. */
+  readonly completeDepth: number;
+  /** The depth of each property's first violation, or null if none was found. */
   readonly depths: readonly (number | null)[];
 }
 
-async function seen(question: ModelSetup, maxStates: number): Promise<Observation> {
+async function summarizeSearch(setup: ModelSetup, maxStates: number): Promise<SearchSummary> {
   const limits = { ...noSearchLimits, maxStates };
   const { states, stopReason, depth, violations } = await exploreWithTestDefaults(
-    createCluster(question),
+    createCluster(setup),
     {
       properties,
       limits,
@@ -76,188 +80,213 @@ async function seen(question: ModelSetup, maxStates: number): Promise<Observatio
   );
   return {
     states,
-    wholeTo: stopReason === null ? Infinity : depth - 1,
+    completeDepth: stopReason === null ? Infinity : depth - 1,
     depths: violations.map((violation) => violation?.depth ?? null),
   };
 }
 
-const upTo = ({ depths }: Observation, to: number): readonly (readonly [string, number | null])[] =>
-  depths.map((depth, at) => [
-    properties[at]?.name ?? "",
-    depth !== null && depth <= to ? depth : null,
+const listViolationsUpTo = (
+  { depths }: SearchSummary,
+  maxDepth: number,
+): readonly (readonly [string, number | null])[] =>
+  depths.map((depth, i) => [
+    properties[i]?.name ?? "",
+    depth !== null && depth <= maxDepth ? depth : null,
   ]);
 
-/** Those that leave every step of an execution one step. Symmetry alone: symmetry.test.ts. */
-const stepwise: readonly (readonly [string, SearchConfigOverrides, SearchConfigOverrides])[] = [
-  ["labels", {}, { termNormalization: false }],
-  ["timeouts", {}, { timeouts: "eager" }],
+/**
+ * These reductions preserve the length of every execution. symmetry.test.ts tests symmetry alone.
+ */
+const depthPreservingReductions: readonly (readonly [
+  string,
+  SearchConfigOverrides,
+  SearchConfigOverrides,
+])[] = [
+  ["term normalization", {}, { termNormalization: false }],
+  ["lazy timeouts", {}, { timeouts: "eager" }],
   [
-    "all of them",
+    "term normalization, lazy timeouts and symmetry",
     { symmetry: true },
     { termNormalization: false, timeouts: "eager", symmetry: false },
   ],
 ];
 
-for (const [name, on, off] of stepwise) {
-  test(`${name}: every property is broken at the same depth with and without`, async (context) => {
-    let broken = 0;
-    await assertForRandomSetups(context, times(5), async (given) => {
-      const question = withSearchOverrides(given, { por: false });
-      const reduced = await seen(withSearchOverrides(question, on), sizeMax);
-      const full = await seen(withSearchOverrides(question, off), sizeMax);
-      const to = Math.min(reduced.wholeTo, full.wholeTo);
-      assert.deepEqual(upTo(reduced, to), upTo(full, to));
-      broken += upTo(full, to).filter(([, depth]) => depth !== null).length;
+for (const [name, on, off] of depthPreservingReductions) {
+  test(`every property is violated at the same depth with and without ${name}`, async (context) => {
+    let violationCount = 0;
+    await assertForRandomSetups(context, scaleRuns(5), async (randomSetup) => {
+      const setup = withSearchOverrides(randomSetup, { por: false });
+      const reduced = await summarizeSearch(withSearchOverrides(setup, on), stateLimit);
+      const full = await summarizeSearch(withSearchOverrides(setup, off), stateLimit);
+      const maxDepth = Math.min(reduced.completeDepth, full.completeDepth);
+      assert.deepEqual(listViolationsUpTo(reduced, maxDepth), listViolationsUpTo(full, maxDepth));
+      violationCount += listViolationsUpTo(full, maxDepth).filter(
+        ([, depth]) => depth !== null,
+      ).length;
     });
-    context.diagnostic(`${broken} broken properties compared`);
-    assert.ok(broken > 0, "no property was broken");
+    context.diagnostic(`${violationCount} violations compared`);
+    assert.ok(violationCount > 0, "no property was violated");
   });
 }
 
-/** Of each canonical state found at the depths that a search has seen whole, the least depth. */
-async function canonicalDepths(
+/**
+ * Returns the minimum depth of each canonical state, and the depth up to which the search is
+ * complete.
+ */
+async function computeCanonicalDepths(
   cluster: ClusterTransitionSystem,
   canonical: ClusterTransitionSystem,
 ) {
-  const limits = { ...noSearchLimits, maxStates: sizeMax };
+  const limits = { ...noSearchLimits, maxStates: stateLimit };
   const explored = await exploreWithTestDefaults(cluster, { limits, keepsGraph: true });
   const depths = new Map<string, number>();
-  for (let number = 0; number < explored.states; number += 1) {
-    const state: State = explored.stateAt(number);
+  for (let id = 0; id < explored.states; id += 1) {
+    const state: State = explored.stateAt(id);
     const key = globalStateKey(canonical, canonicalizeState(canonical, state));
-    const depth = explored.pathTo(number).length - 1;
+    const depth = explored.pathTo(id).length - 1;
     depths.set(key, Math.min(depths.get(key) ?? depth, depth));
   }
-  return { depths, wholeTo: explored.stopReason === null ? Infinity : explored.depth - 1 };
+  return { depths, completeDepth: explored.stopReason === null ? Infinity : explored.depth - 1 };
 }
 
-type Depths = Awaited<ReturnType<typeof canonicalDepths>>;
+type Depths = Awaited<ReturnType<typeof computeCanonicalDepths>>;
 
-/** The states of which one of two searches knows nothing, or another depth. */
-function differences(one: Depths, other: Depths): readonly string[] {
-  const to = Math.min(one.wholeTo, other.wholeTo);
+/** Returns the states that one search lacks or finds at a different depth than the other. */
+function listDifferences(a: Depths, b: Depths): readonly string[] {
+  const maxDepth = Math.min(a.completeDepth, b.completeDepth);
   const missing = ({ depths }: Depths, from: Depths): readonly string[] =>
     [...depths].flatMap(([key, depth]) =>
-      depth <= to && from.depths.get(key) !== depth ? [key] : [],
+      depth <= maxDepth && from.depths.get(key) !== depth ? [key] : [],
     );
-  return [...missing(one, other), ...missing(other, one)];
+  return [...missing(a, b), ...missing(b, a)];
 }
 
-/** Capacity 8: a channel is never full. */
+/** With a capacity of 8, no channel is ever full. */
 const comparable = { por: false, capacity: 8 } as const;
 
-test("with canonical labels a search finds the canonical form of each state, at its least depth", async (context) => {
-  await assertForRandomSetups(context, times(4), async (given) => {
+test("term normalization finds the canonical form of every state at its minimum depth", async (context) => {
+  await assertForRandomSetups(context, scaleRuns(4), async (randomSetup) => {
     const [reduced, full] = [
-      createCluster(withSearchOverrides(given, comparable)),
-      absoluteOf(given),
+      createCluster(withSearchOverrides(randomSetup, comparable)),
+      createUnnormalizedCluster(randomSetup),
     ];
-    const found = [
-      await canonicalDepths(reduced, reduced),
-      await canonicalDepths(full, reduced),
+    const actual = [
+      await computeCanonicalDepths(reduced, reduced),
+      await computeCanonicalDepths(full, reduced),
     ] as const;
-    assert.deepEqual(differences(...found), []);
+    assert.deepEqual(listDifferences(...actual), []);
   });
 });
 
-const absoluteOf = (question: ModelSetup): ClusterTransitionSystem =>
-  createCluster(withSearchOverrides(question, { ...comparable, termNormalization: false }));
+const createUnnormalizedCluster = (setup: ModelSetup): ClusterTransitionSystem =>
+  createCluster(withSearchOverrides(setup, { ...comparable, termNormalization: false }));
 
-/** Forgets who leads: members that a lease holds and members that it does not become one. */
-function leadless(cluster: ClusterTransitionSystem): ClusterTransitionSystem {
+/**
+ * Makes canonicalization unsound by clearing `lead`, which merges members with and without a lease.
+ */
+function withoutLeadField(cluster: ClusterTransitionSystem): ClusterTransitionSystem {
   const { canonical } = cluster;
   if (canonical === null) return cluster;
-  const forget = (localState: State["localStates"][number]) =>
+  const clearLead = (localState: State["localStates"][number]) =>
     ({ ...localState, node: { ...localState.node, lead: 0 } }) as State["localStates"][number];
   return {
     ...cluster,
     canonical: {
       ...canonical,
       relabelling: (signatures) => {
-        const own = canonical.relabelling(signatures);
+        const relabelling = canonical.relabelling(signatures);
         const apply = (processIndex: number, localState: State["localStates"][number]) =>
-          forget(own === null ? localState : own.apply(processIndex, localState));
-        return { key: `${own?.key ?? ""} forgets`, hit: own?.hit ?? null, apply };
+          clearLead(
+            relabelling === null ? localState : relabelling.apply(processIndex, localState),
+          );
+        return {
+          key: `${relabelling?.key ?? ""} without lead`,
+          hit: relabelling?.hit ?? null,
+          apply,
+        };
       },
     },
   };
 }
 
-test("a canonical form that drops a field which a step reads is caught", async () => {
-  const question = resolveSetup("etcd-3.1.4", {
+test("detects a canonical form that drops a field which a step reads", async () => {
+  const setup = resolveSetup("etcd-3.1.4", {
     budgets: zeroFaultBudgets,
     searchConfig: comparable,
   });
-  const planted = leadless(createCluster(question));
-  const found = await canonicalDepths(planted, planted);
-  const expected = await canonicalDepths(absoluteOf(question), planted);
-  assert.ok(differences(found, expected).length > 0, "the missing lead makes no difference");
+  const unsound = withoutLeadField(createCluster(setup));
+  const actual = await computeCanonicalDepths(unsound, unsound);
+  const expected = await computeCanonicalDepths(createUnnormalizedCluster(setup), unsound);
+  assert.ok(listDifferences(actual, expected).length > 0, "clearing the lead made no difference");
 });
 
-test("a mutation that gives old entries other indexes is found as soon with canonical labels", async () => {
-  const question = resolveSetup("mutant:truncates-committed-entries", {
+test("term normalization finds a mutant that reindexes old entries at the same depth", async () => {
+  const setup = resolveSetup("mutant:truncates-committed-entries", {
     scenario: "figure-8",
     budgets: { ...zeroFaultBudgets, transfers: 1 },
     searchConfig: { delay: "sync", maxCampaigns: 1, por: false },
   });
-  const found = await seen(question, 4000);
+  const actual = await summarizeSearch(setup, 4000);
   assert.equal(
-    found.depths[properties.findIndex(({ name }) => name === "CommittedEntriesSurvive")],
+    actual.depths[properties.findIndex(({ name }) => name === "CommittedEntriesSurvive")],
     2,
   );
   assert.deepEqual(
-    found.depths,
-    (await seen(withSearchOverrides(question, { termNormalization: false }), 4000)).depths,
+    actual.depths,
+    (await summarizeSearch(withSearchOverrides(setup, { termNormalization: false }), 4000)).depths,
   );
 });
 
-async function progressIn(question: ModelSetup, maxStates: number): Promise<unknown> {
+async function computeProgressVerdicts(setup: ModelSetup, maxStates: number): Promise<unknown> {
   const limits = { ...noSearchLimits, maxStates };
-  const explored = await exploreWithTestDefaults(createCluster(question), {
+  const explored = await exploreWithTestDefaults(createCluster(setup), {
     limits,
     keepsGraph: true,
   });
   if (explored.stopReason !== null) return null;
-  const { worst, liveness } = analyzeProgressProperties(explored);
-  return [
-    worst.map((found) => [found.name, found.worst ?? found.atLeast]),
-    liveness.map(({ name, verdict }) => [name, verdict]),
-  ];
+  return pickProgressVerdicts(analyzeProgressProperties(explored));
 }
 
 /**
- * Deliveries that come first are steps that a shorter execution may do without. Is the question small
- * enough to tell?
+ * Asserts that partial-order reduction preserves all verdicts. Counterexamples may grow, because
+ * they include ample deliveries that they do not need. Returns false if the setup is too large to
+ * compare.
  */
-async function isAsWithout(question: ModelSetup): Promise<boolean> {
-  const plain = withSearchOverrides(question, { por: false });
-  const full = await seen(plain, 8 * sizeMax);
-  if (full.wholeTo !== Infinity) return false;
-  const reduced = await seen(question, 16 * sizeMax);
-  full.depths.forEach((depth, at) => {
-    const own = reduced.depths[at] ?? null;
-    assert.equal(own === null, depth === null, properties[at]?.name);
-    assert.ok((own ?? 0) >= (depth ?? 0), `${properties[at]?.name}: ${own}, not ${depth}`);
+async function comparePartialOrderReduction(setup: ModelSetup): Promise<boolean> {
+  const unreduced = withSearchOverrides(setup, { por: false });
+  const full = await summarizeSearch(unreduced, 8 * stateLimit);
+  if (full.completeDepth !== Infinity) return false;
+  const reduced = await summarizeSearch(setup, 16 * stateLimit);
+  full.depths.forEach((depth, i) => {
+    const reducedDepth = reduced.depths[i] ?? null;
+    assert.equal(reducedDepth === null, depth === null, properties[i]?.name);
+    assert.ok(
+      (reducedDepth ?? 0) >= (depth ?? 0),
+      `${properties[i]?.name}: ${reducedDepth}, not ${depth}`,
+    );
   });
-  assert.ok(reduced.states <= full.states, "more states with the reduction");
-  assert.deepEqual(await progressIn(question, 16 * sizeMax), await progressIn(plain, 16 * sizeMax));
+  assert.ok(reduced.states <= full.states, "the reduction added states");
+  assert.deepEqual(
+    await computeProgressVerdicts(setup, 16 * stateLimit),
+    await computeProgressVerdicts(unreduced, 16 * stateLimit),
+  );
   return true;
 }
 
-test("deliveries: the same properties are broken, none sooner, with the same worst cases", async (context) => {
+test("partial-order reduction preserves violations and worst cases, and shortens no counterexample", async (context) => {
   const searchConfig = { maxCampaigns: 1, capacity: 8, skew: 1, loss: 0, dup: 0 };
   const options = { electionTick: 2, budgets: zeroFaultBudgets };
   const fixed = resolveSetup("etcd-3.1.4", {
     ...options,
     searchConfig: { ...searchConfig, delay: "sync" },
   });
-  assert.ok(await isAsWithout(fixed), "too many states");
+  assert.ok(await comparePartialOrderReduction(fixed), "the fixed setup has too many states");
   let compared = 0;
-  await assertForRandomSetups(context, times(8), async (given) => {
-    const delay = given.searchConfig.network.delay === 1 ? 1 : "sync";
-    const scenario = { ...given.scenario, ...options };
-    const question = withSearchOverrides({ ...given, scenario }, { ...searchConfig, delay });
-    if (await isAsWithout(question)) compared += 1;
+  await assertForRandomSetups(context, scaleRuns(8), async (randomSetup) => {
+    const delay = randomSetup.searchConfig.network.delay === 1 ? 1 : "sync";
+    const scenario = { ...randomSetup.scenario, ...options };
+    const setup = withSearchOverrides({ ...randomSetup, scenario }, { ...searchConfig, delay });
+    if (await comparePartialOrderReduction(setup)) compared += 1;
   });
-  context.diagnostic(`${compared} of ${times(8)} questions searched to their end`);
+  context.diagnostic(`${compared} of ${scaleRuns(8)} setups were explored completely`);
 });

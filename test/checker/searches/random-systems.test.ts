@@ -1,4 +1,4 @@
-/** The fast explorer against the plain search, on systems made of random tables. */
+/** Compares the explorer with the naive search on randomly generated transition systems. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -12,7 +12,12 @@ import { canonicalizeState, globalStateKey } from "../../../checker/explore/succ
 import { runNaiveSearch, computeReducedSuccessors } from "./naive-search.ts";
 import type { NaiveSearchResult } from "./naive-search.ts";
 import type { InvariantProperty, GlobalState } from "../../../checker/explore/system.ts";
-import { pickSearchCounts, listOutgoingEdges, exploreWithTestDefaults } from "./search-helpers.ts";
+import {
+  pickSearchCounts,
+  omitZeroCounts,
+  listOutgoingEdges,
+  exploreWithTestDefaults,
+} from "./search-helpers.ts";
 import { seededFastCheckOptions } from "../../support/seeded.ts";
 import {
   createSystemFromTables,
@@ -25,26 +30,24 @@ import { isSlowSuite } from "../../support/suite.ts";
 
 type State = RandomTransitionSystem["initial"][number];
 
-/** Checks that it holds for random tables; a failure prints the seed, and so does the test. */
+/** Runs `assertion` on random tables, with and without canonicalization. */
 async function forRandomTables(
   context: TestContext,
   runs: number,
-  holds: (given: RandomSystemTables, isReduced: boolean) => Promise<void>,
+  assertion: (tables: RandomSystemTables, isReduced: boolean) => Promise<void>,
 ): Promise<void> {
   await fc.assert(
-    fc.asyncProperty(arbitrarySystemTables, fc.boolean(), holds),
+    fc.asyncProperty(arbitrarySystemTables, fc.boolean(), assertion),
     seededFastCheckOptions(context, isSlowSuite ? 4 * runs : runs),
   );
 }
 
-const statesOf = (explored: SearchResult<State["localStates"][number], number>): readonly State[] =>
-  Array.from({ length: explored.states }, (_, number) => explored.stateAt(number));
+const listStates = (
+  explored: SearchResult<State["localStates"][number], number>,
+): readonly State[] => Array.from({ length: explored.states }, (_, id) => explored.stateAt(id));
 
-const nonZero = (counts: Readonly<Record<string, number>>): Readonly<Record<string, number>> =>
-  Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
-
-/** Every state's successors by the plain rules, in canonical form, with the marks of the steps. */
-function successorsOf(
+/** Returns the canonical key and the edge label of each naive successor of a state. */
+function listNaiveSuccessors(
   system: RandomTransitionSystem,
   state: State,
 ): readonly (readonly [string, number])[] {
@@ -54,7 +57,7 @@ function successorsOf(
   ]);
 }
 
-function tally(
+function countActions(
   system: RandomTransitionSystem,
   states: readonly State[],
 ): Readonly<Record<string, number>> {
@@ -69,82 +72,82 @@ function tally(
   return counts;
 }
 
-test("both searches find as many states, transitions, levels and refusals", async (context) => {
-  await forRandomTables(context, 120, async (given, isReduced) => {
-    const system = createSystemFromTables(given, isReduced);
+test("both searches agree on states, transitions, depth and bound hits", async (context) => {
+  await forRandomTables(context, 120, async (tables, isReduced) => {
+    const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system);
-    const plain = runNaiveSearch(system);
-    assert.deepEqual(pickSearchCounts(explored), pickSearchCounts(plain));
-    assert.deepEqual(nonZero(explored.boundHits), plain.refused);
+    const naive = runNaiveSearch(system);
+    assert.deepEqual(pickSearchCounts(explored), pickSearchCounts(naive));
+    assert.deepEqual(omitZeroCounts(explored.boundHits), naive.refused);
     assert.equal(explored.frontier, 0);
   });
 });
 
-test("where a state may be one of two, both searches go on with both", async (context) => {
-  let more = 0;
-  await forRandomTables(context, 40, async (given) => {
-    const system = withAmbiguousCanonicalForm(createSystemFromTables(given, true));
-    const found = pickSearchCounts(await exploreWithTestDefaults(system));
-    assert.deepEqual(found, pickSearchCounts(runNaiveSearch(system)));
-    if (found.transitions > runNaiveSearch(createSystemFromTables(given, true)).transitions)
-      more += 1;
+test("both searches explore both forms of an ambiguous state", async (context) => {
+  let affectedSystems = 0;
+  await forRandomTables(context, 40, async (tables) => {
+    const system = withAmbiguousCanonicalForm(createSystemFromTables(tables, true));
+    const actual = pickSearchCounts(await exploreWithTestDefaults(system));
+    assert.deepEqual(actual, pickSearchCounts(runNaiveSearch(system)));
+    if (actual.transitions > runNaiveSearch(createSystemFromTables(tables, true)).transitions)
+      affectedSystems += 1;
   });
-  context.diagnostic(`in ${more} systems it made a difference`);
-  assert.ok(more > 0, "in no system did it make a difference");
+  context.diagnostic(`the second form added transitions in ${affectedSystems} systems`);
+  assert.ok(affectedSystems > 0, "the second form never added a transition");
 });
 
-test("both searches take each kind of action as often", async (context) => {
-  await forRandomTables(context, 40, async (given, isReduced) => {
-    const system = createSystemFromTables(given, isReduced);
+test("both searches agree on the count of each action kind", async (context) => {
+  await forRandomTables(context, 40, async (tables, isReduced) => {
+    const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system);
-    const taken = nonZero(explored.actions);
-    assert.deepEqual(taken, tally(system, statesOf(explored)));
+    const taken = omitZeroCounts(explored.actions);
+    assert.deepEqual(taken, countActions(system, listStates(explored)));
   });
 });
 
-test("every state is found once, those of less depth first", async (context) => {
-  await forRandomTables(context, 40, async (given, isReduced) => {
-    const system = createSystemFromTables(given, isReduced);
+test("finds every state exactly once, in order of depth", async (context) => {
+  await forRandomTables(context, 40, async (tables, isReduced) => {
+    const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system);
     const { depths } = runNaiveSearch(system);
-    const keys = statesOf(explored).map((state) => globalStateKey(system, state));
+    const keys = listStates(explored).map((state) => globalStateKey(system, state));
     assert.equal(keys.length, depths.size);
     assert.deepEqual(new Set(keys), new Set(depths.keys()));
-    const found = keys.map((key) => depths.get(key) ?? NaN);
+    const actual = keys.map((key) => depths.get(key) ?? NaN);
     assert.deepEqual(
-      found,
-      found.toSorted((one, other) => one - other),
+      actual,
+      actual.toSorted((a, b) => a - b),
     );
   });
 });
 
-test("the graph holds each state's plain successors, in order", async (context) => {
-  await forRandomTables(context, 40, async (given, isReduced) => {
-    const system = createSystemFromTables(given, isReduced);
+test("the graph contains the naive successors of each state, in order", async (context) => {
+  await forRandomTables(context, 40, async (tables, isReduced) => {
+    const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system, { keepsGraph: true });
     const { graph } = explored;
     assert.ok(graph !== null);
-    const states = statesOf(explored);
+    const states = listStates(explored);
     const keys = states.map((state) => globalStateKey(system, state));
     assert.equal(graph.states, states.length);
     assert.equal(graph.targets.length, explored.transitions);
-    states.forEach((state, number) => {
-      const edges = listOutgoingEdges(graph, number).map(([target, edgeLabels]) => [
+    states.forEach((state, id) => {
+      const edges = listOutgoingEdges(graph, id).map(([target, edgeLabels]) => [
         keys[target],
         edgeLabels,
       ]);
-      assert.deepEqual(edges, successorsOf(system, state));
+      assert.deepEqual(edges, listNaiveSuccessors(system, state));
     });
   });
 });
 
-test("the canonical form merges exactly the states that turn into each other", async (context) => {
-  await forRandomTables(context, 40, async (given) => {
+test("canonicalization merges exactly the states that differ by a phase shift", async (context) => {
+  await forRandomTables(context, 40, async (tables) => {
     const [reduced, unreduced] = [
-      createSystemFromTables(given, true),
-      createSystemFromTables(given, false),
+      createSystemFromTables(tables, true),
+      createSystemFromTables(tables, false),
     ];
-    const states = statesOf(await exploreWithTestDefaults(unreduced));
+    const states = listStates(await exploreWithTestDefaults(unreduced));
     const merged = new Set(
       states.map((state) => globalStateKey(reduced, canonicalizeState(reduced, state))),
     );
@@ -154,14 +157,14 @@ test("the canonical form merges exactly the states that turn into each other", a
 
 type RandomProperty = InvariantProperty<number, number>;
 
-/** Broken where the places, as digits, and the shared part make up certain numbers. */
-const stateProperty = (divisor: number, rest: number): RandomProperty => ({
-  name: `state ${divisor} ${rest}`,
+/** Builds an invariant that is violated if a hash of the state has the given remainder. */
+const stateProperty = (divisor: number, remainder: number): RandomProperty => ({
+  name: `state ${divisor} ${remainder}`,
   description: "",
   source: "",
   checkState: ({ localStates, shared }) =>
-    localStates.reduce((sum, place) => 3 * sum + place, shared) % divisor === rest
-      ? "broken"
+    localStates.reduce((sum, location) => 3 * sum + location, shared) % divisor === remainder
+      ? "violated"
       : null,
   checkTransition: null,
   relevant: () => true,
@@ -170,7 +173,7 @@ const stateProperty = (divisor: number, rest: number): RandomProperty => ({
 const stepProperty = (from: number, to: number): RandomProperty => ({
   ...stateProperty(1, 1),
   name: `step ${from} ${to}`,
-  checkTransition: (before, after) => (before === from && after === to ? "broken" : null),
+  checkTransition: (before, after) => (before === from && after === to ? "violated" : null),
 });
 
 const properties = [
@@ -180,49 +183,50 @@ const properties = [
   ),
 ];
 
-/** The least depth at which a state or a step breaks a property; null: none does. */
-function leastBreach(
+/** Returns the minimum depth at which a state or step violates a property, or null if none does. */
+function findMinViolationDepth(
   { checkState, checkTransition }: RandomProperty,
   system: RandomTransitionSystem,
   states: readonly State[],
   { depths }: NaiveSearchResult,
 ): number | null {
-  const places = ({
+  const locationsOf = ({
     localStates,
-  }: GlobalState<{ readonly place: number }, number>): readonly number[] =>
-    localStates.map(({ place }) => place);
-  const found = states.flatMap((state) => {
-    const depth = depths.get(globalStateKey(system, state)) ?? 0;
-    const isBroken = checkState?.({ localStates: places(state), shared: state.shared }) ?? null;
-    const broken = computeReducedSuccessors(system, state).steps.filter(({ after }) =>
-      places(state).some((place, processIndex) => {
-        const next = places(after)[processIndex] ?? place;
-        return place !== next && (checkTransition?.(place, next) ?? null) !== null;
+  }: GlobalState<{ readonly location: number }, number>): readonly number[] =>
+    localStates.map(({ location }) => location);
+  const violationDepths = states.flatMap((state) => {
+    const depth = depths.get(globalStateKey(system, state))!;
+    const stateViolation =
+      checkState?.({ localStates: locationsOf(state), shared: state.shared }) ?? null;
+    const violatingSteps = computeReducedSuccessors(system, state).steps.filter(({ after }) =>
+      locationsOf(state).some((location, processIndex) => {
+        const next = locationsOf(after)[processIndex] ?? location;
+        return location !== next && (checkTransition?.(location, next) ?? null) !== null;
       }),
     );
-    return [...(isBroken === null ? [] : [depth]), ...broken.map(() => depth + 1)];
+    return [...(stateViolation === null ? [] : [depth]), ...violatingSteps.map(() => depth + 1)];
   });
-  return found.length === 0 ? null : Math.min(...found);
+  return violationDepths.length === 0 ? null : Math.min(...violationDepths);
 }
 
-test("a broken property is found at its least depth, and only a broken one", async (context) => {
-  await forRandomTables(context, 60, async (given, isReduced) => {
-    const system = withOneMessagePerReceiver(createSystemFromTables(given, isReduced));
+test("reports exactly the violated properties, each at its minimum depth", async (context) => {
+  await forRandomTables(context, 60, async (tables, isReduced) => {
+    const system = withOneMessagePerReceiver(createSystemFromTables(tables, isReduced));
     const explored = await exploreWithTestDefaults(system, { properties });
-    const plain = runNaiveSearch(system);
-    const states = statesOf(explored);
+    const naive = runNaiveSearch(system);
+    const states = listStates(explored);
     const byKey = new Map(states.map((state) => [globalStateKey(system, state), state]));
-    properties.forEach((property, at) => {
-      const violation = explored.violations[at] ?? null;
-      const least = leastBreach(property, system, states, plain);
-      assert.equal(violation?.depth ?? null, least, property.name);
+    properties.forEach((property, i) => {
+      const violation = explored.violations[i] ?? null;
+      const minDepth = findMinViolationDepth(property, system, states, naive);
+      assert.equal(violation?.depth ?? null, minDepth, property.name);
       const keys = (violation?.path() ?? []).map((state) => globalStateKey(system, state));
       assert.equal(keys.length, violation === null ? 0 : violation.depth + 1, property.name);
       keys.forEach((key, step) => {
         if (step === 0) return;
         const before = byKey.get(keys[step - 1] ?? "");
         assert.ok(before !== undefined);
-        const successors = successorsOf(system, before);
+        const successors = listNaiveSuccessors(system, before);
         assert.ok(
           successors.some(([successor]) => successor === key),
           property.name,
@@ -232,9 +236,9 @@ test("a broken property is found at its least depth, and only a broken one", asy
   });
 });
 
-test("a search that is stopped anywhere says so", async (context) => {
-  await forRandomTables(context, 25, async (given, isReduced) => {
-    const system = createSystemFromTables(given, isReduced);
+test("a search that stops at the state limit reports that it is incomplete", async (context) => {
+  await forRandomTables(context, 25, async (tables, isReduced) => {
+    const system = createSystemFromTables(tables, isReduced);
     const full = await exploreWithTestDefaults(system);
     const stride = Math.ceil(full.states / 12);
     for (let maxStates = 1; maxStates <= full.states + stride; maxStates += stride) {

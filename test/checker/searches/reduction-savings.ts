@@ -1,6 +1,6 @@
 /**
- * What each reduction saves: for each scenario, a question small enough to be searched to its end
- * without any, counted with all of them, without each one, and with none.
+ * Measures how many states each reduction saves. Each benchmark is small enough to be explored
+ * without reductions, and is run with all of them, with each one disabled, and with none.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
@@ -27,12 +27,12 @@ const none: Reductions = {
   symmetry: false,
 };
 
-/** As the columns of the table name them. */
+/** The keys are the column names in the golden file. */
 const settings: Readonly<Record<string, Reductions>> = {
   all,
-  "without labels": { ...all, termNormalization: false },
-  "without timeouts": { ...all, timeouts: none.timeouts },
-  "without deliveries": { ...all, por: false },
+  "without term normalization": { ...all, termNormalization: false },
+  "without lazy timeouts": { ...all, timeouts: none.timeouts },
+  "without partial-order reduction": { ...all, por: false },
   "without symmetry": { ...all, symmetry: none.symmetry },
   none,
 };
@@ -42,45 +42,46 @@ export interface ReductionBenchmark {
   readonly options: SetupOptions;
 }
 
-/** Terms grow without end where labels are absolute, so campaigns are bounded throughout. */
-const asked = (
+/** Every benchmark must bound campaigns, because terms are unbounded without term normalization. */
+const defineBenchmark = (
   variant: string,
   scenario: string,
   searchConfig: SearchConfigOverrides,
-  more: Partial<SetupOptions> = {},
+  extraOptions: Partial<SetupOptions> = {},
 ): ReductionBenchmark => ({
   variant,
-  options: { scenario, electionTick: 2, budgets: {}, searchConfig, ...more },
+  options: { scenario, electionTick: 2, budgets: {}, searchConfig, ...extraOptions },
 });
 
 const withoutCrashes = { crashes: 0, restarts: 0 };
 
 export const reductionBenchmarks: readonly ReductionBenchmark[] = [
-  asked("etcd-3.1.4", "rejoin", { maxCampaigns: 2 }),
-  asked("etcd-3.4", "partition", { maxCampaigns: 2, delay: "sync" }),
-  asked("etcd-3.4", "leader-crash", { maxCampaigns: 2, delay: "sync" }),
-  asked("etcd-3.4", "bootstrap", { maxCampaigns: 1 }),
-  asked(
+  defineBenchmark("etcd-3.1.4", "rejoin", { maxCampaigns: 2 }),
+  defineBenchmark("etcd-3.4", "partition", { maxCampaigns: 2, delay: "sync" }),
+  defineBenchmark("etcd-3.4", "leader-crash", { maxCampaigns: 2, delay: "sync" }),
+  defineBenchmark("etcd-3.4", "bootstrap", { maxCampaigns: 1 }),
+  defineBenchmark(
     "etcd-3.4",
     "bootstrap",
     { maxCampaigns: 1, delay: "sync" },
     { members: 5, budgets: withoutCrashes },
   ),
-  asked("raft-basic", "figure-8", { maxCampaigns: 1, delay: "sync" }),
+  defineBenchmark("raft-basic", "figure-8", { maxCampaigns: 1, delay: "sync" }),
 ];
 
-interface Counted {
+interface Measurement {
   readonly states: number;
   readonly transitions: number;
   readonly verdict: "holds" | "violated";
 }
 
+/** The size of one benchmark's state space under each combination of reductions. */
 export interface ReductionSavings {
   readonly variant: string;
   readonly scenario: string;
   readonly members: number;
   readonly network: string;
-  readonly counted: Readonly<Record<string, Counted>>;
+  readonly columns: Readonly<Record<string, Measurement>>;
 }
 
 export async function measureReductionSavings({
@@ -88,18 +89,18 @@ export async function measureReductionSavings({
   options,
 }: ReductionBenchmark): Promise<ReductionSavings> {
   const { scenario, searchConfig } = resolveSetup(variant, options);
-  const counted: Record<string, Counted> = {};
+  const columns: Record<string, Measurement> = {};
   for (const [name, reductions] of Object.entries(settings)) {
-    const question = resolveSetup(variant, {
+    const setup = resolveSetup(variant, {
       ...options,
       searchConfig: { ...options.searchConfig, ...reductions },
     });
-    const found = await exploreWithTestDefaults(createCluster(question), {
+    const result = await exploreWithTestDefaults(createCluster(setup), {
       properties: safetyProperties,
     });
-    const isBroken = found.violations.some((violation) => violation !== null);
-    const { states, transitions } = found;
-    counted[name] = { states, transitions, verdict: isBroken ? "violated" : "holds" };
+    const isViolated = result.violations.some((violation) => violation !== null);
+    const { states, transitions } = result;
+    columns[name] = { states, transitions, verdict: isViolated ? "violated" : "holds" };
   }
   const bound = `campaigns ${searchConfig.bounds.maxCampaigns ?? "any"}`;
   return {
@@ -107,18 +108,18 @@ export async function measureReductionSavings({
     scenario: scenario.name,
     members: scenario.members,
     network: `${summarizeNetwork(searchConfig)}, ${bound}`,
-    counted,
+    columns,
   };
 }
 
-const golden = fileURLToPath(new URL("../../golden/reductions.json", import.meta.url));
+const goldenPath = fileURLToPath(new URL("../../golden/reductions.json", import.meta.url));
 
 export const readGoldenReductionSavings = (): readonly ReductionSavings[] =>
-  JSON.parse(readFileSync(golden, "utf8")) as readonly ReductionSavings[];
+  JSON.parse(readFileSync(goldenPath, "utf8")) as readonly ReductionSavings[];
 
-/** The largest takes a minute or two. */
+/** Recomputes the golden file. The largest benchmark takes one to two minutes. */
 export async function writeGoldenReductionSavings(): Promise<void> {
   const rows: ReductionSavings[] = [];
-  for (const question of reductionBenchmarks) rows.push(await measureReductionSavings(question));
-  writeFileSync(golden, `${JSON.stringify(rows, null, 1)}\n`);
+  for (const benchmark of reductionBenchmarks) rows.push(await measureReductionSavings(benchmark));
+  writeFileSync(goldenPath, `${JSON.stringify(rows, null, 1)}\n`);
 }

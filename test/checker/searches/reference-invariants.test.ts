@@ -24,133 +24,122 @@ import { isSlowSuite } from "../../support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
 
-/** Does this state, or the step that led to it, break the property? */
-type Broken = (before: State, after: State) => boolean;
+/** Tests whether a state, or the step that led to it, violates a property. */
+type ViolationCheck = (before: State, after: State) => boolean;
 
-/** null: no property of states and steps has this name. */
-function brokenOf(property: string): Broken | null {
-  const plain = Object.hasOwn(safety, property) ? safety[property] : undefined;
-  if (plain !== undefined) return plain;
-  const [family, most] = property.split(":");
-  if (family === "ElectionRounds") return (_, { shared }) => shared.campaigns > Number(most);
-  if (family === "StepDowns") return (_, { shared }) => shared.stepDowns > Number(most);
-  return null;
+/** Returns the term of an entry, or undefined if it does not exist or has been compacted. */
+function termAt({ base, runs }: RaftLog, index: number): number | undefined {
+  if (index < base.last) return undefined;
+  return [base, ...runs].find(({ last }) => index <= last)?.term;
 }
 
-/** The term of an entry; undefined where the log has none, or no longer knows. */
-function entry({ base, runs }: RaftLog, at: number): number | undefined {
-  if (at < base.last) return undefined;
-  return [base, ...runs].find(({ last }) => at <= last)?.term;
-}
-
-/** Between these indexes nothing changes in either log: where a run of one ends, and the next one. */
-const edges = (...logs: readonly RaftLog[]): readonly number[] => [
+/**
+ * Returns the indexes on both sides of every term boundary. No log changes its term between them.
+ */
+const listTermBoundaries = (...logs: readonly RaftLog[]): readonly number[] => [
   ...new Set(
     logs.flatMap(({ base, runs }) => [base, ...runs]).flatMap(({ last }) => [last, last + 1]),
   ),
 ];
 
-/** Is there an index, up to `to`, at which both logs know an entry, and not the same? */
-const differ = (a: RaftLog, b: RaftLog, to: number): boolean =>
-  edges(a, b).some((at) => {
-    const [one, other] = [entry(a, at), entry(b, at)];
-    return at <= to && one !== undefined && other !== undefined && one !== other;
+/** Tests whether two logs have different entries at some index up to `to`. */
+const conflictUpTo = (a: RaftLog, b: RaftLog, to: number): boolean =>
+  listTermBoundaries(a, b).some((index) => {
+    const [termA, termB] = [termAt(a, index), termAt(b, index)];
+    return index <= to && termA !== undefined && termB !== undefined && termA !== termB;
   });
 
-const lengthOf = ({ base, runs }: RaftLog): number => runs.at(-1)?.last ?? base.last;
+const lastIndexOf = ({ base, runs }: RaftLog): number => runs.at(-1)?.last ?? base.last;
 
-/** Were entries up to `to` overwritten or cut off? */
-const lost = (before: RaftLog, after: RaftLog, to: number): boolean =>
-  differ(before, after, to) || lengthOf(after) < Math.min(to, lengthOf(before));
+const isLeader = ({ up, node }: Member): boolean => up && node.role === "leader";
 
-const leads = ({ up, node }: Member): boolean => up && node.role === "leader";
-
-const somePair = (
-  { localStates }: State,
-  shows: (one: Member, other: Member) => boolean,
-): boolean =>
-  localStates.some((one) => localStates.some((other) => other !== one && shows(one, other)));
+const somePair = ({ localStates }: State, predicate: (a: Member, b: Member) => boolean): boolean =>
+  localStates.some((a) => localStates.some((b) => b !== a && predicate(a, b)));
 
 const someStep =
-  (shows: (was: Member, is: Member) => boolean): Broken =>
+  (predicate: (previous: Member, current: Member) => boolean): ViolationCheck =>
   (before, after) =>
-    before.localStates.some((was, processIndex) => {
-      const is = after.localStates[processIndex];
-      return is !== undefined && is !== was && shows(was, is);
+    before.localStates.some((previous, processIndex) => {
+      const current = after.localStates[processIndex];
+      return current !== undefined && current !== previous && predicate(previous, current);
     });
 
-const safety: Readonly<Record<string, Broken>> = {
+const referenceInvariants: Readonly<Record<string, ViolationCheck>> = {
   ElectionSafety: (_, state) => {
-    const terms = state.localStates.filter(leads).map(({ node }) => node.term);
+    const terms = state.localStates.filter(isLeader).map(({ node }) => node.term);
     return new Set(terms).size < terms.length;
   },
   LeaderAppendOnly: someStep(
-    (was, is) =>
-      leads(was) &&
-      leads(is) &&
-      was.node.term === is.node.term &&
-      lost(was.node.log, is.node.log, lengthOf(was.node.log)),
+    (previous, current) =>
+      isLeader(previous) &&
+      isLeader(current) &&
+      previous.node.term === current.node.term &&
+      lacksEntryUpTo(current.node.log, previous.node.log, lastIndexOf(previous.node.log)),
   ),
   LogMatching: (_, state) =>
     somePair(state, ({ node: { log: a } }, { node: { log: b } }) =>
-      edges(a, b).some((at) => {
-        const [one, other] = [entry(a, at), entry(b, at)];
-        return one !== undefined && one === other && differ(a, b, at);
+      listTermBoundaries(a, b).some((index) => {
+        const [termA, termB] = [termAt(a, index), termAt(b, index)];
+        return termA !== undefined && termA === termB && conflictUpTo(a, b, index);
       }),
     ),
   LeaderCompleteness: (_, state) =>
     somePair(state, (leader, { node }) => {
       const { log, term } = leader.node;
-      return leads(leader) && node.term <= term && lacks(log, node.log, node.commit);
+      return isLeader(leader) && node.term <= term && lacksEntryUpTo(log, node.log, node.commit);
     }),
   StateMachineSafety: (_, state) =>
     somePair(state, ({ node: a }, { node: b }) =>
-      differ(a.log, b.log, Math.min(a.commit, b.commit)),
+      conflictUpTo(a.log, b.log, Math.min(a.commit, b.commit)),
     ),
   VoteOncePerTerm: someStep(
-    ({ node: was }, { node: is }) => was.term === is.term && was.vote !== 0 && was.vote !== is.vote,
+    ({ node: previous }, { node: current }) =>
+      previous.term === current.term && previous.vote !== 0 && previous.vote !== current.vote,
   ),
-  TermMonotonic: someStep((was, is) => is.node.term < was.node.term),
-  CommitMonotonic: someStep((was, is) => is.node.commit < was.node.commit),
-  CommittedEntriesSurvive: someStep((was, is) => lost(was.node.log, is.node.log, was.node.commit)),
+  TermMonotonic: someStep((previous, current) => current.node.term < previous.node.term),
+  CommitMonotonic: someStep((previous, current) => current.node.commit < previous.node.commit),
+  CommittedEntriesSurvive: someStep((previous, current) =>
+    lacksEntryUpTo(current.node.log, previous.node.log, previous.node.commit),
+  ),
   NoPanic: (_, { localStates }) => localStates.some(({ panic }) => panic !== null),
 };
 
-/** Does a log lack something, up to `to`, of what the other holds? */
-const lacks = (log: RaftLog, other: RaftLog, to: number): boolean =>
-  differ(log, other, to) || lengthOf(log) < Math.min(to, lengthOf(other));
+/** Tests whether `log` lacks an entry of `source` at some index up to `to`. */
+const lacksEntryUpTo = (log: RaftLog, source: RaftLog, to: number): boolean =>
+  conflictUpTo(log, source, to) || lastIndexOf(log) < Math.min(to, lastIndexOf(source));
 
-/** Is `a` as good a log as `b` (Raft §5.4.1)? */
-function isAsGood(a: RaftLog, b: RaftLog): boolean {
+/** Tests whether log `a` is at least as up to date as log `b` (Raft §5.4.1). */
+function isAtLeastAsUpToDate(a: RaftLog, b: RaftLog): boolean {
   const [endA, endB] = [a, b].map((log) => log.runs.at(-1) ?? log.base);
   if (endA === undefined || endB === undefined) return false;
   return endA.term === endB.term ? endA.last >= endB.last : endA.term > endB.term;
 }
 
 /**
- * Did a member disturb, that could not be elected by its log, where a majority that could be was up
- * and reachable?
+ * Tests whether `sender` is unelectable because of its log, while a majority of the members is
+ * electable, up and connected.
  */
-function isDisturbance({ localStates }: State, sender: number): boolean {
+function isDisruptive({ localStates }: State, sender: number): boolean {
   const majority = Math.floor(localStates.length / 2) + 1;
   const electable = localStates.filter(
     ({ node }) =>
-      localStates.filter((voter) => isAsGood(node.log, voter.node.log)).length >= majority,
+      localStates.filter((voter) => isAtLeastAsUpToDate(node.log, voter.node.log)).length >=
+      majority,
   );
-  const inContact = electable.filter(({ up, isolated }) => up && !isolated);
+  const connected = electable.filter(({ up, isolated }) => up && !isolated);
   const isElectable = electable.some(({ node }) => node.id === sender);
-  return sender > 0 && !isElectable && inContact.length >= majority;
+  return sender > 0 && !isElectable && connected.length >= majority;
 }
 
 test("both implementations of each invariant agree", (context) => {
-  const judge = (system: ClusterTransitionSystem, before: State, after: State): void => {
+  const assertAgreement = (system: ClusterTransitionSystem, before: State, after: State): void => {
     for (const property of safetyProperties) {
-      const isBroken = checkStepViolation(system, property, before, after) !== null;
-      assert.equal(brokenOf(property.name)?.(before, after), isBroken, property.name);
+      const isViolated = checkStepViolation(system, property, before, after) !== null;
+      assert.equal(referenceInvariants[property.name]?.(before, after), isViolated, property.name);
     }
     for (const { node } of after.localStates) {
       assert.equal(
-        isDisturbance(after, node.id),
+        isDisruptive(after, node.id),
         isDisruptiveServer(after.localStates, node.id),
         "Disruptions",
       );
@@ -162,8 +151,8 @@ test("both implementations of each invariant agree", (context) => {
       arbitraryModelSetup,
       fc.constantFrom(...mutationNames),
       choices,
-      (question, bug, some) => {
-        const { variant, searchConfig, scenario } = question;
+      (setup, bug, walkChoices) => {
+        const { variant, searchConfig, scenario } = setup;
         const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
         const system = createCluster({
           variant: { ...variant, rules: { ...variant.rules, bug } },
@@ -171,14 +160,14 @@ test("both implementations of each invariant agree", (context) => {
           searchConfig: overrideSearchConfig(searchConfig, { maxCampaigns: null }),
         });
         let state: State | undefined = system.initial[0];
-        for (const choice of some) {
+        for (const choice of walkChoices) {
           if (state === undefined) return;
           const steps: readonly { readonly after: State }[] = computeSuccessors(
             system,
             state,
           ).steps;
           const after = steps[choice % Math.max(1, steps.length)]?.after;
-          if (after !== undefined) judge(system, state, after);
+          if (after !== undefined) assertAgreement(system, state, after);
           state = after;
         }
       },
@@ -187,14 +176,14 @@ test("both implementations of each invariant agree", (context) => {
   );
 });
 
-/** Where steps of these kinds lead to, one after the other, each the first of its kind. */
-function after(system: ClusterTransitionSystem, ...kinds: readonly string[]): State {
+/** Returns the state after taking the first enabled step of each given kind, in order. */
+function runSteps(system: ClusterTransitionSystem, ...kinds: readonly string[]): State {
   return kinds.reduce<State>((state, kind) => {
     const step = computeSuccessors(system, state).steps.find(
       ({ transition }) =>
         (transition as { readonly action: { readonly kind: string } }).action.kind === kind,
     );
-    assert.ok(step !== undefined, `no ${kind} is possible`);
+    assert.ok(step !== undefined, `no ${kind} step is enabled`);
     return step.after;
   }, system.initial[0]);
 }
@@ -206,25 +195,25 @@ const faults = {
 
 test("a crash drops the messages in flight to the member", () => {
   const system = createCluster(resolveSetup("etcd-3.4", { ...faults, searchConfig: {} }));
-  const crashed = after(system, "propose", "crash").localStates.find(({ up }) => !up);
+  const crashed = runSteps(system, "propose", "crash").localStates.find(({ up }) => !up);
   assert.deepEqual(crashed?.inbox, []);
 });
 
-test("a server of etcd 3.4 that restarts is given electionTick - 2 ticks once peers connect", () => {
+test("a restarted etcd 3.4 member advances electionTick - 2 ticks once its peers connect", () => {
   const system = createCluster(
     resolveSetup("etcd-3.4", { ...faults, electionTick: 10, searchConfig: {} }),
   );
-  const owed = after(system, "crash", "restart").localStates.map(
+  const pendingTicks = runSteps(system, "crash", "restart").localStates.map(
     ({ pendingAdvanceTicks }) => pendingAdvanceTicks,
   );
-  assert.equal(Math.max(...owed), 8);
+  assert.equal(Math.max(...pendingTicks), 8);
 });
 
 test("a channel holds no more messages than its capacity", () => {
   const searchConfig = { capacity: 2, delay: "async", skew: "async" } as const;
   const system = createCluster(resolveSetup("etcd-3.4", { ...faults, searchConfig }));
   const refusedAfter = (...proposals: readonly string[]): readonly string[] =>
-    computeSuccessors(system, after(system, ...proposals)).refused;
+    computeSuccessors(system, runSteps(system, ...proposals)).refused;
   assert.deepEqual(refusedAfter("propose"), []);
   assert.deepEqual(refusedAfter("propose", "propose"), ["capacity"]);
 });

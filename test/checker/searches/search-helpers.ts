@@ -1,5 +1,8 @@
-/** Runs the explorer with test defaults: no clock, limits or progress output. */
+/** Helpers for tests that run the explorer. */
 
+import { pickBy } from "es-toolkit";
+
+import type { ProgressFindings } from "../../../checker/analysis/progress.ts";
 import type { StateSpaceSearchOptions, SearchResult } from "../../../checker/explore/explore.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/explore.ts";
@@ -8,6 +11,7 @@ import { randomWalk } from "../../../checker/check/simulate.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { StateMachine } from "../../../traces/trace/record.ts";
 
+/** Explores a system completely, by default without a clock, limits or progress output. */
 export const exploreWithTestDefaults = <
   LocalState,
   Shared,
@@ -39,32 +43,47 @@ export const exploreWithTestDefaults = <
     ...options,
   });
 
-/** What must agree between searches. */
+export interface StateSpaceSize {
+  readonly states: number;
+  readonly transitions: number;
+  readonly depth: number;
+}
+
+/** Returns the counts on which all searches of one system must agree. */
 export const pickSearchCounts = ({
   states,
   transitions,
   depth,
-}: {
-  readonly states: number;
-  readonly transitions: number;
-  readonly depth: number;
-}): { readonly states: number; readonly transitions: number; readonly depth: number } => ({
+}: StateSpaceSize): StateSpaceSize => ({
   states,
   transitions,
   depth,
 });
 
-/** What leaves a state in the explored graph: each successor's number, and the edge's marks. */
+export const omitZeroCounts = (counts: Readonly<Record<string, number>>) =>
+  pickBy(counts, (count) => count > 0);
+
+/** Returns each worst case or its lower bound, and each liveness verdict, without their witnesses. */
+export const pickProgressVerdicts = ({ worst, liveness }: ProgressFindings): unknown => [
+  worst.map((finding) => [finding.name, finding.worst ?? finding.atLeast]),
+  liveness.map(({ name, verdict }) => [name, verdict]),
+];
+
+/** Returns the target and the label of each edge that leaves a state. */
 export function listOutgoingEdges(
   { starts, targets, edgeLabels }: StateGraph,
   state: number,
-): readonly (readonly [number, number])[] {
-  const [start, end] = [starts[state] ?? 0, starts[state + 1] ?? 0];
-  const marksThere = edgeLabels.subarray(start, end);
-  return Array.from(targets.subarray(start, end), (target, at) => [target, marksThere[at] ?? 0]);
+): readonly (readonly [target: number, labels: number])[] {
+  const start = starts[state]!;
+  return Array.from(targets.subarray(start, starts[state + 1]), (target, i) => [
+    target,
+    edgeLabels[start + i]!,
+  ]);
 }
 
-/** Of the first steps of a random walk; fewer where nothing more can happen. */
+/**
+ * Returns the first actions of a seeded random walk. There are fewer than `steps` if it deadlocks.
+ */
 export function listRandomWalkActions(
   machine: StateMachine,
   seed: number,

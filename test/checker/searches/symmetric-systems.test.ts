@@ -1,4 +1,7 @@
-/** Searches of systems whose slots may change places, against the same ones unreduced. */
+/**
+ * Compares searches with and without symmetry reduction on random systems of interchangeable
+ * processes.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -27,74 +30,79 @@ import { isSlowSuite } from "../../support/suite.ts";
 type State = SymmetricTransitionSystem["initial"][number];
 
 const runs = isSlowSuite ? 250 : 25;
-/** So many that something is caught in one of them for certain: it is in each fourth. */
-const plantedRuns = 80;
+/**
+ * About one random system in four exposes an unsound reduction, so this many runs reliably find
+ * one.
+ */
+const detectionRuns = 80;
 
-async function forTables(
+async function forRandomTables(
   context: TestContext,
   numRuns: number,
-  holds: (given: SymmetricSystemTables) => Promise<void>,
+  assertion: (tables: SymmetricSystemTables) => Promise<void>,
 ): Promise<void> {
   await fc.assert(
-    fc.asyncProperty(arbitrarySymmetricSystemTables, holds),
+    fc.asyncProperty(arbitrarySymmetricSystemTables, assertion),
     seededFastCheckOptions(context, numRuns),
   );
 }
 
-/** The same text for a state and every renaming of it. */
-function orbitOf(system: SymmetricTransitionSystem, state: State): string {
-  const keys = listProcessPermutations(system.processCount).map((to) =>
-    globalStateKey(system, applyRelabelling(state, createPermutationRelabelling(to))),
+/** Returns a key that is equal for all permutations of a state. */
+function computeOrbitKey(system: SymmetricTransitionSystem, state: State): string {
+  const keys = listProcessPermutations(system.processCount).map((permutation) =>
+    globalStateKey(system, applyRelabelling(state, createPermutationRelabelling(permutation))),
   );
   return keys.sort()[0] ?? "";
 }
 
-/** Of each orbit that a search finds, the least depth. */
-async function orbits(system: SymmetricTransitionSystem): Promise<ReadonlyMap<string, number>> {
+/** Returns the minimum depth of each orbit that a search finds. */
+async function computeOrbitDepths(
+  system: SymmetricTransitionSystem,
+): Promise<ReadonlyMap<string, number>> {
   const explored = await exploreWithTestDefaults(system, { keepsGraph: true });
-  const found = new Map<string, number>();
-  for (let number = 0; number < explored.states; number += 1) {
-    const orbit = orbitOf(system, explored.stateAt(number));
-    const depth = explored.pathTo(number).length - 1;
-    found.set(orbit, Math.min(found.get(orbit) ?? depth, depth));
+  const depths = new Map<string, number>();
+  for (let id = 0; id < explored.states; id += 1) {
+    const orbit = computeOrbitKey(system, explored.stateAt(id));
+    const depth = explored.pathTo(id).length - 1;
+    depths.set(orbit, Math.min(depths.get(orbit) ?? depth, depth));
   }
-  return found;
+  return depths;
 }
 
-test("the fast and the plain search exchange slots alike", async (context) => {
-  await forTables(context, runs, async (given) => {
-    const system = createSymmetricSystem(given, true);
-    const [explored, plain] = [await exploreWithTestDefaults(system), runNaiveSearch(system)];
-    assert.deepEqual(pickSearchCounts(explored), pickSearchCounts(plain));
-    assert.equal(explored.boundHits["purse"], plain.refused["purse"] ?? 0);
-    const keys = Array.from({ length: explored.states }, (_, at) =>
-      globalStateKey(system, explored.stateAt(at)),
+test("the explorer and the naive search permute processes identically", async (context) => {
+  await forRandomTables(context, runs, async (tables) => {
+    const system = createSymmetricSystem(tables, true);
+    const [explored, naive] = [await exploreWithTestDefaults(system), runNaiveSearch(system)];
+    assert.deepEqual(pickSearchCounts(explored), pickSearchCounts(naive));
+    assert.equal(explored.boundHits["budget"], naive.refused["budget"] ?? 0);
+    const keys = Array.from({ length: explored.states }, (_, id) =>
+      globalStateKey(system, explored.stateAt(id)),
     );
-    assert.deepEqual(new Set(keys), new Set(plain.depths.keys()));
+    assert.deepEqual(new Set(keys), new Set(naive.depths.keys()));
   });
 });
 
-test("a search with exchanged slots finds each orbit, at its least depth, and no other", async (context) => {
+test("symmetry reduction finds exactly the orbits of the full search, at the same depths", async (context) => {
   let [states, reducedStates] = [0, 0];
-  await forTables(context, runs, async (given) => {
+  await forRandomTables(context, runs, async (tables) => {
     const [full, reduced] = [
-      createSymmetricSystem(given, false),
-      createSymmetricSystem(given, true),
+      createSymmetricSystem(tables, false),
+      createSymmetricSystem(tables, true),
     ];
     assert.deepEqual(
-      new Map([...(await orbits(reduced))].sort()),
-      new Map([...(await orbits(full))].sort()),
+      new Map([...(await computeOrbitDepths(reduced))].sort()),
+      new Map([...(await computeOrbitDepths(full))].sort()),
     );
     states += (await exploreWithTestDefaults(full)).states;
     reducedStates += (await exploreWithTestDefaults(reduced)).states;
   });
-  context.diagnostic(`${states} states, ${reducedStates} with exchanged slots`);
-  assert.ok(reducedStates < states, "nothing was reduced");
+  context.diagnostic(`${states} states, ${reducedStates} with symmetry reduction`);
+  assert.ok(reducedStates < states, "symmetry reduction saved no states");
 });
 
 type ToyProperty = InvariantProperty<string, number>;
 
-const property = (name: string, checkState: ToyProperty["checkState"]): ToyProperty => ({
+const buildProperty = (name: string, checkState: ToyProperty["checkState"]): ToyProperty => ({
   name,
   description: "",
   source: "",
@@ -103,40 +111,54 @@ const property = (name: string, checkState: ToyProperty["checkState"]): ToyPrope
   relevant: () => true,
 });
 
-/** One that compares slots with each other, and one that names a slot, for which the reduction is not. */
-const symmetric = [0, 1, 2].map((place) =>
-  property(`all at ${place}`, ({ localStates }) =>
-    localStates.every((seen) => seen.startsWith(String(place))) ? "broken" : null,
+/**
+ * These properties treat all processes alike. Those below refer to process 0, so the reduction is
+ * unsound for them.
+ */
+const symmetricProperties = [0, 1, 2].map((location) =>
+  buildProperty(`all at ${location}`, ({ localStates }) =>
+    localStates.every((observation) => observation.startsWith(String(location)))
+      ? "violated"
+      : null,
   ),
 );
-const naming = [0, 1, 2].map((place) =>
-  property(`the first is at ${place}`, ({ localStates }) =>
-    localStates[0]?.startsWith(String(place)) === true ? "broken" : null,
+const asymmetricProperties = [0, 1, 2].map((location) =>
+  buildProperty(`process 0 is at ${location}`, ({ localStates }) =>
+    localStates[0]?.startsWith(String(location)) === true ? "violated" : null,
   ),
 );
 
-const depthsOf = async (system: SymmetricTransitionSystem, properties: readonly ToyProperty[]) =>
+const findViolationDepths = async (
+  system: SymmetricTransitionSystem,
+  properties: readonly ToyProperty[],
+) =>
   (await exploreWithTestDefaults(system, { properties })).violations.map(
     (violation) => violation?.depth ?? null,
   );
 
-test("a property that names nobody is violated at the same depth; one that names a slot is caught", async (context) => {
-  let caught = 0;
-  await forTables(context, plantedRuns, async (given) => {
+test("symmetry reduction preserves symmetric properties, but not those that name a process", async (context) => {
+  let detected = 0;
+  await forRandomTables(context, detectionRuns, async (tables) => {
     const [full, reduced] = [
-      createSymmetricSystem(given, false),
-      createSymmetricSystem(given, true),
+      createSymmetricSystem(tables, false),
+      createSymmetricSystem(tables, true),
     ];
-    assert.deepEqual(await depthsOf(reduced, symmetric), await depthsOf(full, symmetric));
-    const [by, without] = [await depthsOf(reduced, naming), await depthsOf(full, naming)];
-    if (JSON.stringify(by) !== JSON.stringify(without)) caught += 1;
+    assert.deepEqual(
+      await findViolationDepths(reduced, symmetricProperties),
+      await findViolationDepths(full, symmetricProperties),
+    );
+    const [reducedDepths, fullDepths] = [
+      await findViolationDepths(reduced, asymmetricProperties),
+      await findViolationDepths(full, asymmetricProperties),
+    ];
+    if (JSON.stringify(reducedDepths) !== JSON.stringify(fullDepths)) detected += 1;
   });
-  context.diagnostic(`a property that names a slot differs in ${caught} of ${plantedRuns} systems`);
-  assert.ok(caught > 0, "nothing was caught");
+  context.diagnostic(`an asymmetric property differs in ${detected} of ${detectionRuns} systems`);
+  assert.ok(detected > 0, "no random system exposed the unsound reduction");
 });
 
-/** Forgets who the peer is, which a step may ask: states of different futures become one. */
-const forgetful = (system: SymmetricTransitionSystem): SymmetricTransitionSystem => ({
+/** Adds an unsound canonical form that clears `peer`, although transitions depend on it. */
+const withoutPeerField = (system: SymmetricTransitionSystem): SymmetricTransitionSystem => ({
   ...system,
   canonical: {
     signature: () => "",
@@ -148,23 +170,23 @@ const forgetful = (system: SymmetricTransitionSystem): SymmetricTransitionSystem
   },
 });
 
-test("a canonical form that drops what a step may ask is caught", async (context) => {
-  let caught = 0;
-  await forTables(context, plantedRuns, async (given) => {
+test("detects a canonical form that drops a field which a step reads", async (context) => {
+  let detected = 0;
+  await forRandomTables(context, detectionRuns, async (tables) => {
     const [full, reduced] = [
-      createSymmetricSystem(given, false),
-      forgetful(createSymmetricSystem(given, false)),
+      createSymmetricSystem(tables, false),
+      withoutPeerField(createSymmetricSystem(tables, false)),
     ];
-    const places = async (system: SymmetricTransitionSystem): Promise<string> => {
+    const describeReachable = async (system: SymmetricTransitionSystem): Promise<string> => {
       const explored = await exploreWithTestDefaults(system, { keepsGraph: true });
-      const seen = Array.from({ length: explored.states }, (_, at) => {
-        const { localStates, shared } = canonicalizeState(reduced, explored.stateAt(at));
-        return JSON.stringify([localStates.map(({ place }) => place), shared]);
+      const keys = Array.from({ length: explored.states }, (_, id) => {
+        const { localStates, shared } = canonicalizeState(reduced, explored.stateAt(id));
+        return JSON.stringify([localStates.map(({ location }) => location), shared]);
       });
-      return JSON.stringify([...new Set(seen)].sort());
+      return JSON.stringify([...new Set(keys)].sort());
     };
-    if ((await places(full)) !== (await places(reduced))) caught += 1;
+    if ((await describeReachable(full)) !== (await describeReachable(reduced))) detected += 1;
   });
-  context.diagnostic(`caught in ${caught} of ${plantedRuns} systems`);
-  assert.ok(caught > 0, "nothing was caught");
+  context.diagnostic(`detected in ${detected} of ${detectionRuns} systems`);
+  assert.ok(detected > 0, "no random system exposed the unsound reduction");
 });

@@ -1,4 +1,7 @@
-/** Member symmetry: renaming commutes with every step, and hides nothing from what it is used for. */
+/**
+ * Permuting members commutes with every step, and preserves every property that symmetry reduction
+ * is used for.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -39,140 +42,156 @@ import {
 import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { replayTraceSteps } from "../../../traces/trace/replay.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
+import { seededFastCheckOptions } from "../../support/seeded.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
 
-const times = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
+const scaleRuns = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
 
-const symmetricOf = (question: ModelSetup): ClusterTransitionSystem =>
-  createCluster(withSearchOverrides(question, { symmetry: true }));
+const createSymmetricCluster = (setup: ModelSetup): ClusterTransitionSystem =>
+  createCluster(withSearchOverrides(setup, { symmetry: true }));
 
-/** What a state offers, without names: where each step leads, renamed as asked. */
-function offered(
+/** Describes the steps of a state without member ids, applying `permute` to each target state. */
+function describeSteps(
   cluster: ClusterTransitionSystem,
   state: State,
-  renamed: (state: State) => State = (after) => after,
+  permute: (state: State) => State = (after) => after,
 ): readonly string[] {
   const { steps, refused } = computeSuccessors(cluster, state);
-  const led = steps.map(({ transition, edgeLabels, after }) => {
+  const descriptions = steps.map(({ transition, edgeLabels, after }) => {
     const flags = edgeLabels - (decodeStepDownSender(edgeLabels) << 5);
-    return `${transition.kind} ${flags} ${globalStateKey(cluster, renamed(after))}`;
+    return `${transition.kind} ${flags} ${globalStateKey(cluster, permute(after))}`;
   });
-  // Which of several bounds refuses a step first is a matter of order.
-  return [...led.sort(), `refused ${refused.length}`];
+  // Only the number of hits is compared, because the first bound to be hit depends on member order.
+  return [...descriptions.sort(), `refused ${refused.length}`];
 }
 
-test("renaming members commutes with every step of every variant, mutant, scenario and network", async (context) => {
+test("permuting members commutes with every step of every variant, mutant, scenario and network", async (context) => {
   let compared = 0;
-  await assertForRandomSetups(context, times(10), async (question, random) => {
-    const cluster = symmetricOf(question);
+  await assertForRandomSetups(context, scaleRuns(10), async (setup, choices) => {
+    const cluster = createSymmetricCluster(setup);
     const symmetries = cluster.canonical?.symmetries ?? [];
     let state: State = cluster.initial[0];
-    for (const number of random) {
-      const renaming = symmetries[number % symmetries.length];
-      if (renaming === undefined) return;
-      const renamed = (after: State): State => applyRelabelling(after, renaming);
-      const [found, expected] = [
-        offered(cluster, renamed(state)),
-        offered(cluster, state, renamed),
+    for (const choice of choices) {
+      const permutation = symmetries[choice % symmetries.length];
+      if (permutation === undefined) return;
+      const permute = (after: State): State => applyRelabelling(after, permutation);
+      const [actual, expected] = [
+        describeSteps(cluster, permute(state)),
+        describeSteps(cluster, state, permute),
       ];
-      assert.deepEqual(found, expected, renaming.key);
+      assert.deepEqual(actual, expected, permutation.key);
       compared += 1;
       const { steps } = computeSuccessors(cluster, state);
-      const step = steps[number % Math.max(1, steps.length)];
+      const step = steps[choice % Math.max(1, steps.length)];
       if (step === undefined) return;
       state = step.after;
     }
   });
-  context.diagnostic(`${compared} states compared with a renamed one`);
+  context.diagnostic(`${compared} states compared with a permutation`);
   assert.ok(compared > 100, "too few states were compared");
 });
 
-type OrbitOf = (state: State) => string;
+type OrbitKeyFunction = (state: State) => string;
 
-/** The same text for a state and every renaming of it; the key of each part is made once. */
-function orbitsIn(
+/**
+ * Returns a function whose key is equal for all permutations of a state. It caches the members'
+ * keys.
+ */
+function createOrbitKeyFunction(
   cluster: ClusterTransitionSystem,
   { searchConfig, scenario }: ModelSetup,
-): OrbitOf {
-  const unchanged = cluster.initial[0].localStates.map((_, processIndex) => processIndex);
+): OrbitKeyFunction {
+  const identity = cluster.initial[0].localStates.map((_, processIndex) => processIndex);
   const classes = computeSymmetryClasses(cluster.processCount, scenario);
-  const renamings = [unchanged, ...listSymmetryPermutations(cluster.processCount, classes)];
-  const renamers = renamings.map((to) => createMemberPermuter(to, searchConfig));
-  const keys = renamings.map(() => new Map<State["localStates"][number], string>());
-  const keyOf = (localState: State["localStates"][number], at: number): string => {
-    const known = keys[at]?.get(localState);
-    if (known !== undefined) return known;
-    const key = cluster.localStateKey(renamers[at]?.(localState) ?? localState);
-    keys[at]?.set(localState, key);
+  const permutations = [identity, ...listSymmetryPermutations(cluster.processCount, classes)];
+  const permuters = permutations.map((to) => createMemberPermuter(to, searchConfig));
+  const keys = permutations.map(() => new Map<State["localStates"][number], string>());
+  const keyOf = (localState: State["localStates"][number], i: number): string => {
+    const cached = keys[i]?.get(localState);
+    if (cached !== undefined) return cached;
+    const key = cluster.localStateKey(permuters[i]?.(localState) ?? localState);
+    keys[i]?.set(localState, key);
     return key;
   };
   return ({ localStates, shared }) => {
-    const texts = renamings.map((to, at) => {
-      const placed = localStates.map((_, processIndex) =>
-        keyOf(localStates[to.indexOf(processIndex)] as State["localStates"][number], at),
+    const candidates = permutations.map((to, i) => {
+      const permuted = localStates.map((_, processIndex) =>
+        keyOf(localStates[to.indexOf(processIndex)] as State["localStates"][number], i),
       );
-      return [...placed, cluster.sharedKey(permuteEnvironment(shared, to))].join("|");
+      return [...permuted, cluster.sharedKey(permuteEnvironment(shared, to))].join("|");
     });
-    return texts.sort()[0] ?? "";
+    return candidates.sort()[0] ?? "";
   };
 }
 
-const sizeMax = isSlowSuite ? 2000 : 250;
+const stateLimit = isSlowSuite ? 2000 : 250;
 
-/** Of each orbit found at the depths that a search has seen whole, the least depth. */
-async function orbitsOf(cluster: ClusterTransitionSystem, orbitOf: OrbitOf) {
-  const limits = { ...noSearchLimits, maxStates: sizeMax };
+/** Returns the minimum depth of each orbit, and the depth up to which the search is complete. */
+async function computeOrbitDepths(cluster: ClusterTransitionSystem, orbitOf: OrbitKeyFunction) {
+  const limits = { ...noSearchLimits, maxStates: stateLimit };
   const explored = await exploreWithTestDefaults(cluster, { limits, keepsGraph: true });
   const depths = new Map<string, number>();
-  for (let number = 0; number < explored.states; number += 1) {
-    const orbit = orbitOf(explored.stateAt(number));
-    const depth = explored.pathTo(number).length - 1;
+  for (let id = 0; id < explored.states; id += 1) {
+    const orbit = orbitOf(explored.stateAt(id));
+    const depth = explored.pathTo(id).length - 1;
     depths.set(orbit, Math.min(depths.get(orbit) ?? depth, depth));
   }
-  const wholeTo = explored.stopReason === null ? Infinity : explored.depth - 1;
-  return { depths, wholeTo, states: explored.states, explored };
+  const completeDepth = explored.stopReason === null ? Infinity : explored.depth - 1;
+  return { depths, completeDepth, states: explored.states, explored };
 }
 
-/** Steps that can be taken from the real first state, to one that a state of a search stands for. */
-function walked(
+/**
+ * Concretizes the path to a state of the reduced search, and returns the concrete state at its end.
+ */
+function concretizeState(
   cluster: ClusterTransitionSystem,
-  explored: Awaited<ReturnType<typeof orbitsOf>>["explored"],
+  explored: Awaited<ReturnType<typeof computeOrbitDepths>>["explored"],
   to: number,
 ) {
   const path = explored.pathTo(to);
-  const taken = concretizePath(cluster, path.slice(1));
-  return taken?.at(-1)?.after ?? cluster.initial[0];
+  const steps = concretizePath(cluster, path.slice(1));
+  return steps?.at(-1)?.after ?? cluster.initial[0];
 }
 
-test("with symmetry a search finds each class of states, at its least depth, and no other", async (context) => {
-  let [classes, fewer] = [0, 0];
-  await assertForRandomSetups(context, times(8), async (given) => {
-    const question = withSearchOverrides(given, { por: false });
-    const [named, symmetric] = [createCluster(question), symmetricOf(question)];
-    const orbitOf = orbitsIn(named, question);
-    const [full, reduced] = [await orbitsOf(named, orbitOf), await orbitsOf(symmetric, orbitOf)];
-    const to = Math.min(full.wholeTo, reduced.wholeTo);
+test("symmetry reduction finds exactly the orbits of the full search, at the same depths", async (context) => {
+  let [orbitCount, reducedSetups] = [0, 0];
+  await assertForRandomSetups(context, scaleRuns(8), async (randomSetup) => {
+    const setup = withSearchOverrides(randomSetup, { por: false });
+    const [unreduced, symmetric] = [createCluster(setup), createSymmetricCluster(setup)];
+    const orbitOf = createOrbitKeyFunction(unreduced, setup);
+    const [full, reduced] = [
+      await computeOrbitDepths(unreduced, orbitOf),
+      await computeOrbitDepths(symmetric, orbitOf),
+    ];
+    const to = Math.min(full.completeDepth, reduced.completeDepth);
     const upTo = ({ depths }: typeof full) => [...depths].filter(([, depth]) => depth <= to).sort();
     assert.deepEqual(upTo(reduced), upTo(full));
     const last = reduced.explored.states - 1;
     for (const state of [last, Math.floor(last / 2)]) {
-      const real = canonicalizeState(named, walked(symmetric, reduced.explored, state));
-      assert.equal(orbitOf(real), orbitOf(reduced.explored.stateAt(state)));
+      const concrete = canonicalizeState(
+        unreduced,
+        concretizeState(symmetric, reduced.explored, state),
+      );
+      assert.equal(orbitOf(concrete), orbitOf(reduced.explored.stateAt(state)));
     }
-    classes += upTo(full).length;
-    if (reduced.states < full.states || reduced.wholeTo > full.wholeTo) fewer += 1;
+    orbitCount += upTo(full).length;
+    if (reduced.states < full.states || reduced.completeDepth > full.completeDepth)
+      reducedSetups += 1;
   });
   context.diagnostic(
-    `${classes} classes; fewer states for each depth in ${fewer} of ${times(8)} questions`,
+    `${orbitCount} orbits; the reduction saved states in ${reducedSetups} of ${scaleRuns(8)} setups`,
   );
-  // Of a few random questions it may be that none has less to search.
-  assert.ok(classes > 200 && (fewer > 0 || !isSlowSuite), "too little was reduced");
+  // The fast suite has so few setups that none of them may benefit from the reduction.
+  assert.ok(
+    orbitCount > 200 && (reducedSetups > 0 || !isSlowSuite),
+    "too few orbits were compared, or the reduction saved no states",
+  );
 });
 
-const seenMember = fc.record({
+const arbitraryObservation = fc.record({
   up: fc.boolean(),
   role: fc.constantFrom("follower", "leader", "candidate"),
   term: fc.integer({ min: 1, max: 3 }),
@@ -193,87 +212,100 @@ const seenMember = fc.record({
   panic: fc.constantFrom(null, null, "a panic"),
 });
 
-const renamedSeen = (member: MemberObservation, to: readonly number[]): MemberObservation =>
+const permuteObservation = (member: MemberObservation, to: readonly number[]): MemberObservation =>
   ({
     ...member,
     id: to[member.id - 1],
     vote: member.vote === 0 ? 0 : to[member.vote - 1],
   }) as MemberObservation;
 
-/** Does it say the same of these states and steps, and of the same ones renamed? */
-function saysTheSame(
+/** Tests whether a property gives the same results for a step and for its permutation. */
+function isPermutationInvariant(
   { checkState, checkTransition, relevant }: ClusterInvariant,
   [before, after]: readonly [readonly MemberObservation[], readonly MemberObservation[]],
   to: readonly number[],
 ): boolean {
   const shared = { campaigns: 1, stepDowns: 1 };
-  const says = (of: readonly MemberObservation[], then: readonly MemberObservation[]): unknown => [
-    checkState === null || checkState({ localStates: of, shared }) === null,
-    relevant({ localStates: of, shared }),
-    of
+  const evaluate = (
+    members: readonly MemberObservation[],
+    next: readonly MemberObservation[],
+  ): unknown => [
+    checkState === null || checkState({ localStates: members, shared }) === null,
+    relevant({ localStates: members, shared }),
+    members
       .map(
-        (member, processIndex) => checkTransition?.(member, then[processIndex] ?? member) == null,
+        (member, processIndex) => checkTransition?.(member, next[processIndex] ?? member) == null,
       )
       .sort(),
   ];
-  const placed = (members: readonly MemberObservation[]): readonly MemberObservation[] =>
-    members.map((member) => renamedSeen(member, to)).sort((a, b) => a.id - b.id);
+  const permuted = (members: readonly MemberObservation[]): readonly MemberObservation[] =>
+    members.map((member) => permuteObservation(member, to)).sort((a, b) => a.id - b.id);
   return (
-    JSON.stringify(says(before, after)) === JSON.stringify(says(placed(before), placed(after)))
+    JSON.stringify(evaluate(before, after)) ===
+    JSON.stringify(evaluate(permuted(before), permuted(after)))
   );
 }
 
-const seenSteps = fc
-  .tuple(fc.tuple(seenMember, seenMember, seenMember), fc.tuple(seenMember, seenMember, seenMember))
+const arbitraryObservedStep = fc
+  .tuple(
+    fc.tuple(arbitraryObservation, arbitraryObservation, arbitraryObservation),
+    fc.tuple(arbitraryObservation, arbitraryObservation, arbitraryObservation),
+  )
   .map(([before, after]) => {
-    const asMembers = (drawn: readonly object[]): readonly MemberObservation[] =>
-      drawn.map((one, processIndex) => ({ ...one, id: processIndex + 1 }) as MemberObservation);
+    const asMembers = (observations: readonly object[]): readonly MemberObservation[] =>
+      observations.map(
+        (fields, processIndex) => ({ ...fields, id: processIndex + 1 }) as MemberObservation,
+      );
     return [asMembers(before), asMembers(after)] as const;
   });
 
-/** It names a member, as a property for this reduction must not. */
-const firstLeads: ClusterInvariant = {
+/** This property refers to a specific member, so symmetry reduction is unsound for it. */
+const asymmetricProperty: ClusterInvariant = {
   kind: "user",
   name: "The first member leads only in term 2",
   description: "",
   source: "",
   checkState: ({ localStates }) =>
-    localStates[0]?.role === "leader" && localStates[0].term !== 2 ? "it leads" : null,
+    localStates[0]?.role === "leader" && localStates[0].term !== 2
+      ? "the member is the leader"
+      : null,
   checkTransition: null,
   relevant: () => true,
 };
 
-/** The symmetry of the searches for these properties. */
+/** Returns the symmetry setting of each search that is planned for these properties. */
 const symmetryFor = (
   properties: readonly ClusterInvariant[],
   searchConfig: SearchConfig = defaultSearchConfig,
 ): string =>
   planSearches({ properties, progress: [] }, searchConfig)
-    .map(({ searchConfig: own }) => own.reductions.symmetry)
+    .map(({ searchConfig: planned }) => planned.reductions.symmetry)
     .join();
 
-test("every property for which symmetry is used says the same of renamed members", (context) => {
-  const listed = [
+test("every property that is checked with symmetry reduction is invariant under permutation", (context) => {
+  const symmetricProperties = [
     ...safetyProperties,
     findInvariant("ElectionRounds:0"),
     findInvariant("StepDowns:0"),
   ];
-  const seed = Math.floor(Math.random() * 2 ** 31);
-  context.diagnostic(`seed ${seed}`);
-  const renamings = fc.constantFrom([2, 1, 3], [1, 3, 2], [2, 3, 1], [3, 1, 2]);
-  for (const property of listed) {
-    assert.ok(property !== null && symmetryFor([property]) === "true", "not listed");
-    const holds = fc.property(seenSteps, renamings, (steps, to) =>
-      saysTheSame(property, steps, to),
+  const runOptions = seededFastCheckOptions(context, 150);
+  const permutations = fc.constantFrom([2, 1, 3], [1, 3, 2], [2, 3, 1], [3, 1, 2]);
+  for (const property of symmetricProperties) {
+    assert.ok(
+      property !== null && symmetryFor([property]) === "true",
+      "the property is not checked with symmetry reduction",
     );
-    fc.assert(holds, { seed, numRuns: 150 });
+    const holds = fc.property(arbitraryObservedStep, permutations, (steps, to) =>
+      isPermutationInvariant(property, steps, to),
+    );
+    fc.assert(holds, runOptions);
   }
-  const planted = fc.property(seenSteps, renamings, (steps, to) =>
-    saysTheSame(firstLeads, steps, to),
+  const isAsymmetricInvariant = fc.property(arbitraryObservedStep, permutations, (steps, to) =>
+    isPermutationInvariant(asymmetricProperty, steps, to),
   );
   assert.ok(
-    fc.check(planted, { seed, numRuns: 150 }).failed,
-    "a property that names a member is not caught",
+    fc.check(isAsymmetricInvariant, runOptions).failed,
+    "the asymmetric property was not detected",
   );
 });
 
@@ -285,50 +317,50 @@ const bootstrap = (variant: string): ModelSetup =>
     searchConfig: { delay: "sync", maxCampaigns: 2 },
   });
 
-const leadsFirst = (processIndex: number): ClusterInvariant => ({
-  ...firstLeads,
+const buildNeverLeadsProperty = (processIndex: number): ClusterInvariant => ({
+  ...asymmetricProperty,
   name: `Member ${processIndex + 1} never leads`,
   checkState: ({ localStates }) =>
-    localStates[processIndex]?.role === "leader" ? "it leads" : null,
+    localStates[processIndex]?.role === "leader" ? "the member is the leader" : null,
 });
 
-test("symmetry would hide what a property that names a member asks, so it is refused there", async () => {
-  const properties = [0, 1, 2].map(leadsFirst);
-  const [named, symmetric] = [
+test("rejects symmetry reduction for a property that names a member, because it would hide violations", async () => {
+  const properties = [0, 1, 2].map(buildNeverLeadsProperty);
+  const [unreduced, symmetric] = [
     createCluster(bootstrap("etcd-3.4")),
-    symmetricOf(bootstrap("etcd-3.4")),
+    createSymmetricCluster(bootstrap("etcd-3.4")),
   ];
-  const broken = async (cluster: ClusterTransitionSystem): Promise<readonly boolean[]> =>
+  const listViolated = async (cluster: ClusterTransitionSystem): Promise<readonly boolean[]> =>
     (await exploreWithTestDefaults(cluster, { properties })).violations.map(
       (violation) => violation !== null,
     );
-  assert.deepEqual(await broken(named), [true, true, true]);
+  assert.deepEqual(await listViolated(unreduced), [true, true, true]);
   assert.ok(
-    (await broken(symmetric)).includes(false),
-    "nothing is hidden, so this test shows nothing",
+    (await listViolated(symmetric)).includes(false),
+    "symmetry reduction should hide at least one violation",
   );
-  const own = adaptUserProperty(
+  const userProperty = adaptUserProperty(
     { name: "Mine", description: "Mine.", checkState: () => null },
     "mine.ts",
   );
   const rounds = findProgressProperty("ElectionRounds");
   assert.ok(rounds !== null);
-  for (const asked of [
-    { properties: [own], progress: [] },
+  for (const request of [
+    { properties: [userProperty], progress: [] },
     { properties: [], progress: [rounds] },
   ]) {
-    const given = { symmetry: true } as const;
+    const overrides = { symmetry: true } as const;
     assert.throws(
-      () => rejectUnsoundReductions(asked, bootstrap("etcd-3.4"), given),
+      () => rejectUnsoundReductions(request, bootstrap("etcd-3.4"), overrides),
       /--symmetry: .* not known to be sound/,
     );
     assert.ok(
-      planSearches(asked, defaultSearchConfig).every(
+      planSearches(request, defaultSearchConfig).every(
         ({ searchConfig }) => searchConfig.reductions.symmetry === false,
       ),
     );
   }
-  assert.equal(symmetryFor([...safetyProperties, own]), "true,false");
+  assert.equal(symmetryFor([...safetyProperties, userProperty]), "true,false");
   assert.equal(
     symmetryFor(safetyProperties, overrideSearchConfig(defaultSearchConfig, { symmetry: false })),
     "false",
@@ -340,10 +372,10 @@ const run = createSilentContext(noSearchLimits);
 for (const { name, caughtBy } of mutantVariants.filter(
   ({ scenario }) => scenario === "bootstrap",
 )) {
-  test(`${name} is caught at the same depth with symmetry, by steps that its members can take`, async () => {
+  test(`symmetry reduction finds a replayable counterexample of the same length for ${name}`, async () => {
     const property = findInvariant(caughtBy);
     assert.ok(property !== null, caughtBy);
-    const asked = (symmetry: boolean) =>
+    const checkMutant = (symmetry: boolean) =>
       evaluateInvariants(
         withSearchOverrides(
           resolveSetup(name, { scenario: "bootstrap", searchConfig: { por: false } }),
@@ -355,9 +387,9 @@ for (const { name, caughtBy } of mutantVariants.filter(
         false,
         run,
       );
-    const [full, reduced] = [await asked(false), await asked(true)];
+    const [full, reduced] = [await checkMutant(false), await checkMutant(true)];
     const trace = reduced.evaluated[0]?.trace;
-    assert.ok(trace !== undefined && trace !== null, "not caught");
+    assert.ok(trace !== undefined && trace !== null, "no counterexample was found");
     assert.equal(trace.steps.length, full.evaluated[0]?.trace?.steps.length);
     const replayed = replayTraceSteps(trace, createStateMachine(full.cluster));
     assert.ok(replayed.ok, replayed.ok ? "" : replayed.error);

@@ -1,8 +1,8 @@
-/** Toys whose graphs are known by formula. */
+/** Small transition systems whose state and transition counts have closed forms. */
 
 import type { ProcessTransition, TransitionSystem } from "../../../../checker/explore/system.ts";
 
-type Toy<LocalState> = TransitionSystem<
+type ToySystem<LocalState> = TransitionSystem<
   LocalState,
   number,
   string,
@@ -11,28 +11,31 @@ type Toy<LocalState> = TransitionSystem<
   LocalState,
   number
 >;
-type ToyMove<LocalState> = ProcessTransition<LocalState, string, null, number>;
+type ToyTransition<LocalState> = ProcessTransition<LocalState, string, null, number>;
 
-const transition = <LocalState>(
+const buildTransition = <LocalState>(
   kind: string,
   localState: LocalState,
-  rest: Partial<ToyMove<LocalState>> = {},
-): ToyMove<LocalState> => ({
+  overrides: Partial<ToyTransition<LocalState>> = {},
+): ToyTransition<LocalState> => ({
   action: kind,
   kind,
   localState,
   sharedEffect: null,
   messages: [],
   edgeLabels: 0,
-  ...rest,
+  ...overrides,
 });
 
-function toy<LocalState>(
+function buildSystem<LocalState>(
   name: string,
   localStates: readonly LocalState[],
-  transitions: (processIndex: number, localState: LocalState) => readonly ToyMove<LocalState>[],
-  rest: Partial<Toy<LocalState>> = {},
-): Toy<LocalState> {
+  transitions: (
+    processIndex: number,
+    localState: LocalState,
+  ) => readonly ToyTransition<LocalState>[],
+  overrides: Partial<ToySystem<LocalState>> = {},
+): ToySystem<LocalState> {
   return {
     name,
     processCount: localStates.length,
@@ -57,82 +60,100 @@ function toy<LocalState>(
     observeShared: (shared) => shared,
     actionKinds: ["count", "work", "pass", "eat", "think", "tick"],
     bounds: ["forks", "clocks"],
-    ...rest,
+    ...overrides,
   };
 }
 
 const repeat = <LocalState>(count: number, localState: LocalState): readonly LocalState[] =>
   Array.from({ length: count }, () => localState);
 
-/** Counters from 0 to `most`, each on its own. */
-export const createCountersSystem = (processCount: number, most: number): Toy<number> =>
-  toy("counters", repeat(processCount, 0), (_processIndex, at) =>
-    at < most ? [transition("count", at + 1)] : [],
+/** Creates independent counters that each count from 0 to `max`. */
+export const createCountersSystem = (processCount: number, max: number): ToySystem<number> =>
+  buildSystem("counters", repeat(processCount, 0), (_processIndex, value) =>
+    value < max ? [buildTransition("count", value + 1)] : [],
   );
 
-/** Each slot goes from any number to any other: every state is found again from those found long after it. */
-export const createFullyConnectedSystem = (processCount: number, most: number): Toy<number> =>
-  toy("dials", repeat(processCount, 0), (_processIndex, at) =>
-    Array.from({ length: most }, (_, step) => transition("count", (at + step + 1) % (most + 1))),
+/**
+ * Creates processes that can change their value to any other from 0 to `max`. Every state is
+ * therefore reached again from states that are found much later.
+ */
+export const createFullyConnectedSystem = (processCount: number, max: number): ToySystem<number> =>
+  buildSystem("fully connected", repeat(processCount, 0), (_processIndex, value) =>
+    Array.from({ length: max }, (_, step) =>
+      buildTransition("count", (value + step + 1) % (max + 1)),
+    ),
   );
 
-/** What the one holder of a token has worked, up to `most`; null: it is not the holder. */
-export const createTokenRingSystem = (processCount: number, most: number): Toy<number | null> =>
-  toy<number | null>(
+/**
+ * Creates a ring in which the token holder counts up to `max` and may pass the token at any time.
+ * The local state of every other process is null.
+ */
+export const createTokenRingSystem = (
+  processCount: number,
+  max: number,
+): ToySystem<number | null> =>
+  buildSystem<number | null>(
     "token ring",
     repeat<number | null>(processCount, null).with(0, 0),
-    (processIndex, worked) => {
-      if (worked === null) return [];
+    (processIndex, count) => {
+      if (count === null) return [];
       const messages = [{ to: (processIndex + 1) % processCount, message: null }];
-      const works = worked < most ? [transition<number | null>("work", worked + 1)] : [];
-      return [...works, transition<number | null>("pass", null, { messages })];
+      const workTransitions =
+        count < max ? [buildTransition<number | null>("work", count + 1)] : [];
+      return [...workTransitions, buildTransition<number | null>("pass", null, { messages })];
     },
     { receive: () => ({ outcomes: [{ localState: 0, sharedEffect: null }], refusedBy: null }) },
   );
 
 /**
- * `runners` count to `most` one after the other, the last of them starts two more at once. So states
- * differ in their last two parts alone, and share the words that hold the others.
+ * Creates `sequentialCount` counters that count to `max` one after another, followed by two that
+ * count concurrently. Most states therefore differ only in the last word of their packed form.
  */
-export const createSequentialCountersSystem = (runners: number, most: number): Toy<number | null> =>
-  toy<number | null>(
-    "relay",
-    repeat<number | null>(runners + 2, null).with(0, 0),
-    (processIndex, at) => {
-      if (at === null || at === most) return [];
-      const isLast = processIndex === runners - 1;
-      const next =
-        processIndex >= runners
-          ? []
-          : isLast
-            ? [processIndex + 1, processIndex + 2]
-            : [processIndex + 1];
-      const messages = at + 1 === most ? next.map((to) => ({ to, message: null })) : [];
-      return [transition<number | null>("count", at + 1, { messages })];
+export const createSequentialCountersSystem = (
+  sequentialCount: number,
+  max: number,
+): ToySystem<number | null> =>
+  buildSystem<number | null>(
+    "sequential counters",
+    repeat<number | null>(sequentialCount + 2, null).with(0, 0),
+    (processIndex, value) => {
+      if (value === null || value === max) return [];
+      const next = processIndex < sequentialCount ? [processIndex + 1] : [];
+      if (processIndex === sequentialCount - 1) next.push(processIndex + 2);
+      const messages = value + 1 === max ? next.map((to) => ({ to, message: null })) : [];
+      return [buildTransition<number | null>("count", value + 1, { messages })];
     },
     { receive: () => ({ outcomes: [{ localState: 0, sharedEffect: null }], refusedBy: null }) },
   );
 
-/** Each slot adds 1 to the shared part, up to `most`; else nothing changes. */
-export const createSharedCounterSystem = (processCount: number, most: number): Toy<number> =>
-  toy("ledger", repeat(processCount, 0), () => [transition("count", 0, { sharedEffect: 1 })], {
-    guard: (sum, more) =>
-      sum < most
-        ? { shared: sum + more, edgeLabels: 0, refusedBy: null }
-        : { shared: null, refusedBy: "clocks" },
-  });
+/** Creates processes that each increment one shared counter, up to `max`. */
+export const createSharedCounterSystem = (processCount: number, max: number): ToySystem<number> =>
+  buildSystem(
+    "shared counter",
+    repeat(processCount, 0),
+    () => [buildTransition("count", 0, { sharedEffect: 1 })],
+    {
+      guard: (sum, increment) =>
+        sum < max
+          ? { shared: sum + increment, edgeLabels: 0, refusedBy: null }
+          : { shared: null, refusedBy: "clocks" },
+    },
+  );
 
-/** A philosopher takes both forks at once, or is refused; the shared part is the forks taken. */
-export function createDiningPhilosophersSystem(processCount: number): Toy<"thinks" | "eats"> {
+/**
+ * Creates dining philosophers who take both forks atomically. The shared state is the set of forks
+ * in use.
+ */
+export function createDiningPhilosophersSystem(processCount: number): ToySystem<"thinks" | "eats"> {
   const forksOf = (processIndex: number): number =>
     (1 << processIndex) | (1 << ((processIndex + 1) % processCount));
-  return toy<"thinks" | "eats">(
+  return buildSystem<"thinks" | "eats">(
     "philosophers",
     repeat(processCount, "thinks"),
-    (processIndex, does) => [
-      does === "eats"
-        ? transition("think", "thinks", { sharedEffect: -forksOf(processIndex) })
-        : transition("eat", "eats", { sharedEffect: forksOf(processIndex) }),
+    (processIndex, activity) => [
+      activity === "eats"
+        ? buildTransition("think", "thinks", { sharedEffect: -forksOf(processIndex) })
+        : buildTransition("eat", "eats", { sharedEffect: forksOf(processIndex) }),
     ],
     {
       guard: (taken, sharedEffect) => {
@@ -146,14 +167,16 @@ export function createDiningPhilosophersSystem(processCount: number): Toy<"think
 }
 
 /**
- * Clocks that tick once per round each, without end. Only how far each is ahead of the slowest
- * matters, so with the canonical form the graph is finite.
+ * Creates clocks that each tick once per round, forever. The canonical form keeps only each clock's
+ * lead over the slowest, which makes the graph finite.
  */
-export const createLockstepClocksSystem = (processCount: number): Toy<number> =>
-  toy(
-    "rounds",
+export const createLockstepClocksSystem = (processCount: number): ToySystem<number> =>
+  buildSystem(
+    "lockstep clocks",
     repeat(processCount, 0),
-    (processIndex, ticks) => [transition("tick", ticks + 1, { sharedEffect: 1 << processIndex })],
+    (processIndex, ticks) => [
+      buildTransition("tick", ticks + 1, { sharedEffect: 1 << processIndex }),
+    ],
     {
       guard: (ticked, sharedEffect) => {
         if ((ticked & sharedEffect) !== 0) return { shared: null, refusedBy: "clocks" };

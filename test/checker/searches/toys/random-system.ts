@@ -1,7 +1,8 @@
 /**
- * Small systems made of random tables. A part is a place and a turn on a ring; the rules see only
- * how turns differ, so turning all parts alike changes nothing: a symmetry that a canonical form
- * may use. Rows are looked up modulo their number, so any tables make a system, and shrink well.
+ * Generates small transition systems from random tables. A local state is a location and a phase on
+ * a ring. Transitions depend only on phase differences, so shifting all phases is a symmetry that
+ * canonicalization can exploit. Rows are indexed modulo the table length, so any tables define a
+ * valid system, even after shrinking.
  */
 
 import fc from "fast-check";
@@ -14,48 +15,48 @@ import type {
 } from "../../../../checker/explore/system.ts";
 
 interface LocalState {
-  readonly place: number;
-  readonly turn: number;
+  readonly location: number;
+  readonly phase: number;
 }
 
 interface Message {
-  readonly text: number;
-  readonly turn: number;
+  readonly payload: number;
+  readonly phase: number;
 }
 
-interface MoveRow {
-  readonly place: number;
-  readonly turns: number;
+interface TransitionRow {
+  readonly location: number;
+  readonly phaseShift: number;
   readonly sharedEffect: number | null;
-  readonly messages: readonly { readonly to: number; readonly text: number }[];
+  readonly messages: readonly { readonly to: number; readonly payload: number }[];
   readonly edgeLabels: number;
   readonly kind: number;
 }
 
-interface Offer {
-  readonly transitions: readonly MoveRow[];
-  /** Chooses an ample move among those that have no guard, if there are any; null: none. */
+interface EnabledRow {
+  readonly transitions: readonly TransitionRow[];
+  /** Selects the ample transition among those without a shared effect. Null selects none. */
   readonly ample: number | null;
   readonly refused: readonly string[];
 }
 
 interface OutcomeRow {
-  readonly place: number;
-  readonly turns: number;
+  readonly location: number;
+  readonly phaseShift: number;
   readonly sharedEffect: number | null;
 }
 
 export interface RandomSystemTables {
   readonly processCount: number;
-  readonly places: number;
-  readonly turns: number;
-  readonly shareds: number;
-  readonly starts: readonly (readonly number[])[];
-  readonly offers: readonly Offer[];
-  readonly receives: readonly (readonly OutcomeRow[])[];
-  readonly grants: readonly { readonly shared: number | null; readonly edgeLabels: number }[];
+  readonly locationCount: number;
+  readonly phaseCount: number;
+  readonly sharedStateCount: number;
+  readonly initialStates: readonly (readonly number[])[];
+  readonly enabledRows: readonly EnabledRow[];
+  readonly receiveRows: readonly (readonly OutcomeRow[])[];
+  readonly guardRows: readonly { readonly shared: number | null; readonly edgeLabels: number }[];
   readonly views: readonly number[];
-  /** The slot whose turn the canonical form makes 0. */
+  /** The process whose phase is 0 in the canonical form. */
   readonly anchor: number;
 }
 
@@ -69,33 +70,36 @@ export type RandomTransitionSystem = TransitionSystem<
   number
 >;
 
-/** Null as often as `nulls` out of ten times. */
-const orNull = <Value>(value: fc.Arbitrary<Value>, nulls: number): fc.Arbitrary<Value | null> =>
+/** Generates null with probability `nullWeight / 10`. */
+const orNull = <Value>(
+  value: fc.Arbitrary<Value>,
+  nullWeight: number,
+): fc.Arbitrary<Value | null> =>
   fc.oneof(
-    { arbitrary: value, weight: 10 - nulls },
-    { arbitrary: fc.constant(null), weight: nulls },
+    { arbitrary: value, weight: 10 - nullWeight },
+    { arbitrary: fc.constant(null), weight: nullWeight },
   );
 
 const sharedEffect = orNull(fc.nat(3), 6);
 
-const moveRow: fc.Arbitrary<MoveRow> = fc.record({
-  place: fc.nat(3),
-  turns: fc.nat(2),
+const transitionRow: fc.Arbitrary<TransitionRow> = fc.record({
+  location: fc.nat(3),
+  phaseShift: fc.nat(2),
   sharedEffect,
-  messages: fc.array(fc.record({ to: fc.nat(2), text: fc.nat(1) }), { maxLength: 3 }),
+  messages: fc.array(fc.record({ to: fc.nat(2), payload: fc.nat(1) }), { maxLength: 3 }),
   edgeLabels: fc.nat(255),
   kind: fc.nat(2),
 });
 
-const offer: fc.Arbitrary<Offer> = fc.record({
-  transitions: fc.array(moveRow, { minLength: 1, maxLength: 4 }),
+const enabledRow: fc.Arbitrary<EnabledRow> = fc.record({
+  transitions: fc.array(transitionRow, { minLength: 1, maxLength: 4 }),
   ample: orNull(fc.nat(3), 9),
-  refused: fc.array(fc.constantFrom("own", "both"), { maxLength: 2 }),
+  refused: fc.array(fc.constantFrom("local", "shared"), { maxLength: 2 }),
 });
 
 const outcomeRow: fc.Arbitrary<OutcomeRow> = fc.record({
-  place: fc.nat(3),
-  turns: fc.nat(2),
+  location: fc.nat(3),
+  phaseShift: fc.nat(2),
   sharedEffect,
 });
 
@@ -106,16 +110,16 @@ const outcomes: fc.Arbitrary<readonly OutcomeRow[]> = fc.oneof(
 
 export const arbitrarySystemTables: fc.Arbitrary<RandomSystemTables> = fc.record({
   processCount: fc.integer({ min: 1, max: 3 }),
-  places: fc.integer({ min: 1, max: 4 }),
-  turns: fc.integer({ min: 1, max: 3 }),
-  shareds: fc.integer({ min: 1, max: 3 }),
-  starts: fc.array(fc.array(fc.nat(2), { minLength: 4, maxLength: 4 }), {
+  locationCount: fc.integer({ min: 1, max: 4 }),
+  phaseCount: fc.integer({ min: 1, max: 3 }),
+  sharedStateCount: fc.integer({ min: 1, max: 3 }),
+  initialStates: fc.array(fc.array(fc.nat(2), { minLength: 4, maxLength: 4 }), {
     minLength: 1,
     maxLength: 2,
   }),
-  offers: fc.array(offer, { minLength: 3, maxLength: 12 }),
-  receives: fc.array(outcomes, { minLength: 3, maxLength: 30 }),
-  grants: fc.array(fc.record({ shared: orNull(fc.nat(2), 2), edgeLabels: fc.nat(255) }), {
+  enabledRows: fc.array(enabledRow, { minLength: 3, maxLength: 12 }),
+  receiveRows: fc.array(outcomes, { minLength: 3, maxLength: 30 }),
+  guardRows: fc.array(fc.record({ shared: orNull(fc.nat(2), 2), edgeLabels: fc.nat(255) }), {
     minLength: 3,
     maxLength: 12,
   }),
@@ -123,108 +127,118 @@ export const arbitrarySystemTables: fc.Arbitrary<RandomSystemTables> = fc.record
   anchor: fc.nat(2),
 });
 
-function cyclic<Row>(rows: readonly Row[], at: number): Row {
-  const row = rows[at % rows.length];
-  if (row === undefined) throw new Error("a table without rows");
+function rowAt<Row>(rows: readonly Row[], index: number): Row {
+  const row = rows[index % rows.length];
+  if (row === undefined) throw new Error("the table is empty");
   return row;
 }
 
-/** `isReduced`: with the canonical form. */
+/** Creates the system that the tables define. It has a canonicalizer if `isReduced` is true. */
 export function createSystemFromTables(
-  given: RandomSystemTables,
+  tables: RandomSystemTables,
   isReduced: boolean,
 ): RandomTransitionSystem {
-  const { processCount, places, shareds } = given;
+  const { processCount, locationCount, sharedStateCount } = tables;
   return {
     name: "random",
     processCount,
-    initial: given.starts.map((numbers) => ({
+    initial: tables.initialStates.map((numbers) => ({
       localStates: numbers
         .slice(0, processCount)
-        .map((place) => ({ place: place % places, turn: 0 })),
-      shared: cyclic(numbers, 3) % shareds,
+        .map((location) => ({ location: location % locationCount, phase: 0 })),
+      shared: rowAt(numbers, 3) % sharedStateCount,
     })),
-    localStateKey: ({ place, turn }) => `${place} ${turn}`,
+    localStateKey: ({ location, phase }) => `${location} ${phase}`,
     sharedKey: String,
-    messageKey: ({ text, turn }) => `${text} ${turn}`,
+    messageKey: ({ payload, phase }) => `${payload} ${phase}`,
     sharedEffectKey: String,
-    transitions: (processIndex, localState) => listTransitions(processIndex, localState, given),
-    guard: (shared, asked) => {
-      const { shared: after, edgeLabels } = cyclic(given.grants, shared * 4 + asked);
-      if (after === null) return { shared: null, refusedBy: "both" };
-      return { shared: after % shareds, edgeLabels, refusedBy: null };
+    transitions: (processIndex, localState) => listTransitions(processIndex, localState, tables),
+    guard: (shared, effect) => {
+      const { shared: after, edgeLabels } = rowAt(tables.guardRows, shared * 4 + effect);
+      if (after === null) return { shared: null, refusedBy: "shared" };
+      return { shared: after % sharedStateCount, edgeLabels, refusedBy: null };
     },
-    view: (shared) => cyclic(given.views, shared),
+    view: (shared) => rowAt(tables.views, shared),
     receive: (processIndex, localState, message, view) =>
-      received(processIndex, localState, message, view, given),
-    canonical: isReduced ? canonicalOf(given) : null,
-    observe: (_processIndex, { place }) => place,
+      receive(processIndex, localState, message, view, tables),
+    canonical: isReduced ? createCanonicalizer(tables) : null,
+    observe: (_processIndex, { location }) => location,
     observeShared: (shared) => shared,
     actionKinds: ["a", "b", "c"],
-    bounds: ["own", "both", "message"],
+    bounds: ["local", "shared", "message"],
   };
 }
 
 function listTransitions(
   processIndex: number,
   localState: LocalState,
-  given: RandomSystemTables,
+  tables: RandomSystemTables,
 ): EnabledTransitions<LocalState, string, Message, number> {
-  const { processCount, places, turns } = given;
-  const offered = cyclic(given.offers, processIndex * places + localState.place);
-  const transitions = offered.transitions.map(
-    (row, at): ProcessTransition<LocalState, string, Message, number> => ({
-      action: `move ${at}`,
-      kind: cyclic(["a", "b", "c"], row.kind),
-      localState: { place: row.place % places, turn: (localState.turn + row.turns) % turns },
+  const { processCount, locationCount, phaseCount } = tables;
+  const enabled = rowAt(tables.enabledRows, processIndex * locationCount + localState.location);
+  const transitions = enabled.transitions.map(
+    (row, index): ProcessTransition<LocalState, string, Message, number> => ({
+      action: `transition ${index}`,
+      kind: rowAt(["a", "b", "c"], row.kind),
+      localState: {
+        location: row.location % locationCount,
+        phase: (localState.phase + row.phaseShift) % phaseCount,
+      },
       sharedEffect: row.sharedEffect,
-      messages: row.messages.map(({ to, text }) => ({
+      messages: row.messages.map(({ to, payload }) => ({
         to: to % processCount,
-        message: { text, turn: localState.turn },
+        message: { payload, phase: localState.phase },
       })),
       edgeLabels: row.edgeLabels,
     }),
   );
-  const mayBeAmple = transitions.flatMap((transition, at) =>
-    transition.sharedEffect === null ? [at] : [],
+  const mayBeAmple = transitions.flatMap((transition, index) =>
+    transition.sharedEffect === null ? [index] : [],
   );
-  const isAmple = offered.ample !== null && mayBeAmple.length > 0;
-  const ample = isAmple ? cyclic(mayBeAmple, offered.ample) : null;
-  return { transitions, ample, refused: offered.refused };
+  const isAmple = enabled.ample !== null && mayBeAmple.length > 0;
+  const ample = isAmple ? rowAt(mayBeAmple, enabled.ample) : null;
+  return { transitions, ample, refused: enabled.refused };
 }
 
-function received(
+function receive(
   processIndex: number,
   localState: LocalState,
-  { text, turn }: Message,
+  { payload, phase }: Message,
   view: number,
-  { places, turns, receives }: RandomSystemTables,
+  { locationCount, phaseCount, receiveRows }: RandomSystemTables,
 ): MessageReceiveResult<LocalState, number> {
-  const ahead = (turn - localState.turn + turns) % turns;
-  const at = (((processIndex * places + localState.place) * 2 + text) * turns + ahead) * 3 + view;
-  const outcomes = cyclic(receives, at).map((row) => ({
-    localState: { place: row.place % places, turn: (localState.turn + row.turns) % turns },
+  const phaseDifference = (phase - localState.phase + phaseCount) % phaseCount;
+  const index =
+    (((processIndex * locationCount + localState.location) * 2 + payload) * phaseCount +
+      phaseDifference) *
+      3 +
+    view;
+  const outcomes = rowAt(receiveRows, index).map((row) => ({
+    localState: {
+      location: row.location % locationCount,
+      phase: (localState.phase + row.phaseShift) % phaseCount,
+    },
     sharedEffect: row.sharedEffect,
   }));
   return { outcomes, refusedBy: outcomes.length === 0 ? "message" : null };
 }
 
-function canonicalOf({
+function createCanonicalizer({
   processCount,
-  turns,
+  phaseCount,
   anchor,
 }: RandomSystemTables): RandomTransitionSystem["canonical"] {
   const anchored = anchor % processCount;
   return {
-    signature: (processIndex, { turn }) => (processIndex === anchored ? String(turn) : ""),
+    signature: (processIndex, { phase }) => (processIndex === anchored ? String(phase) : ""),
     relabelling: (signatures) => {
-      const turned = Number(signatures[anchored]);
-      if (turned === 0) return null;
+      const shift = Number(signatures[anchored]);
+      if (shift === 0) return null;
       return {
-        key: String(turned),
-        apply: (_processIndex, { place, turn }) => ({
-          place,
-          turn: (turn - turned + turns) % turns,
+        key: String(shift),
+        apply: (_processIndex, { location, phase }) => ({
+          location,
+          phase: (phase - shift + phaseCount) % phaseCount,
         }),
         hit: null,
       };
@@ -232,39 +246,42 @@ function canonicalOf({
   };
 }
 
-/** The same system, but of some states it is not known whether their first slot's place is 0 instead. */
+/** Gives each non-canonical state a second canonical form, in which process 0 is at location 0. */
 export const withAmbiguousCanonicalForm = (
   system: RandomTransitionSystem,
 ): RandomTransitionSystem => {
   const { canonical } = system;
   if (canonical === null) return system;
-  const relabelling: typeof canonical.relabelling = (profiles) => {
-    const found = canonical.relabelling(profiles);
-    if (found === null) return null;
-    const apply: typeof found.apply = (processIndex, localState) =>
+  const relabelling: typeof canonical.relabelling = (signatures) => {
+    const primary = canonical.relabelling(signatures);
+    if (primary === null) return null;
+    const apply: typeof primary.apply = (processIndex, localState) =>
       processIndex === 0
-        ? { ...found.apply(processIndex, localState), place: 0 }
-        : found.apply(processIndex, localState);
-    return { ...found, other: { key: `${found.key} in place 0`, apply, hit: null } };
+        ? { ...primary.apply(processIndex, localState), location: 0 }
+        : primary.apply(processIndex, localState);
+    return { ...primary, other: { key: `${primary.key} at location 0`, apply, hit: null } };
   };
   return { ...system, canonical: { ...canonical, relabelling } };
 };
 
-/** The same system, but a step changes each slot at most once, and so shows all its changes. */
+/**
+ * Drops messages so that a step changes each process at most once. Every local change is then
+ * visible in the step's target state.
+ */
 export const withOneMessagePerReceiver = (
   system: RandomTransitionSystem,
 ): RandomTransitionSystem => ({
   ...system,
   transitions: (processIndex, localState) => {
-    const offered = system.transitions(processIndex, localState);
-    const transitions = offered.transitions.map((transition) => ({
+    const enabled = system.transitions(processIndex, localState);
+    const transitions = enabled.transitions.map((transition) => ({
       ...transition,
       messages: transition.messages.filter(
-        ({ to }, at) =>
+        ({ to }, index) =>
           to !== processIndex &&
-          transition.messages.findIndex((message) => message.to === to) === at,
+          transition.messages.findIndex((message) => message.to === to) === index,
       ),
     }));
-    return { ...offered, transitions };
+    return { ...enabled, transitions };
   },
 });

@@ -1,14 +1,9 @@
-/** The counts of REJOIN-T on which TLC, Rumur and Spin agree. */
+/** The state space sizes of the REJOIN-T benchmark, on which TLC, Rumur and Spin agree. */
 
+import type { StateSpaceSize } from "../search-helpers.ts";
 import type { RejoinTBounds } from "./rejoin-t.ts";
 
-export interface StateSpaceSize {
-  readonly states: number;
-  readonly transitions: number;
-  readonly depth: number;
-}
-
-/** By election tick, highest term, capacity of a channel and messages in flight in all. */
+/** Each key lists the four fields of `RejoinTBounds`, in order. */
 export const rejoinTReferenceCounts = {
   "2 3 1 1": { states: 15_616, transitions: 40_219, depth: 24 },
   "2 4 1 1": { states: 246_245, transitions: 764_596, depth: 55 },
@@ -23,9 +18,12 @@ export const rejoinTInstanceNames = Object.keys(
   rejoinTReferenceCounts,
 ) as readonly RejoinTInstanceName[];
 
-export function parseRejoinTBounds(parameters: RejoinTInstanceName): RejoinTBounds {
-  const [electionTick = 0, termMax = 0, capacity = 0, inFlightMax = 0] = parameters
-    .split(" ")
-    .map(Number);
-  return { electionTick, termMax, capacity, inFlightMax };
+export function parseRejoinTBounds(name: RejoinTInstanceName): RejoinTBounds {
+  const [electionTick, maxTerm, capacity, maxInFlight] = name.split(" ").map(Number) as [
+    number,
+    number,
+    number,
+    number,
+  ];
+  return { electionTick, maxTerm, capacity, maxInFlight };
 }

@@ -1,7 +1,8 @@
 /**
- * REJOIN-T: the election part of etcd 3.1.4 with discrete clocks, three nodes, bounded FIFO channels
- * and message loss. Three other checkers agree on its exact counts, so ours must give the same.
- * A slot is a node with its two inbound channels; the shared part is the clocks and what is in flight.
+ * REJOIN-T is a benchmark model of the elections of etcd 3.1.4, with three nodes, discrete clocks,
+ * bounded FIFO channels and message loss. TLC, Rumur and Spin agree on its exact counts. Each
+ * process is a node with its inbound channels. The shared state holds the clocks and the number of
+ * messages in flight.
  */
 
 import type {
@@ -12,16 +13,18 @@ import type {
 
 export interface RejoinTBounds {
   readonly electionTick: number;
-  readonly termMax: number;
-  /** Messages per channel, and in all. */
+  readonly maxTerm: number;
+  /** The maximum number of messages in one channel. */
   readonly capacity: number;
-  readonly inFlightMax: number;
+  readonly maxInFlight: number;
 }
 
-/** Answers granted and refused are sets of nodes, a bit each. A leader's `granted`: who is active. */
+/**
+ * `granted` and `rejected` are bit sets of voters. A leader uses `granted` for its active peers.
+ */
 interface Node {
   readonly term: number;
-  /** Node plus one; 0: none. `lead` likewise. */
+  /** A node index plus one, or 0 for none. `lead` uses the same encoding. */
   readonly vote: number;
   readonly role: "follower" | "candidate" | "leader";
   readonly lead: number;
@@ -39,19 +42,22 @@ interface Message {
   readonly type: MessageType;
   readonly from: number;
   readonly term: number;
-  /** vote: last term and index; voteResponse: `a` is 1 for a rejection. */
+  /**
+   * In a vote request, `a` and `b` are the last term and index. In a response, `a` is 1 for a
+   * rejection.
+   */
   readonly a: number;
   readonly b: number;
 }
 
 interface LocalState {
   readonly node: Node;
-  /** By sender; a node's channel from itself stays empty. */
+  /** One channel per sender. A node's channel from itself stays empty. */
   readonly inbox: readonly (readonly Message[])[];
 }
 
 interface Shared {
-  /** The nodes that have ticked in this round, a bit each. */
+  /** The bit set of nodes that have ticked in this round. */
   readonly ticked: number;
   readonly inFlight: number;
 }
@@ -66,7 +72,7 @@ interface Action {
   readonly node: number;
 }
 
-/** What properties see: enough for `one leader per term`. */
+/** The fields that a check of election safety needs. */
 interface Observation {
   readonly role: Node["role"];
   readonly term: number;
@@ -95,7 +101,9 @@ export function createRejoinTSystem(bounds: RejoinTBounds): RejoinTSystem {
   return {
     name: "rejoin-t",
     processCount: 3,
-    initial: [{ localStates: initialParts(bounds), shared: { ticked: 0, inFlight: 0 } }],
+    initial: [
+      { localStates: createInitialLocalStates(bounds), shared: { ticked: 0, inFlight: 0 } },
+    ],
     localStateKey: ({ node, inbox }) => `${nodeKey(node)}|${inbox.map(channelKey).join("|")}`,
     compactLocalStateKey,
     sharedKey: ({ ticked, inFlight }) => `${ticked} ${inFlight}`,
@@ -108,7 +116,7 @@ export function createRejoinTSystem(bounds: RejoinTBounds): RejoinTSystem {
       refused: [],
     }),
     guard: (shared, sharedEffect) => guard(shared, sharedEffect),
-    view: ({ inFlight }) => (inFlight >= bounds.inFlightMax ? 1 : 0),
+    view: ({ inFlight }) => (inFlight >= bounds.maxInFlight ? 1 : 0),
     receive: (_processIndex, localState, message, isFull) => {
       const channel = localState.inbox[message.from] ?? [];
       const isDropped = isFull === 1 || channel.length >= bounds.capacity;
@@ -134,16 +142,16 @@ function nodeKey(node: Node): string {
 
 const messageKey = ({ type, term, a, b }: Message): string => `${type} ${term} ${a} ${b}`;
 
-/** Of the messages from one node, whose number is therefore not in it. */
+/** Serializes a channel. The sender is omitted, because it is the same for all messages. */
 const channelKey = (channel: readonly Message[]): string => channel.map(messageKey).join();
 
 const roles: readonly Node["role"][] = ["follower", "candidate", "leader"];
 const types: readonly MessageType[] = ["vote", "voteResponse", "heartbeat", "heartbeatResponse"];
 
-/** The key's fields as numbers, a character each. */
+/** Encodes the same fields as `localStateKey`, with one character per number. */
 function compactLocalStateKey({ node, inbox }: LocalState): string {
   const { role, term, vote, lead, elapsed, timeout, granted, rejected, lastTerm, lastIndex } = node;
-  const answers = [granted, rejected];
+  const votes = [granted, rejected];
   const fields = [
     roles.indexOf(role),
     term,
@@ -151,7 +159,7 @@ function compactLocalStateKey({ node, inbox }: LocalState): string {
     lead,
     elapsed,
     timeout,
-    ...answers,
+    ...votes,
     lastTerm,
     lastIndex,
   ];
@@ -162,13 +170,13 @@ function compactLocalStateKey({ node, inbox }: LocalState): string {
   return String.fromCharCode(...fields);
 }
 
-function initialParts({ electionTick }: RejoinTBounds): readonly LocalState[] {
-  const quiet = { elapsed: 0, granted: 0, rejected: 0, lastTerm: 1 };
-  const follower = { ...quiet, role: "follower", timeout: electionTick } as const;
+function createInitialLocalStates({ electionTick }: RejoinTBounds): readonly LocalState[] {
+  const defaults = { elapsed: 0, granted: 0, rejected: 0, lastTerm: 1 };
+  const follower = { ...defaults, role: "follower", timeout: electionTick } as const;
   return [
     { ...follower, term: 1, vote: 3, lead: 3, lastIndex: 2 },
     { ...follower, term: 2, vote: 2, lead: 0, lastIndex: 1 },
-    { ...quiet, role: "leader" as const, timeout: 0, term: 1, vote: 3, lead: 3, lastIndex: 2 },
+    { ...defaults, role: "leader" as const, timeout: 0, term: 1, vote: 3, lead: 3, lastIndex: 2 },
   ].map((node) => ({ node, inbox: [[], [], []] }));
 }
 
@@ -207,7 +215,7 @@ function listTransitions(
   const ticks = tick(self, localState.node, bounds).map(
     transition("tick", { kind: "tick", node: self }, localState.inbox),
   );
-  const taken = localState.inbox.flatMap((channel, from) => {
+  const receives = localState.inbox.flatMap((channel, from) => {
     const [head, ...rest] = channel;
     if (head === undefined) return [];
     const inbox = localState.inbox.with(from, rest);
@@ -219,11 +227,11 @@ function listTransitions(
       transition("drop", { kind: "take" }, inbox)({ node: localState.node, messages: [] }),
     ];
   });
-  return [...ticks, ...taken];
+  return [...ticks, ...receives];
 }
 
-const timeouts = ({ electionTick }: RejoinTBounds): readonly number[] =>
-  Array.from({ length: electionTick }, (_, at) => electionTick + at);
+const listTimeouts = ({ electionTick }: RejoinTBounds): readonly number[] =>
+  Array.from({ length: electionTick }, (_, i) => electionTick + i);
 
 const reset = (node: Node, term: number, timeout: number): Node => ({
   ...node,
@@ -236,15 +244,19 @@ const reset = (node: Node, term: number, timeout: number): Node => ({
   rejected: 0,
 });
 
-const followers = (
+const becomeFollower = (
   node: Node,
   term: number,
   lead: number,
   bounds: RejoinTBounds,
 ): readonly Node[] =>
-  timeouts(bounds).map((timeout) => ({ ...reset(node, term, timeout), lead, role: "follower" }));
+  listTimeouts(bounds).map((timeout) => ({
+    ...reset(node, term, timeout),
+    lead,
+    role: "follower",
+  }));
 
-const toPeers = (
+const broadcast = (
   self: number,
   message: Omit<Message, "from">,
 ): readonly AddressedMessage<Message>[] =>
@@ -252,19 +264,19 @@ const toPeers = (
 
 function tick(self: number, node: Node, bounds: RejoinTBounds): readonly Outcome[] {
   const elapsed = node.elapsed + 1;
-  const heartbeats = toPeers(self, { type: "heartbeat", term: node.term, a: 0, b: 0 });
+  const heartbeats = broadcast(self, { type: "heartbeat", term: node.term, a: 0, b: 0 });
   if (node.role === "leader") {
     if (elapsed < bounds.electionTick)
       return [{ node: { ...node, elapsed }, messages: heartbeats }];
     if (node.granted !== 0)
       return [{ node: { ...node, elapsed: 0, granted: 0 }, messages: heartbeats }];
-    return followers(node, node.term, 0, bounds).map((next) => ({ node: next, messages: [] }));
+    return becomeFollower(node, node.term, 0, bounds).map((next) => ({ node: next, messages: [] }));
   }
   if (elapsed < node.timeout) return [{ node: { ...node, elapsed }, messages: [] }];
-  if (node.term >= bounds.termMax) return [];
+  if (node.term >= bounds.maxTerm) return [];
   const term = node.term + 1;
-  const messages = toPeers(self, { type: "vote", term, a: node.lastTerm, b: node.lastIndex });
-  return timeouts(bounds).map((timeout) => ({
+  const messages = broadcast(self, { type: "vote", term, a: node.lastTerm, b: node.lastIndex });
+  return listTimeouts(bounds).map((timeout) => ({
     node: { ...reset(node, term, timeout), role: "candidate", vote: self + 1, granted: bit(self) },
     messages,
   }));
@@ -278,40 +290,43 @@ function deliver(
 ): readonly Outcome[] {
   const isVote = message.type === "vote";
   if (message.term > node.term) {
-    const isLeased = isVote && node.lead !== 0 && node.elapsed < bounds.electionTick;
-    if (isLeased) return [{ node, messages: [] }];
-    return followers(node, message.term, isVote ? 0 : message.from + 1, bounds).flatMap((next) =>
-      sameTerm(self, next, message, bounds),
+    const hasLease = isVote && node.lead !== 0 && node.elapsed < bounds.electionTick;
+    if (hasLease) return [{ node, messages: [] }];
+    return becomeFollower(node, message.term, isVote ? 0 : message.from + 1, bounds).flatMap(
+      (next) => handleSameTerm(self, next, message, bounds),
     );
   }
-  if (message.term === node.term) return sameTerm(self, node, message, bounds);
-  const answer = { type: "heartbeatResponse", from: self, term: node.term, a: 0, b: 0 } as const;
+  if (message.term === node.term) return handleSameTerm(self, node, message, bounds);
+  const response = { type: "heartbeatResponse", from: self, term: node.term, a: 0, b: 0 } as const;
   return [
-    { node, messages: message.type === "heartbeat" ? [{ to: message.from, message: answer }] : [] },
+    {
+      node,
+      messages: message.type === "heartbeat" ? [{ to: message.from, message: response }] : [],
+    },
   ];
 }
 
-function sameTerm(
+function handleSameTerm(
   self: number,
   node: Node,
   message: Message,
   bounds: RejoinTBounds,
 ): readonly Outcome[] {
   const { from } = message;
-  const answer = (type: MessageType, a: number): AddressedMessage<Message> => ({
+  const respond = (type: MessageType, a: number): AddressedMessage<Message> => ({
     to: from,
     message: { type, from: self, term: node.term, a, b: 0 },
   });
   if (message.type === "vote") {
-    const isFree = node.vote === 0 || node.vote === from + 1;
+    const canVote = node.vote === 0 || node.vote === from + 1;
     const isUpToDate =
       message.a > node.lastTerm || (message.a === node.lastTerm && message.b >= node.lastIndex);
-    if (!isFree || !isUpToDate) return [{ node, messages: [answer("voteResponse", 1)] }];
+    if (!canVote || !isUpToDate) return [{ node, messages: [respond("voteResponse", 1)] }];
     return [
-      { node: { ...node, elapsed: 0, vote: from + 1 }, messages: [answer("voteResponse", 0)] },
+      { node: { ...node, elapsed: 0, vote: from + 1 }, messages: [respond("voteResponse", 0)] },
     ];
   }
-  const accepted = [answer("heartbeatResponse", 0)];
+  const accepted = [respond("heartbeatResponse", 0)];
   if (node.role === "leader") {
     const isActive = message.type === "heartbeatResponse";
     return [
@@ -323,16 +338,16 @@ function sameTerm(
     return [{ node: { ...node, elapsed: 0, lead: from + 1 }, messages: accepted }];
   }
   if (message.type === "heartbeat") {
-    return followers(node, node.term, from + 1, bounds).map((next) => ({
+    return becomeFollower(node, node.term, from + 1, bounds).map((next) => ({
       node: next,
       messages: accepted,
     }));
   }
   if (message.type === "heartbeatResponse") return [{ node, messages: [] }];
-  return tally(self, node, message, bounds);
+  return handleVoteResponse(self, node, message, bounds);
 }
 
-function tally(
+function handleVoteResponse(
   self: number,
   node: Node,
   { from, a }: Message,
@@ -350,11 +365,14 @@ function tally(
       lastIndex: node.lastIndex + 1,
     };
     return [
-      { node: leader, messages: toPeers(self, { type: "heartbeat", term: node.term, a: 0, b: 0 }) },
+      {
+        node: leader,
+        messages: broadcast(self, { type: "heartbeat", term: node.term, a: 0, b: 0 }),
+      },
     ];
   }
   if (sizeOf(rejected) === 2) {
-    return followers(node, node.term, 0, bounds).map((next) => ({ node: next, messages: [] }));
+    return becomeFollower(node, node.term, 0, bounds).map((next) => ({ node: next, messages: [] }));
   }
   return [{ node: { ...node, granted, rejected }, messages: [] }];
 }

@@ -1,7 +1,8 @@
 /**
- * Small systems made of random tables in which slots are interchangeable: a part is a place and a
- * peer, the rules are the same in every slot and compare names only, and the shared part holds what
- * each slot may still spend. Exchanging slots, everywhere at once, changes nothing.
+ * Generates small transition systems of interchangeable processes from random tables. A local state
+ * is a location and a reference to a peer, and the shared state holds a budget for each process.
+ * All processes follow the same rules and compare ids only for equality, so any permutation is a
+ * symmetry.
  */
 
 import fc from "fast-check";
@@ -16,44 +17,44 @@ import type {
 
 interface LocalState {
   readonly self: number;
-  readonly place: number;
-  /** A slot, or -1. */
+  readonly location: number;
+  /** The index of a process, or -1 for none. */
   readonly peer: number;
 }
 
 interface Message {
   readonly from: number;
-  readonly text: number;
+  readonly payload: number;
 }
 
-/** Per slot, how often it may still spend. */
-type Purses = readonly number[];
+/** The remaining budget of each process. */
+type Budgets = readonly number[];
 
-interface Row {
-  readonly place: number;
+interface TransitionRow {
+  readonly location: number;
   readonly peer: "self" | "none" | "kept";
   readonly to: "peer" | "others" | "nobody";
-  readonly text: number;
-  readonly spends: boolean;
+  readonly payload: number;
+  readonly spendsBudget: boolean;
 }
 
 interface OutcomeRow {
-  readonly place: number;
+  readonly location: number;
   readonly peer: "sender" | "none" | "kept";
-  readonly spends: boolean;
+  readonly spendsBudget: boolean;
 }
 
 export interface SymmetricSystemTables {
   readonly processCount: number;
-  readonly places: number;
-  readonly starts: readonly number[];
-  readonly offers: readonly (readonly Row[])[];
-  readonly receives: readonly (readonly OutcomeRow[])[];
+  readonly locationCount: number;
+  readonly initialLocations: readonly number[];
+  readonly transitionRows: readonly (readonly TransitionRow[])[];
+  readonly receiveRows: readonly (readonly OutcomeRow[])[];
 }
 
 export type SymmetricTransitionSystem = TransitionSystem<
   LocalState,
-  Purses,
+  Budgets,
   string,
   Message,
   number,
@@ -63,27 +64,27 @@ export type SymmetricTransitionSystem = TransitionSystem<
 
 export const arbitrarySymmetricSystemTables: fc.Arbitrary<SymmetricSystemTables> = fc.record({
   processCount: fc.integer({ min: 2, max: 3 }),
-  places: fc.integer({ min: 2, max: 3 }),
-  starts: fc.array(fc.nat(1), { minLength: 3, maxLength: 3 }),
-  offers: fc.array(
+  locationCount: fc.integer({ min: 2, max: 3 }),
+  initialLocations: fc.array(fc.nat(1), { minLength: 3, maxLength: 3 }),
+  transitionRows: fc.array(
     fc.array(
       fc.record({
-        place: fc.nat(2),
+        location: fc.nat(2),
         peer: fc.constantFrom("self", "none", "kept"),
         to: fc.constantFrom("peer", "others", "nobody"),
-        text: fc.nat(1),
-        spends: fc.boolean(),
+        payload: fc.nat(1),
+        spendsBudget: fc.boolean(),
       }),
       { maxLength: 2 },
     ),
     { minLength: 3, maxLength: 6 },
   ),
-  receives: fc.array(
+  receiveRows: fc.array(
     fc.array(
       fc.record({
-        place: fc.nat(2),
+        location: fc.nat(2),
         peer: fc.constantFrom("sender", "none", "kept"),
-        spends: fc.boolean(),
+        spendsBudget: fc.boolean(),
       }),
       { minLength: 1, maxLength: 2 },
     ),
@@ -91,17 +92,18 @@ export const arbitrarySymmetricSystemTables: fc.Arbitrary<SymmetricSystemTables>
   ),
 });
 
-function cyclic<Value>(rows: readonly Value[], at: number): Value {
-  const row = rows[at % rows.length];
-  if (row === undefined) throw new Error("a table without rows");
+function rowAt<Value>(rows: readonly Value[], index: number): Value {
+  const row = rows[index % rows.length];
+  if (row === undefined) throw new Error("the table is empty");
   return row;
 }
 
+/** Creates the system that the tables define. It uses symmetry reduction if `isReduced` is true. */
 export function createSymmetricSystem(
-  given: SymmetricSystemTables,
+  tables: SymmetricSystemTables,
   isReduced: boolean,
 ): SymmetricTransitionSystem {
-  const { processCount, places } = given;
+  const { processCount, locationCount } = tables;
   const all = Array.from({ length: processCount }, (_, processIndex) => processIndex);
   return {
     name: "symmetric",
@@ -110,54 +112,60 @@ export function createSymmetricSystem(
       {
         localStates: all.map((self) => ({
           self,
-          place: cyclic(given.starts, self) % places,
+          location: rowAt(tables.initialLocations, self) % locationCount,
           peer: -1,
         })),
         shared: all.map(() => 1),
       },
     ],
-    localStateKey: ({ self, place, peer }) => `${self} ${place} ${peer}`,
-    sharedKey: (purses) => purses.join(),
-    messageKey: ({ from, text }) => `${from} ${text}`,
+    localStateKey: ({ self, location, peer }) => `${self} ${location} ${peer}`,
+    sharedKey: (budgets) => budgets.join(),
+    messageKey: ({ from, payload }) => `${from} ${payload}`,
     sharedEffectKey: String,
-    transitions: (_processIndex, localState) => listTransitions(localState, given),
-    guard: (purses, processIndex) => {
-      const left = purses[processIndex] ?? 0;
-      if (left === 0) return { shared: null, refusedBy: "purse" };
-      return { shared: purses.with(processIndex, left - 1), edgeLabels: 1, refusedBy: null };
+    transitions: (_processIndex, localState) => listTransitions(localState, tables),
+    guard: (budgets, processIndex) => {
+      const remaining = budgets[processIndex]!;
+      if (remaining === 0) return { shared: null, refusedBy: "budget" };
+      return { shared: budgets.with(processIndex, remaining - 1), edgeLabels: 1, refusedBy: null };
     },
     view: () => 0,
-    receive: (_processIndex, localState, message) => received(localState, message, given),
-    canonical: isReduced ? sorted(processCount) : null,
-    observe: (_processIndex, { self, place, peer }) =>
-      `${place} ${peer === -1 ? "none" : peer === self ? "self" : "other"}`,
-    observeShared: (purses) => purses.reduce((sum, left) => sum + left, 0),
+    receive: (_processIndex, localState, message) => receive(localState, message, tables),
+    canonical: isReduced ? createSortingCanonicalizer(processCount) : null,
+    observe: (_processIndex, localState) => `${localState.location} ${classifyPeer(localState)}`,
+    observeShared: (budgets) => budgets.reduce((sum, remaining) => sum + remaining, 0),
     actionKinds: ["move"],
-    bounds: ["purse"],
+    bounds: ["budget"],
   };
+}
+
+function classifyPeer({ self, peer }: LocalState): "none" | "self" | "other" {
+  if (peer === -1) return "none";
+  return peer === self ? "self" : "other";
 }
 
 function listTransitions(
   localState: LocalState,
-  { processCount, places, offers }: SymmetricSystemTables,
+  { processCount, locationCount, transitionRows }: SymmetricSystemTables,
 ) {
   const { self, peer } = localState;
   const others = Array.from({ length: processCount }, (_, processIndex) => processIndex).filter(
     (processIndex) => processIndex !== self,
   );
-  const isOwn = peer === self ? 2 : peer === -1 ? 1 : 0;
-  const transitions = cyclic(offers, 3 * localState.place + isOwn).map((row) => ({
+  const peerIndex = { other: 0, none: 1, self: 2 }[classifyPeer(localState)];
+  const receivers = { others, peer: peer === -1 ? [] : [peer], nobody: [] };
+  const transitions = rowAt(transitionRows, 3 * localState.location + peerIndex).map((row) => ({
     action: JSON.stringify(row),
     kind: "move",
     localState: {
       self,
-      place: row.place % places,
-      peer: row.peer === "self" ? self : row.peer === "none" ? -1 : peer,
+      location: row.location % locationCount,
+      peer: { self, none: -1, kept: peer }[row.peer],
     },
-    sharedEffect: row.spends ? self : null,
-    messages: (row.to === "others" ? others : row.to === "peer" && peer !== -1 ? [peer] : []).map(
-      (to) => ({ to, message: { from: self, text: row.text } }),
-    ),
+    sharedEffect: row.spendsBudget ? self : null,
+    messages: receivers[row.to].map((to) => ({
+      to,
+      message: { from: self, payload: row.payload },
+    })),
     edgeLabels: 0,
   }));
   return { transitions, ample: null, refused: [] } satisfies EnabledTransitions<
@@ -168,27 +176,30 @@ function listTransitions(
   >;
 }
 
-function received(
-  { self, place, peer }: LocalState,
-  { from, text }: Message,
-  { places, receives }: SymmetricSystemTables,
+function receive(
+  { self, location, peer }: LocalState,
+  { from, payload }: Message,
+  { locationCount, receiveRows }: SymmetricSystemTables,
 ): MessageReceiveResult<LocalState, number> {
   const isPeer = peer === from ? 1 : 0;
-  const outcomes = cyclic(receives, 4 * place + 2 * text + isPeer).map((row) => ({
+  const outcomes = rowAt(receiveRows, 4 * location + 2 * payload + isPeer).map((row) => ({
     localState: {
       self,
-      place: row.place % places,
-      peer: row.peer === "sender" ? from : row.peer === "none" ? -1 : peer,
+      location: row.location % locationCount,
+      peer: { sender: from, none: -1, kept: peer }[row.peer],
     },
-    sharedEffect: row.spends ? self : null,
+    sharedEffect: row.spendsBudget ? self : null,
   }));
   return { outcomes, refusedBy: null };
 }
 
-/** By place alone, so that slots of one place stay as they are: not always the same representative. */
-function sorted(processCount: number): StateCanonicalizer<LocalState, Purses> {
+/**
+ * Sorts processes by location only. Ties keep their order, so an orbit may have several
+ * representatives.
+ */
+function createSortingCanonicalizer(processCount: number): StateCanonicalizer<LocalState, Budgets> {
   return {
-    signature: (_processIndex, { place }) => String(place),
+    signature: (_processIndex, { location }) => String(location),
     relabelling: (signatures) => {
       const order = signatures.map((_, processIndex) => processIndex);
       order.sort((a, b) => Number(signatures[a]) - Number(signatures[b]) || a - b);
@@ -201,24 +212,25 @@ function sorted(processCount: number): StateCanonicalizer<LocalState, Purses> {
   };
 }
 
+/** Creates the relabelling that moves process `i` to index `to[i]`. */
 export const createPermutationRelabelling = (
   to: readonly number[],
-): StateRelabelling<LocalState, Purses> => ({
+): StateRelabelling<LocalState, Budgets> => ({
   key: to.join(),
-  apply: (_processIndex, { self, place, peer }) => ({
+  apply: (_processIndex, { self, location, peer }) => ({
     self: to[self] ?? self,
-    place,
+    location,
     peer: peer === -1 ? -1 : (to[peer] ?? peer),
   }),
   hit: null,
   processIndexes: to,
-  applyShared: (purses) => purses.map((_, processIndex) => purses[to.indexOf(processIndex)] ?? 0),
+  applyShared: (budgets) => budgets.map((_, processIndex) => budgets[to.indexOf(processIndex)]!),
 });
 
-/** Every order of so many slots, the unchanged one too. */
+/** Lists all permutations of `count` processes, including the identity. */
 export const listProcessPermutations = (count: number): readonly (readonly number[])[] =>
   count === 0
     ? [[]]
     : listProcessPermutations(count - 1).flatMap((rest) =>
-        Array.from({ length: count }, (_, at) => rest.toSpliced(at, 0, count - 1)),
+        Array.from({ length: count }, (_, index) => rest.toSpliced(index, 0, count - 1)),
       );
