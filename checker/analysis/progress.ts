@@ -38,7 +38,7 @@ export type WitnessPath =
       readonly keepsLeader?: boolean;
     };
 
-/** A verdict that replaces \"holds\" although the search was complete, with the reason. */
+/** A verdict that replaces "holds" although the search was complete, with the reason. */
 export interface WithheldVerdict {
   readonly verdict: "vacuous" | "unknown";
   readonly reason: string;
@@ -103,7 +103,7 @@ export const defaultProgressPropertyNames: readonly ProgressPropertyName[] = [
 ];
 
 /**
- * Evaluates the requested properties. If the graph is partial, no verdict is \"holds\".
+ * Evaluates the requested properties. If the graph is partial, no verdict is "holds".
  *
  * @throws Error if the search did not keep its graph.
  */
@@ -112,7 +112,7 @@ export function analyzeProgressProperties(
   requested: readonly ProgressPropertyName[] = defaultProgressPropertyNames,
 ): ProgressFindings {
   const { graph } = explored;
-  if (graph === null) throw new Error("the exploration did not keep its graph");
+  if (graph === null) throw new Error("the search did not keep its graph");
   const limitingBounds = searchBoundNames.flatMap((name): [string, number][] => {
     const hits = explored.boundHits[name] ?? 0;
     return hits > 0 ? [[name, hits]] : [];
@@ -161,7 +161,7 @@ export function canKeepInitialLeader(
   haveFaultsEnded: (state: ReturnType<ClusterSearchResult["stateAt"]>) => boolean,
 ): boolean | null {
   const { graph, stateAt } = explored;
-  if (graph === null) throw new Error("the exploration did not keep its graph");
+  if (graph === null) throw new Error("the search did not keep its graph");
   const stable = flagStableStates(graph, flagStatesWithLeader(explored));
   const isGoal = (state: number): boolean => stable[state] === 1 && haveFaultsEnded(stateAt(state));
   const path = new BfsPathFinder(graph).find(0, (edge, _source, target) => {

@@ -26,8 +26,8 @@ export interface SccDecomposition {
 }
 
 /**
- * Finds the strongly connected components with Pearce's variant of Tarjan's algorithm (\"A
- * space-efficient algorithm for finding strongly connected components\", 2016). Edges to frontier
+ * Finds the strongly connected components with Pearce's variant of Tarjan's algorithm ("A
+ * space-efficient algorithm for finding strongly connected components", 2016). Edges to frontier
  * states are skipped, because those states have no known successors and cannot lie on a cycle.
  */
 export function findSccs(

@@ -46,7 +46,7 @@ export class BreadthFirstSearch<
   depth = 0;
   /** The number of states whose successors are known. */
   expanded = 0;
-  /** Whether a table has outgrown the kernel's 4 GiB address space. The search cannot continue then. */
+  /** Whether a table has outgrown the kernel's 4 GiB address space, which ends the search. */
   isOutOfMemory = false;
   readonly #system;
   readonly #maxCacheSlots: number | undefined;
@@ -161,7 +161,7 @@ export class BreadthFirstSearch<
     return this.host.stateAt(layout.workingStateAddress);
   }
 
-  /** Returns a shortest path to a state, beginning with an initial state. The path to -1 is empty. */
+  /** Returns a shortest path from an initial state to `target`, or an empty path if it is -1. */
   pathTo(target: number): readonly GlobalState<LocalState, Shared>[] {
     const path: GlobalState<LocalState, Shared>[] = [];
     for (let state = target; state >= 0; state = this.#parents.read(state, 1)[0] as number) {

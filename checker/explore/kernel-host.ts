@@ -45,7 +45,7 @@ export class WasmKernelHost<
   Observation,
   SharedObservation,
 > {
-  /** No thread shares this memory. It is marked shared so that V8 does not count it as heap. */
+  /** This memory is marked as shared only so that V8 does not count it as part of the heap. */
   readonly memory = new WebAssembly.Memory({
     initial: layout.initialWasmMemoryPages,
     maximum: 2 ** 16,
@@ -152,9 +152,9 @@ export class WasmKernelHost<
     );
     return {
       localStates: this.localStates.map((interner, processIndex) =>
-        interner.valueOf(state[processIndex] ?? 0),
+        interner.valueOf(state[processIndex] as number),
       ),
-      shared: this.sharedStates.valueOf(state[this.#system.processCount] ?? 0),
+      shared: this.sharedStates.valueOf(state[this.#system.processCount] as number),
     };
   }
 
@@ -238,7 +238,7 @@ export class WasmKernelHost<
 
   /** Writes the transition list of a local state and returns its address. */
   #writeTransitionList(id: number): number {
-    const processIndex = this.#processOf[id] ?? 0;
+    const processIndex = this.#processOf[id] as number;
     const localState = this.#internerOf(processIndex).valueOf(id);
     const { transitions, ample, refused } = this.#system.transitions(processIndex, localState);
     const record: number[] = [transitions.length, 0, 0];
@@ -293,7 +293,7 @@ export class WasmKernelHost<
 
   /** Writes the list of outcomes of receiving a message and returns its address. */
   #writeReceiveOutcomes(id: number, message: Message, view: number): number {
-    const processIndex = this.#processOf[id] ?? 0;
+    const processIndex = this.#processOf[id] as number;
     const localState = this.#internerOf(processIndex).valueOf(id);
     const { outcomes, refusedBy } = this.#system.receive(processIndex, localState, message, view);
     if (outcomes.length === 0) {
@@ -348,7 +348,7 @@ export class WasmKernelHost<
     id: number,
     { apply, processIndexes }: StateRelabelling<LocalState, Shared>,
   ): number {
-    const processIndex = this.#processOf[id] ?? 0;
+    const processIndex = this.#processOf[id] as number;
     return this.#internerOf(processIndexes?.[processIndex] ?? processIndex).idOf(
       apply(processIndex, this.#internerOf(processIndex).valueOf(id)),
     );
@@ -358,7 +358,7 @@ export class WasmKernelHost<
   #checkState(localStates: readonly Observation[], shared: SharedObservation): number {
     const state = { localStates, shared };
     this.#properties.forEach((property, index) => {
-      if (property.relevant(state)) this.relevant[index] = (this.relevant[index] ?? 0) + 1;
+      if (property.relevant(state)) this.relevant[index] = (this.relevant[index] as number) + 1;
     });
     return toBitSet(this.#properties, ({ checkState }) => (checkState?.(state) ?? null) !== null);
   }
@@ -379,19 +379,18 @@ export class WasmKernelHost<
   }
 
   #observationIdOf(id: number): number {
-    return (
-      this.words[
-        (layout.localStateRecordsAddress +
-          id * layout.localStateRecordBytes +
-          layout.localStateObservationOffset) >>>
-          2
-      ] ?? 0
-    );
+    return this.words[
+      (layout.localStateRecordsAddress +
+        id * layout.localStateRecordBytes +
+        layout.localStateObservationOffset) >>>
+        2
+    ] as number;
   }
 
   /**
-   * Removes an aborted batch from the counts. Its contribution is measured by repeating it, which aborts at the
-   * same point, and both attempts are then subtracted. This avoids saving all counters before every batch.
+   * Removes an aborted batch from the counters. It repeats the batch, which aborts at the same
+   * point, to measure its contribution, and then subtracts both attempts. This avoids saving all
+   * counters before every batch.
    */
   discountAbortedBatch(repeat: () => void): void {
     const before = this.readCounters();
@@ -418,20 +417,20 @@ export class WasmKernelHost<
       increment(
         counts.boundHits,
         name,
-        ((words[low] ?? 0) >>> 0) + (words[low + 1] ?? 0) * 2 ** 32,
+        ((words[low] as number) >>> 0) + (words[low + 1] as number) * 2 ** 32,
       );
     });
     for (const { address, kinds, refused } of this.#transitionLists) {
-      const amount = words[(address + layout.transitionListExpansionCountOffset) >>> 2] ?? 0;
+      const amount = words[(address + layout.transitionListExpansionCountOffset) >>> 2] as number;
       for (const bound of refused) increment(counts.boundHits, bound, amount);
       let transition = (address + layout.transitionListHeaderBytes) >>> 2;
       for (const kind of kinds) {
         increment(
           counts.actions,
           kind,
-          (words[transition + layout.transitionEdgeCountOffset / 4] ?? 0) >>> 0,
+          (words[transition + layout.transitionEdgeCountOffset / 4] as number) >>> 0,
         );
-        transition += (words[transition] ?? 0) >>> 2;
+        transition += (words[transition] as number) >>> 2;
       }
     }
     return counts;

@@ -144,7 +144,7 @@ interface CanonicalStateTable {
   readonly membersOf: (state: number) => readonly Member[];
   /** Returns the bound that canonicalizing this state hits, or null. */
   readonly boundHitOf: (members: readonly Member[]) => string | null;
-  /** readonly string[]; => Lists every bound that canonicalization has hit so far. */
+  /** Lists every bound that canonicalization has hit so far. */
   readonly boundHits: () => readonly string[];
 }
 

@@ -18,17 +18,15 @@ export const probabilityTolerance = 1e-9;
 export function mixDistributions(
   cases: readonly LastElectionDistribution[],
 ): LastElectionDistribution {
-  const average = (valueOf: (distribution: LastElectionDistribution) => number): number =>
-    meanBy(cases, valueOf);
   const longest = Math.max(...cases.map(({ distribution }) => distribution.length));
   return {
     distribution: Array.from({ length: longest }, (_, i) =>
-      average(({ distribution }) => distribution[i] ?? 0),
+      meanBy(cases, ({ distribution }) => distribution[i] ?? 0),
     ),
-    campaigns: average(({ campaigns }) => campaigns),
-    stepDowns: average(({ stepDowns }) => stepDowns),
-    neverStableProbability: average(({ neverStableProbability }) => neverStableProbability),
-    truncatedProbability: average(({ truncatedProbability }) => truncatedProbability),
+    campaigns: meanBy(cases, ({ campaigns }) => campaigns),
+    stepDowns: meanBy(cases, ({ stepDowns }) => stepDowns),
+    neverStableProbability: meanBy(cases, ({ neverStableProbability }) => neverStableProbability),
+    truncatedProbability: meanBy(cases, ({ truncatedProbability }) => truncatedProbability),
   };
 }
 

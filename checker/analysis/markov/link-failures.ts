@@ -1,6 +1,6 @@
 /**
- * Computes how long a cluster takes to stabilize while links stay cut. The network is synchronous,
- * and members tick once per round in a random order.
+ * Computes how long a cluster takes to stabilize while some links stay broken. The network is
+ * synchronous, and members tick once per round in a random order.
  */
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -39,10 +39,7 @@ export interface StabilizationTimes {
   readonly isComplete: boolean;
 }
 
-/**
- * The initial state limit. If the worst case is unbounded, the search ends at the first limit that
- * shows it.
- */
+/** The state limit of the first attempt. It doubles until the worst case is known. */
 const initialStateLimit = 8_000;
 
 /**
@@ -123,7 +120,10 @@ function findWorstCaseTicks({ graph, lengths }: TickRoundGraph): StabilizationTi
 
 const maxRounds = 10_000;
 const negligibleProbability = 1e-12;
-/** A mean is reported only if the truncated probability is at most this. */
+/**
+ * The mean ignores truncated executions, so it is reported only if their probability is at most
+ * this.
+ */
 const maxTruncatedProbability = 1e-3;
 
 function summarizeDistribution(
@@ -232,8 +232,8 @@ export function markUnreachableMembersDown(members: readonly Member[]): readonly
  *
  * - A member ticks at most twice between heartbeats, so no follower times out and the leader passes
  *   every quorum check.
- * - With CheckQuorum, their leases ignore vote requests of a higher term, so no other member wins a
- *   majority.
+ * - With CheckQuorum, the followers' leases make them ignore vote requests of a higher term, so no
+ *   other member wins a majority.
  * - A member without a two-way link cannot respond to the leader, so it cannot report a higher
  *   term.
  */

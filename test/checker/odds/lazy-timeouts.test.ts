@@ -49,9 +49,7 @@ function createRejoinCluster(
 
 type Probabilities = ReadonlyMap<string, number>;
 
-/**
- * These fields are not compared: the timeouts differ by design, and no rule reads the last field.
- */
+/** The timeouts differ by design, and no built-in rule reads `pendingConfIndex`. */
 const ignoredFields = { timeout: 0, timeoutOpen: false, pendingConfIndex: noIndex };
 
 /** Sums the probabilities of states that differ only in the ignored fields. */
@@ -74,17 +72,19 @@ function computeEagerDistributions(
 ): readonly Probabilities[] {
   const { rules } = cluster;
   const enumerateOutcomes = (
-    before: number,
+    priorProbability: number,
     run: (draw: DrawTimeout) => EagerTimeoutCluster,
   ): Weighted<readonly NodeState[]> =>
     enumerateTimeoutDraws(rules.electionTick, run).map(({ result, probability }) => [
       result.nodes,
-      before * probability,
+      priorProbability * probability,
     ]);
   let current = enumerateOutcomes(1, (draw) => startEagerTimeoutCluster(cluster, draw));
   return Array.from({ length: rounds }, () => {
-    const all = current.flatMap(([nodes, before]) =>
-      enumerateOutcomes(before, (draw) => runEagerTimeoutRound(nodes, order, rules, draw)),
+    const all = current.flatMap(([nodes, priorProbability]) =>
+      enumerateOutcomes(priorProbability, (draw) =>
+        runEagerTimeoutRound(nodes, order, rules, draw),
+      ),
     );
     current = mergeByKey(all, (nodes) => nodes.map(nodeStateKey).join("|"));
     return toStateDistribution(current);
@@ -102,19 +102,19 @@ function computeLazyDistributions(
   rounds: number,
 ): readonly Probabilities[] {
   let current: Weighted<Members> = [[cluster.initial[0].localStates, 1]];
-  const after = (outcomesOf: (members: Members) => readonly TickOutcome[]): void => {
-    const all = current.flatMap(([state, before]) =>
+  const advance = (outcomesOf: (members: Members) => readonly TickOutcome[]): void => {
+    const all = current.flatMap(([state, priorProbability]) =>
       outcomesOf(state).map((outcome): [Members, number] => [
         outcome.members,
-        before * outcome.probability,
+        priorProbability * outcome.probability,
       ]),
     );
     current = mergeByKey(all, (members) => members.map(cluster.localStateKey).join("|"));
   };
   return Array.from({ length: rounds }, () => {
-    after((state) => connectRestartedMembers(cluster, state));
+    advance((state) => connectRestartedMembers(cluster, state));
     for (const processIndex of order)
-      after((state) => tickAndDeliverAll(cluster, state, processIndex));
+      advance((state) => tickAndDeliverAll(cluster, state, processIndex));
     return toStateDistribution(
       current.map(([members, probability]) => [members.map(({ node }) => node), probability]),
     );

@@ -1,6 +1,4 @@
-/**
- * Tests the preconditions of ample deliveries, and that the one which the search chooses commutes.
- */
+/** Tests when a delivery is ample, and that the chosen ample step commutes with all other steps. */
 
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -43,9 +43,8 @@ function hitsBound(system: ClusterTransitionSystem, state: State): boolean {
 }
 
 /**
- * Asserts that a state and its canonical form have the same canonical successors. States in which a
- * bound is hit are skipped, such as those in which sending a far gap entry by entry fills a
- * channel.
+ * Asserts that a state and its canonical form have the same canonical successors. It skips states
+ * that hit a bound, for example because a leader fills a channel with the entries of a far gap.
  */
 function assertCommutes(system: ClusterTransitionSystem, state: State): void {
   const form = canonicalizeState(system, state);

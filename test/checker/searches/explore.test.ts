@@ -179,7 +179,7 @@ test("without canonicalization the same graph stops at the state limit", async (
 type CounterProperty = InvariantProperty<number, number>;
 
 const alwaysHolds: CounterProperty = {
-  name: "Never",
+  name: "AlwaysHolds",
   description: "",
   source: "",
   checkState: () => null,

@@ -1,5 +1,5 @@
 /**
- * Tests the safety properties on hand-built states, and their log comparison against a naive one.
+ * Tests the safety properties on hand-built states, and checks their log comparison by brute force.
  */
 
 import assert from "node:assert/strict";

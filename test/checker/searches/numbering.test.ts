@@ -54,7 +54,7 @@ test("an index inside a far gap is a bound hit, but one at its end is not", () =
   assert.equal(isHit([1, 400]), false);
 });
 
-test("a far gap that shrank by one entry is ambiguous between near and far, but a larger change is not", () => {
+test("only a far gap that shrank by exactly one entry is ambiguous", () => {
   const renumber = (positions: readonly number[], isNear: boolean) => {
     const numbering = computeTermIndexRenumbering(
       [buildSignature(5, positions)],
@@ -115,7 +115,7 @@ function withStaleRequest(system: ClusterTransitionSystem, term: number, staleTe
   return { ...initial, localStates };
 }
 
-test("a stale message keeps a term between that of local messages and the current one", () => {
+test("a stale message's term stays above 0 and below the current term", () => {
   const system = createAsyncCluster();
   for (const [term, staleTerm] of [
     [155, 152],

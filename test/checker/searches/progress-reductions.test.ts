@@ -93,7 +93,7 @@ function createStabilityDetector({
     reduction !== null && reduction.findStableLeader(localStates.map(reduction.localView)) !== null;
 }
 
-test("detects only stable clusters as stable, and a sufficient share of them", async () => {
+test("the stable-leader reduction detects only stable states, and enough of them", async () => {
   for (const [variant, electionTick, searchConfig] of cases) {
     if (searchConfig.maxCampaigns !== undefined) continue;
     const isDetected = createStabilityDetector(buildSetup(variant, electionTick, searchConfig));
@@ -116,7 +116,7 @@ test("detects only stable clusters as stable, and a sufficient share of them", a
       detectedCount += 1;
     }
     const all = stable.reduce((sum, flag) => sum + flag, 0);
-    // The reduction always allows for the whole loss budget, even once it is spent.
+    // The reduction assumes the full loss budget, even after it has been spent.
     const minimum = (searchConfig.loss ?? 0) > 0 ? 1 / 3 : 0.85;
     assert.ok(detectedCount > minimum * all, `${variant}: ${detectedCount} of ${all}`);
   }

@@ -111,10 +111,7 @@ const buildProperty = (name: string, checkState: ToyProperty["checkState"]): Toy
   relevant: () => true,
 });
 
-/**
- * These properties treat all processes alike. Those below refer to process 0, so the reduction is
- * unsound for them.
- */
+/** These properties treat all processes alike, so symmetry reduction preserves them. */
 const symmetricProperties = [0, 1, 2].map((location) =>
   buildProperty(`all at ${location}`, ({ localStates }) =>
     localStates.every((observation) => observation.startsWith(String(location)))
@@ -122,6 +119,7 @@ const symmetricProperties = [0, 1, 2].map((location) =>
       : null,
   ),
 );
+/** These properties refer to process 0, so symmetry reduction is unsound for them. */
 const asymmetricProperties = [0, 1, 2].map((location) =>
   buildProperty(`process 0 is at ${location}`, ({ localStates }) =>
     localStates[0]?.startsWith(String(location)) === true ? "violated" : null,
@@ -163,7 +161,7 @@ const withoutPeerField = (system: SymmetricTransitionSystem): SymmetricTransitio
   canonical: {
     signature: () => "",
     relabelling: () => ({
-      key: "forget",
+      key: "without peer",
       apply: (_processIndex, localState) => ({ ...localState, peer: -1 }),
       hit: null,
     }),

@@ -184,7 +184,7 @@ test("symmetry reduction finds exactly the orbits of the full search, at the sam
   context.diagnostic(
     `${orbitCount} orbits; the reduction saved states in ${reducedSetups} of ${scaleRuns(8)} setups`,
   );
-  // The fast suite has so few setups that none of them may benefit from the reduction.
+  // The fast suite uses too few setups to guarantee that one of them is reduced.
   assert.ok(
     orbitCount > 200 && (reducedSetups > 0 || !isSlowSuite),
     "too few orbits were compared, or the reduction saved no states",
@@ -300,11 +300,11 @@ test("every property that is checked with symmetry reduction is invariant under 
     );
     fc.assert(holds, runOptions);
   }
-  const isAsymmetricInvariant = fc.property(arbitraryObservedStep, permutations, (steps, to) =>
+  const asymmetricCase = fc.property(arbitraryObservedStep, permutations, (steps, to) =>
     isPermutationInvariant(asymmetricProperty, steps, to),
   );
   assert.ok(
-    fc.check(isAsymmetricInvariant, runOptions).failed,
+    fc.check(asymmetricCase, runOptions).failed,
     "the asymmetric property was not detected",
   );
 });
