@@ -4,12 +4,12 @@
  *
  * ## Soundness
  *
- * 1. **Without time** (`timing-automaton.ts`), we compute every node that each member may be. Any member
+ * 1. **Without time** (`timing-automaton.ts`), we compute every possible state of each member. Any member
  *    may tick or take a client's write, the absent member may restart, and a message that has been sent
- *    may arrive any number of times. The sets are kept apart by the members' logs, so the absent member's
+ *    may arrive any number of times. The sets are separated by the members' logs, so the absent member's
  *    log may be stale by any number of the writes. A *suspicious* transition is not followed: a panic, a
  *    campaign, a change of term, or another member changing its role or granting a pre-vote. So the sets
- *    cover every real execution up to its first suspicious transition. The absent member must have none.
+ *    cover every real execution up to its first suspicious transition. The absent member must have no such transition.
  * 2. Erasing logs, commit indexes and flow control from the other members' transitions gives a small
  *    nondeterministic *timing automaton*.
  * 3. **With time**, the explorer runs that automaton on the exact model's clocks and channels. Only
@@ -18,8 +18,8 @@
  *    its first suspicious transition, is a path in this search.
  *
  * If the search takes no suspicious edge, no real execution has one. The other members, a connected
- * majority, then keep their leader forever: there is no election and no step-down. Otherwise nothing
- * follows, and the exact search decides.
+ * majority, then keep their leader forever: there is no election and no step-down. Otherwise the result
+ * is inconclusive, and the exact search decides.
  *
  * Every edge comes from running the step function on a complete node, and nothing is assumed about that
  * function. The argument therefore covers per-member rules and variant modules.
@@ -57,7 +57,7 @@ interface AbsentMemberProof {
   readonly explored: ClusterSearchResult;
 }
 
-/** Ends the attempt for a step function with an unbounded counter, which has no fixed point. */
+/** This limit stops the attempt if the step function has an unbounded counter, and so no fixed point. */
 const maxNodes = 50_000;
 
 /** In the timed search, a suspicious edge is encoded as a step into the next term. */
@@ -72,7 +72,7 @@ const noSuspiciousEdge: ClusterInvariant = {
 };
 
 /**
- * Tries to verify that the scenario's only fault target never disturbs the leader.
+ * Tries to verify that the scenario's only fault target never disrupts the leader.
  *
  * @returns Null if the argument does not apply, a disruption is suspected, or a limit was reached.
  */
@@ -128,7 +128,7 @@ export async function verifyAbsentMemberCannotDisrupt(
   return { memberName: exact.members[absent - 1]!.name, automaton, explored };
 }
 
-/** Tells whether all faults hit one member, and the others run on a timed network with only writes. */
+/** Tests whether all faults hit one member, and the others run on a timed network with only writes. */
 function hasOneFaultyMember({ scenario, searchConfig: { network } }: ModelSetup): boolean {
   const { targets, members, broken, flappingLinks, budgets } = scenario;
   const isTimed =
@@ -143,7 +143,7 @@ function hasOneFaultyMember({ scenario, searchConfig: { network } }: ModelSetup)
   );
 }
 
-/** Tells whether all are fixed voters in one term, and the others are connected and include the leader. */
+/** Tests whether all members are fixed voters in one term, and all but the absent one are connected and include the leader. */
 function startsHealthy(members: readonly Member[], absent: number): boolean {
   const others = members.toSpliced(absent, 1);
   const leader = others.find(({ node }) => node.role === "leader");
@@ -197,13 +197,13 @@ function buildTimedCluster(
       { localStates: members, shared: { ...shared, clocks: shared.clocks.with(absent - 1, -1) } },
     ],
     transitions: (processIndex, member) => {
-      const own = timed.transitions(processIndex, member);
+      const timedTransitions = timed.transitions(processIndex, member);
       // A proposal stands for every input that is not timed.
       const action = { kind: "propose", member: member.node.id, draws: "open" } as const;
       const untimed = outcomes(member.node, action).map((outcome) =>
         createMemberTransition(action, processIndex, member, outcome, noSideEffects),
       );
-      return { ...own, transitions: [...own.transitions, ...untimed] };
+      return { ...timedTransitions, transitions: [...timedTransitions.transitions, ...untimed] };
     },
   };
 }

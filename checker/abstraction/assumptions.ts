@@ -33,6 +33,7 @@ import {
 } from "./term-model.ts";
 import type { ProtocolUnderTest } from "./term-model.ts";
 
+/** Describes each assumption as a clause, for the report. */
 export const termSearchAssumptions = {
   termOrder: "terms never decrease, and a message carries its sender's term",
   termEntry: "a member that enters a term keeps only its log and commit index",
@@ -66,7 +67,7 @@ export function findAssumptionBrokenByTransition(
   return isSameOutcome(protocol, opposite, step) ? null : "erasedState";
 }
 
-/** Sets timers and flow control to the other extreme: timer just reset, whole log in flight. */
+/** Returns the opposite extreme of an abstract node: its timer is reset and its whole log is in flight. */
 export function withTimerResetAndLogInFlight(node: NodeState): NodeState {
   const last = lastIndex(node.log);
   return {
@@ -101,7 +102,7 @@ function listFlowControlStates(leader: NodeState): NodeState[] {
   });
 }
 
-/** Checks that a tick of `concrete`, at the start or end of its timer, does nothing or what that of `node` does. */
+/** Checks that a tick of `concrete`, at either end of its timer, has no effect or the same as on `node`. */
 function auditTicks(
   protocol: ProtocolUnderTest,
   node: NodeState,
@@ -122,7 +123,7 @@ function auditTicks(
   return null;
 }
 
-/** Checks that flow control affects neither a leader's ticks nor what it concludes from any response. */
+/** Checks that flow control affects neither a leader's ticks nor its handling of any response. */
 function auditLeader(protocol: ProtocolUnderTest, leader: NodeState): TermSearchAssumption | null {
   const { rules, step } = protocol;
   const sender = listPeerIds(leader, rules)[0]!;
@@ -263,7 +264,7 @@ export function forceNodeToCampaign(
   return last;
 }
 
-/** Tells whether a step sends only ambient messages, and ends in `node` or where its restart would. */
+/** Tests whether a step sends only ambient messages, and ends in `node` or in its state after a restart. */
 function isInert(protocol: ProtocolUnderTest, node: NodeState, step: RaftStepResult): boolean {
   if (step.panic !== null || !step.sent.every(isAssumedInFlight)) return false;
   const after = eraseTimersAndFlowControl(step.node, protocol.rules);
@@ -276,7 +277,7 @@ function isInert(protocol: ProtocolUnderTest, node: NodeState, step: RaftStepRes
   );
 }
 
-/** Compares two steps in all that the search retains. Appends are covered by `listPossibleAppends`. */
+/** Compares the parts of two steps that the search retains. Appends are covered by `listPossibleAppends`. */
 function isSameOutcome(
   { rules }: ProtocolUnderTest,
   a: RaftStepResult,

@@ -1,4 +1,4 @@
-/** Runs the term-by-term search within limits, and confirms what it suspects with real traces. */
+/** Runs the term-by-term search within limits, and confirms suspected violations with real traces. */
 
 import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
@@ -30,29 +30,29 @@ export interface AsyncSafetyRequest {
 }
 
 export interface AsyncSafetyOutcome {
-  /** The search finished, suspected no invariant, and found no assumption broken. */
+  /** Whether the search finished without a suspected violation or a broken assumption. */
   readonly isVerified: boolean;
   readonly counterexamples: ReadonlyMap<ClusterInvariant, Trace>;
   /** The invariants that are violated in the abstraction, with or without a counterexample. */
   readonly suspected: readonly ClusterInvariant[];
-  /** The invariants that no abstract state exercises, for example because nobody is ever elected. */
+  /** The invariants that no abstract state exercises, for example because no leader is ever elected. */
   readonly vacuous: readonly ClusterInvariant[];
   readonly brokenAssumption: TermSearchAssumption | null;
   readonly stopReason: SearchStopReason | null;
-  /** In terms. */
+  /** The largest number of terms on the path to a state. */
   readonly depth: number;
   readonly states: number;
   readonly transitions: number;
   readonly frontier: number;
 }
 
-/** Suspicions to examine per invariant, and concrete states per term, for each counterexample. */
-const effort = {
+/** Limits the suspected violations examined per invariant, and the concrete states searched per term. */
+const confirmationLimits = {
   first: { maxAttempts: 8, maxStates: 5000 },
   further: { maxAttempts: 2, maxStates: 500 },
 };
 
-/** After a counterexample, other invariants are sought in this many more states. */
+/** After a counterexample, the search examines this many more states for violations of other invariants. */
 const statesAfterViolation = 300;
 
 /** Checks the safety invariants on every asynchronous execution with at most `maxEntries` per log. */
@@ -74,7 +74,8 @@ export async function checkAsyncSafety(
     const tried = attempts.get(property) ?? new Set();
     attempts.set(property, tried);
     if (!properties.includes(property) || counterexamples.has(property)) return;
-    const { maxAttempts, maxStates } = counterexamples.size === 0 ? effort.first : effort.further;
+    const { maxAttempts, maxStates } =
+      counterexamples.size === 0 ? confirmationLimits.first : confirmationLimits.further;
     if (tried.has(boundary) || tried.size >= maxAttempts) return;
     tried.add(boundary);
     const trace = findTrace(request, local, boundary, property, maxStates);

@@ -32,7 +32,7 @@ export type CounterexampleStep =
   | { readonly kind: "timeout" | "restart" | "propose"; readonly member: NodeId }
   | { readonly kind: "deliver"; readonly member: NodeId; readonly message: Message };
 
-/** Where one term of the counterexample has to end. */
+/** Describes the state in which one term of the counterexample must end. */
 interface CounterexampleTermGoal {
   readonly boundary: TermBoundaryState;
   /** The positions of the members that may campaign. */
@@ -134,9 +134,10 @@ interface Execution {
   readonly isViolation: boolean;
 }
 
-/** A member that stays silent for this many election timeouts is taken to have no running timer. */
+/** A member that stays silent for this many election timeouts is assumed to have no running timer. */
 export const maxTimeoutsWithoutOutput = 4;
 
+/** Searches for a concrete execution that follows the goals of an abstract counterexample. */
 export class ConcreteCounterexampleSearch {
   readonly #initial: Execution;
   readonly #ids = createStateInterners();

@@ -2,6 +2,7 @@
 
 import { Interner } from "../explore/interner.ts";
 
+/** Identifies a set within one `IntegerSetInterner`. */
 export type InternedSetId = number;
 
 export class IntegerSetInterner {

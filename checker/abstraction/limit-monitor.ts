@@ -19,7 +19,7 @@ export class SearchLimitMonitor {
     this.#startMs = this.#yieldedMs = run.nowMs();
   }
 
-  /** Returns why the search must stop, or null. Periodically shows progress and lets signals through. */
+  /** Returns why the search must stop, or null. Periodically shows progress and yields to the event loop. */
   async poll(states: number): Promise<SearchStopReason | null> {
     const { run } = this;
     const nowMs = run.nowMs();

@@ -54,6 +54,7 @@ import type { ProtocolUnderTest, LogAndCommitIndex } from "./term-model.ts";
 /** A set of invariants: bit `i` stands for `safetyProperties[i]`. */
 export type InvariantBitmask = number;
 
+/** Returns the set of safety invariants for which `isSelected` is true. */
 export function createInvariantBitmask(
   isSelected: (property: ClusterInvariant) => boolean,
 ): InvariantBitmask {
@@ -70,7 +71,7 @@ interface NodeGroup {
   readonly sent: InternedSetId;
 }
 
-/** Everything that a member can do with a given inbox while its core stays the same. */
+/** The states that a member can reach with a given inbox while its core stays the same. */
 export interface MemberStateClosure extends NodeGroup {
   /** The results of the transitions that change the core. */
   readonly exits: readonly NodeGroup[];
@@ -89,13 +90,13 @@ interface LocalTransition {
   readonly violated: InvariantBitmask;
 }
 
-/** Ends the search for a step function with an unbounded counter. */
+/** This limit stops the search if the step function has an unbounded counter. */
 const maxNodesPerClosure = 5000;
 
 /** Raft's invariants do not read the environment. */
 const shared = { campaigns: 0, stepDowns: 0 };
 
-/** Tells whether an invariant is violated by a member's step, or by its new state beside `others`. */
+/** Tests whether a member's step, or its new state together with `others`, violates an invariant. */
 export function stepViolatesInvariant(
   property: ClusterInvariant,
   before: NodeState,
@@ -112,6 +113,7 @@ export function stepViolatesInvariant(
 
 const observe = (node: NodeState): MemberObservation => observeMember(createMember(node));
 
+/** Computes and caches the closures of single members, and checks the invariants on them. */
 export class MemberClosureCache {
   readonly sets = new IntegerSetInterner();
   /** The number of distinct local transitions computed so far. */
@@ -175,8 +177,8 @@ export class MemberClosureCache {
     (start: InternedSetId, inbox: InternedSetId): MemberStateClosure => {
       const { sets } = this;
       const first = sets.elements(start)[0]!;
-      const own = { nodes: new Set(sets.elements(start)), sent: new Set<number>() };
-      const byCore = new Map([[this.#coreByNode[first]!, own]]);
+      const sameCore = { nodes: new Set(sets.elements(start)), sent: new Set<number>() };
+      const byCore = new Map([[this.#coreByNode[first]!, sameCore]]);
       const overflows: number[] = [];
       let violated = 0;
       const take = (transition: LocalTransition | null): void => {
@@ -189,8 +191,8 @@ export class MemberClosureCache {
         violated |= transition.violated;
         if (transition.overflow !== undefined) overflows.push(transition.overflow);
       };
-      for (const node of own.nodes) {
-        if (own.nodes.size > maxNodesPerClosure) this.brokenAssumption = "finiteState";
+      for (const node of sameCore.nodes) {
+        if (sameCore.nodes.size > maxNodesPerClosure) this.brokenAssumption = "finiteState";
         if (this.brokenAssumption === "finiteState") break;
         this.#spontaneous(node).forEach(take);
         for (const message of sets.elements(inbox)) take(this.#deliver(message, node));
@@ -231,7 +233,7 @@ export class MemberClosureCache {
     return { replica: { log, commit }, observations };
   });
 
-  /** State invariants read neither names nor votes, and of the role only whether it is leader. */
+  /** State invariants read neither ids nor votes, and distinguish only leaders from other roles. */
   readonly #observe = memoizeByIds((id) => {
     const node = this.#nodes[id]!;
     this.#markExercised([observe(node)]);

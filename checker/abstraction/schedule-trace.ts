@@ -68,6 +68,7 @@ export function recordScheduleAsTrace(
   return null;
 }
 
+/** Tests whether the message of a delivery is delivered again later, which requires a duplicate. */
 function isDeliveredAgain(schedule: readonly CounterexampleStep[], position: number): boolean {
   const [key, ...later] = schedule
     .slice(position)

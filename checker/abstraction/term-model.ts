@@ -1,4 +1,4 @@
-/** The abstract nodes and messages of the term-by-term search. `term-search.ts` has the argument. */
+/** The abstract nodes and messages of the term-by-term search. `term-search.ts` explains why they are sound. */
 
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import { entriesAfter, lastIndex, termAt, truncateLog } from "../../model/raft/log.ts";
@@ -14,18 +14,18 @@ import type { RaftRules } from "../../model/raft/rules.ts";
 /** The protocol under test. All members are voters and run the same rules. */
 export interface ProtocolUnderTest {
   readonly rules: RaftRules;
-  /** False for a variant module, which is searched for violations but neither audited nor verified. */
+  /** This is false for a variant module, which is searched for violations but neither audited nor verified. */
   readonly isBuiltIn: boolean;
   readonly step: (node: NodeState, input: NodeInput) => RaftStepResult;
 }
 
-/** What a member carries from one term into the next. */
+/** The state that a member carries from one term into the next. */
 export type LogAndCommitIndex = Pick<NodeState, "log" | "commit">;
 
 /** The number of the term being searched. Entries of earlier terms are numbered 1, 2, … by rank. */
 export const abstractCurrentTerm = asTerm(1000);
 
-/** Stands for every term before the current one. */
+/** This term represents every term before the current one. */
 export const abstractEarlierTerm = asTerm(abstractCurrentTerm - 1);
 
 /** The only member that becomes leader in a single-leader search. */
@@ -104,8 +104,8 @@ export function listPossibleAppends(leader: NodeState, rules: RaftRules): Messag
 }
 
 /**
- * Tells whether the search assumes that a message is always in flight, and so need not record that
- * it was sent. Such a message vouches for no vote and no entry.
+ * Tests whether a message is *ambient*: the search assumes that it is always in flight, and does not
+ * record that it was sent. Such a message grants no vote and acknowledges no entry.
  */
 export function isAssumedInFlight(message: Message): boolean {
   switch (message.type) {
@@ -125,7 +125,7 @@ export function isAssumedInFlight(message: Message): boolean {
 
 /** Lists the ambient messages of the current term for a node. Pre-vote requests are probed separately. */
 export function listMessagesAssumedInFlight(node: NodeState, rules: RaftRules): Message[] {
-  const refusal = { term: abstractCurrentTerm, reject: true };
+  const rejection = { term: abstractCurrentTerm, reject: true };
   const peers = listPeerIds(node, rules);
   const sender = peers[0]!;
   return [
@@ -135,15 +135,15 @@ export function listMessagesAssumedInFlight(node: NodeState, rules: RaftRules): 
     ),
     createIncomingMessage(node, sender, "MsgProp", { term: noTerm }),
     createIncomingMessage(node, sender, "MsgHeartbeatResp", { term: abstractCurrentTerm }),
-    createIncomingMessage(node, sender, "MsgAppResp", { ...refusal, index: lastIndex(node.log) }),
-    createIncomingMessage(node, sender, "MsgVoteResp", refusal),
-    createIncomingMessage(node, sender, "MsgPreVoteResp", refusal),
+    createIncomingMessage(node, sender, "MsgAppResp", { ...rejection, index: lastIndex(node.log) }),
+    createIncomingMessage(node, sender, "MsgVoteResp", rejection),
+    createIncomingMessage(node, sender, "MsgPreVoteResp", rejection),
     // A granted pre-vote may arrive after its receiver has entered the term.
     createIncomingMessage(node, sender, "MsgPreVoteResp", { term: abstractCurrentTerm }),
   ];
 }
 
-/** Tells whether a message belongs to the campaign of a member other than the designated leader. */
+/** Tests whether a message belongs to the campaign of a member other than the designated leader. */
 export const isRivalCampaignMessage = ({ type, from, to }: Message): boolean =>
   (type === "MsgVote" && from !== designatedLeaderId) ||
   (type === "MsgVoteResp" && to !== designatedLeaderId);

@@ -3,7 +3,7 @@
  * duplication, reordering and clock drift, and for any number of restarts and terms. Only the length
  * of the logs is bounded. Membership changes, snapshots, transfers and reads are not covered.
  *
- * The search over-approximates. If it suspects nothing, the invariants hold. A suspected violation
+ * The search over-approximates. If it finds no violation, the invariants hold. A suspected violation
  * counts only once `counterexample.ts` has found a real execution.
  *
  * ## Soundness
@@ -18,8 +18,8 @@
  *    are finitely many. A boundary also stands for those with lower commit indexes.
  * 3. **Within a term** the network is a growing set of messages, any timer may expire, and a leader
  *    may send any slice of its log (`appends`, `erasedState`). A state gives each member a *core*
- *    (its log and vote) and the set of nodes that it may be with that core. States with equal cores
- *    are merged by union, which only adds behaviour.
+ *    (its log and vote) and the set of its possible nodes with that core. States with equal cores
+ *    are merged by union, which only adds behavior.
  * 4. **One leader.** If every transition passes `obeysVotingRules`, member 1 is the only leader, each
  *    member takes that place in turn, and cores omit the vote. The others still campaign, with their
  *    requests and votes always in flight; only their step to leader is dropped, after being checked.

@@ -1,4 +1,4 @@
-/** Builds the timing automaton of `absent-member.ts`, which has the argument. */
+/** Builds the timing automaton of `absent-member.ts`, which explains why it is sound. */
 
 import { crashMember } from "../../model/cluster/member-transition.ts";
 import { createMember, messageKey, nodeStateKey } from "../../model/cluster/member.ts";
@@ -16,12 +16,12 @@ import { logEntriesKey } from "./term-model.ts";
 
 /** A transition between timing states, with the heartbeats and heartbeat responses that it sends. */
 interface TimingAutomatonEdge {
-  /** Null if the transition is suspicious. */
+  /** The next timing state, or null if the transition is suspicious. */
   readonly target: NodeState | null;
   readonly sent: readonly Message[];
 }
 
-/** What each member may be and may receive, for one number of writes and one log per member. */
+/** The possible states and inputs of each member, for one number of writes and one log per member. */
 interface Stage {
   readonly writes: number;
   readonly logs: readonly string[];
@@ -53,11 +53,12 @@ const isProposal = (input: InputWithoutTimeoutDraws): boolean =>
 
 const eraseCommit = (message: Message): Message => ({ ...message, commit: noIndex });
 
+/** The timer and heartbeat behavior of the connected members, computed from the step function. */
 export class MemberTimingAutomaton {
-  /** The absent member may campaign or change its term, although no other member acts suspiciously. */
+  /** Whether the absent member can campaign or change its term before any other suspicious transition. */
   mayDisrupt = false;
 
-  /** Edges by source and label, then by their own key. */
+  /** The edges, indexed by source state and label, and then by target and messages. */
   readonly #edges = new Map<string, Map<string, TimingAutomatonEdge>>();
   readonly #nodes: NodeState[] = [];
   readonly #inputs: InputWithoutTimeoutDraws[] = [];

@@ -32,15 +32,15 @@ export interface JsonObject {
   readonly [field: string]: JsonValue;
 }
 
-const nonNegative = Type.Integer({ minimum: 0, description: "a whole number from 0" });
-const positive = Type.Integer({ minimum: 1, description: "a whole number from 1" });
+const nonNegative = Type.Integer({ minimum: 0, description: "a non-negative integer" });
+const positive = Type.Integer({ minimum: 1, description: "a positive integer" });
 const term = Type.Unsafe<Term>(nonNegative);
 const index = Type.Unsafe<LogIndex>(nonNegative);
 const node = Type.Unsafe<NodeId>(positive);
 const nodeOrNone = Type.Unsafe<NodeId>(nonNegative);
 const boolean = Type.Boolean();
 const text = Type.String();
-/** Fields that are only compared need no schema. */
+/** A field that is only compared with the model's value needs no detailed schema. */
 const unvalidatedObject = Type.Unsafe<unknown>({ type: "object" });
 
 const changeTypes = [
@@ -132,7 +132,7 @@ const message = Type.Object({
 export type RecordedMessage = InferReadonly<typeof message>;
 
 const header = Type.Object({
-  /** The version of etcd, or of the library if it has its own: "3.1.4", "3.6.0". */
+  /** The version of etcd or, since 3.6, of the separate raft module. Examples are "3.1.4" and "3.6.0". */
   raft: text,
   trace: text,
   config: Type.Object({
@@ -244,10 +244,10 @@ function findValidator(kind: string): ValidateFunction | undefined {
  * Parses and validates one line of a recording.
  *
  * @param where - The file and line number, for error messages.
- * @throws UsageError if the line is malformed or uses settings that are not modelled.
+ * @throws UsageError if the line is malformed or uses settings that are not modeled.
  */
 export function parseRecordingLine(line: string, where: string): RecordingLine {
-  const createError = (why: string): UsageError => new UsageError(`${where}: ${why}`);
+  const createError = (problem: string): UsageError => new UsageError(`${where}: ${problem}`);
   const parsed = parseJson(line);
   if (!parsed.ok) throw createError(parsed.error);
   const value = parsed.value as {
@@ -257,19 +257,17 @@ export function parseRecordingLine(line: string, where: string): RecordingLine {
   const kind = value?.config === undefined ? value?.action?.type : "header";
   if (kind === undefined) {
     throw createError(
-      "neither a header (with config) nor an action (with action). Is this a recording?",
+      'expected a header with the field "config" or an action with the field "action".',
     );
   }
   const validate = typeof kind === "string" ? findValidator(kind) : undefined;
   if (validate === undefined) {
     const known = Object.keys({ ...nodeActionSchemas, ...networkActionSchemas }).join(", ");
-    throw createError(`action type ${formatValueForError(kind)} is not known. Known: ${known}.`);
+    throw createError(
+      `unknown action type ${formatValueForError(kind)}; expected one of ${known}.`,
+    );
   }
-  if (!validate(value)) {
-    const [error] = validate.errors ?? [];
-    if (error === undefined) throw new Error("ajv refused a line and gave no error");
-    throw createError(`${describeSchemaError(error, value)} Restore the line, or record again.`);
-  }
+  if (!validate(value)) throw createError(describeSchemaError(validate.errors![0]!, value));
   if (kind !== "header")
     return { kind: "action", line: validateAction(value as RecordedAction, createError) };
   return { kind, header: validateHeader(value as unknown as RecordingHeader, createError) };
@@ -277,18 +275,16 @@ export function parseRecordingLine(line: string, where: string): RecordingLine {
 
 function validateAction(
   line: RecordedAction,
-  createError: (why: string) => UsageError,
+  createError: (problem: string) => UsageError,
 ): RecordedAction {
   const hasOutcome =
     !isRecordedNodeAction(line) || line.after !== undefined || line.panic !== undefined;
   if (!hasOutcome)
-    throw createError(
-      "the field after (the member's state) is missing. Restore the line, or record again.",
-    );
+    throw createError('missing required field "after"; only an action that panics may omit it.');
   return line;
 }
 
-/** Returns the rules of a library version, or null if it is not modelled. */
+/** Returns the rules of a library version, or null if it is not modeled. */
 export function findRulesForLibraryVersion(version: string): VersionRules | null {
   const known = [
     [/^3\.1\.4$/, etcd314Rules],
@@ -301,39 +297,38 @@ export function findRulesForLibraryVersion(version: string): VersionRules | null
 
 /** Checks the constraints on a header that the schema cannot express. */
 function validateHeader(
-  given: RecordingHeader,
-  createError: (why: string) => UsageError,
+  recorded: RecordingHeader,
+  createError: (problem: string) => UsageError,
 ): RecordingHeader {
-  const { raft, config, initial: members } = given;
+  const { raft, config, initial: members } = recorded;
   if (findRulesForLibraryVersion(raft) === null) {
     throw createError(
-      `raft version ${formatValueForError(raft)} is not modelled. Known: 3.1.4, and every 3.4, 3.5 and 3.6.`,
+      `raft version ${formatValueForError(raft)} is not modeled; expected 3.1.4, 3.4.x, 3.5.x or 3.6.x.`,
     );
   }
   const size: number | null = config.maxSizePerMsg;
   if (size !== null && size !== 0) {
     throw createError(
-      `config.maxSizePerMsg ${size} is not modelled. ` +
-        "Record with null (no limit) or 0 (one entry per MsgApp).",
+      `config.maxSizePerMsg ${size} is not modeled; ` +
+        "expected null (no limit) or 0 (one entry per MsgApp).",
     );
   }
   const ids = config.ids.join();
   const isAscending = config.ids.toSorted((a, b) => a - b).join() === ids;
   if (!isAscending || members.map(({ id }) => id).join() !== ids) {
     throw createError(
-      `config.ids (${ids}) must ascend, and initial must hold a state for each in turn.`,
+      `config.ids (${ids}): expected ascending ids, and one state for each in "initial", in the same order.`,
     );
   }
   for (const { id, base, log } of members) {
     const gap = log.findIndex(([, index], i) => index !== base[1] + i + 1);
     if (gap >= 0) {
       throw createError(
-        `the initial log of ${id} has a gap before its entry ${gap + 1}. ` +
-          "Its indexes must follow base one by one.",
+        `the initial log of member ${id} has a gap before entry ${gap + 1}; expected consecutive indexes after "base".`,
       );
     }
   }
-  return given;
+  return recorded;
 }
 
 const recordingExtensions = [".jsonl", ".jsonl.gz"] as const;
@@ -346,27 +341,27 @@ const recordingExtensions = [".jsonl", ".jsonl.gz"] as const;
 export function findRecordingFiles(paths: readonly string[]): readonly string[] {
   const files = paths.flatMap(listRecordings);
   if (files.length > 0) return files;
-  throw new UsageError(
-    `${paths.join(", ")}: no recordings. ` +
-      `Give files that end in ${recordingExtensions.join(" or ")}, or a folder of them.`,
-  );
+  throw createNoRecordingError(paths.join(", "));
 }
 
 function listRecordings(path: string): readonly string[] {
   const found = listFiles(path).filter((file) =>
-    recordingExtensions.some((ending) => file.endsWith(ending)),
+    recordingExtensions.some((extension) => file.endsWith(extension)),
   );
   if (found.length > 0 || path.endsWith(".txt")) return found;
-  throw new UsageError(
-    `${path}: not a recording, nor a folder of them. Give one that ends in ${recordingExtensions.join(" or ")}.`,
-  );
+  throw createNoRecordingError(path);
 }
+
+const createNoRecordingError = (where: string): UsageError =>
+  new UsageError(
+    `${where}: no recording found; expected ${recordingExtensions.join(" or ")} files, or a folder that contains some.`,
+  );
 
 function listFiles(path: string): readonly string[] {
   try {
     return listFilesRecursively(path);
   } catch (error) {
-    throw createReadError(path, error, "Give the path of a file or folder that you may read.");
+    throw createReadError(path, error, "Expected a readable file or folder.");
   }
 }
 
@@ -379,29 +374,29 @@ interface NumberedLine {
 /** Streams the non-blank lines of a file, decompressing it if its name ends in `.gz`. */
 export async function* readNonBlankLines(path: string): AsyncGenerator<NumberedLine> {
   let rest = "";
-  let number = 0;
-  const numbered = (text: string): NumberedLine => {
-    number += 1;
-    return { text, where: `${path}:${number}` };
+  let lineNumber = 0;
+  const numberLine = (text: string): NumberedLine => {
+    lineNumber += 1;
+    return { text, where: `${path}:${lineNumber}` };
   };
   try {
     for await (const chunk of openTextStream(path)) {
       const lines = `${rest}${String(chunk)}`.split("\n");
-      rest = lines.pop() ?? "";
-      for (const line of lines.map(numbered)) if (line.text.trim() !== "") yield line;
+      rest = lines.pop()!;
+      for (const line of lines.map(numberLine)) if (line.text.trim() !== "") yield line;
     }
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    throw createReadError(`${path}:${number + 1}`, error, "The file may be truncated.");
+    throw createReadError(`${path}:${lineNumber + 1}`, error, "The file may be truncated.");
   }
-  if (rest.trim() !== "") yield numbered(rest);
+  if (rest.trim() !== "") yield numberLine(rest);
 }
 
 function openTextStream(path: string): Readable {
   const file = createReadStream(path);
   if (!path.endsWith(".gz")) return file.setEncoding("utf8");
   const unzipped = createGunzip();
-  /** A read error propagates to the decompressing stream, whose consumer reports it. */
+  // A read error propagates to the decompressing stream, whose consumer reports it.
   pipeline(file, unzipped, () => undefined);
   return unzipped.setEncoding("utf8");
 }

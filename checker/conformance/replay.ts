@@ -40,7 +40,7 @@ import { etcd314Rules, etcd36Rules } from "../../model/cluster/variants.ts";
 export interface RecordingMismatch {
   /** The path of the field, such as `after.prs["2"].next`. */
   readonly field: string;
-  /** Undefined if the field is absent. */
+  /** Either value is undefined if that side lacks the field. */
   readonly recorded: JsonValue | undefined;
   readonly computed: JsonValue | undefined;
 }
@@ -60,10 +60,10 @@ interface ReplayState {
 }
 
 /** Puts a message in flight and returns its id. */
-function addMessage(world: ReplayState, message: Message): number {
-  world.lastMessageId += 1;
-  world.inFlight.set(world.lastMessageId, message);
-  return world.lastMessageId;
+function addMessage(cluster: ReplayState, message: Message): number {
+  cluster.lastMessageId += 1;
+  cluster.inFlight.set(cluster.lastMessageId, message);
+  return cluster.lastMessageId;
 }
 
 /**
@@ -76,45 +76,45 @@ export function createRecordingReplayer(
   rules: RaftRules = deriveRulesFromRecordingHeader(header),
 ): RecordingReplayer {
   const nodes = header.initial.map((recorded) => fromRecordedNodeState(recorded, rules));
-  const world: ReplayState = {
+  const cluster: ReplayState = {
     nodes: new Map(nodes.map((node) => [node.id, node])),
     inFlight: new Map(),
     lastMessageId: 0,
   };
-  for (const message of header.inFlight ?? []) addMessage(world, fromRecordedMessage(message));
+  for (const message of header.inFlight ?? []) addMessage(cluster, fromRecordedMessage(message));
   const states = nodes.map((node) => ({
     id: node.id,
     ...toRecordedNodeState(node, header.raft, rules),
   }));
-  const byId = (all: readonly { readonly id: number }[]): JsonObject =>
-    Object.fromEntries(all.map((one) => [one.id, one as unknown as JsonObject]));
+  const byId = (members: readonly { readonly id: number }[]): JsonObject =>
+    Object.fromEntries(members.map((member) => [member.id, member as unknown as JsonObject]));
   let steps = 0;
   return {
     initialMismatch: findFirstMismatch(byId(header.initial), byId(states), "initial"),
     replay: (line) => {
       steps += 1;
-      const misplaced = findFirstMismatch(line.step, steps, "step");
-      if (misplaced !== null) return misplaced;
+      const stepMismatch = findFirstMismatch(line.step, steps, "step");
+      if (stepMismatch !== null) return stepMismatch;
       return isRecordedNodeAction(line)
-        ? replayOnNode(line, world, rules, header.raft)
-        : replayOnNetwork(line.action, world);
+        ? replayOnNode(line, cluster, rules, header.raft)
+        : replayOnNetwork(line.action, cluster);
     },
   };
 }
 
 function replayOnNetwork(
   action: RecordedNetworkAction["action"],
-  world: ReplayState,
+  cluster: ReplayState,
 ): RecordingMismatch | null {
   switch (action.type) {
     case "drop": {
-      const missing = action.msgIds.find((id) => !world.inFlight.delete(id));
+      const missing = action.msgIds.find((id) => !cluster.inFlight.delete(id));
       return missing === undefined ? null : createNotInFlightMismatch("action.msgIds", missing);
     }
     case "duplicate": {
-      const message = world.inFlight.get(action.msgId);
+      const message = cluster.inFlight.get(action.msgId);
       if (message === undefined) return createNotInFlightMismatch("action.msgId", action.msgId);
-      return findFirstMismatch(action.newId, addMessage(world, message), "action.newId");
+      return findFirstMismatch(action.newId, addMessage(cluster, message), "action.newId");
     }
     case "partition":
     case "heal":
@@ -130,37 +130,37 @@ const createNotInFlightMismatch = (field: string, id: number): RecordingMismatch
 
 function replayOnNode(
   line: RecordedNodeAction,
-  world: ReplayState,
+  cluster: ReplayState,
   rules: RaftRules,
   version: string,
 ): RecordingMismatch | null {
   const { action } = line;
-  const node = world.nodes.get(action.node);
+  const node = cluster.nodes.get(action.node);
   if (node === undefined) {
     const members = rules.members.join(" or ");
     return { field: "action.node", recorded: action.node, computed: members };
   }
   if (action.type === "compact") {
     const after = { ...node, log: compactLog(node.log, asIndex(action.index)) };
-    world.nodes.set(action.node, after);
+    cluster.nodes.set(action.node, after);
     return compareOutcome(line, stepWithoutOutput(after), [], rules, version);
   }
-  const input = toInput(action, node, world);
+  const input = toInput(action, node, cluster);
   if (input === null)
     return createNotInFlightMismatch("action.msgId", "msgId" in action ? action.msgId : 0);
   if (input.kind === "deliver" && action.type === "deliver") {
     const { message } = input;
     const computed = { node: message.to, msg: toRecordedMessage(message, action.msgId, rules) };
     const recorded = { node: action.node, msg: action.msg as JsonValue };
-    const found = findFirstMismatch(recorded, computed, "action");
-    if (found !== null) return found;
+    const mismatch = findFirstMismatch(recorded, computed, "action");
+    if (mismatch !== null) return mismatch;
   }
-  const taken = stepNode(node, input, rules, action.hold);
-  world.nodes.set(action.node, taken.node);
-  const sent = taken.sent.map((message) =>
-    toRecordedMessage(message, addMessage(world, message), rules),
+  const result = stepNode(node, input, rules, action.hold);
+  cluster.nodes.set(action.node, result.node);
+  const sent = result.sent.map((message) =>
+    toRecordedMessage(message, addMessage(cluster, message), rules),
   );
-  return compareOutcome(line, taken, sent, rules, version);
+  return compareOutcome(line, result, sent, rules, version);
 }
 
 /** Converts an action to a model input. Returns null if its message is not in flight. */
@@ -208,26 +208,26 @@ function compareOutcome(
   version: string,
 ): RecordingMismatch | null {
   const { wording } = rules;
-  const printed = events.flatMap(
+  const logLines = events.flatMap(
     (event) => formatRaftEvent(event, wording, (id) => id.toString(16)) ?? [],
   );
-  const ofRaft = printed.filter(({ source }) => source === "raft");
-  const ofNode = printed.filter(({ source }) => source === "node" && panic === null);
+  const raftLines = logLines.filter(({ source }) => source === "raft");
+  const nodeLines = logLines.filter(({ source }) => source === "node" && panic === null);
   const compared: readonly (readonly [string, unknown, JsonValue | undefined])[] = [
     ["node", line.node, line.action.node],
     ["panic", line.panic ?? null, panic],
     ["err", line.err ?? null, error],
-    ["log", line.log ?? [], ofRaft.map(({ level, text }) => [level, text])],
+    ["log", line.log ?? [], raftLines.map(({ level, text }) => [level, text])],
     ["after", line.after, panic === null ? toRecordedNodeState(node, version, rules) : undefined],
     ["sent", line.sent ?? [], sent],
     ["readStates", line.readStates ?? [], readStates.map((state) => ({ ...state }))],
-    ["nodeLog", line.nodeLog ?? [], ofNode.map(({ text }) => text)],
+    ["nodeLog", line.nodeLog ?? [], nodeLines.map(({ text }) => text)],
     // Timeouts drawn before a panic have no effect, so they are not compared.
     ["draws", panic === null ? (line.action.draws?.length ?? 0) : drawn, drawn],
   ];
   for (const [field, recorded, computed] of compared) {
-    const found = findFirstMismatch(recorded as JsonValue | undefined, computed, field);
-    if (found !== null) return found;
+    const mismatch = findFirstMismatch(recorded as JsonValue | undefined, computed, field);
+    if (mismatch !== null) return mismatch;
   }
   return null;
 }
@@ -238,29 +238,30 @@ function findFirstMismatch(
   computed: JsonValue | undefined,
   field: string,
 ): RecordingMismatch | null {
-  const found = findJsonDifference(recorded, computed);
-  if (found === null) return null;
-  const [left, right] = [found.left, found.right] as (JsonValue | undefined)[];
-  return { field: `${field}${found.path}`, recorded: left, computed: right };
+  const mismatch = findJsonDifference(recorded, computed);
+  if (mismatch === null) return null;
+  const [left, right] = [mismatch.left, mismatch.right] as (JsonValue | undefined)[];
+  return { field: `${field}${mismatch.path}`, recorded: left, computed: right };
 }
 
 /* Conversions between the model's types and the recording format. */
 
+/** Returns the rules of a trace's library version, combined with the settings in its header. */
 export function deriveRulesFromRecordingHeader({
   raft,
   config: { ids, maxSizePerMsg, ...settings },
 }: RecordingHeader): RaftRules {
   const version = findRulesForLibraryVersion(raft);
-  if (version === null) throw new Error(`no rules of ${raft}`);
+  if (version === null) throw new Error(`no rules are defined for raft version ${raft}`);
   return { ...version, ...settings, members: ids, oneEntryPerAppend: maxSizePerMsg === 0 };
 }
 
-/** Converts a recorded initial state to a node of the model. */
+/** Converts a recorded state to a node of the model. */
 export function fromRecordedNodeState(recorded: RecordedInitialState, rules: RaftRules): NodeState {
   const { id, term, vote, commit, lead, electionElapsed, heartbeatElapsed, leadTransferee } =
     recorded;
-  const disk = { term, vote, commit, log: fromRecordedLog(recorded) };
-  const fresh = createNode(id, disk, rules, recorded.randomizedElectionTimeout);
+  const persistent = { term, vote, commit, log: fromRecordedLog(recorded) };
+  const fresh = createNode(id, persistent, rules, recorded.randomizedElectionTimeout);
   return {
     ...fresh,
     lead,
@@ -273,8 +274,8 @@ export function fromRecordedNodeState(recorded: RecordedInitialState, rules: Raf
       granted,
     })),
     pendingConfIndex: recorded.pendingConfIndex ?? noIndex,
-    progress: Object.entries(recorded.prs ?? {}).map(([of, peer]) =>
-      fromRecordedProgress(of, peer),
+    progress: Object.entries(recorded.prs ?? {}).map(([peerId, peer]) =>
+      fromRecordedProgress(peerId, peer),
     ),
     ...(recorded.reads && { reads: fromRecordedReads(recorded.reads) }),
   };
@@ -290,12 +291,7 @@ const fromRecordedReads = ({
 });
 
 const toRecordedReads = ({ pending, postponed }: ReadIndexQueue): JsonObject => ({
-  pending: pending.map(({ context, from, index: at, acks }) => ({
-    context,
-    from,
-    index: at,
-    acks,
-  })),
+  pending: pending.map(({ context, from, index, acks }) => ({ context, from, index, acks })),
   postponed: postponed.map((read) => ({ ...read })),
 });
 
@@ -322,7 +318,7 @@ const changeKinds = Object.keys(changeNames) as readonly ConfChange["kind"][];
 
 function fromRecordedConfChange({ type, node }: RecordedConfChange): ConfChange {
   const kind = changeKinds.find((kind) => changeNames[kind] === type);
-  if (kind === undefined) throw new Error(`no change ${type}`);
+  if (kind === undefined) throw new Error(`unknown configuration change ${type}`);
   return { kind, member: node };
 }
 
@@ -419,10 +415,10 @@ function toRecordedEntries(
   entries: readonly LogEntryRun[],
   after: LogEntryRun["last"],
 ): JsonObject[string] {
-  return expandEntryTerms(entries, after).map((at, offset) => {
-    const place = addToIndex(after, offset + 1);
-    const change = entries.find(({ last }) => last === place)?.change;
-    return [at, place, ...(change === undefined ? [] : [toRecordedConfChange(change)])];
+  return expandEntryTerms(entries, after).map((term, offset) => {
+    const index = addToIndex(after, offset + 1);
+    const change = entries.find(({ last }) => last === index)?.change;
+    return [term, index, ...(change === undefined ? [] : [toRecordedConfChange(change)])];
   });
 }
 

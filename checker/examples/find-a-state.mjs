@@ -1,4 +1,4 @@
-/** Finds a path to a state by claiming that there is none. */
+/** Finds a path to a state as the counterexample to an invariant that excludes it. */
 
 import { check, exportTrace } from "quorate";
 

@@ -1,7 +1,7 @@
 /** @type {import("quorate").UserProperty} */
 export const property = {
   name: "NoFalseLead",
-  description: "If a member and its leader have the same term, that leader really leads.",
+  description: "If a member and its leader have the same term, that leader is in the leader role.",
   checkState: ({ members }) => {
     for (const { name, term, lead } of members) {
       const leader = members.find((other) => other.name === lead);

@@ -27,7 +27,12 @@ import type {
 /** The searches of one command share most transitions. The cache is emptied at this size. */
 const maxCachedTransitions = 50_000;
 
-/** @param file - Names the module in error messages. */
+/**
+ * Returns the cached transitions of a module. Each is checked for determinism and, if the search
+ * normalizes terms, for the assumptions of that reduction.
+ *
+ * @param file - Names the module in error messages.
+ */
 export function createAuditedModuleTransitions(
   file: string,
   moduleStep: ConcreteStepFunction,
@@ -40,9 +45,9 @@ export function createAuditedModuleTransitions(
   let earlierCalls: StepFunctionCall[] = [];
 
   function assertRepeatable(call: StepFunctionCall): void {
-    const again = step(call.node, call.input, call.rules);
-    if (stepResultKey(again) === stepResultKey(call.result)) return;
-    const difference = describeFirstDifference(again, call.result);
+    const repeated = step(call.node, call.input, call.rules);
+    if (stepResultKey(repeated) === stepResultKey(call.result)) return;
+    const difference = describeFirstDifference(repeated, call.result);
     throw new VariantModuleError(
       file,
       `step() is nondeterministic: on a second call with the same arguments, ${difference}`,
@@ -73,8 +78,8 @@ export function createAuditedModuleTransitions(
     }
   }
 
-  const branches: ModuleTransitions["branches"] = (node, given, rules, options) => {
-    const input = given.kind === "tick" ? { ...given, fires: false } : given;
+  const branches: ModuleTransitions["branches"] = (node, rawInput, rules, options) => {
+    const input = rawInput.kind === "tick" ? { ...rawInput, fires: false } : rawInput;
     const context = JSON.stringify([rules, options]);
     if (!contextIds.has(context)) contextIds.set(context, contextIds.size);
     const transition = `${nodeStateKey(node)} ${JSON.stringify(input)}`;
@@ -92,7 +97,7 @@ export function createAuditedModuleTransitions(
     const seed = createHash("sha256").update(transition).digest().readUInt32BE();
     for (const group of groups)
       audit(group[seed % group.length]!, options.normalizedFromTerm, seed >>> 8);
-    const found =
+    const computed =
       options.timeouts === "lazy"
         ? groups.flatMap(mergeIntoTimeoutRanges)
         : calls.map(({ input: { draws }, result, probability }) => ({
@@ -100,26 +105,26 @@ export function createAuditedModuleTransitions(
             draws: draws.slice(0, result.drawn),
             probability,
           }));
-    cache.set(key, found);
-    return found;
+    cache.set(key, computed);
+    return computed;
   };
 
   return {
     branches,
     restart(node, advance, rules) {
       const options = { timeouts: "lazy", normalizedFromTerm: null } as const;
-      const [only, ...others] = branches(node, { kind: "restart", advance }, rules, options);
+      const [branch, ...others] = branches(node, { kind: "restart", advance }, rules, options);
       // No invariant sees this step, so it must not lose persistent state.
       const keepsState = (["term", "vote", "commit", "log"] as const).every((field) =>
-        isJsonEqual(node[field], only?.step.node[field]),
+        isJsonEqual(node[field], branch?.step.node[field]),
       );
       if (
         keepsState &&
-        only?.step.panic === null &&
-        only.step.sent.length === 0 &&
+        branch?.step.panic === null &&
+        branch.step.sent.length === 0 &&
         others.length === 0
       )
-        return only.step.node;
+        return branch.step.node;
       throw new UsageError(
         `${file}: the scenario begins just after a restart, so a restart must lead to one state with ` +
           "one range of timeouts, keep its term, vote, commit index and log, and send nothing. Use --scenario partition, in which the restart is a step.",

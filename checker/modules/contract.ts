@@ -1,4 +1,4 @@
-/** Calls the `step` of a JavaScript module, and enforces what can be seen in a single call. */
+/** Calls the `step` of a JavaScript module, and enforces the rules that a single call can violate. */
 
 import { freeze } from "immer";
 
@@ -20,7 +20,7 @@ const frozenWrite = /read only property|not extensible|Cannot (delete|redefine) 
 
 /**
  * Wraps a module's step function. Its arguments are frozen, its result is validated, and `drawn`
- * is the number of random timeouts that it really read.
+ * is the number of random timeouts that it read.
  *
  * The returned function throws a `VariantModuleError` if the module throws, reads a clock or a random
  * number, writes to an argument or a top-level variable, or returns a malformed result.

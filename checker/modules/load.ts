@@ -27,7 +27,7 @@ import type { ConstantsToProbe } from "./source-constants.ts";
 import type { ConcreteStepFunction } from "./step-call.ts";
 import type { VariantModule } from "./types.ts";
 
-/** What a worker thread needs to instantiate a module without reading the user's files again. */
+/** The data that a worker thread needs to instantiate a module without reading the user's files again. */
 type ModuleSource =
   | { readonly kind: "script"; readonly file: string; readonly script: string }
   | {
@@ -50,6 +50,7 @@ const sourceKey = (hash: string) => `quorate module ${hash}`;
 
 const libraryName = /^etcd-library(?<preVote>\+prevote)?(?::(?<folder>.+))?$/;
 
+/** Tests whether a name has the extension of a JavaScript or TypeScript file. */
 export function isVariantModulePath(name: string): boolean {
   return /\.[cm]?[jt]s$/.test(name);
 }
@@ -130,7 +131,11 @@ export function ensureVariantModuleLoaded({
   );
 }
 
-/** @throws UsageError if `variant` is code, which `feature` cannot use. */
+/**
+ * Returns `variant` if it has built-in rules.
+ *
+ * @throws UsageError if it is a module, which `feature` cannot run.
+ */
 export function assertNotVariantModule(variant: RaftVariant, feature: string): RaftVariant {
   if (variant.rules.module === undefined) return variant;
   throw new UsageError(

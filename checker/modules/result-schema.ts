@@ -155,7 +155,7 @@ const validatorsBySize: ValidateFunction<RaftStepResult>[] = [];
 /** A follower forwards these to its leader, possibly in the name of the original sender. */
 const forwardedTypes: readonly MessageType[] = ["MsgProp", "MsgTransferLeader", "MsgReadIndex"];
 
-/** Returns what is malformed in the result of a step from `before`, or null if nothing is. */
+/** Describes the first defect in the result of a step from `before`, or returns null if it is valid. */
 export function findStepResultProblem(
   result: unknown,
   before: NodeState,
@@ -207,7 +207,10 @@ function hasAscendingIndexes(start: number, runs: readonly LogEntryRun[]): boole
   return runs.every(({ last }, i) => last > (runs[i - 1]?.last ?? start));
 }
 
-/** Rejects values that JSON would lose, such as a Set: different states would count as one. */
+/**
+ * Describes the first defect in a module's own state, or returns null if it is valid. Values that
+ * JSON would lose, such as a Set, are defects, because different states would get the same key.
+ */
 export function findOwnStateProblem(own: unknown): string | null {
   if (own === undefined) return null;
   if (

@@ -1,4 +1,4 @@
-/** Runs of foreign code: their type, their identity, and the error that reports a faulty one. */
+/** Defines calls of a module's step function, their comparison, and the error for a faulty call. */
 
 import { messageKey, nodeStateKey } from "../../model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";

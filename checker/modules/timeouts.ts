@@ -7,6 +7,8 @@
  * timeout, so the set of executions and their probabilities are exact.
  */
 
+import { groupBy } from "es-toolkit";
+
 import type { TimeoutBranch } from "../../model/cluster/variant-modules.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
@@ -63,14 +65,10 @@ export function callStepForAllTimeouts(
 export function groupCallsIgnoringTimeout(
   calls: readonly StepCallWithProbability[],
 ): StepCallWithProbability[][] {
-  const groups = new Map<string, StepCallWithProbability[]>();
-  for (const call of calls) {
-    const key = stepResultKey({ ...call.result, node: { ...call.result.node, timeout: 0 } });
-    const group = groups.get(key) ?? [];
-    group.push(call);
-    groups.set(key, group);
-  }
-  return [...groups.values()];
+  const groups = groupBy(calls, ({ result }) =>
+    stepResultKey({ ...result, node: { ...result.node, timeout: 0 } }),
+  );
+  return Object.values(groups);
 }
 
 /** Merges a group into one branch for each range of consecutive, equally likely timeouts. */
@@ -79,17 +77,18 @@ export function mergeIntoTimeoutRanges(group: readonly StepCallWithProbability[]
   for (const { result, probability } of group) {
     byTimeout.set(result.node.timeout, (byTimeout.get(result.node.timeout) ?? 0) + probability);
   }
-  const ranges: { min: number; max: number; each: number }[] = [];
-  for (const [timeout, each] of [...byTimeout].sort(([a], [b]) => a - b)) {
+  const ranges: { min: number; max: number; probabilityEach: number }[] = [];
+  for (const [timeout, probabilityEach] of [...byTimeout].sort(([a], [b]) => a - b)) {
     const last = ranges.at(-1);
-    if (last?.max === timeout - 1 && Math.abs(last.each / each - 1) < 1e-9) last.max = timeout;
-    else ranges.push({ min: timeout, max: timeout, each });
+    if (last?.max === timeout - 1 && Math.abs(last.probabilityEach / probabilityEach - 1) < 1e-9)
+      last.max = timeout;
+    else ranges.push({ min: timeout, max: timeout, probabilityEach });
   }
   const { result, rules } = group[0]!;
-  return ranges.map(({ min, max, each }) => {
+  return ranges.map(({ min, max, probabilityEach }) => {
     let node: NodeState = { ...result.node, timeout: min, timeoutOpen: min < max };
     if (min < max && max !== 2 * rules.electionTick - 1) node = { ...node, maxTimeout: max };
     const step: RaftStepResult = { ...result, node, drawn: 0 };
-    return { step, draws: "open", probability: each * (max - min + 1) };
+    return { step, draws: "open", probability: probabilityEach * (max - min + 1) };
   });
 }

@@ -81,7 +81,7 @@ export function buildEtcdDriver(folder: string = debianEtcdRaftFolder): BuiltDri
       replacements[join(debianEtcdRaftFolder, path)] = join(libraryCopy, path);
     replacements[join(debianEtcdRaftFolder, "quorate_probe.go")] = join(
       driverCopy,
-      "inside/probe.go",
+      "probe/probe.go",
     );
     const overlay = join(buildFolder, "overlay.json");
     writeFileSync(overlay, JSON.stringify({ Replace: replacements }));

@@ -1,4 +1,4 @@
-/** A synchronous connection to the Go driver: the explorer cannot await a transition. */
+/** Connects to the Go driver. Requests are synchronous, because the explorer cannot await a transition. */
 
 import { execFileSync, spawn } from "node:child_process";
 import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";

@@ -48,7 +48,11 @@ const libraryVersion = "3.4.23";
 const maxExactGap = 32;
 const shortenedGap = 5;
 
-/** @param name - Names the library in error messages. */
+/**
+ * Returns a step function that runs each step in the driver.
+ *
+ * @param name - Names the library in error messages.
+ */
 export function createEtcdLibraryStep(
   name: string,
   driver: EtcdDriverConnection,

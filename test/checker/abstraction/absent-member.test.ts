@@ -1,4 +1,4 @@
-/** The absent-member proof, compared with the exact search. */
+/** Tests the absent-member proof, and compares it with the exact search. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -40,7 +40,7 @@ test("check verifies PreVote with delayed messages", async () => {
   }
 });
 
-test("verifies nothing if the absent member can raise its term", async () => {
+test("gives no proof if the absent member can raise its term", async () => {
   for (const variant of ["etcd-3.1.4", "etcd-3.4", "mutant:pre-vote-changes-term"]) {
     assert.equal(await verify(partition(variant)), null, variant);
   }
@@ -55,7 +55,7 @@ test("uses each member's own rules", async () => {
   assert.equal(await verifyWith({ 1: { checkQuorum: false } }), null);
 });
 
-test("verifies nothing beyond its argument or its limits", async () => {
+test("gives no proof if its preconditions fail or a limit is reached", async () => {
   const cases: ModelOptions[] = [
     { targets: ["sn-2"] },
     { targets: ["mn-0", "mn-1"] },

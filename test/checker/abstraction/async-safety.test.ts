@@ -1,4 +1,4 @@
-/** The term-by-term search: verdicts, counterexamples, assumptions and its place in `check`. */
+/** Tests the verdicts, counterexamples and assumptions of the term-by-term search, and its use by `check`. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -77,7 +77,7 @@ test("falls back to the exact search if the rules break an assumption", async ()
   );
 });
 
-slowTest("verifies nothing for a variant module", async () => {
+slowTest("never reports holds for a variant module", async () => {
   const variant = "checker/examples/variants/keep-timer.variant.ts";
   const { checks, results } = await check(
     { variant, network: "async", maxEntries: 1 },
@@ -98,7 +98,7 @@ for (const { name, caughtBy, rules } of mutantVariants) {
   const declareTest = rules.bug === "termNotKeptOverRestart" ? test : slowTest;
   declareTest(`the default check catches ${name}, and its traces replay`, async (context) => {
     const { traces } = await check({ variant: name });
-    // From empty logs, this leader overwrites its entries when elected, before it counts as leading.
+    // From empty logs, this leader overwrites its entries when elected, before it is observed as leader.
     const expected = rules.bug === "leaderOverwritesItsLog" ? "LeaderCompleteness" : caughtBy;
     assert.ok(expected in traces, `caught only by ${Object.keys(traces).join()}`);
     for (const trace of Object.values(traces)) {
@@ -108,7 +108,7 @@ for (const { name, caughtBy, rules } of mutantVariants) {
   });
 }
 
-test("a suspicion without a real execution is neither verified nor a counterexample", async () => {
+test("a violation that exists only in the abstraction gives neither a proof nor a counterexample", async () => {
   const outcome = await search({
     step(node, input, rules) {
       const result = stepNodeUnfrozen(node, input, rules);
@@ -126,7 +126,7 @@ test("a suspicion without a real execution is neither verified nor a counterexam
 });
 
 /** For each assumption, a change to the rules that breaks it. */
-const breakers: Record<TermSearchAssumption, StepFunction> = {
+const assumptionViolations: Record<TermSearchAssumption, StepFunction> = {
   termOrder(node, input, rules) {
     const result = stepNodeUnfrozen(node, input, rules);
     return {
@@ -177,10 +177,10 @@ const breakers: Record<TermSearchAssumption, StepFunction> = {
   },
 };
 
-for (const [assumption, breaker] of Object.entries(breakers)) {
+for (const [assumption, violatingStep] of Object.entries(assumptionViolations)) {
   const declareTest = assumption === "finiteState" ? slowTest : test;
   declareTest(`detects a step function that breaks ${assumption}`, async () => {
-    const { isVerified, brokenAssumption } = await search({ step: breaker });
+    const { isVerified, brokenAssumption } = await search({ step: violatingStep });
     assert.deepEqual([isVerified, brokenAssumption], [false, assumption]);
   });
 }
@@ -243,7 +243,7 @@ function findsProblem(buggyStep: StepFunction, maxEntries: number): boolean {
 }
 
 for (const [name, bug] of Object.entries(hiddenBugs)) {
-  test(`verifies nothing if ${name}`, () => assert.ok(findsProblem(bug, 1)));
+  test(`detects the bug that ${name}`, () => assert.ok(findsProblem(bug, 1)));
 }
 
 test("checks a leader that is elected with a full log", () => {
@@ -260,7 +260,7 @@ test("checks a leader that is elected with a full log", () => {
   assert.ok(!findsProblem(stepNodeUnfrozen, 1));
 });
 
-test("invariants about leaders are vacuous if nobody is elected", async () => {
+test("invariants about leaders are vacuous if no leader is elected", async () => {
   const { vacuous } = await search({
     step: (node, input, rules) => ({ ...stepNodeUnfrozen(node, input, rules), sent: [] }),
   });

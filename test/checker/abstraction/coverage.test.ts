@@ -19,7 +19,7 @@ import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 
-/** By the members' logs, the abstract states: for each member, the descriptions of its nodes. */
+/** Maps the members' logs to abstract states. A state holds the node descriptions of each member. */
 type Coverage = Map<string, Set<string>[][]>;
 
 function describeLogs(nodes: readonly NodeState[], term: number): string {
@@ -32,7 +32,7 @@ function describeLogs(nodes: readonly NodeState[], term: number): string {
   return nodes.map(({ log }) => logEntriesKey(rank(log))).join(" ");
 }
 
-/** Describes all that the abstraction retains of a node. Members are named by their position in `order`. */
+/** Describes the parts of a node that the abstraction retains. Members are named by their position in `order`. */
 function describeNode(node: NodeState, term: number, order: readonly number[]): string {
   const { role, commit, vote, lead } = node;
   if (node.term < term) return `behind ${commit}`;

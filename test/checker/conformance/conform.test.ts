@@ -1,3 +1,5 @@
+/** Tests `quorate conform`, and the model against the recordings of etcd's Raft library. */
+
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -22,10 +24,10 @@ import { UsageError } from "../../../checker/usage-error.ts";
 import type { VersionRules } from "../../../model/raft/rules.ts";
 import { slowTest } from "../../support/suite.ts";
 
-const fromHere = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+const resolveFixture = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
-const oracle = fromHere("./recordings/3.1-3.4");
-const samplePath = fromHere("sample.jsonl");
+const olderRecordings = resolveFixture("./recordings/3.1-3.4");
+const samplePath = resolveFixture("sample.jsonl");
 const sample = readFileSync(samplePath, "utf8");
 
 /** Runs `conform`. A usage error becomes exit code 2, as on the command line. */
@@ -49,7 +51,7 @@ function createFolder(context: TestContext): string {
   return path;
 }
 
-function write(context: TestContext, name: string, content: string | Buffer): string {
+function writeTempFile(context: TestContext, name: string, content: string | Buffer): string {
   const path = join(createFolder(context), name);
   writeFileSync(path, content);
   return path;
@@ -58,44 +60,44 @@ function write(context: TestContext, name: string, content: string | Buffer): st
 /** Returns the sample with a replacement in one line, counted from 1. */
 function editSample(line: number, from: string, to: string): string {
   const lines = sample.split("\n");
-  const before = lines[line - 1] ?? "";
-  assert.ok(before.includes(from), `line ${line} of the sample holds ${from}`);
-  return lines.map((text, at) => (at === line - 1 ? before.replace(from, to) : text)).join("\n");
+  const before = lines[line - 1]!;
+  assert.ok(before.includes(from), `line ${line} of the sample does not contain ${from}`);
+  return lines.with(line - 1, before.replace(from, to)).join("\n");
 }
 
-/** Each file is one version with one set of settings. */
+/** Replays the first trace of each file. All traces of a file have the same version and settings. */
 async function assertFirstTraces(recordings: string): Promise<void> {
   for (const file of findRecordingFiles([recordings])) {
-    let replaying = null as RecordingReplayer | null;
+    let replayer = null as RecordingReplayer | null;
     for await (const { text, where } of readNonBlankLines(file)) {
-      const read = parseRecordingLine(text, where);
-      if (read.kind === "header") {
-        if (replaying !== null) break;
-        replaying = createRecordingReplayer(read.header);
-        assert.equal(replaying.initialMismatch, null, where);
-      } else assert.equal(replaying?.replay(read.line), null, where);
+      const parsed = parseRecordingLine(text, where);
+      if (parsed.kind === "header") {
+        if (replayer !== null) break;
+        replayer = createRecordingReplayer(parsed.header);
+        assert.equal(replayer.initialMismatch, null, where);
+      } else assert.equal(replayer?.replay(parsed.line), null, where);
     }
-    assert.ok(replaying !== null, file);
+    assert.ok(replayer !== null, file);
   }
 }
 
 test("the model agrees with the first trace of every recording of 3.1 and 3.4", async () => {
-  await assertFirstTraces(oracle);
+  await assertFirstTraces(olderRecordings);
 });
 
 slowTest(
-  "the model agrees with every recorded step of the library, and the README says how many",
+  "the model agrees with every recorded step of the library, and the README states their number",
   async () => {
-    const { exit, out } = await conform(oracle);
+    const { exit, out } = await conform(olderRecordings);
     assert.equal(exit, 0, out.join("\n"));
     const counts = out.at(-1) ?? "";
     assert.match(counts, /^\d+ traces, \d+ actions, 0 differences$/);
-    assert.ok(readFileSync(fromHere("../../README.md"), "utf8").includes(counts), counts);
+    assert.ok(readFileSync(resolveFixture("../../README.md"), "utf8").includes(counts), counts);
   },
 );
 
 test("accepts the sample recording, compressed or not", async (context) => {
-  const zipped = write(context, "sample.jsonl.gz", gzipSync(sample));
+  const zipped = writeTempFile(context, "sample.jsonl.gz", gzipSync(sample));
   for (const path of [samplePath, zipped]) {
     assert.deepEqual(await conform(path), {
       exit: 0,
@@ -105,53 +107,59 @@ test("accepts the sample recording, compressed or not", async (context) => {
   }
 });
 
-const later = fromHere("./recordings/3.5-3.6");
+const newerRecordings = resolveFixture("./recordings/3.5-3.6");
 
-test("the model agrees with the first trace of every recording of 3.5, 3.6 and other sizes", async () => {
-  await assertFirstTraces(later);
+test("the model agrees with the first trace of every recording of 3.5, 3.6 and other cluster sizes", async () => {
+  await assertFirstTraces(newerRecordings);
 });
 
 slowTest("the model agrees with 3.5, 3.6 and clusters of 1 to 5 members", async () => {
-  const { exit, out } = await conform(later);
+  const { exit, out } = await conform(newerRecordings);
   assert.equal(exit, 0, out.join("\n"));
 });
 
-slowTest("matches the recorded reads only under the right read rules", async () => {
-  const recording = fromHere("reads.jsonl.gz");
-  const { exit, out } = await conform(recording);
-  assert.equal(exit, 0, out.join("\n"));
-  const others: readonly Partial<VersionRules>[] = [
-    { readOnly: "leaseBased" },
-    { earlyRead: "dropped" },
-    { earlyRead: "answered" },
-    { heartbeatContext: "number" },
-  ];
-  const found = new Set<Partial<VersionRules>>();
-  let replays: (readonly [Partial<VersionRules>, RecordingReplayer])[] = [];
-  for await (const { text, where } of readNonBlankLines(recording)) {
-    const read = parseRecordingLine(text, where);
-    if (read.kind === "header") {
-      const { header } = read;
-      replays = others.map((rules) => [
-        rules,
-        createRecordingReplayer(header, { ...deriveRulesFromRecordingHeader(header), ...rules }),
-      ]);
-    } else {
-      const { line } = read;
-      const differing = replays.filter(([, { replay }]) => replay(line) !== null);
-      for (const [rules] of differing) found.add(rules);
-      replays = replays.filter((one) => !differing.includes(one));
+slowTest(
+  "matches the recorded reads only under the read rules of the recorded version",
+  async () => {
+    const recording = resolveFixture("reads.jsonl.gz");
+    const { exit, out } = await conform(recording);
+    assert.equal(exit, 0, out.join("\n"));
+    const changedRules: readonly Partial<VersionRules>[] = [
+      { readOnly: "leaseBased" },
+      { earlyRead: "dropped" },
+      { earlyRead: "answered" },
+      { heartbeatContext: "number" },
+    ];
+    const contradicted = new Set<Partial<VersionRules>>();
+    let replays: (readonly [Partial<VersionRules>, RecordingReplayer])[] = [];
+    for await (const { text, where } of readNonBlankLines(recording)) {
+      const parsed = parseRecordingLine(text, where);
+      if (parsed.kind === "header") {
+        const { header } = parsed;
+        replays = changedRules.map((rules) => [
+          rules,
+          createRecordingReplayer(header, { ...deriveRulesFromRecordingHeader(header), ...rules }),
+        ]);
+      } else {
+        const { line } = parsed;
+        const differing = replays.filter(([, { replay }]) => replay(line) !== null);
+        for (const [rules] of differing) contradicted.add(rules);
+        replays = replays.filter((entry) => !differing.includes(entry));
+      }
     }
-  }
-  assert.equal(found.size, others.length);
-});
+    assert.equal(contradicted.size, changedRules.length);
+  },
+);
 
 test("matches recordings of membership changes and snapshots", async () => {
-  const { exit, out } = await conform(fromHere("members.jsonl.gz"), fromHere("chosen.jsonl.gz"));
+  const { exit, out } = await conform(
+    resolveFixture("membership-changes.jsonl.gz"),
+    resolveFixture("hand-written.jsonl.gz"),
+  );
   assert.equal(exit, 0, out.join("\n"));
 });
 
-test("recordings are found at any depth of a folder; .txt files are not read", async (context) => {
+test("recordings are found at any depth of a folder; .txt files are ignored", async (context) => {
   const top = createFolder(context);
   const below = join(top, "a", "b");
   mkdirSync(below, { recursive: true });
@@ -161,24 +169,32 @@ test("recordings are found at any depth of a folder; .txt files are not read", a
   assert.deepEqual((await conform(top)).out, ["4 traces, 52 actions, 0 differences"]);
 });
 
-/** Line 7 is step 6 of the first trace: node 2 gets the vote request of node 1. */
+/** Line 7 is step 6 of the first trace: node 2 receives the vote request of node 1. */
 const edits: readonly (readonly [string, number, string, string, string])[] = [
   ["a state", 7, '"vote":1', '"vote":3', "after.vote recorded 3, computed 1"],
   ["a message", 7, '"MsgVoteResp"', '"MsgAppResp"', "sent[0].type recorded MsgAppResp, computed"],
-  ["a message's number", 7, '"sent":[{"id":3', '"sent":[{"id":8', "sent[0].id recorded 8"],
+  ["a message id", 7, '"sent":[{"id":3', '"sent":[{"id":8', "sent[0].id recorded 8"],
   ["the delivered message", 7, '"commit":0', '"commit":1', "action.msg.commit recorded 1"],
-  ["a level", 7, '["I","2 became', '["W","2 became', "log[1][0] recorded W, computed I"],
-  ["a draw", 7, '"draws":[', '"draws":[5,', "after.randomizedElectionTimeout recorded 9"],
-  ["a count of draws", 2, '"node":1}', '"node":1,"draws":[5]}', "draws recorded 1, computed 0"],
+  ["a log level", 7, '["I","2 became', '["W","2 became', "log[1][0] recorded W, computed I"],
+  ["a drawn timeout", 7, '"draws":[', '"draws":[5,', "after.randomizedElectionTimeout recorded 9"],
+  [
+    "the number of drawn timeouts",
+    2,
+    '"node":1}',
+    '"node":1,"draws":[5]}',
+    "draws recorded 1, computed 0",
+  ],
   ["an error", 2, '"after"', '"err":"no","after"', "err recorded no, computed null"],
   ["a panic", 2, '"after"', '"panic":"no","after"', "panic recorded no, computed null"],
-  ["a node line", 9, "raft.node: 1 elected", "raft.node: 1 lost", "nodeLog[0] recorded"],
-  ["progress", 9, '"next":2', '"next":9', 'after.prs["2"].next recorded 9, computed 2'],
+  ["a log line of node.go", 9, "raft.node: 1 elected", "raft.node: 1 lost", "nodeLog[0] recorded"],
+  ["a peer's progress", 9, '"next":2', '"next":9', 'after.prs["2"].next recorded 9, computed 2'],
 ];
 
-for (const [what, line, from, to, expected] of edits) {
-  test(`reports exactly one difference after changing ${what}`, async (context) => {
-    const { exit, out } = await conform(write(context, "edited.jsonl", editSample(line, from, to)));
+for (const [description, line, from, to, expected] of edits) {
+  test(`reports exactly one difference after changing ${description}`, async (context) => {
+    const { exit, out } = await conform(
+      writeTempFile(context, "edited.jsonl", editSample(line, from, to)),
+    );
     assert.equal(exit, 1);
     assert.equal(out.length, 2, out.join("\n"));
     assert.match(out[0] ?? "", new RegExp(`3\\.1\\.4.* step ${line - 1} `));
@@ -188,8 +204,8 @@ for (const [what, line, from, to, expected] of edits) {
 }
 
 test("reports a missing line as a difference", async (context) => {
-  const without = sample.split("\n").toSpliced(2, 1).join("\n");
-  const { exit, out } = await conform(write(context, "short.jsonl", without));
+  const shortened = sample.split("\n").toSpliced(2, 1).join("\n");
+  const { exit, out } = await conform(writeTempFile(context, "short.jsonl", shortened));
   assert.equal(exit, 1);
   assert.match(out[0] ?? "", /step 3 tick at 1: step recorded 3, computed 2$/);
   assert.equal(out[1], "2 traces, 25 actions, 1 differences");
@@ -198,36 +214,51 @@ test("reports a missing line as a difference", async (context) => {
 const withoutHeader = sample.split("\n").slice(1).join("\n");
 
 /** Invalid inputs and their expected errors. */
-const unreadable: readonly (readonly [string, string, string | Buffer, RegExp])[] = [
-  ["JSON that breaks off", "a.jsonl", sample.slice(0, 4000), /a\.jsonl:\d+: invalid JSON/],
-  ["a line that is not an object", "a.jsonl", "[1]\n", /a\.jsonl:1: neither a header/],
-  ["what is no recording", "a.jsonl", "{}\n", /a\.jsonl:1: neither a header/],
+const invalidInputs: readonly (readonly [string, string, string | Buffer, RegExp])[] = [
+  ["truncated JSON", "a.jsonl", sample.slice(0, 4000), /a\.jsonl:\d+: invalid JSON/],
+  ["a line that is not an object", "a.jsonl", "[1]\n", /a\.jsonl:1: expected a header/],
+  ["JSON that is not a recording", "a.jsonl", "{}\n", /a\.jsonl:1: expected a header/],
   ["a truncated archive", "a.jsonl.gz", gzipSync(sample).subarray(0, 900), /\.gz:\d+: cannot be/],
-  ["what is no archive", "a.jsonl.gz", sample, /a\.jsonl\.gz:1: cannot be read/],
+  ["a .gz file that is not compressed", "a.jsonl.gz", sample, /a\.jsonl\.gz:1: cannot be read/],
   ["a file without a header", "a.jsonl", "\n", /a\.jsonl: no header in it/],
   ["an action before a header", "a.jsonl", withoutHeader, /a\.jsonl:1: an action before any/],
   [
-    "another version",
+    "an unsupported version",
     "a.jsonl",
     editSample(1, '"3.1.4"', '"3.2.0"'),
     /:1: raft version "3\.2\.0" /,
   ],
-  ["another action", "a.jsonl", editSample(2, '"tick"', '"tock"'), /:2: action type "tock" .*tick/],
+  [
+    "an unknown action",
+    "a.jsonl",
+    editSample(2, '"tick"', '"tock"'),
+    /:2: unknown action type "tock".*tick/,
+  ],
   [
     "a missing field",
     "a.jsonl",
     editSample(7, '"vote":1,', ""),
     /:7: after: missing required field "vote"/,
   ],
-  ["a missing state", "a.jsonl", editSample(7, '"after"', '"later"'), /:7: the field after/],
-  ["a limit", "a.jsonl", editSample(1, 'PerMsg":null', 'PerMsg":9'), /:1: config\.maxSizePerMsg 9/],
-  ["another ending", "a.json", sample, /a\.json: not a recording/],
-  ["text files alone", "a.txt", sample, /a\.txt: no recordings/],
+  [
+    "a missing state",
+    "a.jsonl",
+    editSample(7, '"after"', '"later"'),
+    /:7: missing required field "after"/,
+  ],
+  [
+    "an unsupported message size limit",
+    "a.jsonl",
+    editSample(1, 'PerMsg":null', 'PerMsg":9'),
+    /:1: config\.maxSizePerMsg 9/,
+  ],
+  ["an unknown file extension", "a.json", sample, /a\.json: no recording found/],
+  ["a path with only text files", "a.txt", sample, /a\.txt: no recording found/],
 ];
 
-for (const [what, name, content, expected] of unreadable) {
-  test(`rejects ${what} with its location`, async (context) => {
-    const { exit, error } = await conform(write(context, name, content));
+for (const [description, name, content, expected] of invalidInputs) {
+  test(`rejects ${description} with its location`, async (context) => {
+    const { exit, error } = await conform(writeTempFile(context, name, content));
     assert.equal(exit, 2);
     assert.match(error, expected);
     assert.doesNotMatch(error, /\n/);
@@ -236,6 +267,6 @@ for (const [what, name, content, expected] of unreadable) {
 
 test("rejects an empty folder and a missing path", async (context) => {
   const empty = createFolder(context);
-  assert.match((await conform(empty)).error, /nor a folder of them/);
+  assert.match((await conform(empty)).error, /no recording found/);
   assert.match((await conform(join(empty, "none.jsonl"))).error, /none\.jsonl: cannot be read/);
 });

@@ -1,4 +1,4 @@
-/** The runner of the library's interaction tests. */
+/** Tests the runner of the library's interaction tests. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -6,8 +6,8 @@ import test from "node:test";
 import { etcd34Rules, etcd36Rules } from "../../../model/cluster/variants.ts";
 import { runInteractionTest } from "./interaction.ts";
 
-/** The third member gets nothing until the first one has compacted its log. */
-const snapshot = (next: number): string => `log-level none
+/** Returns a test in which member 3 receives no message until member 1 has compacted its log. */
+const createSnapshotTest = (next: number): string => `log-level none
 ----
 
 add-nodes 3 voters=(1,2,3) index=5
@@ -48,13 +48,13 @@ status 1
 `;
 
 test("from 3.6 on, sending a snapshot advances the follower's next index", () => {
-  for (const [version, next, other] of [
+  for (const [version, next, wrongNext] of [
     [etcd36Rules, 7, 6],
     [etcd34Rules, 6, 7],
   ] as const) {
-    assert.equal(runInteractionTest(snapshot(next), version).difference, null);
+    assert.equal(runInteractionTest(createSnapshotTest(next), version).difference, null);
     assert.match(
-      runInteractionTest(snapshot(other), version).difference ?? "",
+      runInteractionTest(createSnapshotTest(wrongNext), version).difference ?? "",
       /StateSnapshot match=0 next=\d/,
     );
   }

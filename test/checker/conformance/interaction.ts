@@ -4,6 +4,8 @@
  * Readys, because the model persists, votes and commits in one step.
  */
 
+import { partition } from "es-toolkit";
+
 import type { RaftEvent } from "../../../model/raft/events.ts";
 import { runStep } from "../../../model/raft/inputs.ts";
 import type { NodeInput, RaftHandlerContext, RaftStepResult } from "../../../model/raft/inputs.ts";
@@ -39,7 +41,6 @@ interface InteractionTestResult {
   readonly unsupportedFeature: string | null;
   /** The first differing line, or null if there is none. */
   readonly difference: string | null;
-  readonly facts: number;
 }
 
 class UnsupportedFeatureError extends Error {}
@@ -57,12 +58,12 @@ interface Command {
 
 function parseCommands(text: string): readonly Command[] {
   const lines = text.split("\n");
-  const found: Command[] = [];
-  for (let at = 0; at < lines.length; at += 1) {
-    const first = lines[at] ?? "";
+  const commands: Command[] = [];
+  for (let i = 0; i < lines.length; i += 1) {
+    const first = lines[i]!;
     if (first.trim() === "" || first.startsWith("#")) continue;
-    const rule = lines.indexOf("----", at);
-    const end = [...lines, ""].indexOf("", rule);
+    const separator = lines.indexOf("----", i);
+    const end = [...lines, ""].indexOf("", separator);
     const [name = "", ...rest] = first.match(/[^\s=]+=\([^)]*\)|\S+/g) ?? [];
     const options = rest
       .filter((word) => word.includes("="))
@@ -73,23 +74,23 @@ function parseCommands(text: string): readonly Command[] {
           value
             .replace(/^\(|\)$/g, "")
             .split(",")
-            .map((one) => one.trim()),
+            .map((item) => item.trim()),
         ] as const;
       });
-    found.push({
-      line: at + 1,
+    commands.push({
+      line: i + 1,
       name,
       args: rest.filter((word) => !word.includes("=")),
       options: Object.fromEntries(options),
-      input: lines.slice(at + 1, rule),
-      expectedOutput: joinContinuationLines(lines.slice(rule + 1, end)),
+      input: lines.slice(i + 1, separator),
+      expectedOutput: joinContinuationLines(lines.slice(separator + 1, end)),
     });
-    at = end;
+    i = end;
   }
-  return found;
+  return commands;
 }
 
-/** From 3.6 on a message with a snapshot or several entries takes several lines. */
+/** Joins the lines of one message. Since 3.6, a snapshot or several entries take several lines. */
 const joinContinuationLines = (lines: readonly string[]): readonly string[] =>
   lines
     .join("\n")
@@ -113,29 +114,29 @@ const normalizeLine = (text: string): string =>
     .replace(/(\d+\/\d+) Entry\w+[^,\]]*/g, "$1")
     .replace(/ applying=\d+,| unstable\.offsetInProgress=\d+,/g, "");
 
-const appendOutputLine = (facts: OutputLines, of: string, text: string): void =>
-  void facts.set(of, [...(facts.get(of) ?? []), normalizeLine(text)]);
+const appendOutputLine = (output: OutputLines, stream: string, text: string): void =>
+  void output.set(stream, [...(output.get(stream) ?? []), normalizeLine(text)]);
 
 const commandsComparedVerbatim = ["status", "raft-state", "raft-log", "compact"];
 
 function addExpectedOutput(
-  facts: OutputLines,
-  { name, args: words, line, expectedOutput: printed }: Command,
+  output: OutputLines,
+  { name, args, line, expectedOutput }: Command,
 ): void {
-  let member = words.find((word) => /^\d+$/.test(word)) ?? "";
-  for (const text of printed.map((one) => one.trim())) {
+  let member = args.find((word) => /^\d+$/.test(word)) ?? "";
+  for (const text of expectedOutput.map((raw) => raw.trim())) {
     if (/^(ok( \(quiet\))?)?$/.test(text)) continue;
     // The following lines belong to the receiver of the message.
-    const taken = name === "deliver-msgs" ? /^(dropped: )?\d+->(\d+) / : /^()> (\d+) /;
-    const [, isDropped, named] = taken.exec(text) ?? [];
-    if (named !== undefined) member = isDropped ? "" : named;
+    const memberPattern = name === "deliver-msgs" ? /^(dropped: )?\d+->(\d+) / : /^()> (\d+) /;
+    const [, isDropped, namedMember] = memberPattern.exec(text) ?? [];
+    if (namedMember !== undefined) member = isDropped ? "" : namedMember;
     if (commandsComparedVerbatim.includes(name)) {
       // The leader's own progress depends on its next Ready.
       if (name !== "status" || !text.startsWith(`${member}:`))
-        appendOutputLine(facts, `${name} in line ${line}`, text);
+        appendOutputLine(output, `${name} in line ${line}`, text);
     } else if (isLogLine(text))
-      appendOutputLine(facts, `${name === "add-nodes" ? "new" : member} prints`, text);
-    else if (isMessage(text)) appendOutputLine(facts, `${member} sends and receives`, text);
+      appendOutputLine(output, `${name === "add-nodes" ? "new" : member} log`, text);
+    else if (isMessage(text)) appendOutputLine(output, `${member} messages`, text);
   }
 }
 
@@ -174,22 +175,21 @@ const changeKinds: Readonly<Record<string, ConfChange["kind"]>> = {
 export function runInteractionTest(text: string, version: VersionRules): InteractionTestResult {
   const expected: OutputLines = new Map();
   const cluster = new SimulatedCluster(version);
-  let lacks: string | null = null;
+  let unsupportedFeature: string | null = null;
   for (const command of parseCommands(text)) {
     try {
       cluster.run(command);
     } catch (error) {
       if (!(error instanceof UnsupportedFeatureError)) throw error;
-      lacks = `${error.message} (line ${command.line})`;
+      unsupportedFeature = `${error.message} (line ${command.line})`;
       break;
     }
     addExpectedOutput(expected, command);
   }
-  const all = [...expected.values()].reduce((sum, own) => sum + own.length, 0);
+
   return {
-    unsupportedFeature: lacks,
+    unsupportedFeature,
     difference: findDifference(expected, cluster.output),
-    facts: all,
   };
 }
 
@@ -205,20 +205,20 @@ class SimulatedCluster {
   }
 
   run(command: Command): void {
-    const { name, args: words } = command;
-    const [one = 0, other = 0] = words.map(Number).filter((word) => !Number.isNaN(word));
+    const { name, args } = command;
+    const [first = 0, second = 0] = args.map(Number).filter((word) => !Number.isNaN(word));
     const act = this.#commands[name];
     if (act === undefined) throw new UnsupportedFeatureError(name);
-    act(command, one, other);
+    act(command, first, second);
   }
 
   /** Each handler receives the command and its first two numeric arguments. */
   readonly #commands: Readonly<
-    Record<string, (command: Command, one: number, other: number) => void>
+    Record<string, (command: Command, first: number, second: number) => void>
   > = {
-    "log-level": ({ args: words }) => void (this.#logLevel = parseLogLevel(words[0])),
+    "log-level": ({ args }) => void (this.#logLevel = parseLogLevel(args[0])),
     "add-nodes": ({ options }, count) => {
-      for (let made = 0; made < count; made += 1) {
+      for (let i = 0; i < count; i += 1) {
         const { server, events } = createServer(
           asNodeId(this.#servers.length + 1),
           options,
@@ -228,31 +228,31 @@ class SimulatedCluster {
         this.#printEvents("new", events);
       }
     },
-    campaign: (_, one) =>
-      this.#runHandler(this.#getServer(one), (raft) => startElection(raft, "timeout")),
-    propose: (_, one) => this.#step(one, { kind: "propose", draws }),
-    "propose-conf-change": ({ input, options }, one) =>
-      this.#step(one, { kind: "propose", change: parseConfChange(input, options), draws }),
+    campaign: (_, id) =>
+      this.#runHandler(this.#getServer(id), (raft) => startElection(raft, "timeout")),
+    propose: (_, id) => this.#step(id, { kind: "propose", draws }),
+    "propose-conf-change": ({ input, options }, id) =>
+      this.#step(id, { kind: "propose", change: parseConfChange(input, options), draws }),
     "transfer-leadership": ({ options: { from = [], to = [] } }) =>
       this.#step(Number(from[0]), { kind: "transferLeader", to: asNodeId(Number(to[0])), draws }),
-    "process-ready": ({ args: words }) => words.forEach((id) => this.#processReady(Number(id))),
-    "deliver-msgs": ({ args: words, options: { drop = [], type = [] } }) => {
-      for (const id of words) this.#deliver(Number(id), false, type[0]);
+    "process-ready": ({ args }) => args.forEach((id) => this.#processReady(Number(id))),
+    "deliver-msgs": ({ args, options: { drop = [], type = [] } }) => {
+      for (const id of args) this.#deliver(Number(id), false, type[0]);
       for (const id of drop) this.#deliver(Number(id), true);
     },
-    stabilize: ({ args: words, options }) => {
+    stabilize: ({ args, options }) => {
       const before = this.#logLevel;
       const [level] = options["log-level"] ?? [];
       if (level !== undefined) this.#logLevel = parseLogLevel(level);
       this.#stabilize(
-        words.length > 0 ? words.map(Number) : this.#servers.map(({ node }) => node.id),
+        args.length > 0 ? args.map(Number) : this.#servers.map(({ node }) => node.id),
       );
       this.#logLevel = before;
     },
-    "tick-heartbeat": (_, one) => this.#tick(one, 1),
-    "tick-election": (_, one) => this.#tick(one, 3),
-    status: (command, one) => {
-      const { node, rules } = this.#getServer(one);
+    "tick-heartbeat": (_, id) => this.#tick(id, 1),
+    "tick-election": (_, id) => this.#tick(id, 3),
+    status: (command, id) => {
+      const { node, rules } = this.#getServer(id);
       const others = node.progress.filter(({ id }) => id !== node.id);
       this.#printCommandOutput(
         command,
@@ -260,62 +260,70 @@ class SimulatedCluster {
       );
     },
     "raft-state": (command) => this.#printCommandOutput(command, this.#servers.map(formatState)),
-    "raft-log": (command, one) =>
-      this.#printCommandOutput(command, formatLog(this.#getServer(one).node.log)),
-    compact: (command, one, to) => {
-      const server = this.#getServer(one);
+    "raft-log": (command, id) =>
+      this.#printCommandOutput(command, formatLog(this.#getServer(id).node.log)),
+    compact: (command, id, to) => {
+      const server = this.#getServer(id);
       server.node = { ...server.node, log: compactLog(server.node.log, asIndex(to)) };
       this.#printCommandOutput(command, formatLog(server.node.log));
     },
-    "send-snapshot": (_, one, to) => {
-      const { node } = this.#getServer(one);
+    "send-snapshot": (_, id, to) => {
+      const { node } = this.#getServer(id);
       const { base } = compactLog(node.log, node.applied ?? node.commit);
       const message = createMessage(asNodeId(to), "MsgSnap", node, snapshotMessageFields(base));
       this.#inFlight = [...this.#inFlight, message];
-      this.#print(`${one} sends and receives`, formatMessage(message));
+      this.#print(`${id} messages`, formatMessage(message));
     },
-    "set-randomized-election-timeout": ({ options: { timeout = [] } }, one) => {
-      const server = this.#getServer(one);
+    "set-randomized-election-timeout": ({ options: { timeout = [] } }, id) => {
+      const server = this.#getServer(id);
       server.node = { ...server.node, timeout: Number(timeout[0]), timeoutOpen: false };
     },
-    "report-unreachable": (_, one, of) =>
-      reportUnreachable(this.#getServer(one), of, (text) => this.#print(`${one} prints`, text, 0)),
-    "forget-leader": (_, one) =>
-      forgetLeader(this.#getServer(one), (text, level) =>
-        this.#print(`${one} prints`, text, level),
-      ),
+    "report-unreachable": (_, id, peerId) =>
+      reportUnreachable(this.#getServer(id), peerId, (text) => this.#print(`${id} log`, text, 0)),
+    "forget-leader": (_, id) =>
+      forgetLeader(this.#getServer(id), (text, level) => this.#print(`${id} log`, text, level)),
   };
 
   readonly #getServer = (id: number): Server => this.#servers[id - 1] ?? fail(`no member ${id}`);
 
   /** Records a line unless the current log level is above `level`. */
-  #print(of: string, text: string, level = 4): void {
-    if (this.#logLevel <= level) appendOutputLine(this.output, of, text);
+  #print(stream: string, text: string, level = 4): void {
+    if (this.#logLevel <= level) appendOutputLine(this.output, stream, text);
   }
 
   #printCommandOutput({ name, line }: Command, lines: readonly string[]): void {
     for (const text of lines) this.#print(`${name} in line ${line}`, text);
   }
 
-  #printEvents(of: string, events: readonly RaftEvent[]): void {
+  #printEvents(member: string, events: readonly RaftEvent[]): void {
     for (const event of events) {
       const line = formatRaftEvent(event, this.#version.wording, (id) => id.toString(16));
       if (line?.source !== "raft") continue;
       const level = logLevelsByLetter[line.level as keyof typeof logLevelsByLetter];
-      this.#print(`${of} prints`, `${logLevels[level]} ${line.text}`, level);
+      this.#print(`${member} log`, `${logLevels[level]} ${line.text}`, level);
     }
   }
 
-  #runOnServer(server: Server, take: (node: NodeState, rules: RaftRules) => RaftStepResult): void {
-    const { node, sent, events, error, panic } = take(server.node, server.rules);
+  #runOnServer(
+    server: Server,
+    runOnState: (node: NodeState, rules: RaftRules) => RaftStepResult,
+  ): void {
+    const { node, sent, events, error, panic } = runOnState(server.node, server.rules);
     if (panic !== null) throw new Error(panic);
     server.node = node.timeoutOpen ? { ...node, timeout: 5, timeoutOpen: false } : node;
     const isOwnVote = (event: RaftEvent): boolean =>
       event.kind === "receivedVote" && event.from === node.id;
-    const own = this.#version.ownVote === "afterRequests" ? events.findIndex(isOwnVote) : -1;
-    this.#printEvents(String(node.id), own === -1 ? events : events.slice(0, own));
-    server.deferredEvents = [...server.deferredEvents, ...(own === -1 ? [] : events.slice(own))];
-    if (error !== null) this.#print(`${node.id} prints`, error);
+    const ownVoteIndex =
+      this.#version.ownVote === "afterRequests" ? events.findIndex(isOwnVote) : -1;
+    this.#printEvents(
+      String(node.id),
+      ownVoteIndex === -1 ? events : events.slice(0, ownVoteIndex),
+    );
+    server.deferredEvents = [
+      ...server.deferredEvents,
+      ...(ownVoteIndex === -1 ? [] : events.slice(ownVoteIndex)),
+    ];
+    if (error !== null) this.#print(`${node.id} log`, error);
     server.unsentMessages = [...server.unsentMessages, ...sent];
   }
 
@@ -336,13 +344,16 @@ class SimulatedCluster {
   /** Sends pending messages and applies committed entries. Returns whether there were any. */
   #processReady(id: number): boolean {
     const server = this.#getServer(id);
-    const { node, unsentMessages: messages, deferredEvents: later } = server;
+    const { node, unsentMessages, deferredEvents } = server;
     // From 3.6 on, responses are sent after the disk write.
-    const waits = this.#version.ownVote === "afterRequests" ? responseTypes : [];
-    const isLate = ({ type }: Message): boolean => waits.includes(type);
-    const sent = [...messages.filter((one) => !isLate(one)), ...messages.filter(isLate)];
+    const deferredTypes = this.#version.ownVote === "afterRequests" ? responseTypes : [];
+    const isDeferred = ({ type }: Message): boolean => deferredTypes.includes(type);
+    const sent = [
+      ...unsentMessages.filter((message) => !isDeferred(message)),
+      ...unsentMessages.filter(isDeferred),
+    ];
     [server.unsentMessages, server.deferredEvents] = [[], []];
-    for (const message of sent) this.#print(`${id} sends and receives`, formatMessage(message));
+    for (const message of sent) this.#print(`${id} messages`, formatMessage(message));
     const isBehind = (node.applied ?? node.commit) < node.commit;
     // A response from an unknown peer has no effect, but makes the model apply committed entries.
     const message = createMessage(node.id, "MsgAppResp", node, {
@@ -358,21 +369,22 @@ class SimulatedCluster {
     if (isRemoved && server.stepsDownOnRemoval) {
       this.#runHandler(server, (raft) => becomeFollower(raft, raft.node.term, noNode));
     }
-    this.#printEvents(String(id), later);
+    this.#printEvents(String(id), deferredEvents);
     this.#inFlight = [...this.#inFlight, ...sent];
     return isBehind || sent.length > 0;
   }
 
   #deliver(to: number, isDropped: boolean, type?: string): boolean {
-    const isTaken = (one: Message): boolean =>
-      one.to === to && (type === undefined || one.type === type);
-    const taken = this.#inFlight.filter(isTaken);
-    this.#inFlight = this.#inFlight.filter((one) => !isTaken(one));
+    const [taken, remaining] = partition(
+      this.#inFlight,
+      (message) => message.to === to && (type === undefined || message.type === type),
+    );
+    this.#inFlight = remaining;
     for (const message of taken) {
       const text = formatMessage(message);
-      if (isDropped) this.#print(" sends and receives", `dropped: ${text}`);
+      if (isDropped) this.#print(" messages", `dropped: ${text}`);
       else {
-        this.#print(`${to} sends and receives`, text);
+        this.#print(`${to} messages`, text);
         this.#step(to, { kind: "deliver", message, draws });
       }
     }
@@ -387,31 +399,29 @@ class SimulatedCluster {
       ];
       if (!isBusy.includes(true)) return;
     }
-    fail("it does not become stable");
+    fail("the cluster did not stabilize within 1000 rounds");
   }
 }
 
 const parseLogLevel = (name = ""): number =>
   logLevels.findIndex((level) => level === name.toUpperCase());
 
-const fail = (what: string): never => {
-  throw new Error(what);
+const fail = (message: string): never => {
+  throw new Error(message);
 };
 
-function findDifference(expected: OutputLines, facts: OutputLines): string | null {
-  for (const of of new Set([...expected.keys(), ...facts.keys()])) {
-    const [wanted, found] = [expected.get(of) ?? [], facts.get(of) ?? []];
-    const count = Math.max(wanted.length, found.length);
-    const at = Array.from({ length: count }).findIndex(
-      (_, place) => wanted[place] !== found[place],
-    );
-    if (at !== -1)
-      return `${of}, ${at + 1}.: "${wanted[at] ?? ""}", but the model has "${found[at] ?? ""}"`;
+function findDifference(expected: OutputLines, actual: OutputLines): string | null {
+  for (const stream of new Set([...expected.keys(), ...actual.keys()])) {
+    const [expectedLines, actualLines] = [expected.get(stream) ?? [], actual.get(stream) ?? []];
+    for (let i = 0; i < Math.max(expectedLines.length, actualLines.length); i += 1) {
+      if (expectedLines[i] === actualLines[i]) continue;
+      return `${stream}, line ${i + 1}: expected "${expectedLines[i] ?? ""}", got "${actualLines[i] ?? ""}"`;
+    }
   }
   return null;
 }
 
-/* Options and changes. */
+/* Parsing of node options and configuration changes. */
 
 const supportedNodeOptions = [
   "voters",
@@ -433,7 +443,7 @@ function createServer(
   const unknown = Object.keys(options).find((key) => !supportedNodeOptions.includes(key));
   if (unknown !== undefined) throw new UnsupportedFeatureError(`the option ${unknown}`);
   const list = (key: string): readonly NodeId[] =>
-    (options[key] ?? []).map((one) => asNodeId(Number(one)));
+    (options[key] ?? []).map((text) => asNodeId(Number(text)));
   const isOn = (key: string): boolean => options[key]?.[0] === "true";
   const rules: RaftRules = {
     ...version,
@@ -459,13 +469,13 @@ function createServer(
     rules,
     true,
   );
-  const ignoresForgetting = options["read-only"]?.[0] === "lease-based";
+  const ignoresForgetLeader = options["read-only"]?.[0] === "lease-based";
   return {
     server: {
       node,
       rules,
       stepsDownOnRemoval: isOn("step-down-on-removal"),
-      ignoresForgetLeader: ignoresForgetting,
+      ignoresForgetLeader,
       unsentMessages: [],
       deferredEvents: [],
     },
@@ -477,7 +487,7 @@ function parseConfChange(input: readonly string[], options: Command["options"]):
   const changes = input
     .join(" ")
     .split(/\s+/)
-    .filter((one) => one !== "");
+    .filter((word) => word !== "");
   const [change = ""] = changes;
   const kind = changeKinds[change[0] ?? ""];
   const isSimple = changes.length === 1 && (options["transition"]?.[0] ?? "auto") === "auto";
@@ -487,41 +497,44 @@ function parseConfChange(input: readonly string[], options: Command["options"]):
 
 /* Two library inputs that the model does not have are emulated here. */
 
-function reportUnreachable(server: Server, of: number, print: (text: string) => void): void {
+function reportUnreachable(server: Server, peerId: number, print: (text: string) => void): void {
   const { node, rules } = server;
   const progress = node.progress.map((peer) =>
-    peer.id === of && peer.state === "replicate" ? becomeProbe(peer) : peer,
+    peer.id === peerId && peer.state === "replicate" ? becomeProbe(peer) : peer,
   );
   server.node = { ...node, progress };
-  const peer = progress.find(({ id }) => id === of) ?? fail(`no progress of ${of}`);
-  const why = `DEBUG ${node.id} failed to send message to ${of} because it is unreachable`;
-  print(`${why} [${formatProgress(peer, server.node, rules)}]`);
+  const peer =
+    progress.find(({ id }) => id === peerId) ??
+    fail(`the leader has no progress for member ${peerId}`);
+  const prefix = `DEBUG ${node.id} failed to send message to ${peerId} because it is unreachable`;
+  print(`${prefix} [${formatProgress(peer, server.node, rules)}]`);
 }
 
 function forgetLeader(server: Server, print: (text: string, level: number) => void): void {
-  const { id, role, lead, term: at } = server.node;
+  const { id, role, lead, term } = server.node;
   if (role !== "follower" || lead === noNode) return;
   if (server.ignoresForgetLeader)
     return print("ERROR ignoring MsgForgetLeader due to ReadOnlyLeaseBased", 3);
-  print(`INFO ${id} forgetting leader ${lead} at term ${at}`, 1);
+  print(`INFO ${id} forgetting leader ${lead} at term ${term}`, 1);
   server.node = { ...server.node, lead: noNode };
 }
 
 /* Formatting in the style of rafttest. */
 
 function formatMessage(message: Message): string {
-  const { type, from, to, term: sentAt, logTerm, index: at } = message;
+  const { type, from, to, term, logTerm, index } = message;
   const { reject, rejectHint, commit, entries, membership } = message;
   const isSnapshot = type === "MsgSnap";
-  const log: RaftLog = { base: { term: logTerm, last: at }, runs: entries };
-  const sent = type === "MsgProp" ? ["0/0"] : type === "MsgApp" ? formatEntries(log) : [];
+  const log: RaftLog = { base: { term: logTerm, last: index }, runs: entries };
+  const proposed = type === "MsgProp" ? ["0/0"] : [];
+  const entryTexts = type === "MsgApp" ? formatEntries(log) : proposed;
   return [
-    `${from}->${to} ${type} Term:${sentAt} Log:${isSnapshot ? "0/0" : `${logTerm}/${at}`}`,
+    `${from}->${to} ${type} Term:${term} Log:${isSnapshot ? "0/0" : `${logTerm}/${index}`}`,
     ...(reject ? [`Rejected (Hint: ${rejectHint})`] : []),
     ...(commit > 0 ? [`Commit:${commit}`] : []),
-    ...(sent.length > 0 ? [`Entries:[${sent.join(", ")}]`] : []),
+    ...(entryTexts.length > 0 ? [`Entries:[${entryTexts.join(", ")}]`] : []),
     ...(isSnapshot
-      ? [`Snapshot: Index:${at} Term:${logTerm} ConfState:${formatMembership(membership)}`]
+      ? [`Snapshot: Index:${index} Term:${logTerm} ConfState:${formatMembership(membership)}`]
       : []),
   ].join(" ");
 }
@@ -533,8 +546,8 @@ const formatMembership = (
 
 const formatEntries = (log: RaftLog): readonly string[] =>
   Array.from({ length: lastIndex(log) - log.base.last }, (_, offset) => {
-    const at = asIndex(log.base.last + 1 + offset);
-    return `${termAt(log, at)}/${at}`;
+    const index = asIndex(log.base.last + 1 + offset);
+    return `${termAt(log, index)}/${index}`;
   });
 
 function formatLog(log: RaftLog): readonly string[] {
@@ -546,8 +559,8 @@ function formatLog(log: RaftLog): readonly string[] {
 
 function formatState({ node, rules }: Server): string {
   const isVoter = membershipOf(node, rules).voters.includes(node.id);
-  const { id, role, term: at, lead } = node;
-  return `${id}: ${roles[role]} (${isVoter ? "Voter" : "Non-Voter"}) Term:${at} Lead:${lead}`;
+  const { id, role, term, lead } = node;
+  return `${id}: ${roles[role]} (${isVoter ? "Voter" : "Non-Voter"}) Term:${term} Lead:${lead}`;
 }
 
 function formatProgress(peer: PeerProgress, node: NodeState, rules: RaftRules): string {

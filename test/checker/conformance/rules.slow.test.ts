@@ -19,16 +19,18 @@ import {
 } from "../../../model/raft/rules.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 
+const serverRule = "the server implements this rule, so only simulate and drill exercise it";
+
 /** The values that no recording distinguishes, with the reason. */
 const exceptions: Readonly<Record<string, string>> = {
-  "restartTicks=electionTickLess1AtOnce": "the server's, not the library's: see simulate and drill",
-  "restartTicks=electionTickLess2OncePeersConnect": "the same",
-  "restartTicks=none": "the same",
-  "learnerVotes=never": "see interaction.test.ts",
-  "repeatedVote=granted": "it matters after a vote that is half saved: see bugs.test.ts",
-  "snapshotEnds=onceHeld": "see interaction.test.ts",
+  "restartTicks=electionTickLess1AtOnce": serverRule,
+  "restartTicks=electionTickLess2OncePeersConnect": serverRule,
+  "restartTicks=none": serverRule,
+  "learnerVotes=never": "the library's interaction tests cover it",
+  "repeatedVote=granted": "it matters only after a torn vote, which a known bug covers",
+  "snapshotEnds=onceHeld": "the library's interaction tests cover it",
   "tally=atLeast":
-    "of three or five voters the answer that makes a quorum of either ends a campaign",
+    "with three or five voters, a campaign ends as soon as grants or rejections reach a quorum",
 };
 
 interface RuleChange {
@@ -36,7 +38,7 @@ interface RuleChange {
   readonly isCaught: (line: RecordedAction) => boolean;
 }
 
-const all: readonly (readonly [string, readonly (string | boolean)[]])[] = [
+const ruleValues: readonly (readonly [string, readonly (string | boolean)[]])[] = [
   ...Object.entries({
     ...requiredRuleDefinitions,
     ...ruleDefinitionsAfterEtcd34,
@@ -51,9 +53,9 @@ function listRuleChanges(
   caught: ReadonlySet<string>,
 ): readonly RuleChange[] {
   const rules: RaftRules = deriveRulesFromRecordingHeader(header);
-  return all.flatMap(([rule, values]) => {
-    const own = rules[rule as keyof RaftRules] ?? (rule === "bug" ? null : values[0]);
-    const others = values.filter((value) => value !== own && !caught.has(`${rule}=${value}`));
+  return ruleValues.flatMap(([rule, values]) => {
+    const current = rules[rule as keyof RaftRules] ?? (rule === "bug" ? null : values[0]);
+    const others = values.filter((value) => value !== current && !caught.has(`${rule}=${value}`));
     return others.map((value): RuleChange => {
       const { replay } = createRecordingReplayer(header, { ...rules, [rule]: value });
       return { name: `${rule}=${value}`, isCaught: (line) => replay(line) !== null };
@@ -62,28 +64,33 @@ function listRuleChanges(
 }
 
 test("changing any rule contradicts a recording", async () => {
-  const [planted, caught] = [new Set<string>(), new Set<string>()];
-  for (const name of ["sample.jsonl", "later.jsonl.gz", "chosen.jsonl.gz", "words.jsonl.gz"]) {
-    let open: readonly RuleChange[] = [];
-    let own = null as RecordingReplayer | null;
+  const [tried, caught] = [new Set<string>(), new Set<string>()];
+  for (const name of [
+    "sample.jsonl",
+    "rules-newer-versions.jsonl.gz",
+    "hand-written.jsonl.gz",
+    "rules-older-versions.jsonl.gz",
+  ]) {
+    let uncaught: readonly RuleChange[] = [];
+    let unchanged = null as RecordingReplayer | null;
     for await (const { text, where } of readNonBlankLines(
       fileURLToPath(new URL(name, import.meta.url)),
     )) {
-      const read = parseRecordingLine(text, where);
-      if (read.kind === "header") {
-        open = listRuleChanges(read.header, caught);
-        own = createRecordingReplayer(read.header);
-        for (const one of open) planted.add(one.name);
+      const parsed = parseRecordingLine(text, where);
+      if (parsed.kind === "header") {
+        uncaught = listRuleChanges(parsed.header, caught);
+        unchanged = createRecordingReplayer(parsed.header);
+        for (const change of uncaught) tried.add(change.name);
       } else {
-        const { line } = read;
-        assert.equal(own?.replay(line), null, where);
-        const differing = open.filter(({ isCaught }) => isCaught(line));
-        for (const one of differing) caught.add(one.name);
-        open = open.filter((one) => !differing.includes(one));
+        const { line } = parsed;
+        assert.equal(unchanged?.replay(line), null, where);
+        const differing = uncaught.filter(({ isCaught }) => isCaught(line));
+        for (const change of differing) caught.add(change.name);
+        uncaught = uncaught.filter((change) => !differing.includes(change));
       }
     }
   }
-  const survivors = [...planted].filter((name) => !caught.has(name)).sort();
+  const survivors = [...tried].filter((name) => !caught.has(name)).sort();
   assert.deepEqual(
     survivors,
     Object.keys(exceptions).sort(),

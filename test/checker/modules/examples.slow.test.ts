@@ -1,4 +1,4 @@
-/** The results that checker/examples/variants/README.md states for the seven proposals. */
+/** Checks the results that checker/examples/variants/README.md states for the seven proposals. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -9,7 +9,7 @@ import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts"
 
 const oneDown = resolveExampleVariantPath("one-down.json");
 const twoEqual = resolveExampleVariantPath("two-equal.json");
-const module = (name: string): string => resolveExampleVariantPath(`${name}.variant.ts`);
+const variantPath = (name: string): string => resolveExampleVariantPath(`${name}.variant.ts`);
 
 /** Returns the worst-case election rounds and ticks until a stable leader. */
 async function worstCase(variant: string, scenario: string, options = "--network sync") {
@@ -24,8 +24,8 @@ async function worstCase(variant: string, scenario: string, options = "--network
 test("keep-timer and loser-waits bound the rejoin, but loser-waits livelocks with a member down", async () => {
   const { out } = await quorate(
     "compare",
-    module("keep-timer"),
-    module("loser-waits"),
+    variantPath("keep-timer"),
+    variantPath("loser-waits"),
     "--scenario",
     `rejoin,${oneDown}`,
     "--format",
@@ -50,8 +50,8 @@ test("keep-timer and loser-waits bound the rejoin, but loser-waits livelocks wit
 
 test("priority introduces a livelock between equal logs, unless PreVote is on", async () => {
   assert.deepEqual(await worstCase("etcd-3.4", twoEqual), [1, 8]);
-  assert.deepEqual(await worstCase(module("priority"), twoEqual), ["unbounded", "unbounded"]);
-  assert.deepEqual(await worstCase(module("priority"), twoEqual, "--pre-vote"), [1, 9]);
+  assert.deepEqual(await worstCase(variantPath("priority"), twoEqual), ["unbounded", "unbounded"]);
+  assert.deepEqual(await worstCase(variantPath("priority"), twoEqual, "--pre-vote"), [1, 9]);
 });
 
 test("tie-break ends the split votes that PreVote alone allows", async () => {
@@ -59,26 +59,26 @@ test("tie-break ends the split votes that PreVote alone allows", async () => {
     "unbounded",
     "unbounded",
   ]);
-  assert.deepEqual(await worstCase(module("tie-break"), twoEqual, "--delay 1"), [1, 16]);
+  assert.deepEqual(await worstCase(variantPath("tie-break"), twoEqual, "--delay 1"), [1, 16]);
 });
 
 test("a witness lets the other member win, unless only the witness has the last entry", async () => {
-  assert.deepEqual(await worstCase(module("witness"), twoEqual), [1, 9]);
-  assert.deepEqual(await worstCase(module("witness"), oneDown), [0, "unbounded"]);
+  assert.deepEqual(await worstCase(variantPath("witness"), twoEqual), [1, 9]);
+  assert.deepEqual(await worstCase(variantPath("witness"), oneDown), [0, "unbounded"]);
 });
 
-test("eager-commit panics a follower, and guarded-commit is safe", async () => {
+test("eager-commit makes a follower panic, and guarded-commit is safe", async () => {
   const options = "--scenario rejoin --loss 1 --pre-vote --election-tick 3 --property";
   assert.equal(
-    (await runCheckAndParseReport(module("eager-commit"), `${options} NoPanic`)).code,
+    (await runCheckAndParseReport(variantPath("eager-commit"), `${options} NoPanic`)).code,
     1,
   );
   assert.equal(
-    (await runCheckAndParseReport(module("guarded-commit"), `${options} safety`)).code,
+    (await runCheckAndParseReport(variantPath("guarded-commit"), `${options} safety`)).code,
     0,
   );
 });
 
 test("backoff bounds the rejoin with a counter of its own", async () => {
-  assert.deepEqual(await worstCase(module("backoff"), "rejoin"), [4, 23]);
+  assert.deepEqual(await worstCase(variantPath("backoff"), "rejoin"), [4, 23]);
 });

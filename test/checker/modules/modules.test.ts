@@ -1,4 +1,4 @@
-/** Variant modules: their contract, their timeouts, the audit of reductions, and their identity. */
+/** Tests the contract, timeouts and hashes of variant modules, and the audit of term normalization. */
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -38,7 +38,7 @@ function writeModule(body: string, preamble = ""): string {
     } };`);
 }
 
-const small = "--scenario rejoin --election-tick 2";
+const smallScenario = "--scenario rejoin --election-tick 2";
 const unchanged: VariantModule = {
   extends: "etcd-3.4",
   step: (node, input, rules, base) => base(node, input, rules),
@@ -82,7 +82,7 @@ const contractViolations: readonly (readonly [string, string, RegExp])[] = [
   ["adds a field to the node", "return set({ losses: 1 })", /malformed.*losses/],
   ["keeps a Set", "return set({ own: { seen: new Set() } })", /malformed.*own\.seen/],
   [
-    "sends to no member",
+    "sends to an unknown member",
     "return { ...r, sent: r.sent.map((m) => ({ ...m, to: 9 })) }",
     /sent\[0\]\.to/,
   ],
@@ -100,7 +100,7 @@ const impurePreamble = `import { randomInt } from "node:crypto";
   let calls = 0;`;
 
 for (const [name, body, message] of contractViolations) {
-  test(`a module that ${name} exits with 2, its file and the input`, async () => {
+  test(`a module that ${name} causes exit code 2 and an error with its file and the input`, async () => {
     const file = writeModule(body, impurePreamble);
     const { code, err } = await quorate(
       "check",
@@ -108,7 +108,7 @@ for (const [name, body, message] of contractViolations) {
       "--quiet",
       "--property",
       "safety",
-      ...small.split(" "),
+      ...smallScenario.split(" "),
     );
     assert.match(err, message);
     assert.ok(err.includes(file) && err.includes('input: {"kind"'), err);
@@ -168,7 +168,7 @@ test("a suffix, a free-running timer and a wrapped module object are usage error
   );
 });
 
-test("etcd-library says what to install if Go is missing", (context) => {
+test("etcd-library names the packages to install if Go is missing", (context) => {
   const path = process.env["PATH"];
   context.after(() => void (process.env["PATH"] = path));
   process.env["PATH"] = folder;
@@ -232,7 +232,7 @@ for (const [name, body] of Object.entries(valueDependencies)) {
   test(`term normalization is switched off for ${name}`, async () => {
     const { result } = await runCheckAndParseReport(
       writeModule(body, body.includes("computed") ? "const computed = 31 * 37;" : ""),
-      `${small} --property NoPanic --max-states 30`,
+      `${smallScenario} --property NoPanic --max-states 30`,
     );
     assert.equal(result("NoPanic").reductions.termNormalization, false);
     assert.match(result("NoPanic").notes![0]!, /term normalization is off/);
@@ -241,7 +241,10 @@ for (const [name, body] of Object.entries(valueDependencies)) {
 
 test("a module reads the pendingConfIndex that the built-in rules have set", async () => {
   const file = writeModule("if (node.pendingConfIndex > 0) return { ...r, panic: 'pending' }");
-  const { result } = await runCheckAndParseReport(file, `${small} --pre-vote --property NoPanic`);
+  const { result } = await runCheckAndParseReport(
+    file,
+    `${smallScenario} --pre-vote --property NoPanic`,
+  );
   assert.equal(result("NoPanic").verdict, "violated");
   assert.equal(result("NoPanic").reductions.termNormalization, true);
 });
@@ -400,7 +403,7 @@ test("an endless exchange of messages has no odds, and compare leaves them out",
   assert.equal(row.meanSeconds, null);
 });
 
-test("a restart that loses the vote never passes", async () => {
+test("a restart that loses the vote is an error or a violation", async () => {
   const variant = writeModule('if (input.kind === "restart") return set({ vote: 0 })');
   await assert.rejects(check({ variant, scenario: "rejoin" }), /keep its term, vote/);
   const { results } = await check({ variant, maxEntries: 1 }, { properties: ["VoteOncePerTerm"] });

@@ -11,8 +11,8 @@ import type { DriverScheduleStep } from "./schedule.ts";
 
 const draws = [5, 5, 5];
 const ticks = (name: string, count: number): readonly DriverScheduleStep[] =>
-  Array.from({ length: count }, (_, at) => ({
-    name: `${name}${at + 1}`,
+  Array.from({ length: count }, (_, i) => ({
+    name: `${name}${i + 1}`,
     type: "tick",
     node: asNodeId(1),
     draws,
@@ -28,8 +28,8 @@ const deliver = (name: string, message: string): DriverScheduleStep => ({
 const deliverToBoth = (name: string, from: string): readonly DriverScheduleStep[] =>
   [2, 3].map((to) => deliver(`${name}${to}`, `${from}.${to - 2}`));
 /** Defers the application of committed entries. */
-const withoutApplying = (transition: DriverScheduleStep): DriverScheduleStep => ({
-  ...transition,
+const withoutApplying = (step: DriverScheduleStep): DriverScheduleStep => ({
+  ...step,
   hold: true,
 });
 
@@ -52,12 +52,12 @@ interface ScheduleOptions {
   readonly oneEntryPerAppend?: boolean;
 }
 
-/** The first members vote, and the others are learners. */
+/** Creates a schedule in which the first `voters` members vote and the others are learners. */
 function createSchedule(
   name: string,
   members: number,
   voters: number,
-  transitions: readonly DriverScheduleStep[],
+  steps: readonly DriverScheduleStep[],
   { logs = [], oneEntryPerAppend = false }: ScheduleOptions = {},
 ): DriverSchedule {
   const rules: RaftRules = {
@@ -75,28 +75,28 @@ function createSchedule(
   };
   const nodes = rules.members.map((id, processIndex) => {
     const { base = { term: 0, last: 0 }, terms = [] } = logs[processIndex] ?? {};
-    const entries = terms.map((own, at) => ({
-      term: asTerm(own),
-      last: asIndex(base.last + at + 1),
+    const entries = terms.map((term, i) => ({
+      term: asTerm(term),
+      last: asIndex(base.last + i + 1),
     }));
     const start = { term: asTerm(base.term), last: asIndex(base.last), membership };
     const log: RaftLog = { base: start, runs: mergeEntryRuns(entries) };
     const disk = { term: lastTerm(log), vote: noNode, commit: log.base.last, log };
     return createNode(id, disk, rules, id === 1 ? 3 : 5);
   });
-  return { start: { name, nodes, inFlight: [] }, steps: transitions, rules };
+  return { start: { name, nodes, inFlight: [] }, steps, rules };
 }
 
 const shortLog: InitialLog = { base: { term: 2, last: 3 }, terms: [2] };
 
 export const handWrittenDriverSchedules: readonly DriverSchedule[] = [
-  createSchedule("a leader that only a learner answers steps down", 4, 3, [
+  createSchedule("a leader steps down if only a learner responds", 4, 3, [
     ...firstElection,
     deliver("learnt", "won.2"),
     deliver("heard", "learnt.0"),
     ...ticks("lead", 3),
   ]),
-  createSchedule("a transfer to a member that is removed meanwhile is given up", 3, 3, [
+  createSchedule("a leader transfer is aborted when its target is removed", 3, 3, [
     ...firstElection,
     deliver("first", "won.0"),
     deliver("committed", "first.0"),
@@ -112,7 +112,7 @@ export const handWrittenDriverSchedules: readonly DriverSchedule[] = [
     deliver("removed", "second.0"),
     ...ticks("lead", 1),
   ]),
-  createSchedule("a vote does not count once its member is removed", 4, 4, [
+  createSchedule("a vote does not count once the voter is removed", 4, 4, [
     ...ticks("wait", 3),
     ...deliverToBoth("vote", "wait3"),
     deliver("seen", "vote2.0"),
@@ -127,7 +127,7 @@ export const handWrittenDriverSchedules: readonly DriverSchedule[] = [
       change: { kind: "remove", member: asNodeId(3) },
       draws,
     },
-    // From here on the removal is committed, and not applied by the second member.
+    // The removal is committed below, but member 2 does not apply it until its tick.
     ...deliverToBoth("took", "remove").map(withoutApplying),
     ...[
       deliver("second", "took2.0"),
@@ -149,7 +149,7 @@ export const handWrittenDriverSchedules: readonly DriverSchedule[] = [
     deliver("led", "agreed.0"),
   ]),
   createSchedule(
-    "a snapshot replaces a longer log that differs",
+    "a snapshot replaces a longer, conflicting log",
     3,
     3,
     [
@@ -164,7 +164,7 @@ export const handWrittenDriverSchedules: readonly DriverSchedule[] = [
     { logs: [shortLog, shortLog, { terms: [1, 1, 1, 1, 1] }] },
   ),
   createSchedule(
-    "a refusal that comes after the entries that it lacked",
+    "a rejection arrives after the missing entries have been replicated",
     3,
     3,
     [
@@ -177,7 +177,7 @@ export const handWrittenDriverSchedules: readonly DriverSchedule[] = [
       deliver("on", "first.0"),
       deliver("second", "on.0"),
       deliver("more", "second.0"),
-      // One entry is lost, so the next one is refused, and the member is probed from where it is.
+      // One append is lost, so the follower rejects the next one and the leader starts probing.
       { name: "propose", type: "propose", node: asNodeId(1), draws },
       deliver("gap", "propose.0"),
       deliver("probe", "gap.0"),

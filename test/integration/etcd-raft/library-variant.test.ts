@@ -29,7 +29,7 @@ function patchLibrary(context: TestContext, ...edits: readonly Edit[]): string {
   return `etcd-library:${folder}`;
 }
 
-// The unchanged library is compared with the model on every transition; a difference exits with 2.
+// The unchanged library is compared with the model on every transition; any difference causes exit code 2.
 
 test("the library livelocks after the reboot without PreVote, and the trace replays", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
@@ -118,14 +118,14 @@ const bugs: readonly (readonly [name: string, edit: Edit, property: string, opti
 for (const [name, edit, property, options] of bugs) {
   test(`finds a bug in the library: ${name}`, async (context) => {
     const library = patchLibrary(context, edit);
-    const question = `${options} --election-tick 3 --property ${property}`;
+    const checkOptions = `${options} --election-tick 3 --property ${property}`;
     assert.equal(
-      (await runCheckAndParseReport(library, question)).result(property).verdict,
+      (await runCheckAndParseReport(library, checkOptions)).result(property).verdict,
       "violated",
     );
     // A short election timeout alone could break liveness, so the model serves as a control.
     if (options.includes("--pre-vote"))
-      assert.equal((await runCheckAndParseReport("etcd-3.4", question)).code, 0);
+      assert.equal((await runCheckAndParseReport("etcd-3.4", checkOptions)).code, 0);
   });
 }
 

@@ -30,10 +30,9 @@ function runOnLibrary(requests: readonly object[]): EtcdDriverResponse[] {
 }
 
 /** Asserts that model and library agree on every step, and returns the library's recording. */
-function assertAgreement(walks: readonly DriverSchedule[]): EtcdDriverResponse[] {
-  const requests = walks.map(
-    ({ start, steps: transitions, rules }) =>
-      convertScheduleToDriverRequests(start, transitions, rules).lines,
+function assertAgreement(schedules: readonly DriverSchedule[]): EtcdDriverResponse[] {
+  const requests = schedules.map(
+    ({ start, steps, rules }) => convertScheduleToDriverRequests(start, steps, rules).lines,
   );
   const recording = runOnLibrary(requests.flat());
   assert.equal(
@@ -41,7 +40,7 @@ function assertAgreement(walks: readonly DriverSchedule[]): EtcdDriverResponse[]
     undefined,
   );
   const remaining = [...recording];
-  for (const [i, { start, rules }] of walks.entries()) {
+  for (const [i, { start, rules }] of schedules.entries()) {
     const [header, ...actions] = remaining.splice(0, requests[i]!.length);
     const replayer = createRecordingReplayer(header as RecordingHeader, rules);
     assert.equal(replayer.initialMismatch, null, start.name);
@@ -57,7 +56,7 @@ function assertAgreement(walks: readonly DriverSchedule[]): EtcdDriverResponse[]
   return recording;
 }
 
-test("the driver reproduces a recording that an independent program made", () => {
+test("the driver reproduces a recording that was made by an independent program", () => {
   const lines = gunzipSync(
     readFileSync(
       new URL("recordings/3.1-3.4/directed/incident-3.4.23-cq1-pv0.jsonl.gz", recordings),
@@ -77,7 +76,7 @@ test("model and library agree on the hand-written schedules", () => {
   const recording = assertAgreement(handWrittenDriverSchedules);
   if (process.env["UPDATE"] === undefined) return;
   const text = recording.map((line) => `${JSON.stringify(line)}\n`).join("");
-  writeFileSync(new URL("chosen.jsonl.gz", recordings), gzipSync(text, { level: 9 }));
+  writeFileSync(new URL("hand-written.jsonl.gz", recordings), gzipSync(text, { level: 9 }));
 });
 
 test("model and library agree on random walks with membership changes, snapshots and reads", () => {
@@ -88,10 +87,10 @@ test("model and library agree on random walks with membership changes, snapshots
   );
 });
 
-test("the comparison fails if the model has another rule", () => {
-  const walks = handWrittenDriverSchedules.map((walk) => ({
-    ...walk,
-    rules: { ...walk.rules, newLeader: "3.1" as const },
+test("the comparison fails if a rule of the model is changed", () => {
+  const schedules = handWrittenDriverSchedules.map((schedule) => ({
+    ...schedule,
+    rules: { ...schedule.rules, newLeader: "3.1" as const },
   }));
-  assert.throws(() => assertAgreement(walks), /step \d+: .*"field"/);
+  assert.throws(() => assertAgreement(schedules), /step \d+: .*"field"/);
 });

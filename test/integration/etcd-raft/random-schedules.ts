@@ -31,16 +31,14 @@ export interface DriverSchedule {
  */
 export function generateRandomDriverSchedule(
   seed: number,
-  steps: number,
+  length: number,
   hasReads = false,
 ): DriverSchedule {
   const random = createSeededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => {
-    const found = items[random.below(items.length)];
-    if (found === undefined) throw new Error("nothing to pick");
-    return found;
+    return items[random.below(items.length)]!;
   };
-  const drawn: RaftRules = {
+  const baseRules: RaftRules = {
     ...etcd34Rules,
     preVote: pick([false, true]),
     checkQuorum: pick([true, true, false]),
@@ -50,9 +48,9 @@ export function generateRandomDriverSchedule(
     maxInflight: pick([256, 1, 2]),
     oneEntryPerAppend: pick([false, true]),
   };
-  // The library refuses leases without check-quorum.
-  const isByLease = hasReads && drawn.checkQuorum && random.below(3) === 0;
-  const rules: RaftRules = isByLease ? { ...drawn, readOnly: "leaseBased" } : drawn;
+  // The library refuses lease-based reads without CheckQuorum.
+  const isLeaseBased = hasReads && baseRules.checkQuorum && random.below(3) === 0;
+  const rules: RaftRules = isLeaseBased ? { ...baseRules, readOnly: "leaseBased" } : baseRules;
   const voters = rules.members.slice(0, pick([1, 2, 3]));
   const learners = pick([[], rules.members.slice(voters.length, voters.length + 1)]);
   const base = { term: noTerm, last: noIndex, membership: { voters, learners } };
@@ -60,28 +58,32 @@ export function generateRandomDriverSchedule(
   const timeout = (): number => rules.electionTick + random.below(rules.electionTick);
   const nodes = rules.members.map((id) => createNode(id, disk, rules, timeout()));
   const start = { name: `members, seed ${seed}`, nodes, inFlight: [] };
-  const transitions: DriverScheduleStep[] = [];
+  const steps: DriverScheduleStep[] = [];
   let state: ClusterState = { nodes, inFlight: [] };
-  while (transitions.length < steps) {
-    const name = String(transitions.length);
+  while (steps.length < length) {
+    const name = String(steps.length);
     const draws = [timeout(), timeout(), timeout()];
     // During half of the walk, servers apply committed entries in only one step out of eight.
-    const holds = random.below(8) < (Math.floor(transitions.length / 40) % 2 === 0 ? 1 : 7);
+    const holds = random.below(8) < (Math.floor(steps.length / 40) % 2 === 0 ? 1 : 7);
     const common = { name, draws, ...(holds ? { hold: true } : {}) };
     const reads = hasReads && random.below(6) === 0;
-    const transition = reads
-      ? pickRead(rules, common, random)
-      : pickStep(state, common, rules, random);
-    if (transition === null) continue;
-    transitions.push(transition);
-    state = applyStep(state, transition, rules);
+    const step = reads ? pickRead(rules, common, random) : pickStep(state, common, rules, random);
+    if (step === null) continue;
+    steps.push(step);
+    state = applyStep(state, step, rules);
   }
-  return { start, steps: transitions, rules };
+  return { start, steps, rules };
+}
+
+interface CommonStepFields {
+  readonly name: string;
+  readonly draws: readonly number[];
+  readonly hold?: boolean;
 }
 
 const pickRead = (
   { members }: RaftRules,
-  common: { readonly name: string; readonly draws: readonly number[]; readonly hold?: boolean },
+  common: CommonStepFields,
   random: SeededRandom,
 ): DriverScheduleStep => ({
   ...common,
@@ -97,21 +99,20 @@ interface ClusterState {
 
 /** Picks a random step, mostly a tick or a delivery. Returns null if it is not enabled. */
 function pickStep(
-  { nodes, inFlight: flying }: ClusterState,
-  common: { readonly name: string; readonly draws: readonly number[]; readonly hold?: boolean },
+  { nodes, inFlight }: ClusterState,
+  common: CommonStepFields,
   rules: RaftRules,
   random: SeededRandom,
 ): DriverScheduleStep | null {
-  const node = nodes[random.below(nodes.length)];
+  const node = nodes[random.below(nodes.length)]!;
   const leader = nodes.find(({ role }) => role === "leader") ?? node;
-  const sent = flying[random.below(Math.min(flying.length, 4))];
-  if (node === undefined || leader === undefined) return null;
-  const other = asNodeId(1 + random.below(nodes.length));
+  const sent = inFlight[random.below(Math.min(inFlight.length, 4))];
+  const target = asNodeId(1 + random.below(nodes.length));
   const { name } = common;
-  const waiting = leader.progress.find(({ state }) => state === "snapshot");
-  if (waiting !== undefined && random.below(8) === 0) {
+  const snapshotReceiver = leader.progress.find(({ state }) => state === "snapshot");
+  if (snapshotReceiver !== undefined && random.below(8) === 0) {
     const reject = random.below(2) === 0;
-    return { ...common, type: "reportSnapshot", node: leader.id, of: waiting.id, reject };
+    return { ...common, type: "reportSnapshot", node: leader.id, of: snapshotReceiver.id, reject };
   }
   const chance = random.below(100);
   if (chance < 62)
@@ -121,11 +122,11 @@ function pickStep(
   if (chance < 87) return { ...common, type: "propose", node: leader.id };
   if (chance < 93) {
     const kinds = ["addVoter", "addVoter", "addLearner", "remove"] as const;
-    const kind = kinds[random.below(kinds.length)] ?? "remove";
+    const kind = kinds[random.below(kinds.length)]!;
     // Without voters the library panics.
-    const isLastVoter = votersOf(leader, rules).every((id) => id === other);
+    const isLastVoter = votersOf(leader, rules).every((id) => id === target);
     if (isLastVoter && kind !== "addVoter") return null;
-    return { ...common, type: "proposeChange", node: leader.id, change: { kind, member: other } };
+    return { ...common, type: "proposeChange", node: leader.id, change: { kind, member: target } };
   }
   if (chance < 96) {
     const to = asIndex(node.log.base.last + 1 + random.below(4));
@@ -133,34 +134,31 @@ function pickStep(
   }
   if (chance < 97)
     return sent === undefined ? null : { name, type: "duplicate", message: sent.name };
-  if (chance < 98) return { ...common, type: "transferLeader", node: leader.id, to: other };
+  if (chance < 98) return { ...common, type: "transferLeader", node: leader.id, to: target };
   return { ...common, type: "restart", node: node.id, advance: random.below(rules.electionTick) };
 }
 
-/** Returns the state after one step. */
+/** Returns the state of the model after one step. */
 function applyStep(
-  { nodes, inFlight: flying }: ClusterState,
-  transition: DriverScheduleStep,
+  { nodes, inFlight }: ClusterState,
+  step: DriverScheduleStep,
   rules: RaftRules,
 ): ClusterState {
-  const inFlight = flying.map(({ message }) => message);
-  const named =
-    "message" in transition ? flying.findIndex(({ name }) => name === transition.message) : -1;
-  const own: DriverScheduleStep =
-    "message" in transition ? { ...transition, message: nameInitialMessage(named) } : transition;
-  const made = convertScheduleToDriverRequests({ name: "", nodes, inFlight }, [own], rules);
-  const next = made.after[0];
-  if (transition.type === "duplicate") {
-    const { message } = flying[named] ?? { message: null };
-    const copies =
-      message === null ? [] : [{ name: nameDuplicatedMessage(transition.name), message }];
-    return { nodes, inFlight: [...flying, ...copies] };
+  const position = "message" in step ? inFlight.findIndex(({ name }) => name === step.message) : -1;
+  if (step.type === "duplicate") {
+    const copy = { name: nameDuplicatedMessage(step.name), message: inFlight[position]!.message };
+    return { nodes, inFlight: [...inFlight, copy] };
   }
+  const { lastNode, lastSent } = convertScheduleToDriverRequests(
+    { name: "", nodes, inFlight: inFlight.map(({ message }) => message) },
+    ["message" in step ? { ...step, message: nameInitialMessage(position) } : step],
+    rules,
+  );
   return {
-    nodes: nodes.map((node) => (next?.id === node.id ? next : node)),
+    nodes: nodes.map((node) => (lastNode?.id === node.id ? lastNode : node)),
     inFlight: [
-      ...flying.filter((_, at) => at !== named),
-      ...made.sent.map((message, at) => ({ name: nameSentMessage(transition.name, at), message })),
+      ...inFlight.filter((_, i) => i !== position),
+      ...lastSent.map((message, i) => ({ name: nameSentMessage(step.name, i), message })),
     ],
   };
 }

@@ -22,7 +22,7 @@ export type DriverScheduleStep = { readonly name: string; readonly hold?: boolea
       readonly change: ConfChange;
       readonly draws: readonly number[];
     }
-  /** Skipped if the index is not applied or is already compacted. */
+  /** This step is skipped if the index is not applied or is already compacted. */
   | { readonly type: "compact"; readonly node: NodeId; readonly to: LogIndex }
   | {
       readonly type: "reportSnapshot";
@@ -54,10 +54,11 @@ export type DriverScheduleStep = { readonly name: string; readonly hold?: boolea
   | { readonly type: "drop" | "duplicate"; readonly message: string }
 );
 
-export const nameSentMessage = (transition: string, position: number): string =>
-  `${transition}.${position}`;
+/** Names a message by the step that sent it and its position among that step's messages. */
+export const nameSentMessage = (stepName: string, position: number): string =>
+  `${stepName}.${position}`;
 /** Names the message that a duplicate step creates. */
-export const nameDuplicatedMessage = (transition: string): string => `${transition}.copy`;
+export const nameDuplicatedMessage = (stepName: string): string => `${stepName}.copy`;
 /** Names a message that is initially in flight. */
 export const nameInitialMessage = (position: number): string => nameSentMessage("start", position);
 
@@ -70,12 +71,10 @@ export interface ScheduleInitialState {
 interface DriverRequests {
   /** The driver's input, starting with the header. */
   readonly lines: readonly [RecordingHeader, ...JsonObject[]];
-  /** The steps that were not skipped. */
-  readonly transitions: readonly DriverScheduleStep[];
-  /** The acting node after each step, or null after a panic or a network action. */
-  readonly after: readonly (NodeState | null)[];
-  /** The messages that the last step sent. */
-  readonly sent: readonly Message[];
+  /** The node after the last step on a node, or null if there was none or it panicked. */
+  readonly lastNode: NodeState | null;
+  /** The messages that the last step on a node sent. */
+  readonly lastSent: readonly Message[];
 }
 
 interface NumberedMessage {
@@ -86,72 +85,68 @@ interface NumberedMessage {
 /** Converts a schedule to driver input, using the model to number messages and count draws. */
 export function convertScheduleToDriverRequests(
   start: ScheduleInitialState,
-  transitions: readonly DriverScheduleStep[],
+  steps: readonly DriverScheduleStep[],
   rules: RaftRules,
 ): DriverRequests {
   const nodes = new Map(start.nodes.map((node) => [node.id, node]));
-  const bag = new Map<string, NumberedMessage>();
-  let last = 0;
-  const put = (name: string, message: Message): number => {
-    last += 1;
-    bag.set(name, { id: last, message });
-    return last;
+  const inFlight = new Map<string, NumberedMessage>();
+  let lastId = 0;
+  const send = (name: string, message: Message): void => {
+    lastId += 1;
+    inFlight.set(name, { id: lastId, message });
   };
-  for (const [at, message] of start.inFlight.entries()) put(nameInitialMessage(at), message);
+  for (const [i, message] of start.inFlight.entries()) send(nameInitialMessage(i), message);
   const lines: [RecordingHeader, ...JsonObject[]] = [
     { ...createEtcdDriverHeader(start.nodes, start.inFlight, rules), trace: start.name },
   ];
-  const taken: DriverScheduleStep[] = [];
-  const after: (NodeState | null)[] = [];
-  let sent: readonly Message[] = [];
-  for (const transition of transitions) {
-    const found = "message" in transition ? bag.get(transition.message) : null;
-    if (found === undefined) continue;
-    if (transition.type === "compact") {
-      const forgetful = tryCompact(nodes.get(transition.node), transition.to);
-      if (forgetful === null) continue;
-      nodes.set(transition.node, forgetful);
-      taken.push(transition);
-      after.push(forgetful);
-      lines.push({ action: { type: "compact", node: transition.node, index: transition.to } });
+  let lastNode: NodeState | null = null;
+  let lastSent: readonly Message[] = [];
+  for (const step of steps) {
+    const selected = "message" in step ? inFlight.get(step.message) : null;
+    if (selected === undefined) continue;
+    if (step.type === "compact") {
+      const compacted = tryCompact(nodes.get(step.node), step.to);
+      if (compacted === null) continue;
+      nodes.set(step.node, compacted);
+      lastNode = compacted;
+      lines.push({ action: { type: "compact", node: step.node, index: step.to } });
       continue;
     }
-    taken.push(transition);
-    if ("message" in transition && transition.type !== "duplicate") bag.delete(transition.message);
-    if (isNetworkStep(transition)) {
-      lines.push({ action: toNetworkAction(transition.type, found?.id ?? 0) });
-      if (transition.type === "duplicate" && found !== null)
-        put(nameDuplicatedMessage(transition.name), found.message);
-      after.push(null);
+
+    if ("message" in step && step.type !== "duplicate") inFlight.delete(step.message);
+    if (isNetworkStep(step)) {
+      const { id, message } = selected!;
+      lines.push({ action: toNetworkAction(step.type, id) });
+      if (step.type === "duplicate") send(nameDuplicatedMessage(step.name), message);
+
       continue;
     }
-    const { id, input } = toNodeInput(transition, found, nodes);
+    const { id, input } = toNodeInput(step, selected, nodes);
     const node = getNode(nodes, id);
-    const { drawn } = stepNode(node, input, rules, transition.hold);
-    const draws = takeDraws(transition.draws, drawn, rules);
-    const made = stepNode(node, { ...input, draws }, rules, transition.hold);
-    nodes.set(id, made.node);
-    sent = made.sent;
-    for (const [at, message] of made.sent.entries())
-      put(nameSentMessage(transition.name, at), message);
-    lines.push({ action: toNodeAction(transition, found?.id ?? 0, id, draws) });
-    after.push(made.panic === null ? made.node : null);
-    if (made.panic !== null) break;
+    const { drawn } = stepNode(node, input, rules, step.hold);
+    const draws = takeDraws(step.draws, drawn, rules);
+    const result = stepNode(node, { ...input, draws }, rules, step.hold);
+    nodes.set(id, result.node);
+    lastSent = result.sent;
+    for (const [i, message] of result.sent.entries()) send(nameSentMessage(step.name, i), message);
+    lines.push({ action: toNodeAction(step, selected?.id ?? 0, id, draws) });
+    lastNode = result.panic === null ? result.node : null;
+    if (result.panic !== null) break;
   }
-  return { lines, transitions: taken, after, sent };
+  return { lines, lastNode, lastSent };
 }
 
 function getNode(nodes: ReadonlyMap<NodeId, NodeState>, id: NodeId): NodeState {
   const node = nodes.get(id);
-  if (node === undefined) throw new Error(`a move at node ${id}, which does not exist`);
+  if (node === undefined) throw new Error(`the schedule refers to the unknown node ${id}`);
   return node;
 }
 
 const takeDraws = (
-  given: readonly number[],
+  draws: readonly number[],
   count: number,
   { electionTick }: RaftRules,
-): readonly number[] => Array.from({ length: count }, (_, at) => given[at] ?? electionTick);
+): readonly number[] => Array.from({ length: count }, (_, i) => draws[i] ?? electionTick);
 
 type NetworkStep = Extract<DriverScheduleStep, { readonly type: "drop" | "duplicate" }>;
 type NodeStep = Exclude<DriverScheduleStep, NetworkStep | { readonly type: "compact" }>;
@@ -167,45 +162,44 @@ const tryCompact = (node: NodeState | undefined, to: LogIndex): NodeState | null
     ? { ...node, log: compactLog(node.log, to) }
     : null;
 
-const isNetworkStep = (transition: DriverScheduleStep): transition is NetworkStep =>
-  transition.type === "drop" || transition.type === "duplicate";
+const isNetworkStep = (step: DriverScheduleStep): step is NetworkStep =>
+  step.type === "drop" || step.type === "duplicate";
 
 function toNodeInput(
-  transition: NodeStep,
-  found: NumberedMessage | null,
+  step: NodeStep,
+  selected: NumberedMessage | null,
   nodes: ReadonlyMap<NodeId, NodeState>,
 ): { readonly id: NodeId; readonly input: NodeInput } {
-  const { draws } = transition;
-  switch (transition.type) {
+  const { draws } = step;
+  switch (step.type) {
     case "tick":
-      return { id: transition.node, input: { kind: "tick", fires: false, draws } };
+      return { id: step.node, input: { kind: "tick", fires: false, draws } };
     case "propose":
-      return { id: transition.node, input: { kind: "propose", draws } };
+      return { id: step.node, input: { kind: "propose", draws } };
     case "proposeChange":
-      return { id: transition.node, input: { kind: "propose", change: transition.change, draws } };
+      return { id: step.node, input: { kind: "propose", change: step.change, draws } };
     case "reportSnapshot": {
-      const message = createSnapshotStatusMessage(
-        getNode(nodes, transition.node),
-        transition.of,
-        transition.reject,
-      );
-      return { id: transition.node, input: { kind: "deliver", message, draws } };
+      const message = createSnapshotStatusMessage(getNode(nodes, step.node), step.of, step.reject);
+      return { id: step.node, input: { kind: "deliver", message, draws } };
     }
     case "transferLeader":
-      return { id: transition.node, input: { kind: "transferLeader", to: transition.to, draws } };
+      return { id: step.node, input: { kind: "transferLeader", to: step.to, draws } };
     case "restart":
       return {
-        id: transition.node,
-        input: { kind: "restart", advance: transition.advance, draws },
+        id: step.node,
+        input: { kind: "restart", advance: step.advance, draws },
       };
     case "readIndex":
       return {
-        id: transition.node,
-        input: { kind: "readIndex", context: transition.context, draws },
+        id: step.node,
+        input: { kind: "readIndex", context: step.context, draws },
       };
     case "deliver":
-      if (found === null) throw new Error("a delivery without its message");
-      return { id: found.message.to, input: { kind: "deliver", message: found.message, draws } };
+      if (selected === null) throw new Error("the message to deliver is not in flight");
+      return {
+        id: selected.message.to,
+        input: { kind: "deliver", message: selected.message, draws },
+      };
   }
 }
 
@@ -213,36 +207,36 @@ const toNetworkAction = (type: "drop" | "duplicate", id: number): JsonObject =>
   type === "drop" ? { type, msgIds: [id] } : { type, msgId: id };
 
 function toNodeAction(
-  transition: NodeStep,
+  step: NodeStep,
   msgId: number,
   node: number,
   draws: readonly number[],
 ): JsonObject {
-  const action = toNodeActionFields(transition, msgId, node, draws);
-  return transition.hold === true ? { ...action, hold: true } : action;
+  const action = toNodeActionFields(step, msgId, node, draws);
+  return step.hold === true ? { ...action, hold: true } : action;
 }
 
 function toNodeActionFields(
-  transition: NodeStep,
+  step: NodeStep,
   msgId: number,
   node: number,
   draws: readonly number[],
 ): JsonObject {
-  const { type } = transition;
+  const { type } = step;
   switch (type) {
     case "proposeChange":
-      return { type, node, change: toRecordedConfChange(transition.change), draws };
+      return { type, node, change: toRecordedConfChange(step.change), draws };
     case "reportSnapshot":
-      return { type, node, of: transition.of, reject: transition.reject, draws };
+      return { type, node, of: step.of, reject: step.reject, draws };
     case "tick":
     case "propose":
       return { type, node, draws };
     case "transferLeader":
-      return { type, node, to: transition.to, draws };
+      return { type, node, to: step.to, draws };
     case "restart":
-      return { type, node, advance: transition.advance, draws };
+      return { type, node, advance: step.advance, draws };
     case "readIndex":
-      return { type, node, context: transition.context, draws };
+      return { type, node, context: step.context, draws };
     case "deliver":
       return { type, node, msgId, draws };
   }

@@ -6,7 +6,7 @@ const log = [{ term: 7, last: 20 }];
 export const createRejoinScenario = (termsAhead: number): ScenarioFile => ({
   format: "quorate-scenario",
   version: 2,
-  name: "returning",
+  name: "rejoin-ahead",
   extends: "rejoin",
   cluster: [
     { name: "mn-0", term: 7, log, commit: 20 },

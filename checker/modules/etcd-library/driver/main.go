@@ -3,7 +3,7 @@
 // Responses are lines of the recordings that `quorate conform` reads.
 //
 // A request with a config starts a trace from the given nodes and messages. A request with an action
-// takes one step of the current trace. A request with both does both, and returns only the step.
+// takes one step of the current trace. If a request has both, the response describes only the step.
 // After each step the driver does what a server would do: it stores new entries, applies committed
 // ones, and puts outgoing messages in flight.
 //
@@ -24,34 +24,34 @@ type request struct {
 	Action *action `json:"action"`
 }
 
-// An answer is a header, an actionLine or a refusal.
-type answer interface{}
+// A response is a header, an actionLine or a refusal.
+type response interface{}
 
 // A refusal reports a request that the driver could not carry out.
 type refusal struct {
 	Refused string `json:"refused"`
 }
 
-// The client blocks while it waits, so a library that loops must not keep it waiting forever.
+// maxWait limits one request. The client blocks on it, and would hang if a patched library looped.
 const maxWait = time.Minute
 
 var watchdog = time.AfterFunc(maxWait, func() {
-	exitOn(fmt.Errorf("the library did not return within %v", maxWait))
+	exitOnError(fmt.Errorf("the library did not return within %v", maxWait))
 })
 
 func main() {
 	switch os.Args[len(os.Args)-1] {
 	case "verify":
-		exitOn(verifyLayout())
-		exitOn(verifyRestore())
+		exitOnError(verifyLayout())
+		exitOnError(verifyRestore())
 	case "layout":
-		exitOn(printLayout())
+		exitOnError(printLayout())
 	default:
 		serve(os.NewFile(3, "requests"), os.NewFile(4, "responses"))
 	}
 }
 
-func exitOn(err error) {
+func exitOnError(err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -69,7 +69,7 @@ func serve(in io.Reader, out io.Writer) {
 		if err == io.EOF {
 			return
 		}
-		exitOn(err)
+		exitOnError(err)
 		watchdog.Reset(maxWait)
 		if encoder.Encode(current.handle(next)) != nil {
 			return
@@ -80,27 +80,27 @@ func serve(in io.Reader, out io.Writer) {
 // A session holds the current trace, which is nil at first and after a panic.
 type session struct{ trace *trace }
 
-func (s *session) handle(r request) (response answer) {
+func (s *session) handle(r request) (result response) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			s.trace, response = nil, refusal{fmt.Sprint("cannot restore the node: ", cause)}
+			s.trace, result = nil, refusal{fmt.Sprint("cannot restore the node: ", cause)}
 		}
 	}()
 	if r.Action == nil || r.Raft != "" {
 		var err error
-		if s.trace, err = begin(r.header); err != nil {
+		if s.trace, err = newTrace(r.header); err != nil {
 			return refusal{err.Error()}
 		}
 	}
 	if s.trace == nil {
-		return refusal{"no trace has begun, or it has ended in a panic"}
+		return refusal{"no trace has been started, or the trace has ended in a panic"}
 	}
 	if r.Action == nil {
 		return s.trace.header
 	}
-	response = s.trace.take(*r.Action)
-	if line, ok := response.(actionLine); ok && line.Panic != "" {
+	result = s.trace.runAction(*r.Action)
+	if line, ok := result.(actionLine); ok && line.Panic != "" {
 		s.trace = nil
 	}
-	return response
+	return result
 }

@@ -1,3 +1,5 @@
+// This file defines the JSON form of requests and responses, which conformance/recording.ts reads.
+
 package main
 
 import (
@@ -14,9 +16,9 @@ type config struct {
 	CheckQuorum   bool     `json:"checkQuorum"`
 	PreVote       bool     `json:"preVote"`
 	MaxInflight   int      `json:"maxInflight"`
-	// nil: no limit; 0: at most one entry per MsgApp.
+	// MaxSizePerMsg is nil for no limit, or 0 for at most one entry per MsgApp.
 	MaxSizePerMsg *uint64 `json:"maxSizePerMsg"`
-	// "leaseBased": reads are answered by lease.
+	// ReadOnly is "leaseBased" to select ReadOnlyLeaseBased. Any other value selects ReadOnlySafe.
 	ReadOnly string `json:"readOnly,omitempty"`
 }
 
@@ -25,7 +27,7 @@ type header struct {
 	Trace   string            `json:"trace"`
 	Config  config            `json:"config"`
 	Initial []raft.ProbeState `json:"initial"`
-	// Messages that are in the bag from the start.
+	// InFlight lists the messages that are in flight when the trace starts.
 	InFlight []message `json:"inFlight,omitempty"`
 }
 
@@ -39,16 +41,16 @@ type action struct {
 	To      uint64   `json:"to,omitempty"`
 	Advance *int     `json:"advance,omitempty"`
 	Draws   []int    `json:"draws,omitempty"`
-	// Of proposeChange.
+	// Change is the argument of proposeChange.
 	Change *raft.ProbeChange `json:"change,omitempty"`
-	// Of compact: the last index that the log forgets.
+	// Index is the last index that compact discards.
 	Index uint64 `json:"index,omitempty"`
-	// Of reportSnapshot: about this member, and whether it failed.
+	// Of and Reject tell reportSnapshot the receiver of the snapshot and whether the transfer failed.
 	Of     uint64 `json:"of,omitempty"`
 	Reject bool   `json:"reject,omitempty"`
-	// What is committed stays unapplied in this step.
+	// Hold prevents committed entries from being applied in this step.
 	Hold bool `json:"hold,omitempty"`
-	// Of readIndex: the request's id.
+	// Context is the request id of readIndex.
 	Context string `json:"context,omitempty"`
 }
 
@@ -58,7 +60,7 @@ type actionLine struct {
 	Node   uint64           `json:"node,omitempty"`
 	After  *raft.ProbeState `json:"after,omitempty"`
 	Sent   []message        `json:"sent,omitempty"`
-	// Answers to reads, for the server.
+	// ReadStates holds the ReadIndex results for the node's own server.
 	ReadStates []readState `json:"readStates,omitempty"`
 	Log        [][2]string `json:"log,omitempty"`
 	NodeLog    []string    `json:"nodeLog,omitempty"`
@@ -93,10 +95,10 @@ type snapshot struct {
 	Conf  *raft.ProbeConf `json:"conf"`
 }
 
-func recorded(m pb.Message, id int) message {
+func encodeMessage(m pb.Message, id int) message {
 	entries := []raft.ProbeEntry{}
 	for _, entry := range m.Entries {
-		entries = append(entries, raft.ProbeEntryOf(entry))
+		entries = append(entries, raft.NewProbeEntry(entry))
 	}
 	context := string(m.Context)
 	if isRead(m.Type) {
@@ -104,7 +106,7 @@ func recorded(m pb.Message, id int) message {
 	}
 	var snap *snapshot
 	if meta := m.Snapshot.Metadata; meta.Index > 0 {
-		snap = &snapshot{meta.Term, meta.Index, raft.ProbeConfOf(meta.ConfState)}
+		snap = &snapshot{meta.Term, meta.Index, raft.NewProbeConf(meta.ConfState)}
 	}
 	return message{
 		ID: id, Type: m.Type.String(), From: m.From, To: m.To, Term: m.Term, LogTerm: m.LogTerm,
@@ -113,86 +115,86 @@ func recorded(m pb.Message, id int) message {
 	}
 }
 
-// These have the request's id as an entry.
+// isRead reports whether messages of this type carry a ReadIndex request id as their only entry.
 func isRead(kind pb.MessageType) bool {
 	return kind == pb.MsgReadIndex || kind == pb.MsgReadIndexResp
 }
 
-// The message that a line of JSON holds, with a payload of one byte for each entry.
-func (m message) unrecorded() (pb.Message, error) {
+// decode converts a recorded message to the library's type. Each entry gets a one-byte payload.
+func (m message) decode() (pb.Message, error) {
 	number, isKnown := pb.MessageType_value[m.Type]
 	if !isKnown {
-		return pb.Message{}, fmt.Errorf("no message type %q", m.Type)
+		return pb.Message{}, fmt.Errorf("unknown message type %q", m.Type)
 	}
-	made := pb.Message{
+	decoded := pb.Message{
 		Type: pb.MessageType(number), From: m.From, To: m.To, Term: m.Term, LogTerm: m.LogTerm,
 		Index: m.Index, Commit: m.Commit, Reject: m.Reject, RejectHint: m.RejectHint,
 	}
-	if isRead(made.Type) {
-		made.Entries = []pb.Entry{{Data: []byte(m.Context)}}
-		return made, nil
+	if isRead(decoded.Type) {
+		decoded.Entries = []pb.Entry{{Data: []byte(m.Context)}}
+		return decoded, nil
 	}
 	if m.Context != "" {
-		made.Context = []byte(m.Context)
+		decoded.Context = []byte(m.Context)
 	}
 	for _, entry := range m.Entries {
-		unrecorded, err := unrecordedEntry(entry)
+		decodedEntry, err := decodeEntry(entry)
 		if err != nil {
-			return made, err
+			return decoded, err
 		}
-		made.Entries = append(made.Entries, unrecorded)
+		decoded.Entries = append(decoded.Entries, decodedEntry)
 	}
-	if given := m.Snapshot; given != nil {
-		made.Snapshot.Metadata = pb.SnapshotMetadata{
-			Term: given.Term, Index: given.Index, ConfState: confStateOf(given.Conf),
+	if recorded := m.Snapshot; recorded != nil {
+		decoded.Snapshot.Metadata = pb.SnapshotMetadata{
+			Term: recorded.Term, Index: recorded.Index, ConfState: decodeConfState(recorded.Conf),
 		}
 	}
-	return made, nil
+	return decoded, nil
 }
 
-func unrecordedEntry(entry raft.ProbeEntry) (pb.Entry, error) {
-	made := pb.Entry{Term: entry.Term, Index: entry.Index, Data: payload}
+func decodeEntry(entry raft.ProbeEntry) (pb.Entry, error) {
+	decoded := pb.Entry{Term: entry.Term, Index: entry.Index, Data: payload}
 	if entry.Change == nil {
-		return made, nil
+		return decoded, nil
 	}
-	change, err := changeOf(*entry.Change)
+	change, err := decodeConfChange(*entry.Change)
 	if err != nil {
-		return made, err
+		return decoded, err
 	}
-	made.Type = pb.EntryConfChange
-	made.Data, err = change.Marshal()
-	return made, err
+	decoded.Type = pb.EntryConfChange
+	decoded.Data, err = change.Marshal()
+	return decoded, err
 }
 
-func changeOf(given raft.ProbeChange) (pb.ConfChange, error) {
-	number, isKnown := pb.ConfChangeType_value[given.Type]
+func decodeConfChange(recorded raft.ProbeChange) (pb.ConfChange, error) {
+	number, isKnown := pb.ConfChangeType_value[recorded.Type]
 	if !isKnown {
-		return pb.ConfChange{}, fmt.Errorf("no change %q", given.Type)
+		return pb.ConfChange{}, fmt.Errorf("unknown configuration change %q", recorded.Type)
 	}
-	return pb.ConfChange{Type: pb.ConfChangeType(number), NodeID: given.Node}, nil
+	return pb.ConfChange{Type: pb.ConfChangeType(number), NodeID: recorded.Node}, nil
 }
 
-func confStateOf(given *raft.ProbeConf) pb.ConfState {
-	return pb.ConfState{Voters: given.Voters, Learners: given.Learners}
+func decodeConfState(recorded *raft.ProbeConf) pb.ConfState {
+	return pb.ConfState{Voters: recorded.Voters, Learners: recorded.Learners}
 }
 
 var payload = []byte("x")
 
-// The library's logger: keeps the lines of a step. What ends a process panics instead.
+// A logger collects the log lines of one step. Fatal panics instead of ending the process.
 type logger struct{ lines [][2]string }
 
-func (l *logger) keep(level, text string) { l.lines = append(l.lines, [2]string{level, text}) }
+func (l *logger) record(level, text string) { l.lines = append(l.lines, [2]string{level, text}) }
 
-func (l *logger) Debug(v ...interface{})            { l.keep("D", fmt.Sprint(v...)) }
-func (l *logger) Debugf(f string, v ...interface{}) { l.keep("D", fmt.Sprintf(f, v...)) }
-func (l *logger) Info(v ...interface{})             { l.keep("I", fmt.Sprint(v...)) }
-func (l *logger) Infof(f string, v ...interface{})  { l.keep("I", fmt.Sprintf(f, v...)) }
-func (l *logger) Warning(v ...interface{})          { l.keep("W", fmt.Sprint(v...)) }
+func (l *logger) Debug(v ...interface{})            { l.record("D", fmt.Sprint(v...)) }
+func (l *logger) Debugf(f string, v ...interface{}) { l.record("D", fmt.Sprintf(f, v...)) }
+func (l *logger) Info(v ...interface{})             { l.record("I", fmt.Sprint(v...)) }
+func (l *logger) Infof(f string, v ...interface{})  { l.record("I", fmt.Sprintf(f, v...)) }
+func (l *logger) Warning(v ...interface{})          { l.record("W", fmt.Sprint(v...)) }
 func (l *logger) Warningf(f string, v ...interface{}) {
-	l.keep("W", fmt.Sprintf(f, v...))
+	l.record("W", fmt.Sprintf(f, v...))
 }
-func (l *logger) Error(v ...interface{})            { l.keep("E", fmt.Sprint(v...)) }
-func (l *logger) Errorf(f string, v ...interface{}) { l.keep("E", fmt.Sprintf(f, v...)) }
+func (l *logger) Error(v ...interface{})            { l.record("E", fmt.Sprint(v...)) }
+func (l *logger) Errorf(f string, v ...interface{}) { l.record("E", fmt.Sprintf(f, v...)) }
 func (l *logger) Fatal(v ...interface{})            { panic(fmt.Sprint(v...)) }
 func (l *logger) Fatalf(f string, v ...interface{}) { panic(fmt.Sprintf(f, v...)) }
 func (l *logger) Panic(v ...interface{})            { panic(fmt.Sprint(v...)) }

@@ -1,3 +1,5 @@
+// This file runs a cluster of RawNodes, and stands in for their servers, disks and network.
+
 package main
 
 import (
@@ -11,37 +13,37 @@ import (
 
 const libraryVersion = "3.4.23"
 
-// One trace: the nodes, and the messages in flight by their numbers, which count up from 1.
+// A trace holds the nodes and the messages in flight. Message ids count up from 1.
 type trace struct {
-	header header
-	nodes  map[uint64]*node
-	bag    map[int]pb.Message
-	lastID int
-	steps  int
-	draws  *raft.ProbeDraws
+	header   header
+	nodes    map[uint64]*node
+	inFlight map[int]pb.Message
+	lastID   int
+	steps    int
+	draws    *raft.ProbeDraws
 }
 
 type node struct {
 	raw *raft.RawNode
-	// Survives a restart.
+	// disk survives a restart.
 	disk   *disk
 	logger *logger
-	// What the loop above the library (node.go) last saw as the leader.
+	// lead is the leader after the previous step, as the run loop in node.go tracks it.
 	lead uint64
-	// What it has answered in this step.
+	// reads holds the ReadIndex results of the current step.
 	reads []readState
 }
 
-// Storage that knows its cluster without a snapshot. It gives one of all that its log has forgotten or,
-// as its receiver must be among the members, of all that is applied.
+// A disk is a MemoryStorage that reports the configuration even before the first snapshot.
 type disk struct {
 	*raft.MemoryStorage
-	// The configuration at the log's base, as applied, and after each entry that changed it.
+	// base is the configuration at the compaction point, and conf is the applied one. changes
+	// records the configuration after each applied change.
 	base    pb.ConfState
 	conf    pb.ConfState
 	changes []pb.SnapshotMetadata
 	applied uint64
-	// May the membership change?
+	// hasChanges is false if the membership is fixed.
 	hasChanges bool
 }
 
@@ -50,6 +52,8 @@ func (d *disk) InitialState() (pb.HardState, pb.ConfState, error) {
 	return hard, d.base, err
 }
 
+// Snapshot returns a snapshot at the compaction point. If the membership can change, it uses the
+// applied index instead, because the receiver must be a member of the snapshot's configuration.
 func (d *disk) Snapshot() (pb.Snapshot, error) {
 	first, err := d.FirstIndex()
 	if err != nil {
@@ -63,7 +67,7 @@ func (d *disk) Snapshot() (pb.Snapshot, error) {
 	return pb.Snapshot{Metadata: pb.SnapshotMetadata{Term: term, Index: index, ConfState: d.conf}}, err
 }
 
-// Forgets the log up to an index that is applied.
+// compact discards the log up to an applied index.
 func (d *disk) compact(index uint64) error {
 	if index > d.applied {
 		return fmt.Errorf("index %d is not applied", index)
@@ -76,92 +80,94 @@ func (d *disk) compact(index uint64) error {
 	return d.Compact(index)
 }
 
-func begin(given header) (*trace, error) {
-	if given.Raft != libraryVersion {
-		return nil, fmt.Errorf("raft version %q is not the one that this was built with", given.Raft)
+// newTrace restores the nodes and messages of a header.
+func newTrace(start header) (*trace, error) {
+	if start.Raft != libraryVersion {
+		return nil, fmt.Errorf("unsupported raft version %q; expected %q", start.Raft, libraryVersion)
 	}
 	t := &trace{
-		header: given,
-		nodes:  map[uint64]*node{},
-		bag:    map[int]pb.Message{},
-		draws:  &raft.ProbeDraws{ElectionTick: given.Config.ElectionTick},
+		header:   start,
+		nodes:    map[uint64]*node{},
+		inFlight: map[int]pb.Message{},
+		draws:    &raft.ProbeDraws{ElectionTick: start.Config.ElectionTick},
 	}
 	raft.ProbeDrawFrom(t.draws)
 	initial := []raft.ProbeState{}
-	for _, wanted := range given.Initial {
-		seen, err := t.add(wanted)
+	for _, state := range start.Initial {
+		saved, err := t.restoreNode(state)
 		if err != nil {
-			return nil, fmt.Errorf("initial state of %d: %v", wanted.ID, err)
+			return nil, fmt.Errorf("initial state of %d: %v", state.ID, err)
 		}
-		initial = append(initial, seen)
+		initial = append(initial, saved)
 	}
-	// What is read back from the library, not what it was told.
+	// The response contains the state that was read back, so that the client can check the restore.
 	t.header.Initial = initial
-	for at, m := range given.InFlight {
-		made, err := m.unrecorded()
+	for i, m := range start.InFlight {
+		decoded, err := m.decode()
 		if err != nil {
 			return nil, err
 		}
-		t.header.InFlight[at] = recorded(made, t.put(made))
+		t.header.InFlight[i] = encodeMessage(decoded, t.send(decoded))
 	}
 	return t, nil
 }
 
-func (t *trace) add(wanted raft.ProbeState) (raft.ProbeState, error) {
+// restoreNode adds a node in the given state, and returns the state as the library reports it.
+func (t *trace) restoreNode(state raft.ProbeState) (raft.ProbeState, error) {
 	stored := &disk{MemoryStorage: raft.NewMemoryStorage(), base: pb.ConfState{Voters: t.header.Config.IDs}}
-	if wanted.BaseConf != nil {
-		stored.base, stored.hasChanges = confStateOf(wanted.BaseConf), true
+	if state.BaseConf != nil {
+		stored.base, stored.hasChanges = decodeConfState(state.BaseConf), true
 	}
-	if wanted.Base.Index > 0 {
-		base := pb.SnapshotMetadata{Term: wanted.Base.Term, Index: wanted.Base.Index}
+	if state.Base.Index > 0 {
+		base := pb.SnapshotMetadata{Term: state.Base.Term, Index: state.Base.Index}
 		if err := stored.ApplySnapshot(pb.Snapshot{Metadata: base}); err != nil {
-			return wanted, err
+			return state, err
 		}
 	}
 	entries := []pb.Entry{}
-	for _, entry := range wanted.Log {
-		made, err := unrecordedEntry(entry)
+	for _, entry := range state.Log {
+		decoded, err := decodeEntry(entry)
 		if err != nil {
-			return wanted, err
+			return state, err
 		}
-		entries = append(entries, made)
+		entries = append(entries, decoded)
 	}
 	if err := stored.Append(entries); err != nil {
-		return wanted, err
+		return state, err
 	}
-	hard := pb.HardState{Term: wanted.Term, Vote: wanted.Vote, Commit: wanted.Commit}
+	hard := pb.HardState{Term: state.Term, Vote: state.Vote, Commit: state.Commit}
 	if err := stored.SetHardState(hard); err != nil {
-		return wanted, err
+		return state, err
 	}
-	added := &node{disk: stored, logger: &logger{}, lead: wanted.Lead}
-	if err := t.build(added, wanted.ID); err != nil {
-		return wanted, err
+	added := &node{disk: stored, logger: &logger{}, lead: state.Lead}
+	if err := t.startNode(added, state.ID); err != nil {
+		return state, err
 	}
-	t.nodes[wanted.ID] = added
-	// What is applied decides who has progress.
-	if _, err := added.settle(false); err != nil {
-		return wanted, err
+	t.nodes[state.ID] = added
+	// The applied configuration determines which members have a Progress, so apply entries first.
+	if _, err := added.processReady(false); err != nil {
+		return state, err
 	}
-	if err := raft.ProbeSet(added.raw, wanted); err != nil {
-		return wanted, err
+	if err := raft.ProbeRestore(added.raw, state); err != nil {
+		return state, err
 	}
-	seen, err := look(added)
-	seen.ID = wanted.ID
-	return seen, err
+	saved, err := saveNode(added)
+	saved.ID = state.ID
+	return saved, err
 }
 
-func look(n *node) (raft.ProbeState, error) {
-	seen, err := raft.ProbeLook(n.raw)
+func saveNode(n *node) (raft.ProbeState, error) {
+	saved, err := raft.ProbeSave(n.raw)
 	if n.disk.hasChanges {
-		seen.BaseConf = raft.ProbeConfOf(n.disk.base)
+		saved.BaseConf = raft.NewProbeConf(n.disk.base)
 	} else {
-		seen.Conf = nil
+		saved.Conf = nil
 	}
-	return seen, err
+	return saved, err
 }
 
-// A node as a server makes it when it starts.
-func (t *trace) build(n *node, id uint64) error {
+// startNode creates a RawNode from the node's disk, as a server does when it starts.
+func (t *trace) startNode(n *node, id uint64) error {
 	c := t.header.Config
 	size := uint64(math.MaxUint64)
 	if c.MaxSizePerMsg != nil {
@@ -192,8 +198,9 @@ func (t *trace) build(n *node, id uint64) error {
 	return err
 }
 
-// Stores, applies and hands over all that the node has ready; where it holds, it applies nothing.
-func (n *node) settle(holds bool) ([]pb.Message, error) {
+// processReady handles every pending Ready and returns the messages to send. If holds is set, it
+// does not apply committed entries.
+func (n *node) processReady(holds bool) ([]pb.Message, error) {
 	sent := []pb.Message{}
 	n.reads = nil
 	for n.raw.HasReady() {
@@ -252,83 +259,84 @@ func (n *node) apply(entry pb.Entry) error {
 	return nil
 }
 
-// A network copies what it carries; the library writes into the entries of a proposal.
-func (t *trace) put(m pb.Message) int {
+// send puts a message in flight and returns its id. It copies the entries, because the library
+// modifies those of a proposal.
+func (t *trace) send(m pb.Message) int {
 	m.Entries = append([]pb.Entry(nil), m.Entries...)
 	t.lastID++
-	t.bag[t.lastID] = m
+	t.inFlight[t.lastID] = m
 	return t.lastID
 }
 
-// One action; a line of the recording, or why it is none.
-func (t *trace) take(a action) answer {
+// runAction performs one action, and returns an actionLine or a refusal.
+func (t *trace) runAction(a action) response {
 	t.steps++
 	switch a.Type {
 	case "drop":
 		sort.Ints(a.MsgIDs)
 		for _, id := range a.MsgIDs {
-			if _, isThere := t.bag[id]; !isThere {
+			if _, ok := t.inFlight[id]; !ok {
 				return refusal{fmt.Sprintf("message %d is not in flight", id)}
 			}
-			delete(t.bag, id)
+			delete(t.inFlight, id)
 		}
 		return actionLine{Step: t.steps, Action: a}
 	case "duplicate":
-		m, isThere := t.bag[a.MsgID]
-		if !isThere {
+		m, ok := t.inFlight[a.MsgID]
+		if !ok {
 			return refusal{fmt.Sprintf("message %d is not in flight", a.MsgID)}
 		}
-		a.NewID = t.put(m)
+		a.NewID = t.send(m)
 		return actionLine{Step: t.steps, Action: a}
 	case "partition", "heal":
 		return actionLine{Step: t.steps, Action: a}
 	case "deliver":
-		m, isThere := t.bag[a.MsgID]
-		if !isThere {
+		m, ok := t.inFlight[a.MsgID]
+		if !ok {
 			return refusal{fmt.Sprintf("message %d is not in flight", a.MsgID)}
 		}
-		delete(t.bag, a.MsgID)
-		text := recorded(m, a.MsgID)
-		a.Msg, a.Node = &text, m.To
-		return t.onNode(a, func(n *node) error {
+		delete(t.inFlight, a.MsgID)
+		encoded := encodeMessage(m, a.MsgID)
+		a.Msg, a.Node = &encoded, m.To
+		return t.runOnNode(a, func(n *node) error {
 			err := n.raw.Step(m)
 			if err == raft.ErrStepPeerNotFound {
-				// The loop of a server drops answers of strangers without a word (node.go).
+				// The run loop in node.go silently drops responses from unknown peers.
 				return nil
 			}
 			return err
 		})
 	case "tick":
-		return t.onNode(a, func(n *node) error { n.raw.Tick(); return nil })
+		return t.runOnNode(a, func(n *node) error { n.raw.Tick(); return nil })
 	case "propose":
-		return t.onNode(a, func(n *node) error { return n.raw.Propose(payload) })
+		return t.runOnNode(a, func(n *node) error { return n.raw.Propose(payload) })
 	case "proposeChange":
-		change, err := changeOf(*a.Change)
+		change, err := decodeConfChange(*a.Change)
 		if err != nil {
 			return refusal{err.Error()}
 		}
-		return t.onNode(a, func(n *node) error { return n.raw.ProposeConfChange(change) })
+		return t.runOnNode(a, func(n *node) error { return n.raw.ProposeConfChange(change) })
 	case "compact":
-		return t.onNode(a, func(n *node) error { return n.disk.compact(a.Index) })
+		return t.runOnNode(a, func(n *node) error { return n.disk.compact(a.Index) })
 	case "reportSnapshot":
 		status := raft.SnapshotFinish
 		if a.Reject {
 			status = raft.SnapshotFailure
 		}
-		return t.onNode(a, func(n *node) error { n.raw.ReportSnapshot(a.Of, status); return nil })
+		return t.runOnNode(a, func(n *node) error { n.raw.ReportSnapshot(a.Of, status); return nil })
 	case "transferLeader":
-		return t.onNode(a, func(n *node) error { return raft.ProbeTransfer(n.raw, a.To) })
+		return t.runOnNode(a, func(n *node) error { return raft.ProbeTransfer(n.raw, a.To) })
 	case "readIndex":
-		return t.onNode(a, func(n *node) error { n.raw.ReadIndex([]byte(a.Context)); return nil })
+		return t.runOnNode(a, func(n *node) error { n.raw.ReadIndex([]byte(a.Context)); return nil })
 	case "restart":
-		return t.onNode(a, func(n *node) error { return t.restart(n, a) })
+		return t.runOnNode(a, func(n *node) error { return t.restart(n, a) })
 	default:
-		return refusal{fmt.Sprintf("no action %q", a.Type)}
+		return refusal{fmt.Sprintf("unknown action %q", a.Type)}
 	}
 }
 
 func (t *trace) restart(n *node, a action) error {
-	if err := t.build(n, a.Node); err != nil {
+	if err := t.startNode(n, a.Node); err != nil {
 		return err
 	}
 	n.lead = raft.None
@@ -338,58 +346,59 @@ func (t *trace) restart(n *node, a action) error {
 	return nil
 }
 
-// Lets the library act on one node, and writes down all that comes of it.
-func (t *trace) onNode(a action, act func(*node) error) answer {
+// runOnNode calls act on the action's node, and records the resulting state, messages and log lines.
+func (t *trace) runOnNode(a action, act func(*node) error) response {
 	n := t.nodes[a.Node]
 	if n == nil {
-		return refusal{fmt.Sprintf("no node %d", a.Node)}
+		return refusal{fmt.Sprintf("unknown node %d", a.Node)}
 	}
 	if a.Type == "restart" && a.Advance == nil {
-		return refusal{"a restart needs advance"}
+		return refusal{`the restart action lacks the field "advance"`}
 	}
-	t.draws.Given, t.draws.Taken = a.Draws, nil
+	t.draws.Pending, t.draws.Drawn = a.Draws, nil
 	raft.ProbeDrawFrom(t.draws)
 	n.logger.lines = nil
 	line := actionLine{Step: t.steps, Node: a.Node}
-	failure, fault := t.acted(n, &line, a.Hold || a.Type == "compact", act)
-	if fault != nil {
-		return refusal{fault.Error()}
+	stepErr, driverErr := t.recordStep(n, &line, a.Hold || a.Type == "compact", act)
+	if driverErr != nil {
+		return refusal{driverErr.Error()}
 	}
-	if failure != nil {
-		line.Err = failure.Error()
+	if stepErr != nil {
+		line.Err = stepErr.Error()
 	}
-	a.Draws = t.draws.Taken
+	a.Draws = t.draws.Drawn
 	line.Action, line.Log = a, n.logger.lines
 	return line
 }
 
-// `failure` is the library's answer; `fault` is ours. A panic of the library goes into the line.
-func (t *trace) acted(n *node, line *actionLine, holds bool, act func(*node) error) (failure, fault error) {
+// recordStep calls act and stores the outcome in line, including any panic of the library. It
+// returns the error of act and the error of the driver separately.
+func (t *trace) recordStep(n *node, line *actionLine, holds bool, act func(*node) error) (stepErr, driverErr error) {
 	defer func() {
-		if found := recover(); found != nil {
-			line.Panic, line.Sent, line.After = fmt.Sprint(found), nil, nil
+		if cause := recover(); cause != nil {
+			line.Panic, line.Sent, line.After = fmt.Sprint(cause), nil, nil
 		}
 	}()
-	failure = act(n)
-	sent, fault := n.settle(holds)
-	if fault != nil {
-		return failure, fault
+	stepErr = act(n)
+	sent, driverErr := n.processReady(holds)
+	if driverErr != nil {
+		return stepErr, driverErr
 	}
-	seen, fault := look(n)
-	if fault != nil {
-		return failure, fault
+	saved, driverErr := saveNode(n)
+	if driverErr != nil {
+		return stepErr, driverErr
 	}
-	line.After = &seen
+	line.After = &saved
 	for _, m := range sent {
-		line.Sent = append(line.Sent, recorded(m, t.put(m)))
+		line.Sent = append(line.Sent, encodeMessage(m, t.send(m)))
 	}
 	line.ReadStates = n.reads
-	line.NodeLog = n.leadLines(line.Node)
-	return failure, nil
+	line.NodeLog = n.logLeaderChange(line.Node)
+	return stepErr, nil
 }
 
-// The lines of the loop above the library, which a server runs and this driver does not (node.go).
-func (n *node) leadLines(id uint64) []string {
+// logLeaderChange returns the line that the run loop in node.go would log. A RawNode has no such loop.
+func (n *node) logLeaderChange(id uint64) []string {
 	lead, term := raft.ProbeLead(n.raw)
 	before := n.lead
 	n.lead = lead

@@ -44,7 +44,7 @@ func parseKnownLayout() map[string]map[string]bool {
 	return known
 }
 
-// The fields that a patch adds to the raft struct are saved as the node's own state.
+// init registers the fields that a patch has added to the raft struct, so that they are saved.
 func init() {
 	known := map[string]bool{}
 	for member := range knownDeclarations["raft.raft"] {
@@ -91,7 +91,7 @@ func printLayout() error {
 }
 
 // readDeclarations parses the library's packages in and below the working directory.
-func readDeclarations() (found []declaration, err error) {
+func readDeclarations() (declarations []declaration, err error) {
 	ignored := regexp.MustCompile(`_test\.go$|^rafttest/|^quorate_probe\.go$`)
 	err = filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".go" || ignored.MatchString(path) {
@@ -104,22 +104,22 @@ func readDeclarations() (found []declaration, err error) {
 		for _, decl := range file.Decls {
 			if group, ok := decl.(*ast.GenDecl); ok && group.Tok != token.CONST {
 				for _, spec := range group.Specs {
-					found = append(found, listDeclarations(file.Name.Name, spec)...)
+					declarations = append(declarations, listDeclarations(file.Name.Name, spec)...)
 				}
 			}
 		}
 		return nil
 	})
-	return found, err
+	return declarations, err
 }
 
-func listDeclarations(pkg string, spec ast.Spec) (found []declaration) {
+func listDeclarations(pkg string, spec ast.Spec) (declarations []declaration) {
 	switch spec := spec.(type) {
 	case *ast.ValueSpec:
 		isError := len(spec.Values) == 1 && strings.HasPrefix(types.ExprString(spec.Values[0]), "errors.New(")
 		for _, name := range spec.Names {
 			if name.Name != "_" && !isError {
-				found = append(found, declaration{pkg + ".var", name.Name, ""})
+				declarations = append(declarations, declaration{pkg + ".var", name.Name, ""})
 			}
 		}
 	case *ast.TypeSpec:
@@ -130,14 +130,14 @@ func listDeclarations(pkg string, spec ast.Spec) (found []declaration) {
 		for _, field := range structType.Fields.List {
 			owner, typeName := pkg+"."+spec.Name.Name, types.ExprString(field.Type)
 			if len(field.Names) == 0 {
-				found = append(found, declaration{owner, "", typeName})
+				declarations = append(declarations, declaration{owner, "", typeName})
 			}
 			for _, name := range field.Names {
-				found = append(found, declaration{owner, name.Name, typeName})
+				declarations = append(declarations, declaration{owner, name.Name, typeName})
 			}
 		}
 	}
-	return found
+	return declarations
 }
 
 // verifyRestore takes random walks on live nodes and repeats every step on a restored node. That
@@ -154,7 +154,7 @@ func verifyRestore() error {
 			start.Initial = append(start.Initial,
 				raft.ProbeState{ID: id, State: "StateFollower", RandomizedElectionTimeout: electionTick})
 		}
-		live, err := begin(start)
+		live, err := newTrace(start)
 		if err != nil {
 			return err
 		}
@@ -176,7 +176,7 @@ func verifyRestore() error {
 				}
 				next.Type, next.Node, next.MsgID, start.InFlight = "deliver", m.To, m.ID, []message{m}
 			}
-			expected := live.take(next)
+			expected := live.runAction(next)
 			start.Initial, next.MsgID = saved[next.Node-1:next.Node], 1
 			start.Initial[0].ID = next.Node
 			actual := new(session).handle(request{start, &next})
@@ -195,14 +195,14 @@ func verifyRestore() error {
 }
 
 // describeEffect returns the state and messages after a step, without the ids of the messages.
-func describeEffect(response answer) string {
-	if line, ok := response.(actionLine); ok {
+func describeEffect(result response) string {
+	if line, ok := result.(actionLine); ok {
 		sent := append([]message{}, line.Sent...)
 		for i := range sent {
 			sent[i].ID = 0
 		}
-		response = []interface{}{line.After, sent, line.Panic}
+		result = []interface{}{line.After, sent, line.Panic}
 	}
-	text, _ := json.Marshal(response)
+	text, _ := json.Marshal(result)
 	return string(text)
 }

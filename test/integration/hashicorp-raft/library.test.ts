@@ -25,13 +25,13 @@ function runGo(program: string, args: readonly number[]): string[] {
 }
 
 test("a vote that is torn by a crash loses a committed entry, as in the model", () => {
-  assert.deepEqual(runGo("half-a-vote", []), ["whole vote: entry kept", "half a vote: entry lost"]);
+  assert.deepEqual(runGo("torn-vote", []), ["complete vote: entry kept", "torn vote: entry lost"]);
 });
 
-test("a slow member that returns two terms ahead deposes a second leader, as in the model", () => {
+test("a slow member that rejoins two terms ahead causes two step-downs, as in the model", () => {
   const [clusters, termsAhead, heartbeatMs, delayMs] = [50, 2, 1500, 100];
-  const stepDowns = runGo("main", [clusters, termsAhead, heartbeatMs, delayMs]).map(
-    (line) => (JSON.parse(line) as { deposed: number }).deposed,
+  const stepDowns = runGo("rejoin", [clusters, termsAhead, heartbeatMs, delayMs]).map(
+    (line) => (JSON.parse(line) as { stepDowns: number }).stepDowns,
   );
   // This happens in more than half of all clusters.
   assert.ok(stepDowns.includes(2), stepDowns.join());

@@ -1,7 +1,6 @@
-// A window into the raft library, compiled into its package beside its own files, of which none is
-// changed. It reads what the package does not export, sets a node to a given
-// state, and gives the library the random election timeouts that it asks for: through the source of
-// its own generator, so that the library still draws, and its draws can be counted.
+// This file is compiled into the raft package without changing any of the package's own files. It
+// reads and writes the unexported state of a node. It also replaces the source of the package's
+// random number generator, so that the driver can choose and count election timeouts.
 package raft
 
 import (
@@ -16,13 +15,13 @@ import (
 	"go.etcd.io/etcd/raft/tracker"
 )
 
-// ProbeChange is a change of membership.
+// ProbeChange is a configuration change.
 type ProbeChange struct {
 	Type string `json:"type"`
 	Node uint64 `json:"node"`
 }
 
-// ProbeEntry is [term, index], and where it changes the membership [term, index, change].
+// ProbeEntry is a log entry. Its JSON form is [term, index] or [term, index, change].
 type ProbeEntry struct {
 	Term   uint64
 	Index  uint64
@@ -40,31 +39,31 @@ func (e *ProbeEntry) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, &[]interface{}{&e.Term, &e.Index, &e.Change})
 }
 
-// ProbeEntryOf describes an entry of the log or of a message.
-func ProbeEntryOf(entry pb.Entry) ProbeEntry {
-	seen := ProbeEntry{Term: entry.Term, Index: entry.Index}
+// NewProbeEntry converts an entry of a log or a message, and discards any other payload than a change.
+func NewProbeEntry(entry pb.Entry) ProbeEntry {
+	converted := ProbeEntry{Term: entry.Term, Index: entry.Index}
 	if entry.Type == pb.EntryConfChange {
 		var change pb.ConfChange
 		if err := change.Unmarshal(entry.Data); err != nil {
 			panic(err)
 		}
-		seen.Change = &ProbeChange{change.Type.String(), change.NodeID}
+		converted.Change = &ProbeChange{change.Type.String(), change.NodeID}
 	}
-	return seen
+	return converted
 }
 
-// ProbeConf is who votes, and who only learns.
+// ProbeConf lists the voters and learners of a configuration.
 type ProbeConf struct {
 	Voters   []uint64 `json:"voters"`
 	Learners []uint64 `json:"learners"`
 }
 
-// ProbeConfOf is a configuration of the library, which knows nothing but lists too.
-func ProbeConfOf(conf pb.ConfState) *ProbeConf {
+// NewProbeConf copies the voters and learners of a configuration. Joint consensus is not supported.
+func NewProbeConf(conf pb.ConfState) *ProbeConf {
 	return &ProbeConf{append([]uint64{}, conf.Voters...), append([]uint64{}, conf.Learners...)}
 }
 
-// ProbeProgress is what a leader knows of a peer.
+// ProbeProgress is the replication progress that a leader tracks for one member.
 type ProbeProgress struct {
 	Match           uint64   `json:"match"`
 	Next            uint64   `json:"next"`
@@ -75,7 +74,7 @@ type ProbeProgress struct {
 	Inflights       []uint64 `json:"inflights"`
 }
 
-// ProbeState is all that the raft struct holds and its rules read.
+// ProbeState holds every field of the raft struct that can affect a later step.
 type ProbeState struct {
 	ID                        uint64          `json:"id,omitempty"`
 	Term                      uint64          `json:"term"`
@@ -90,7 +89,8 @@ type ProbeState struct {
 	Votes                     map[uint64]bool `json:"votes"`
 	PendingConfIndex          uint64          `json:"pendingConfIndex"`
 	LeadTransferee            uint64          `json:"leadTransferee"`
-	// Where membership may change: as applied, and at the log's base.
+	// Conf is the applied configuration, and BaseConf is the one at the compaction point. Both are
+	// absent if the membership is fixed.
 	Conf     *ProbeConf               `json:"conf,omitempty"`
 	BaseConf *ProbeConf               `json:"baseConf,omitempty"`
 	Base     ProbeEntry               `json:"base"`
@@ -112,70 +112,70 @@ func ProbeSaveFieldsExcept(known map[string]bool) {
 	}
 }
 
-// fieldPointer gives access to a field that reflection alone may not set, as it is not exported.
+// fieldPointer returns a pointer to a field, because reflection cannot set unexported fields.
 func fieldPointer(r *raft, field reflect.StructField) interface{} {
 	return reflect.NewAt(field.Type, unsafe.Add(unsafe.Pointer(r), field.Offset)).Interface()
 }
 
-// ProbeReads are the reads that a node has to answer, oldest first.
+// ProbeReads lists the outstanding ReadIndex requests of a node, oldest first.
 type ProbeReads struct {
 	Pending   []ProbePending `json:"pending"`
 	Postponed []ProbeRequest `json:"postponed"`
 }
 
-// ProbeRequest is a read as it was asked; from 0: by the node's own server.
+// ProbeRequest is a ReadIndex request. From is 0 if the node's own server made it.
 type ProbeRequest struct {
 	Context string `json:"context"`
 	From    uint64 `json:"from"`
 }
 
-// ProbePending is a read that a quorum has still to confirm.
+// ProbePending is a ReadIndex request that a quorum has not confirmed yet.
 type ProbePending struct {
 	ProbeRequest
 	Index uint64   `json:"index"`
 	Acks  []uint64 `json:"acks"`
 }
 
-func readsSeen(r *raft) *ProbeReads {
-	seen := &ProbeReads{[]ProbePending{}, []ProbeRequest{}}
-	requestOf := func(m pb.Message) ProbeRequest { return ProbeRequest{string(m.Entries[0].Data), m.From} }
+func saveReads(r *raft) *ProbeReads {
+	saved := &ProbeReads{[]ProbePending{}, []ProbeRequest{}}
+	toRequest := func(m pb.Message) ProbeRequest { return ProbeRequest{string(m.Entries[0].Data), m.From} }
 	for _, context := range r.readOnly.readIndexQueue {
 		status := r.readOnly.pendingReadIndex[context]
-		pending := ProbePending{requestOf(status.req), status.index, []uint64{}}
+		pending := ProbePending{toRequest(status.req), status.index, []uint64{}}
 		for id := range status.acks {
 			pending.Acks = append(pending.Acks, id)
 		}
 		sort.Slice(pending.Acks, func(a, b int) bool { return pending.Acks[a] < pending.Acks[b] })
-		seen.Pending = append(seen.Pending, pending)
+		saved.Pending = append(saved.Pending, pending)
 	}
 	for _, m := range r.pendingReadIndexMessages {
-		seen.Postponed = append(seen.Postponed, requestOf(m))
+		saved.Postponed = append(saved.Postponed, toRequest(m))
 	}
-	if len(seen.Pending)+len(seen.Postponed) == 0 {
+	if len(saved.Pending)+len(saved.Postponed) == 0 {
 		return nil
 	}
-	return seen
+	return saved
 }
 
-func setReads(r *raft, given ProbeReads) {
-	messageOf := func(asked ProbeRequest) pb.Message {
-		return pb.Message{Type: pb.MsgReadIndex, From: asked.From, Entries: []pb.Entry{{Data: []byte(asked.Context)}}}
+func restoreReads(r *raft, saved ProbeReads) {
+	toMessage := func(request ProbeRequest) pb.Message {
+		return pb.Message{Type: pb.MsgReadIndex, From: request.From, Entries: []pb.Entry{{Data: []byte(request.Context)}}}
 	}
-	for _, pending := range given.Pending {
-		r.readOnly.addRequest(pending.Index, messageOf(pending.ProbeRequest))
+	for _, pending := range saved.Pending {
+		r.readOnly.addRequest(pending.Index, toMessage(pending.ProbeRequest))
 		for _, id := range pending.Acks {
 			r.readOnly.recvAck(id, []byte(pending.Context))
 		}
 	}
-	for _, asked := range given.Postponed {
-		r.pendingReadIndexMessages = append(r.pendingReadIndexMessages, messageOf(asked))
+	for _, request := range saved.Postponed {
+		r.pendingReadIndexMessages = append(r.pendingReadIndexMessages, toMessage(request))
 	}
 }
 
-// ProbeLook reads a node's state. Nothing of its log may be unstable.
-func ProbeLook(rn *RawNode) (ProbeState, error) {
+// ProbeSave returns the state of a node. It fails if the log has unstable entries.
+func ProbeSave(rn *RawNode) (ProbeState, error) {
 	r := rn.raft
-	seen := ProbeState{
+	saved := ProbeState{
 		Term:                      r.Term,
 		Vote:                      r.Vote,
 		Commit:                    r.raftLog.committed,
@@ -188,45 +188,45 @@ func ProbeLook(rn *RawNode) (ProbeState, error) {
 		Votes:                     map[uint64]bool{},
 		PendingConfIndex:          r.pendingConfIndex,
 		LeadTransferee:            r.leadTransferee,
-		Conf:                      ProbeConfOf(r.prs.ConfState()),
-		Reads:                     readsSeen(r),
+		Conf:                      NewProbeConf(r.prs.ConfState()),
+		Reads:                     saveReads(r),
 		Log:                       []ProbeEntry{},
 	}
-	seen.Own = map[string]json.RawMessage{}
+	saved.Own = map[string]json.RawMessage{}
 	for _, field := range addedFields {
 		text, err := json.Marshal(fieldPointer(r, field))
 		if err != nil {
-			return seen, err
+			return saved, err
 		}
-		seen.Own[field.Name] = text
+		saved.Own[field.Name] = text
 	}
 	for from, granted := range r.prs.Votes {
-		seen.Votes[from] = granted
+		saved.Votes[from] = granted
 	}
 	if len(r.raftLog.unstableEntries()) > 0 {
-		return seen, fmt.Errorf("node %d holds entries that are not stable", r.id)
+		return saved, fmt.Errorf("node %d has unstable entries", r.id)
 	}
 	base := r.raftLog.firstIndex() - 1
 	baseTerm, err := r.raftLog.term(base)
 	if err != nil {
-		return seen, err
+		return saved, err
 	}
-	seen.Base = ProbeEntry{Term: baseTerm, Index: base}
+	saved.Base = ProbeEntry{Term: baseTerm, Index: base}
 	for _, entry := range r.raftLog.allEntries() {
-		seen.Log = append(seen.Log, ProbeEntryOf(entry))
+		saved.Log = append(saved.Log, NewProbeEntry(entry))
 	}
 	if r.state == StateLeader {
-		seen.Prs = map[uint64]ProbeProgress{}
+		saved.Prs = map[uint64]ProbeProgress{}
 		for id, progress := range r.prs.Progress {
-			seen.Prs[id] = progressSeen(progress)
+			saved.Prs[id] = saveProgress(progress)
 		}
 	}
-	return seen, nil
+	return saved, nil
 }
 
-// The window's content is not exported either: emptying a copy of it, as acknowledgements would,
-// tells each index in turn.
-func progressSeen(progress *tracker.Progress) ProbeProgress {
+// saveProgress converts a Progress. Inflights does not export its contents, so they are recovered
+// by freeing a copy one index at a time.
+func saveProgress(progress *tracker.Progress) ProbeProgress {
 	window := progress.Inflights.Clone()
 	inflights := []uint64{}
 	for last := progress.Match; window.Count() > 0; last++ {
@@ -247,11 +247,11 @@ func progressSeen(progress *tracker.Progress) ProbeProgress {
 	}
 }
 
-// ProbeSet puts a freshly built node, whose term, vote, commit and log come from its storage, into
-// the rest of a state.
-func ProbeSet(rn *RawNode, wanted ProbeState) error {
+// ProbeRestore sets the volatile state of a new node. The node has already loaded its term, vote,
+// commit index and log from storage.
+func ProbeRestore(rn *RawNode, saved ProbeState) error {
 	r := rn.raft
-	switch wanted.State {
+	switch saved.State {
 	case "StateFollower":
 		r.state, r.step, r.tick = StateFollower, stepFollower, r.tickElection
 	case "StateCandidate":
@@ -261,86 +261,87 @@ func ProbeSet(rn *RawNode, wanted ProbeState) error {
 	case "StateLeader":
 		r.state, r.step, r.tick = StateLeader, stepLeader, r.tickHeartbeat
 	default:
-		return fmt.Errorf("no state %q", wanted.State)
+		return fmt.Errorf("unknown role %q", saved.State)
 	}
 	for _, field := range addedFields {
-		if text, ok := wanted.Own[field.Name]; ok {
+		if text, ok := saved.Own[field.Name]; ok {
 			if err := json.Unmarshal(text, fieldPointer(r, field)); err != nil {
 				return err
 			}
 		}
 	}
-	r.lead = wanted.Lead
-	r.electionElapsed = wanted.ElectionElapsed
-	r.heartbeatElapsed = wanted.HeartbeatElapsed
-	r.randomizedElectionTimeout = wanted.RandomizedElectionTimeout
-	r.pendingConfIndex = wanted.PendingConfIndex
-	r.leadTransferee = wanted.LeadTransferee
+	r.lead = saved.Lead
+	r.electionElapsed = saved.ElectionElapsed
+	r.heartbeatElapsed = saved.HeartbeatElapsed
+	r.randomizedElectionTimeout = saved.RandomizedElectionTimeout
+	r.pendingConfIndex = saved.PendingConfIndex
+	r.leadTransferee = saved.LeadTransferee
 	r.prs.ResetVotes()
-	for from, granted := range wanted.Votes {
+	for from, granted := range saved.Votes {
 		r.prs.RecordVote(from, granted)
 	}
-	for id, given := range wanted.Prs {
-		if err := setProgress(r.prs.Progress[id], given); err != nil {
+	for id, saved := range saved.Prs {
+		if err := restoreProgress(r.prs.Progress[id], saved); err != nil {
 			return fmt.Errorf("progress of %d: %v", id, err)
 		}
 	}
-	if wanted.Reads != nil {
-		setReads(r, *wanted.Reads)
+	if saved.Reads != nil {
+		restoreReads(r, *saved.Reads)
 	}
 	rn.prevSoftSt = r.softState()
 	return nil
 }
 
-func setProgress(progress *tracker.Progress, given ProbeProgress) error {
+func restoreProgress(progress *tracker.Progress, saved ProbeProgress) error {
 	if progress == nil {
 		return fmt.Errorf("no such member")
 	}
-	switch given.State {
+	switch saved.State {
 	case "StateProbe":
 		progress.ResetState(tracker.StateProbe)
 	case "StateReplicate":
 		progress.ResetState(tracker.StateReplicate)
 	case "StateSnapshot":
-		progress.BecomeSnapshot(given.PendingSnapshot)
+		progress.BecomeSnapshot(saved.PendingSnapshot)
 	default:
-		return fmt.Errorf("no state %q", given.State)
+		return fmt.Errorf("unknown progress state %q", saved.State)
 	}
-	progress.Match, progress.Next = given.Match, given.Next
-	progress.ProbeSent, progress.RecentActive = given.Paused, given.RecentActive
-	for _, last := range given.Inflights {
+	progress.Match, progress.Next = saved.Match, saved.Next
+	progress.ProbeSent, progress.RecentActive = saved.Paused, saved.RecentActive
+	for _, last := range saved.Inflights {
 		progress.Inflights.Add(last)
 	}
 	return nil
 }
 
-// ProbeLead says whom a node believes to lead, and its term.
+// ProbeLead returns the node's current leader and term.
 func ProbeLead(rn *RawNode) (lead, term uint64) { return rn.raft.lead, rn.raft.Term }
 
-// ProbeTransfer is RawNode.TransferLeader, addressed as recordings have it.
+// ProbeTransfer is like RawNode.TransferLeader, but sets the message's To field as the recordings do.
 func ProbeTransfer(rn *RawNode, to uint64) error {
 	return rn.raft.Step(pb.Message{Type: pb.MsgTransferLeader, From: to, To: rn.raft.id})
 }
 
-// ProbeDraws are the random timeouts that the library shall draw next, in ticks, and those it drew.
+// ProbeDraws is a rand.Source that makes the library draw chosen election timeouts, in ticks.
+// Pending holds the next values, and Drawn records the values that the library has used.
 type ProbeDraws struct {
 	ElectionTick int
-	Given        []int
-	Taken        []int
+	Pending      []int
+	Drawn        []int
 }
 
-// Int63 is asked by the library's Intn(electionTick), which keeps a small upper half as it is.
+// Int63 encodes the next timeout. Intn(electionTick) returns the upper 32 bits modulo electionTick.
 func (d *ProbeDraws) Int63() int64 {
 	timeout := d.ElectionTick
-	if len(d.Given) > 0 {
-		timeout, d.Given = d.Given[0], d.Given[1:]
+	if len(d.Pending) > 0 {
+		timeout, d.Pending = d.Pending[0], d.Pending[1:]
 	}
-	d.Taken = append(d.Taken, timeout)
+	d.Drawn = append(d.Drawn, timeout)
 	return int64(timeout-d.ElectionTick) << 32
 }
 
-// Seed is part of the interface, and not used.
+// Seed implements rand.Source and does nothing.
 func (d *ProbeDraws) Seed(int64) {}
 
-// ProbeDrawFrom makes these the draws of every node in this process.
+// ProbeDrawFrom makes every node in this process draw its election timeouts from draws.
 func ProbeDrawFrom(draws *ProbeDraws) { globalRand.rand = rand.New(draws) }

@@ -1,4 +1,4 @@
-/** Conversion to and from the recording format. */
+/** Tests the conversion of states and messages to and from the recording format. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -31,14 +31,14 @@ test("round-trips the states and messages of random walks", () => {
       const { after, sent } = successors[random.below(successors.length)]!;
       state = after;
       for (const { node } of after.localStates) {
-        const whole = { ...node, timeoutOpen: false };
+        const concrete = { ...node, timeoutOpen: false };
         const recorded = {
-          ...toRecordedNodeState(whole, "3.4.23", rules),
+          ...toRecordedNodeState(concrete, "3.4.23", rules),
           id: node.id,
         } as unknown as RecordedInitialState;
         assert.equal(
           nodeStateKey(fromRecordedNodeState(recorded, rules)),
-          nodeStateKey(whole),
+          nodeStateKey(concrete),
           `seed ${seed}`,
         );
         states += 1;
