@@ -325,23 +325,24 @@ export class WasmKernelHost<
     const relabelling = this.#system.canonical?.relabelling(signatures) ?? null;
     if (relabelling === null) return 0;
     // The record of a relabelling refers to its alternative, which therefore needs its id first.
-    if (relabelling.other !== undefined) this.#relabellings.idOf(relabelling.other);
+    if (relabelling.alternative !== undefined) this.#relabellings.idOf(relabelling.alternative);
     return this.#relabellings.idOf(relabelling);
   }
 
   #writeRelabellingRecord(
     id: number,
-    { hit, processIndexes, other }: StateRelabelling<LocalState, Shared>,
+    { boundHit, processIndexes, alternative }: StateRelabelling<LocalState, Shared>,
   ): void {
     if (id >= layout.maxRelabellingRecords) throw new IdOverflowError("transitions");
     const permutation = this.localStates.map(
       (_, processIndex) => processIndexes?.[processIndex] ?? processIndex,
     );
-    const bound = hit === null ? 0 : this.#boundIndexOf(hit) + 1;
+    const bound = boundHit === null ? 0 : this.#boundIndexOf(boundHit) + 1;
     const record = (layout.relabellingRecordsAddress + id * layout.relabellingRecordBytes) >>> 2;
     this.words.set([bound, ...permutation], record);
-    if (other !== undefined)
-      this.words[record + layout.relabellingAlternativeOffset / 4] = this.#relabellings.idOf(other);
+    if (alternative !== undefined)
+      this.words[record + layout.relabellingAlternativeOffset / 4] =
+        this.#relabellings.idOf(alternative);
   }
 
   #relabelLocalState(

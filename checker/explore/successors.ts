@@ -226,10 +226,9 @@ export function listCanonicalForms<
   );
   const relabelling = canonical.relabelling(signatures);
   if (relabelling === null) return [state];
-  const { other } = relabelling;
-  return [relabelling, ...(other === undefined ? [] : [other])].map((relabelling) =>
-    applyRelabelling(state, relabelling),
-  );
+  const relabellings = [relabelling];
+  if (relabelling.alternative !== undefined) relabellings.push(relabelling.alternative);
+  return relabellings.map((candidate) => applyRelabelling(state, candidate));
 }
 
 /** Relabels every component of a state and moves each local state to its new process index. */

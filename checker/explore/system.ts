@@ -135,13 +135,13 @@ export interface StateRelabelling<LocalState, Shared = unknown> {
   readonly key: string;
   readonly apply: (processIndex: number, localState: LocalState) => LocalState;
   /** The name of the bound to report if this relabelling may merge inequivalent states, or null. */
-  readonly hit: string | null;
+  readonly boundHit: string | null;
   /** The new index of each process. If absent, processes keep their indexes. */
   readonly processIndexes?: readonly number[];
   /**
    * The relabelling to a second canonical form, if the form is ambiguous. Both forms are explored.
    */
-  readonly other?: StateRelabelling<LocalState, Shared>;
+  readonly alternative?: StateRelabelling<LocalState, Shared>;
   /** Relabels the shared state. If absent, it is unchanged. */
   readonly applyShared?: (shared: Shared) => Shared;
 }

@@ -69,11 +69,11 @@ export interface MemberReceiveResult {
 export interface MemberRelabelling {
   readonly key: string;
   readonly apply: (processIndex: number, member: Member) => Member;
-  readonly hit: string | null;
+  readonly boundHit: string | null;
   /** The new index of each process. If absent, processes keep their indexes. */
   readonly processIndexes?: readonly number[];
   /** If the canonical form is ambiguous, the relabelling to the second candidate. */
-  readonly other?: MemberRelabelling;
+  readonly alternative?: MemberRelabelling;
   readonly applyShared?: (environment: ClusterEnvironment) => ClusterEnvironment;
 }
 

@@ -164,7 +164,7 @@ function createProgressCanonicalizer(
         const apply = (processIndex: number): Member =>
           stableLeader.createRepresentativeMember(processIndex, leader);
         const applyShared = (environment: ClusterEnvironment) => ({ ...environment, inFlight: 0 });
-        return { key: `stable ${leader}`, apply, applyShared, hit: null };
+        return { key: `stable ${leader}`, apply, applyShared, boundHit: null };
       }
       const texts = found.map(([text]) => text).sort();
       const key = texts.join(" ");
@@ -294,7 +294,7 @@ const withTimersCleared = (
   ...base,
   ...(clearsClocks ? { applyShared: withoutClocks } : {}),
   key: `${base?.key ?? ""} without timers`,
-  hit: base?.hit ?? null,
+  boundHit: base?.boundHit ?? null,
   apply: (processIndex, member) => change(base?.apply(processIndex, member) ?? member),
 });
 
@@ -312,7 +312,7 @@ const withStalePreVotesDropped = (
 ): MemberRelabelling => ({
   ...base,
   key: `${base?.key ?? ""} without ${staleMembers.join()}`,
-  hit: base?.hit ?? null,
+  boundHit: base?.boundHit ?? null,
   apply: (processIndex, member) => {
     const rest = dropStalePreVotes(processIndex, member, staleMembers, rules);
     return base?.apply(processIndex, rest) ?? rest;
@@ -335,7 +335,9 @@ function relabelForBothGaps(
   const numbering = numberingIf(false);
   const far = relabellingBy(numbering);
   const near = isSafety && numbering?.mayBeNear === true ? relabellingBy(numberingIf(true)) : null;
-  return far === null || near === null ? far : { ...far, hit: null, other: { ...near, hit: null } };
+  return far === null || near === null
+    ? far
+    : { ...far, boundHit: null, alternative: { ...near, boundHit: null } };
 }
 
 /** Combines a renumbering and a permutation, which are independent. */
@@ -351,7 +353,7 @@ function createRelabelling(
       : createMemberRenumberer(numbering, searchConfig);
   const common = {
     key: `${numbering?.key ?? ""} ${permutation?.join() ?? ""}`,
-    hit: numbering?.isWithinFarGap === true ? "farGap" : null,
+    boundHit: numbering?.isWithinFarGap === true ? "farGap" : null,
   };
   const renumberEnvironment = (environment: ClusterEnvironment): ClusterEnvironment =>
     numbering === null ? environment : renumberClients(environment, numbering);

@@ -170,11 +170,11 @@ export function createCanonicalStateTable({
     const cached = relabellings.get(key);
     if (cached !== undefined) return cached;
     const relabelling = canonical?.relabelling(signatures) ?? null;
-    const hit = relabelling?.hit ?? null;
-    if (hit !== null) boundHits.add(hit);
+    const boundHit = relabelling?.boundHit ?? null;
+    if (boundHit !== null) boundHits.add(boundHit);
     const apply = (member: Member): Member =>
       relabelling === null ? member : relabelling.apply(processIndexOf(member), member);
-    const memoized = { apply: memoizeByObject(apply), hit };
+    const memoized = { apply: memoizeByObject(apply), boundHit };
     relabellings.set(key, memoized);
     return memoized;
   };
@@ -182,12 +182,12 @@ export function createCanonicalStateTable({
     idOfState: (clusterMembers) =>
       states.idOf(clusterMembers.map(findRelabelling(clusterMembers).apply).map(idOf)),
     membersOf: (state) => states.valueOf(state).map((id) => members.valueOf(id)),
-    boundHitOf: (clusterMembers) => findRelabelling(clusterMembers).hit,
+    boundHitOf: (clusterMembers) => findRelabelling(clusterMembers).boundHit,
     boundHits: () => [...boundHits].sort(),
   };
 }
 
 interface MemberRelabelling {
   readonly apply: (member: Member) => Member;
-  readonly hit: string | null;
+  readonly boundHit: string | null;
 }

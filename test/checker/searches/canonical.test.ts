@@ -39,7 +39,7 @@ function hitsBound(system: ClusterTransitionSystem, state: State): boolean {
   const signatures = state.localStates.map((localState, processIndex) =>
     canonical.signature(processIndex, localState),
   );
-  return (canonical.relabelling(signatures)?.hit ?? null) !== null;
+  return (canonical.relabelling(signatures)?.boundHit ?? null) !== null;
 }
 
 /**

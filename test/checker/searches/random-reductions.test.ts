@@ -201,7 +201,7 @@ function withoutLeadField(cluster: ClusterTransitionSystem): ClusterTransitionSy
           );
         return {
           key: `${relabelling?.key ?? ""} without lead`,
-          hit: relabelling?.hit ?? null,
+          boundHit: relabelling?.boundHit ?? null,
           apply,
         };
       },

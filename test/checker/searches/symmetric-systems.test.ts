@@ -163,7 +163,7 @@ const withoutPeerField = (system: SymmetricTransitionSystem): SymmetricTransitio
     relabelling: () => ({
       key: "without peer",
       apply: (_processIndex, localState) => ({ ...localState, peer: -1 }),
-      hit: null,
+      boundHit: null,
     }),
   },
 });

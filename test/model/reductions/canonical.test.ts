@@ -100,7 +100,7 @@ test("states that differ only in their numbering have the same canonical form", 
   const canonicalize = createCanonicalize();
   assert.deepEqual(canonicalize(build(9, 40)).members, buildMembers([build(2, far + 1)]));
   assert.equal(canonicalize(build(2, far + 1)).relabelling, null);
-  assert.equal(canonicalize(build(2, far)).relabelling?.hit, "farGap");
+  assert.equal(canonicalize(build(2, far)).relabelling?.boundHit, "farGap");
 });
 
 test("sorts an inbox again only if the network is unordered", () => {
@@ -202,7 +202,11 @@ test("symmetry sorts the members together with their clocks", () => {
     { id: 1, term: 5 },
     { id: 2, term: 6 },
   ]);
-  assertFieldsEqual(relabelling, { processIndexes: [2, 0, 1], hit: null, other: undefined });
+  assertFieldsEqual(relabelling, {
+    processIndexes: [2, 0, 1],
+    boundHit: null,
+    alternative: undefined,
+  });
   assert.deepEqual(
     relabelling!.applyShared!({ ...environment, clocks: [1, 0, 0] }).clocks,
     [0, 0, 1],
@@ -229,7 +233,7 @@ test("a safety search drops the timers of a stable cluster, and on FIFO links it
     nodes,
     [3, 1, 2].map((id) => ({ id, term: 2, electionElapsed: 0, timeout: 10 })),
   );
-  assert.equal(relabelling!.hit, null);
+  assert.equal(relabelling!.boundHit, null);
   const skewed = { ...environment, clocks: [1, 0, 0] };
   assert.deepEqual(relabelling!.applyShared!(skewed), environment);
   assert.deepEqual(
@@ -289,14 +293,14 @@ test("relabellings are cached, and different ones have different keys", () => {
 test("a safety search follows both lengths of a shortened gap; other searches hit a bound", () => {
   const member = { lead: 0, commit: far, log: { base: { term: 4, last: far }, runs: [] } };
   const { relabelling, nodes } = createCanonicalize(safety)(member, member, member);
-  assertFieldsEqual(relabelling, { hit: null, other: { hit: null } });
+  assertFieldsEqual(relabelling, { boundHit: null, alternative: { boundHit: null } });
   assert.equal(nodes[0]!.commit, far + 1);
-  assert.equal(relabelling!.other!.apply(0, buildMember(member)).node.commit, 2);
+  assert.equal(relabelling!.alternative!.apply(0, buildMember(member)).node.commit, 2);
   assertFieldsEqual(createCanonicalize({ symmetry: true })(member, member, member).relabelling, {
-    hit: "farGap",
-    other: undefined,
+    boundHit: "farGap",
+    alternative: undefined,
   });
-  assert.equal(createCanonicalize(safety)({}, {}, {}).relabelling!.other, undefined);
+  assert.equal(createCanonicalize(safety)({}, {}, {}).relabelling!.alternative, undefined);
 });
 
 test("a hit of the farGap bound is still reported when other reductions also apply", () => {
@@ -304,9 +308,9 @@ test("a hit of the farGap bound is still reported when other reductions also app
   const short = { commit: last, log: { base: { term: 4, last }, runs: [] } };
   const long = { ...short, log: { ...short.log, runs: [{ term: 5, last: last + 1 }] } };
   const canonicalize = createCanonicalize(safety, withPreVote);
-  assert.equal(canonicalize(long, long, { ...stale, ...short }).relabelling!.hit, "farGap");
+  assert.equal(canonicalize(long, long, { ...stale, ...short }).relabelling!.boundHit, "farGap");
   assert.equal(
-    canonicalize({ ...leader, ...long, progress: [] }, long, long).relabelling!.hit,
+    canonicalize({ ...leader, ...long, progress: [] }, long, long).relabelling!.boundHit,
     "farGap",
   );
 });

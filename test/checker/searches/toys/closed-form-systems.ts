@@ -195,7 +195,7 @@ export const createLockstepClocksSystem = (processCount: number): ToySystem<numb
           return {
             key: String(slowest),
             apply: (_processIndex, ticks) => ticks - slowest,
-            hit: null,
+            boundHit: null,
           };
         },
       },

@@ -240,7 +240,7 @@ function createCanonicalizer({
           location,
           phase: (phase - shift + phaseCount) % phaseCount,
         }),
-        hit: null,
+        boundHit: null,
       };
     },
   };
@@ -259,7 +259,10 @@ export const withAmbiguousCanonicalForm = (
       processIndex === 0
         ? { ...primary.apply(processIndex, localState), location: 0 }
         : primary.apply(processIndex, localState);
-    return { ...primary, other: { key: `${primary.key} at location 0`, apply, hit: null } };
+    return {
+      ...primary,
+      alternative: { key: `${primary.key} at location 0`, apply, boundHit: null },
+    };
   };
   return { ...system, canonical: { ...canonical, relabelling } };
 };

@@ -222,7 +222,7 @@ export const createPermutationRelabelling = (
     location,
     peer: peer === -1 ? -1 : (to[peer] ?? peer),
   }),
-  hit: null,
+  boundHit: null,
   processIndexes: to,
   applyShared: (budgets) => budgets.map((_, processIndex) => budgets[to.indexOf(processIndex)]!),
 });
