@@ -32,8 +32,7 @@ import type { LogSource } from "../traces/logs/ingest/read-files.ts";
 import type { MachineState } from "../traces/trace/record.ts";
 import { planCheck, runCheck } from "./check/run-check.ts";
 import { assertRecordedWith, verifyTrace } from "./check/replay.ts";
-import { computeOdds } from "./check/odds.ts";
-import { resolveModel } from "./check/resolve.ts";
+import { computeOdds, resolveOddsModel } from "./check/odds.ts";
 import { validateUserProperty, loadProperties, parseVariant } from "./check/user-files.ts";
 import {
   resolveLimits,
@@ -267,7 +266,7 @@ const validateOddsConfig = createOptionsValidator(
  */
 export function odds(config: OddsConfig): RecoveryTimeOdds {
   const { variant, atLeastSeconds, maxStates, ...model } = validateOddsConfig(config);
-  return computeOdds(resolveModel(toVariant(variant), model), {
+  return computeOdds(resolveOddsModel(toVariant(variant), model), {
     atLeast: atLeastSeconds,
     maxStates,
   });

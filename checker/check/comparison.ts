@@ -1,12 +1,14 @@
 /** A row of a comparison: safety, exact worst cases, liveness and odds of one setup. */
 
+import { uniq } from "es-toolkit";
+
+import { defaultSearchConfig, overrideSearchConfig } from "../../model/cluster/config.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import type {
   VariantComparisonRow,
   SearchStatistics,
   RecoveryTimeOdds,
   CheckReport,
-  PropertyResult,
-  Verdict,
 } from "../../traces/schema/documents.ts";
 import {
   findProgressProperty,
@@ -20,6 +22,9 @@ import type {
 } from "../properties/properties.ts";
 import { EndlessDeliveryError } from "../analysis/markov/schedule.ts";
 import { describeAssumptions } from "../report/assumptions.ts";
+import { combineVerdicts, isInconclusive } from "../report/expectations.ts";
+import { omitsRealExecutions, omittedExecutionsNote } from "./fidelity.ts";
+import { syncNetwork } from "./network.ts";
 import { areOddsExact, computeOdds, listUnscheduledFaults } from "./odds.ts";
 import { evaluateProperties } from "./evaluate.ts";
 import { runProgressAnalyses, pickDecidingAnalysis } from "./progress-search.ts";
@@ -28,7 +33,7 @@ import { evaluateProgress } from "./progress.ts";
 import type { ResultWithTrace } from "./progress.ts";
 import { startSearchClock, allocateTimeShare } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
-import { withProgressReductions } from "./plan.ts";
+import { listAppliedReductions, withProgressReductions } from "./plan.ts";
 import type { ModelSetup } from "./setup.ts";
 import { withModuleSafeguards } from "./module-safeguards.ts";
 
@@ -63,7 +68,8 @@ export async function computeProgressRow(
   // The Markov chain needs term normalization, which a module may have ruled out.
   const canNormalize =
     variant.rules.module === undefined || searchConfig.reductions.termNormalization;
-  const odds = (canNormalize ? computeExactOdds(setup) : null) ?? noOdds;
+  const hasTime = one.stopReason !== "time" && !run.isInterrupted();
+  const odds = (canNormalize && hasTime ? computeExactOdds(setup) : null) ?? noOdds;
   run.progress.done();
   const worstFinding = (name: WorstCaseMetric) =>
     pickDecidingAnalysis(name, analyses).progress.worst.find((found) => found.name === name);
@@ -73,6 +79,9 @@ export async function computeProgressRow(
       ?.verdict ?? "unknown";
   const seconds = (ticks: number | null) =>
     ticks === null ? null : (ticks * scenario.tickMs) / 1000;
+  const withheld = worstCaseMetrics.flatMap((name) => worstFinding(name)?.withheld ?? []);
+  const notes = uniq(withheld.map(({ verdict, reason }) => `${verdict}: ${reason}`));
+  if (omitsRealExecutions(setup)) notes.push(omittedExecutionsNote);
   const row: VariantComparisonRow = {
     variant: variant.name,
     safety: "unknown",
@@ -94,6 +103,11 @@ export async function computeProgressRow(
     electionTick: scenario.electionTick,
     tickMs: scenario.tickMs,
     ...(scenario.steps && { steps: scenario.steps.join(", ") }),
+    vacuous: worstCaseMetrics.filter((name) => worstFinding(name)?.withheld?.verdict === "vacuous"),
+    appliedReductions: {
+      progress: uniq(analyses.flatMap((analysis) => listAppliedReductions(analysis.setup))),
+    },
+    notes,
     lowerBounds: Object.fromEntries(
       worstCaseMetrics.flatMap((name) => {
         const atLeast = worstFinding(name)?.atLeast ?? null;
@@ -119,7 +133,17 @@ export const withSafetyVerdict = (
   { results, explorations }: Findings,
 ): VariantComparisonRow => ({
   ...withSearches(row, explorations),
-  safety: verdictOf(results),
+  safety: combineVerdicts(results),
+  appliedReductions: {
+    ...row.appliedReductions,
+    ...(explorations.length > 0 && {
+      safety: uniq(explorations.flatMap(({ reductions = [] }) => reductions)),
+    }),
+  },
+  stopReason:
+    row.stopReason ??
+    explorations.find(({ stopReason }) => stopReason !== null)?.stopReason ??
+    null,
   traces: { ...tracesOf(results), ...row.traces },
 });
 
@@ -141,8 +165,10 @@ const withSearches = (
   depth: Math.max(row.depth, ...searches.map(({ depth }) => depth)),
 });
 
-/** A table cannot qualify its figures, so it shows only exact odds. */
+/** A table cannot qualify its figures, so it shows odds only if they are exact for the row's own network. */
 function computeExactOdds(setup: ModelSetup): RecoveryTimeOdds | null {
+  const { network } = overrideSearchConfig(defaultSearchConfig, syncNetwork);
+  if (!isJsonEqual(setup.searchConfig.network, network)) return null;
   if (listUnscheduledFaults(setup.scenario).length > 0) return null;
   try {
     const odds = computeOdds(setup);
@@ -158,10 +184,10 @@ const noOdds: Pick<RecoveryTimeOdds, "meanTicks" | "p99Ticks" | "atLeast"> = {
   p99Ticks: null,
 };
 
-function verdictOf(results: readonly Pick<PropertyResult, "verdict">[]): Verdict {
-  const has = (verdict: Verdict): boolean => results.some((result) => result.verdict === verdict);
-  return (["violated", "unknown", "holds"] as const).find(has) ?? "vacuous";
-}
+/** Tests whether a row has a cell that is unknown or vacuous. */
+export const hasInconclusiveCell = (row: VariantComparisonRow): boolean =>
+  [row.safety, row.eventuallyStableLeader, row.stableLeaderReachable].some(isInconclusive) ||
+  [row.rounds, row.elections, row.stepDowns, row.ticks, row.disruptions].includes(null);
 
 const shown = (
   analyses: readonly [ProgressAnalysis, ...ProgressAnalysis[]],

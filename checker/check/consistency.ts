@@ -7,6 +7,9 @@ import {
   resolveMemberRules,
   builtInScenarios,
 } from "../../model/cluster/scenarios.ts";
+import { knowsLeader, isLinkUp } from "../../model/cluster/member.ts";
+import type { Member } from "../../model/cluster/member.ts";
+import { voterQuorumSize } from "../../model/raft/membership.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { UsageError } from "../usage-error.ts";
 import { toFlagName } from "./flags.ts";
@@ -119,6 +122,10 @@ export function findUnusableBudgets({
       );
     }
   }
+  if (!canAnyMemberKnowLeader({ variant, scenario, searchConfig }, members, mayStart)) {
+    for (const name of ["proposals", "transfers", "reads"] as const)
+      unusable.set(name, "no member knows a leader, and none can reach a quorum to become one");
+  }
   if ((budgets.reads ?? 0) === 0) unusable.set("readRetries", "no client reads; add --reads");
   else if (
     resolveMemberRules(rules, scenario).every(({ repeatedRead }) => repeatedRead === "none")
@@ -133,6 +140,38 @@ export function findUnusableBudgets({
     unusable.set("heartbeats", "heartbeats are only counted with --network async and --expiries");
   }
   return unusable;
+}
+
+/**
+ * Tests whether a running member knows a leader initially, or some member may win an election. The test
+ * is conservative: it returns false only if permanent faults separate every member from a quorum.
+ */
+function canAnyMemberKnowLeader(
+  { variant, scenario }: ModelSetup,
+  members: readonly Member[],
+  mayStart: boolean,
+): boolean {
+  const { targets, budgets, flappingLinks = [], unlimitedFaults = false } = scenario;
+  const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+  if (members.some(({ up, node }) => up && knowsLeader(node))) return true;
+  // A module or a membership change may redefine the quorum, and a flapping link may heal.
+  if (rules.module !== undefined || scenario.steps !== undefined || flappingLinks.length > 0)
+    return true;
+  const mayHeal = budgets.heals > 0 || unlimitedFaults;
+  const running = members
+    .filter(({ up, node }) => up || (mayStart && targets.includes(node.id)))
+    .map((member) =>
+      mayHeal && targets.includes(member.node.id) ? { ...member, cut: false } : member,
+    );
+  const canSend = (from: Member, to: Member): boolean =>
+    [from, to].every((end) => isLinkUp(end, from.node.id, to.node.id));
+  const memberRules = resolveMemberRules(rules, scenario);
+  return running.some((candidate) => {
+    const voters = running.filter(
+      (peer) => peer === candidate || (canSend(candidate, peer) && canSend(peer, candidate)),
+    );
+    return voters.length >= voterQuorumSize(candidate.node, memberRules[candidate.node.id - 1]!);
+  });
 }
 
 /** Throws `UsageError` if the model lacks what a property is about: client reads, or the passing of time. */

@@ -1,6 +1,6 @@
 /** Turns the proof that an absent member disturbs nobody into verdicts with their bounds. */
 
-import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../model/cluster/config.ts";
 import type { PropertyResult } from "../../traces/schema/documents.ts";
 import { verifyAbsentMemberCannotDisrupt } from "../abstraction/absent-member.ts";
 import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";
@@ -8,6 +8,7 @@ import { buildCheckSummary, describeAssumptions } from "../report/assumptions.ts
 import type { CheckSection } from "../report/check.ts";
 import { omitsRealExecutions } from "./fidelity.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
+import { withConcreteStates } from "./plan.ts";
 import type { SearchContext } from "./search-context.ts";
 import type { ModelSetup } from "./setup.ts";
 
@@ -36,12 +37,7 @@ export async function evaluateAbsentMember(
   const isDisabled =
     requested.searchConfig.reductions.abstraction === "none" || omitsRealExecutions(requested);
   if (consequences.length === 0 || isDisabled) return null;
-  const searchConfig = overrideSearchConfig(requested.searchConfig, {
-    termNormalization: false,
-    por: false,
-    symmetry: false,
-    abstraction: "none",
-  });
+  const searchConfig = withConcreteStates(requested.searchConfig);
   const setup = { ...requested, searchConfig };
   const proof = await verifyAbsentMemberCannotDisrupt(setup, context);
   if (proof === null) return null;

@@ -14,7 +14,8 @@ import { ensureVariantModuleLoaded } from "../modules/load.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { buildCheckSummary } from "../report/assumptions.ts";
 import type { CheckSection } from "../report/check.ts";
-import { omitsRealExecutions } from "./fidelity.ts";
+import { omitsRealExecutions, withholdIfModelOmitsExecutions } from "./fidelity.ts";
+import { withConcreteStates } from "./plan.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
 import { resolveSetup } from "./setup.ts";
 import type { ModelSetup, SetupOptions } from "./setup.ts";
@@ -26,26 +27,25 @@ export function createAsyncSetup(
   variant: RaftVariant | string,
   options: Pick<SetupOptions, "members" | "tickMs" | "electionTick"> = {},
 ): ModelSetup {
-  return resolveSetup(variant, {
+  const setup = resolveSetup(variant, {
     ...options,
     scenario: "bootstrap",
-    searchConfig: {
-      delay: "async",
-      skew: "async",
-      order: "any",
-      por: false,
-      termNormalization: false,
-      maxCampaigns: null,
-    },
+    searchConfig: { delay: "async", skew: "async", order: "any" },
   });
+  return { ...setup, searchConfig: withConcreteStates(setup.searchConfig) };
 }
 
-/** Checks safety on every network. The section has no results if the argument does not apply to the rules. */
+/**
+ * Checks safety on every network. If the rules break an assumption of the search, every invariant is
+ * unknown. For a variant module the search only looks for violations, so a run that finds none has no results.
+ *
+ * @returns The section, and whether the argument behind the search applies to the variant.
+ */
 export async function evaluateAsyncSafety(
   request: Omit<AsyncSafetyRequest, "step">,
   context: SearchContext,
   write: TraceWriter,
-): Promise<CheckSection> {
+): Promise<{ section: CheckSection; isApplicable: boolean }> {
   const { setup, properties, maxEntries } = request;
   const outcome = await checkAsyncSafety({ ...request, step: selectStep(setup.variant) }, context);
   const { states, transitions, depth, frontier, stopReason, counterexamples } = outcome;
@@ -63,20 +63,21 @@ export async function evaluateAsyncSafety(
   };
 
   const obstacle = describeObstacle(setup.variant, outcome);
-  const results = (obstacle === null ? properties : []).map((property) => {
-    const result: PropertyResult = {
+  const hasVerdicts = obstacle === null || outcome.brokenAssumption !== null;
+  const results = (hasVerdicts ? properties : []).map((property) => {
+    const result = withholdIfModelOmitsExecutions(setup, {
       ...subject,
       ...setup.searchConfig,
       method,
       property: property.name,
       ...decide(property, outcome),
-    };
+    });
     const trace = counterexamples.get(property);
     const file = trace === undefined ? null : write(trace, "violated");
     return file === null ? result : { ...result, trace: file };
   });
   const summary = buildCheckSummary(setup, { properties, progress: [] }, [exploration]);
-  return {
+  const section: CheckSection = {
     summary: {
       ...summary,
       method,
@@ -87,13 +88,14 @@ export async function evaluateAsyncSafety(
         obstacle === null
           ? []
           : [
-              `Not verified: safety of ${subject.variant} on any network. ${obstacle} Only the exact search applies.`,
+              `Not verified: safety of ${subject.variant} on any network. ${obstacle} To check a scenario only, add --scenario.`,
             ],
     },
     results,
     explorations: [exploration],
     counterexamples: [...counterexamples.values()],
   };
+  return { section, isApplicable: obstacle === null };
 }
 
 /** A module needs concrete election timeouts. It gets the shortest, as clocks drift freely anyway. */
@@ -123,7 +125,7 @@ function describeObstacle(variant: RaftVariant, outcome: AsyncSafetyOutcome): st
 
 function decide(
   property: ClusterInvariant,
-  { counterexamples, suspected, vacuous, isVerified }: AsyncSafetyOutcome,
+  { counterexamples, suspected, vacuous, isVerified, brokenAssumption }: AsyncSafetyOutcome,
 ): Pick<PropertyResult, "verdict" | "reason" | "depth"> {
   const trace = counterexamples.get(property);
   if (trace !== undefined)
@@ -135,6 +137,8 @@ function decide(
     return { verdict: "unknown", reason: "another invariant is violated" };
   if (suspected.includes(property))
     return { verdict: "unknown", reason: "suspected, but no real execution was found" };
+  if (suspected.length === 0 && brokenAssumption !== null)
+    return { verdict: "unknown", reason: "an assumption of the search is broken" };
   if (suspected.length === 0) return { verdict: "unknown" };
   const names = suspected.map(({ name }) => name).join(", ");
   return {

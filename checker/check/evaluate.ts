@@ -2,7 +2,6 @@
 
 import { basename } from "node:path";
 
-import { overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
@@ -27,7 +26,7 @@ import {
   checkStepViolation,
   concretizePath,
 } from "./concretize.ts";
-import { omitsRealExecutions, omittedExecutionsNote } from "./fidelity.ts";
+import { withholdIfModelOmitsExecutions } from "./fidelity.ts";
 import { evaluateProgress } from "./progress.ts";
 import type { ResultWithTrace, FinishedSearch } from "./progress.ts";
 import { pickDecidingAnalysis, runProgressAnalyses } from "./progress-search.ts";
@@ -38,6 +37,8 @@ import {
   withConcreteTerms,
   listAppliedReductions,
   resolveEffectiveReductions,
+  withoutAbstraction,
+  withoutPartialOrder,
 } from "./plan.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { createCluster } from "./setup.ts";
@@ -173,7 +174,7 @@ export async function evaluateInvariants(
     explored.violations.some((violation) => violation !== null)
   ) {
     // Search again without the abstraction, to get a concrete trace.
-    const searchConfig = overrideSearchConfig(setup.searchConfig, { abstraction: "none" });
+    const searchConfig = withoutAbstraction(setup.searchConfig);
     return await evaluateInvariants({ ...setup, searchConfig }, properties, keepsGraph, run);
   }
   const shortest = await shortestViolations(searched, properties, run);
@@ -242,7 +243,7 @@ async function shortestViolations(
   if (unsure.length === 0) return first;
   const plain: ModelSetup = {
     ...setup,
-    searchConfig: overrideSearchConfig(setup.searchConfig, { por: false }),
+    searchConfig: withoutPartialOrder(setup.searchConfig),
   };
   const cluster = clusterFor(plain, properties);
   const again = await exploreStateSpace(cluster, {
@@ -299,10 +300,7 @@ function resultOf(
   furtherNotes: readonly string[],
 ): PropertyResult {
   const limitingBounds = trace === null ? findLimitingBounds(explored) : [];
-  const isBoundWithheld =
-    trace === null && property.kind === "counter" && omitsRealExecutions(setup);
-  const isComplete =
-    explored.stopReason === null && limitingBounds.length === 0 && !isBoundWithheld;
+  const isComplete = explored.stopReason === null && limitingBounds.length === 0;
   const { variant, scenario, searchConfig } = setup;
   const vacuity =
     trace === null && isComplete ? findInvariantVacuity(property, explored, relevant) : null;
@@ -313,13 +311,12 @@ function resultOf(
   if (trace !== null) verdict = "violated";
   const notes = [
     ...furtherNotes,
-    ...(isBoundWithheld ? [omittedExecutionsNote] : []),
     ...(verdict !== "violated" ? describeTimerBounds(setup) : []),
     ...limitingBounds.map((bound) =>
       hidingNote(bound, explored.boundHits[bound] ?? 0, searchConfig),
     ),
   ];
-  return {
+  return withholdIfModelOmitsExecutions(setup, {
     variant: variant.name,
     scenario: scenario.name,
     ...searchConfig,
@@ -328,8 +325,8 @@ function resultOf(
     verdict,
     ...(vacuity !== null && { reason: vacuity }),
     ...(trace === null ? {} : { reason: trace.reason, depth: trace.steps.length }),
-    ...(notes.length > 0 ? { notes } : {}),
-  };
+    ...(notes.length > 0 && { notes }),
+  });
 }
 
 /** Lists the search bounds that were hit and could have hidden a violation. */

@@ -1,10 +1,13 @@
 /** Limits what is claimed about a library that has executions which its model lacks. */
 
+import type { PropertyResult } from "../../traces/schema/documents.ts";
 import type { ProgressFindings } from "../analysis/progress.ts";
 import type { ModelSetup } from "./setup.ts";
 
 export const omittedExecutionsNote =
-  "the model lacks some executions of hashicorp/raft, so it gives no upper bound for that library";
+  "the model lacks some executions of hashicorp/raft, so it verifies no property and gives no upper bound for that library";
+
+const withheldVerdict = { verdict: "unknown", reason: "no violation in the model" } as const;
 
 /**
  * Tests whether some member has the timers of hashicorp/raft. They run in continuous time, which the
@@ -15,12 +18,24 @@ export function omitsRealExecutions({ variant, scenario }: ModelSetup): boolean 
   return rules.some(({ followerTimer }) => followerTimer === "freeRunning");
 }
 
-/** Turns the model's finite worst cases into lower bounds. */
-export function withholdUpperBounds(progress: ProgressFindings): ProgressFindings {
+/** Turns "holds" into "unknown" if a violation could be among the executions that the model omits. */
+export function withholdIfModelOmitsExecutions(
+  setup: ModelSetup,
+  result: PropertyResult,
+): PropertyResult {
+  if (result.verdict !== "holds" || !omitsRealExecutions(setup)) return result;
+  return { ...result, ...withheldVerdict, notes: [omittedExecutionsNote, ...(result.notes ?? [])] };
+}
+
+/** Turns finite worst cases into lower bounds, and liveness properties that hold into unknown ones. */
+export function withholdProgressGuarantees(progress: ProgressFindings): ProgressFindings {
   const worst = progress.worst.map((finding) =>
     typeof finding.worst === "number"
       ? { ...finding, worst: null, atLeast: finding.worst }
       : finding,
   );
-  return { ...progress, worst };
+  const liveness = progress.liveness.map((finding) =>
+    finding.verdict === "holds" ? { ...finding, ...withheldVerdict } : finding,
+  );
+  return { ...progress, worst, liveness };
 }

@@ -9,6 +9,8 @@ import {
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
+import { budgetFieldSchemas } from "../../traces/schema/model-schema.ts";
+import type { ModelOptions } from "../../traces/schema/options.ts";
 import {
   computeTailProbability,
   probabilityTolerance,
@@ -27,6 +29,9 @@ import { createMarkovChainBuilder } from "../analysis/markov/chain.ts";
 import type { MarkovChainBuilder } from "../analysis/markov/chain.ts";
 import { UsageError } from "../usage-error.ts";
 import { omitsRealExecutions } from "./fidelity.ts";
+import { toFlagName } from "./flags.ts";
+import { withMarkovChainReductions } from "./plan.ts";
+import { pickDefined, resolveModel } from "./resolve.ts";
 import { createCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 
@@ -56,8 +61,31 @@ export function listUnscheduledFaults({ budgets, steps, unlimitedFaults }: Scena
   return faults;
 }
 
+/**
+ * Resolves the options of `odds`. A budget has no probability, so an option can only set it to 0.
+ *
+ * @throws UsageError if an option is invalid or has no effect, or the scenario allows faults.
+ */
+export function resolveOddsModel(
+  variant: Parameters<typeof resolveModel>[0],
+  options: ModelOptions,
+): ModelSetup {
+  const setup = resolveModel(variant, options);
+  assertOddsApply(setup);
+  for (const [name, count] of Object.entries(
+    pickDefined(options, Object.keys(budgetFieldSchemas)),
+  )) {
+    if (count !== 0) {
+      throw new UsageError(
+        `--${toFlagName(name)} has no effect: odds leave out events that have no probability; expected 0.`,
+      );
+    }
+  }
+  return setup;
+}
+
 /** @throws UsageError if the scenario has faults that a Markov chain cannot represent. */
-export function assertOddsApply({ scenario }: ModelSetup): void {
+function assertOddsApply({ scenario }: ModelSetup): void {
   const faults = listUnscheduledFaults(scenario);
   if (faults.length === 0) return;
   throw new UsageError(
@@ -115,7 +143,7 @@ export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): Recov
 
 /** Describes how the solved system differs from the requested one. */
 function listSimplifications(setup: ModelSetup): string[] {
-  const { oneEntryPerAppend, budgets } = setup.scenario;
+  const { oneEntryPerAppend, budgets, cluster = [] } = setup.scenario;
   const simplifications: string[] = [];
   if (oneEntryPerAppend && !sendsSingleEntries(setup)) {
     simplifications.push(
@@ -126,6 +154,12 @@ function listSimplifications(setup: ModelSetup): string[] {
     simplifications.push(
       "The scenario's client requests are left out, because they have no probability.",
     );
+  }
+  if (
+    budgets.soloCampaigns !== undefined &&
+    cluster.some(({ condition }) => condition === "isolated")
+  ) {
+    simplifications.push("The limit on campaigns of partitioned members is not applied.");
   }
   if (omitsRealExecutions(setup)) {
     simplifications.push(
@@ -225,19 +259,15 @@ const assumptionsOf = (orders: number): readonly string[] => [
   "The peers of a member that has just restarted connect at once.",
 ];
 
-/**
- * The chain's schedule keeps the clocks together, so their skew needs no bound. Normalized states forget
- * how many entries a member lacks, so appends of single entries need concrete indexes.
- */
+/** The chain's schedule keeps the clocks together, so their skew needs no bound. */
 function createChainCluster(setup: ModelSetup): ClusterTransitionSystem {
   const oneEntryPerAppend = sendsSingleEntries(setup);
   return createCluster({
     variant: setup.variant,
     scenario: { ...setup.scenario, budgets: zeroFaultBudgets, oneEntryPerAppend },
-    searchConfig: overrideSearchConfig(defaultSearchConfig, {
-      skew: "async",
-      por: false,
-      termNormalization: !oneEntryPerAppend,
-    }),
+    searchConfig: withMarkovChainReductions(
+      overrideSearchConfig(defaultSearchConfig, { skew: "async" }),
+      { oneEntryPerAppend },
+    ),
   });
 }

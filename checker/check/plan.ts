@@ -50,6 +50,44 @@ const enableReductions = (
     ...(searchConfig.reductions.abstraction === "none" && { abstraction: "none" }),
   });
 
+/** A trace shows concrete states, and a violation in an abstraction must be confirmed without it. */
+export const withoutAbstraction = (searchConfig: SearchConfig): SearchConfig =>
+  overrideSearchConfig(searchConfig, { abstraction: "none" });
+
+/** Partial-order reduction can add needless steps, so the shortest counterexample is sought without it. */
+export const withoutPartialOrder = (searchConfig: SearchConfig): SearchConfig =>
+  overrideSearchConfig(searchConfig, { por: false });
+
+/** The over-approximations and random walks step through concrete states, with no bound on campaigns. */
+export const withConcreteStates = (searchConfig: SearchConfig): SearchConfig =>
+  overrideSearchConfig(searchConfig, {
+    termNormalization: false,
+    por: false,
+    symmetry: false,
+    abstraction: "none",
+  });
+
+/**
+ * A Markov chain chooses the next step itself, so it needs every interleaving. Normalized states do not
+ * record how many entries a member lacks, so appends of single entries need concrete indexes.
+ */
+export const withMarkovChainReductions = (
+  searchConfig: SearchConfig,
+  { oneEntryPerAppend = false, symmetry = false },
+): SearchConfig =>
+  overrideSearchConfig(searchConfig, {
+    por: false,
+    termNormalization: !oneEntryPerAppend,
+    symmetry,
+  });
+
+/** Tests whether the options allow the term-by-term search, which relies on all three of these reductions. */
+export const allowsTermByTermSearch = ({
+  abstraction,
+  symmetry,
+  termNormalization,
+}: ModelOptions): boolean => ![abstraction, symmetry, termNormalization].includes(false);
+
 /** With concrete terms an endless election has infinitely many states, so its campaigns are bounded. */
 export const withConcreteTerms = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, {
@@ -89,10 +127,7 @@ export function planSearches(
     withProgressReductions(searchConfig),
   );
   // The progress abstraction would merge stable clusters whose logs differ.
-  add(
-    { progress: aboutLogs },
-    overrideSearchConfig(withProgressReductions(searchConfig), { abstraction: "none" }),
-  );
+  add({ progress: aboutLogs }, withoutAbstraction(withProgressReductions(searchConfig)));
   // A counter multiplies the number of states, so each gets its own search.
   for (const property of properties) {
     if (property.bound !== undefined)
@@ -107,11 +142,7 @@ export function planSearches(
 
 /** Disables every reduction that could hide a state from a user's property. */
 export const withoutReductions = (searchConfig: SearchConfig): SearchConfig =>
-  overrideSearchConfig(withConcreteTerms(searchConfig), {
-    por: false,
-    symmetry: false,
-    abstraction: "none",
-  });
+  withConcreteStates(withConcreteTerms(searchConfig));
 
 /** Returns the reductions that a search of this setup applies. */
 export function listAppliedReductions({

@@ -1,6 +1,5 @@
 /** The result of each progress property, from the analysis of a graph, and the traces that show it. */
 
-import { overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { PropertyResult, Trace, Verdict } from "../../traces/schema/documents.ts";
@@ -11,8 +10,12 @@ import { metricUnitNames } from "../properties/properties.ts";
 import type { ProgressProperty, WorstCaseMetric } from "../properties/properties.ts";
 import { createStateMachine, concretizeGraphPath } from "./concretize.ts";
 import type { PathEdge } from "./concretize.ts";
-import { omitsRealExecutions, omittedExecutionsNote, withholdUpperBounds } from "./fidelity.ts";
-import { resolveEffectiveReductions } from "./plan.ts";
+import {
+  omitsRealExecutions,
+  omittedExecutionsNote,
+  withholdProgressGuarantees,
+} from "./fidelity.ts";
+import { resolveEffectiveReductions, withoutAbstraction } from "./plan.ts";
 import { createCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 import { withholdVacuousProgress } from "./vacuity.ts";
@@ -108,7 +111,9 @@ export function confirmProgressFindings(
   searched: FinishedSearch,
 ): ProgressFindings {
   const supported = withholdVacuousProgress(findings, searched);
-  const progress = omitsRealExecutions(searched.setup) ? withholdUpperBounds(supported) : supported;
+  const progress = omitsRealExecutions(searched.setup)
+    ? withholdProgressGuarantees(supported)
+    : supported;
   if (progress.limitingBounds["farGap"] === undefined) return progress;
   const isReal = ({
     name,
@@ -153,7 +158,7 @@ function traceOf(
   // Traces are replayed without abstraction.
   const whole: ModelSetup = {
     ...setup,
-    searchConfig: overrideSearchConfig(setup.searchConfig, { abstraction: "none" }),
+    searchConfig: withoutAbstraction(setup.searchConfig),
   };
   const header = { ...whole, kind: shown.kind, property, reason };
   const machine = createStateMachine(createCluster(whole));

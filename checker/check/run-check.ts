@@ -9,6 +9,7 @@ import { createAsyncSetup, evaluateAsyncSafety } from "./evaluate-async-safety.t
 import { evaluateProperties } from "./evaluate.ts";
 import type { SearchRunner } from "./evaluate.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
+import { allowsTermByTermSearch } from "./plan.ts";
 import { resolveCheck } from "./resolve.ts";
 import type { CheckRequest } from "./resolve.ts";
 import { allocateTimeShare, startSearchClock } from "./search-context.ts";
@@ -50,9 +51,7 @@ export function planCheck(
   const given = Object.entries(options).flatMap(([name, value]) =>
     value === undefined ? [] : [name],
   );
-  const isEnabled =
-    options.scenario === undefined &&
-    ![options.abstraction, options.symmetry, options.termNormalization].includes(false);
+  const isEnabled = options.scenario === undefined && allowsTermByTermSearch(options);
   const checks = resolveCheck(variant, options, properties).map((request): PlannedCheck => {
     const { setup, asked } = request;
     if (!isEnabled || !asked.properties.some(({ kind }) => kind === "safety")) return request;
@@ -90,12 +89,9 @@ export async function runCheck(
   const sections: CheckSection[] = [];
   let remaining = asked;
   const removeAnswered = ({ results }: CheckSection): void => {
-    // A user's property may have the name of a built-in one.
     const answered = new Set(results.map(({ property }) => property));
     remaining = {
-      properties: remaining.properties.filter(
-        ({ name, kind }) => kind === "user" || !answered.has(name),
-      ),
+      properties: remaining.properties.filter(({ name }) => !answered.has(name)),
       progress: remaining.progress.filter(({ name }) => !answered.has(name)),
     };
   };
@@ -103,7 +99,11 @@ export async function runCheck(
   if (asyncSafety !== undefined) {
     const properties = asked.properties.filter(({ kind }) => kind === "safety");
     const share = allocateTimeShare(asyncSafety.replacesExact ? 1 : 2, context);
-    const section = await evaluateAsyncSafety({ ...asyncSafety, properties }, share, write);
+    const { section, isApplicable } = await evaluateAsyncSafety(
+      { ...asyncSafety, properties },
+      share,
+      write,
+    );
     // The exact search of an unsafe protocol may be infinite, and could not change the verdict.
     const isViolated = section.counterexamples.length > 0;
     if (isViolated && !asyncSafety.replacesExact) {
@@ -115,7 +115,8 @@ export async function runCheck(
       sections.push(section);
     }
     if (isViolated && asyncSafety.stopsOnViolation) return sections;
-    if (isViolated || asyncSafety.replacesExact) removeAnswered(section);
+    // If the argument does not apply to these rules, the exact search may still find a violation.
+    if (isViolated || (asyncSafety.replacesExact && isApplicable)) removeAnswered(section);
   }
 
   const prevention = await evaluateAbsentMember(setup, remaining, allocateTimeShare(2, context));

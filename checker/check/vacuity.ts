@@ -106,6 +106,7 @@ function hasTimelock({ graph }: ClusterSearchResult): boolean {
 export function describeTimerBounds({ scenario: { budgets }, searchConfig }: ModelSetup): string[] {
   if (searchConfig.network.timers !== "free") return [];
   return [
-    `covers only executions within --expiries ${budgets.expiries} and --heartbeats ${budgets.heartbeats ?? 0}`,
+    `covers only executions within --expiries ${budgets.expiries} and --heartbeats ${budgets.heartbeats ?? 0}; ` +
+      "--network sync and --delay N do not limit timeouts or heartbeats, so they may find a violation that needs more",
   ];
 }

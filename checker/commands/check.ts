@@ -20,6 +20,7 @@ import { applyExpectations, exitCodeOf, parseExpectations } from "../report/expe
 import { formatGithub } from "../report/github.ts";
 import { formatJunit } from "../report/junit.ts";
 import { TraceFiles } from "../report/trace-files.ts";
+import { UsageError } from "../usage-error.ts";
 
 export interface CheckCommandOptions extends ModelOptions, LimitOptions {
   readonly property: readonly string[];
@@ -39,6 +40,11 @@ export async function runCheckCommand(
   options: CheckCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
+  if (options.verbose && options.format !== "text") {
+    throw new UsageError(
+      `--verbose has no effect with --format ${options.format}: it applies to the text report.`,
+    );
+  }
   const properties = await loadProperties(options.property);
   const questions = names.flatMap((name) =>
     planCheck(name, { ...pickModelOptions(options), maxEntries: options.maxEntries }, properties),

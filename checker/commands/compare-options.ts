@@ -1,5 +1,6 @@
 /** Declares the arguments and options of `quorate compare`. */
 
+import { Option } from "commander";
 import type { Command } from "commander";
 
 import type { CompareOptions } from "./compare.ts";
@@ -24,10 +25,16 @@ export function addCompareCommand(program: Command, { out, setExitCode }: Comman
       "[variant...]",
       "names, .json files or modules; default: etcd-3.1.4 without and with PreVote, etcd-3.4, etcd-3.5",
     )
-    .option("--property <name>", "LinearizableReads: compare read modes across network models")
+    .addOption(
+      new Option(
+        "--property <name>",
+        "LinearizableReads: compare read modes across network models",
+      ).conflicts("jobs"),
+    )
     .addHelpText(
       "after",
-      "\n--scenario also takes a comma-separated list, and prints one table for each.",
+      "\n--scenario also takes a comma-separated list, and prints one table for each.\n" +
+        "Exit codes: 1 if safety is violated; 3 if a cell is unknown or vacuous; otherwise 0, even for a livelock.",
     )
     .action(async (names: string[], options: CompareOptions) => {
       const { runCompareCommand } = await import("./compare.ts");

@@ -1,6 +1,8 @@
 /** `quorate compare --property LinearizableReads`: compares read modes across network models. */
 
-import { leaseReadsSuffix, withLeaseReads } from "../../model/cluster/variants.ts";
+import { uniq } from "es-toolkit";
+
+import { withLeaseReads } from "../../model/cluster/variants.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type {
   SearchStatistics,
@@ -15,7 +17,14 @@ import { startSearchClock, createTraceWriter, runWithProgress } from "../check/s
 import type { LimitOptions } from "../check/search-context.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { resolveProperties } from "../check/user-files.ts";
-import { buildCheckSummary } from "../report/assumptions.ts";
+import { toFlagName } from "../check/flags.ts";
+import type { RequestedProperties } from "../properties/properties.ts";
+import {
+  buildCheckSummary,
+  describeBoundsAndFaults,
+  formatTableAssumptions,
+} from "../report/assumptions.ts";
+import type { LabeledAssumptions } from "../report/assumptions.ts";
 import { UsageError } from "../usage-error.ts";
 import { fitTableToWidth, formatTerminalTable } from "../report/table.ts";
 import { formatMarkdownTable } from "../../traces/util/format.ts";
@@ -54,10 +63,13 @@ export async function compareReads(
   options: CompareReadsOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  refuseOthers(options);
-  const variants = (names.length === 0 ? ["etcd-3.6"] : names).map(resolveVariant).flatMap(waysOf);
-  const write = options.out === undefined ? null : createTraceWriter(options.out);
   const asked = resolveProperties([options.property]);
+  refuseOthers(options, asked);
+  const variants = (names.length === 0 ? ["etcd-3.6"] : names)
+    .map(resolveVariant)
+    .flatMap((base) => waysOf(base).map((variant) => ({ name: base.name, variant })));
+  const write = options.out === undefined ? null : createTraceWriter(options.out);
+  const assumptions: LabeledAssumptions[] = [];
   const checks: CheckConfigurationSummary[] = [];
   const results: PropertyResult[] = [];
   const explorations: SearchStatistics[] = [];
@@ -65,21 +77,26 @@ export async function compareReads(
   const startMs = performance.now();
   await runWithProgress(options, async (given) => {
     const run = startSearchClock(given);
-    for (const variant of variants) {
+    for (const { name, variant } of variants) {
       const cells: string[] = [];
       for (const network of networks) {
         const setup = resolveModel(variant, network.options);
         const found = await evaluateProperties(setup, asked, run, write);
-        checks.push(buildCheckSummary(setup, asked, found.explorations));
+        const summary = buildCheckSummary(setup, asked, found.explorations);
+        checks.push(summary);
         results.push(...found.results);
         explorations.push(...found.explorations);
         cells.push(...found.results.map(cellOf));
+        const reductions = uniq(found.explorations.flatMap((search) => search.reductions ?? []));
+        assumptions.push({
+          label: network.title,
+          fields: {
+            ...describeBoundsAndFaults(summary.assumptions),
+            Reductions: reductions.join(", "),
+          },
+        });
       }
-      rows.push([
-        variant.name.replace(leaseReadsSuffix, ""),
-        isByLease(variant) ? "lease" : "quorum",
-        ...cells,
-      ]);
+      rows.push([name, isByLease(variant) ? "lease" : "quorum", ...cells]);
     }
   });
   const elapsedMs = Math.round(performance.now() - startMs);
@@ -96,41 +113,39 @@ export async function compareReads(
     rows,
     naming: 2,
   };
-  if (options.format === "json") out(JSON.stringify(report, null, 1));
-  else if (options.format === "md") out(formatMarkdownTable(table));
-  else
-    out(
-      [
-        ...fitTableToWidth(table, getTerminalWidth()).map(formatTerminalTable),
-        legend.join("\n"),
-      ].join("\n\n"),
-    );
+  const footer = [...legend, "", ...formatTableAssumptions(assumptions)].join("\n");
+  const formatters = {
+    json: () => JSON.stringify(report, null, 1),
+    md: () => [formatMarkdownTable(table), "", "```", footer, "```"].join("\n"),
+    text: () =>
+      [...fitTableToWidth(table, getTerminalWidth()).map(formatTerminalTable), footer].join("\n\n"),
+  };
+  out(formatters[options.format]());
   if (results.some(({ verdict }) => verdict === "violated")) return 1;
   return results.some(({ verdict }) => verdict === "unknown") ? 3 : 0;
 }
 
 const legend = [
-  "fresh: no stale read within these bounds: 1 read, no retry, timeout 3 ticks;",
-  "  in the last column 2 reads, 1 retry, 1 election timeout, no periodic heartbeat.",
-  "  No column has client writes, crashes, leader transfers, loss or duplication.",
+  "fresh: no stale read within the bounds below. stale: a client may read stale data.",
   "vacuous: the leader cannot change, so any read protocol would pass.",
-  "stale: a client may read stale data.",
-  "quorum: the leader first asks the others whether it still leads, as in etcd's",
-  "server. lease: it believes so for an election timeout.",
+  "quorum: the leader confirms its leadership before each read, as in etcd's server.",
+  "lease: the leader skips that confirmation and relies on CheckQuorum.",
+  `The first three columns have an election timeout of ${timed.electionTick} ticks.`,
 ];
 
-function refuseOthers({ property, ...others }: CompareReadsOptions): void {
-  if (property !== "LinearizableReads") {
+function refuseOthers(
+  options: CompareReadsOptions,
+  { properties, progress }: RequestedProperties,
+): void {
+  if (progress.length > 0 || properties.some(({ kind }) => kind !== "reads")) {
     throw new UsageError(
-      `compare --property ${property}: only LinearizableReads can be compared so. For others use check.`,
+      `compare --property ${options.property}: expected LinearizableReads; use check for other properties.`,
     );
   }
-  const options: object = others;
   const [name] = Object.keys(pickModelOptions(options));
   if (name !== undefined) {
-    const flag = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
     throw new UsageError(
-      `--${flag}: compare --property LinearizableReads has its own networks. For yours use check.`,
+      `--${toFlagName(name)} has no effect: compare --property uses fixed models; use check to choose your own.`,
     );
   }
 }

@@ -2,15 +2,19 @@
 
 import { maxDelayTicks, overrideSearchConfig } from "../../model/cluster/config.ts";
 import { builtInScenarios } from "../../model/cluster/scenarios.ts";
-import type { VariantComparison, VariantComparisonRow } from "../../traces/schema/documents.ts";
+import type {
+  VariantComparison,
+  VariantComparisonRow,
+  Verdict,
+  WorstCaseValue,
+} from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import type { SweepJobResult } from "../../traces/schema/sweep.ts";
-import { withSafetyVerdict } from "../check/comparison.ts";
+import { hasInconclusiveCell, withSafetyVerdict } from "../check/comparison.ts";
+import { omitsRealExecutions } from "../check/fidelity.ts";
 import { runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions } from "../check/search-context.ts";
-import { assertDistinctModuleNames } from "../modules/load.ts";
-import { describeAssumptions, formatField } from "../report/assumptions.ts";
-import { isInconclusive } from "../report/expectations.ts";
+import { describeAssumptions, formatTableAssumptions } from "../report/assumptions.ts";
 import { cartesianProduct, createAnalysisJob } from "../sweep/jobs.ts";
 import type { AnalysisJob } from "../sweep/jobs.ts";
 import { createInlineExecutor, createThreadPoolExecutor } from "../sweep/threads.ts";
@@ -21,11 +25,12 @@ import { compareReads } from "./compare-reads.ts";
 import {
   fitTableToWidth,
   groupRowsByNetwork,
-  describeLimitingBounds,
+  describeRowAssumptions,
+  describeRowCaveats,
   buildComparisonTable,
   formatTerminalTable,
 } from "../report/table.ts";
-import { formatMarkdownTable } from "../../traces/util/format.ts";
+import { formatMarkdownTable, wrapText } from "../../traces/util/format.ts";
 import type { NetworkRowGroup } from "../report/table.ts";
 import { colours, getTerminalWidth } from "../report/terminal.ts";
 
@@ -49,7 +54,11 @@ export interface CompareOptions extends Omit<ModelOptions, keyof Swept>, LimitOp
 
 type Out = (text: string) => void;
 
-/** Runs `compare`, by default on a synchronous network, and returns the exit code. */
+/**
+ * Runs `compare`, by default on a synchronous network.
+ *
+ * @returns 1 if safety is violated, 3 if any cell is unknown or vacuous, and otherwise 0.
+ */
 export async function runCompareCommand(
   names: readonly string[],
   options: CompareOptions,
@@ -61,9 +70,7 @@ export async function runCompareCommand(
   assertDistinctModuleNames(jobs.map(({ setup }) => setup.variant));
   const { rows } = await runComparison(jobs, options, out);
   if (rows.some(({ safety }) => safety === "violated")) return 1;
-  return rows.some(({ stopReason, safety }) => stopReason !== null || isInconclusive(safety))
-    ? 3
-    : 0;
+  return rows.some(hasInconclusiveCell) ? 3 : 0;
 }
 
 const defaultVariants = ["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3.5"];
@@ -84,18 +91,23 @@ function createComparisonJobs(
   const delays = [...network, ...(options.delay ?? [])];
   const delay = delays.length === 0 ? ["sync"] : delays;
   const name = names.length === 0 ? defaultVariants : names;
-  const scenario = typeof options.scenario === "string" ? options.scenario.split(",") : undefined;
-  const isReplaced = builtInScenarios.some(
-    (one) => scenario?.includes(one.name) === true && one.steps !== undefined,
-  );
-  const changes = isReplaced && options.changes === undefined ? ordersOfChanges : undefined;
-  const swept = Object.entries({ scenario, delay, order, loss, name, electionTick, changes });
-  const values = swept.flatMap(([field, all]) =>
-    all === undefined ? [] : [[field, all] as const],
-  );
-  return cartesianProduct(Object.fromEntries(values)).map(({ name: variant, ...varied }) => {
-    const own = { ...options, network: undefined, ...(varied as ModelOptions) };
-    return createAnalysisJob("compare", String(variant), own as ModelOptions & LimitOptions);
+  const scenarioNames =
+    typeof options.scenario === "string" ? options.scenario.split(",") : [undefined];
+  return scenarioNames.flatMap((scenario) => {
+    const replacesMember =
+      builtInScenarios.find((builtIn) => builtIn.name === scenario)?.steps !== undefined;
+    const changes = replacesMember && options.changes === undefined ? ordersOfChanges : undefined;
+    const axes = Object.entries({ delay, order, loss, name, electionTick, changes }).flatMap(
+      ([field, values]) => (values === undefined ? [] : [[field, values] as const]),
+    );
+    return cartesianProduct(Object.fromEntries(axes)).map(({ name: variant, ...varied }) => {
+      const rowOptions = { ...options, scenario, network: undefined, ...(varied as ModelOptions) };
+      return createAnalysisJob(
+        "compare",
+        String(variant),
+        rowOptions as ModelOptions & LimitOptions,
+      );
+    });
   });
 }
 
@@ -241,20 +253,36 @@ function isStricter({ setup: strict }: AnalysisJob, { setup: loose }: AnalysisJo
 function deriveUnknownResult(answer: SweepJobResult, { setup }: AnalysisJob): SweepJobResult {
   if (answer.format === "quorate-report") return { ...answer, explorations: [] };
   if (answer.format !== "quorate-comparison") return answer;
+  // Only violations carry over to a more permissive network.
+  const keepUnbounded = (worst: WorstCaseValue): WorstCaseValue =>
+    worst === "unbounded" ? worst : null;
+  const keepViolated = (verdict: Verdict): Verdict =>
+    verdict === "violated" ? verdict : "unknown";
   const rows = answer.rows.map((row): VariantComparisonRow => {
     return {
       ...row,
       ...setup.searchConfig,
       assumptions: describeAssumptions(setup, true),
-      safety: row.safety === "violated" ? "violated" : "unknown",
+      safety: keepViolated(row.safety),
+      rounds: keepUnbounded(row.rounds),
+      elections: keepUnbounded(row.elections),
+      stepDowns: keepUnbounded(row.stepDowns),
+      ticks: keepUnbounded(row.ticks),
+      disruptions: keepUnbounded(row.disruptions),
+      vacuous: [],
+      eventuallyStableLeader: keepViolated(row.eventuallyStableLeader),
       stableLeaderReachable: "unknown",
+      meanSeconds: null,
+      p99Seconds: null,
+      probabilityAtLeast13s: null,
+      appliedReductions: {},
       stopReason: `${row.stopReason} on a stricter network`,
     };
   });
   return { ...answer, rows };
 }
 
-function rowFrom(job: AnalysisJob, answered: readonly Answered[]): FoundRow {
+function rowFrom(job: Job, answered: readonly Answered[]): FoundRow {
   const [safety] = answered.flatMap(({ answer }) =>
     answer.format === "quorate-report" ? [answer] : [],
   );
@@ -283,32 +311,33 @@ const markdownOf = (group: NetworkRowGroup): string =>
     formatMarkdownTable(buildComparisonTable(group.rows)),
     "",
     "```",
+    ...formatGroupCaveats(group),
     ...formatGroupBounds(group),
     "```",
   ].join("\n");
 
-/** Lists the bounds and faults of a table. What its rows have in common appears once. */
-function formatGroupBounds({ rows }: NetworkRowGroup): string[] {
-  const assumptions = rows.flatMap((row) => row.assumptions ?? []);
-  const field = (label: string, items: readonly string[], separator: string): readonly string[] =>
-    items.length === 0 ? [] : formatField(label, [...new Set(items)].join(separator));
-  const sizes = rows.flatMap(({ members }) =>
-    members === undefined ? [] : [`${members} members`],
-  );
-  return [
-    ...field("Bounds", [...sizes, ...assumptions.flatMap(({ bounds }) => bounds)], ", "),
-    ...field(
-      "Faults",
-      assumptions.flatMap(({ faults }) => faults),
-      "; ",
-    ),
-    ...field(
-      "Excluded",
-      assumptions.flatMap(({ excludedFaults }) => excludedFaults),
-      ", ",
-    ),
-  ];
+/** Names a row by its variant, and by whatever else distinguishes it within its table. */
+function labelRow(
+  { variant, electionTick, steps }: VariantComparisonRow,
+  { rows }: NetworkRowGroup,
+): string {
+  const details: string[] = [];
+  if (rows.some((row) => row.electionTick !== electionTick)) details.push(`${electionTick} ticks`);
+  if (steps !== undefined && rows.some((row) => row.steps !== steps)) details.push(steps);
+  return details.length === 0 ? variant : `${variant} (${details.join("; ")})`;
 }
+
+const formatGroupBounds = (group: NetworkRowGroup): string[] =>
+  formatTableAssumptions(
+    group.rows.map((row) => ({ label: labelRow(row, group), fields: describeRowAssumptions(row) })),
+  );
+
+const formatGroupCaveats = (group: NetworkRowGroup): string[] =>
+  group.rows.flatMap((row) =>
+    describeRowCaveats(row).flatMap((caveat) =>
+      wrapText(`${labelRow(row, group)}: ${caveat}`, "Note".padEnd(10), " ".repeat(10), 80),
+    ),
+  );
 
 const tablesOf = (found: readonly FoundRow[]): readonly string[] =>
   groupRowsByNetwork(found.map(({ row }) => row)).flatMap((group) => [
@@ -317,8 +346,8 @@ const tablesOf = (found: readonly FoundRow[]): readonly string[] =>
       "",
       formatTerminalTable(table),
     ]),
-    ...group.rows.flatMap(describeLimitingBounds).map((line) => `  ${line}`),
     "",
+    ...formatGroupCaveats(group),
     ...formatGroupBounds(group),
     "",
   ]);
@@ -329,7 +358,10 @@ function summaryOf(
   folder: string | null,
 ): readonly string[] {
   const traces = found.reduce((sum, { row }) => sum + Object.keys(row.traces).length, 0);
-  const undecided = found.filter(({ row }) => row.safety === "unknown");
+  const undecided = found.filter(
+    ({ job, row }) =>
+      row.safety === "unknown" && row.stopReason !== null && !omitsRealExecutions(job.setup),
+  );
   return [
     ...undecided
       .slice(0, 1)
@@ -343,7 +375,7 @@ function summaryOf(
         ? [`${row.variant}: term normalization is unsound for this module and was not used.`]
         : [],
     ),
-    "Mean, p99 and probability assume a synchronous network.",
+
     ...(folder === null
       ? []
       : [

@@ -17,6 +17,7 @@ import {
 } from "../analysis/markov/link-failures.ts";
 import { syncNetwork, describeNetwork, describeTiming } from "../check/network.ts";
 import { permutations } from "../check/odds.ts";
+import { withMarkovChainReductions } from "../check/plan.ts";
 import { runWithProgress } from "../check/search-context.ts";
 import { createCluster, resolveSetup, resolveVariant } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
@@ -55,6 +56,9 @@ export async function runLinksCommand(
   const { members, oneWay, format } = options;
   const electionTick = options.electionTick ?? electionTicks[members] ?? 0;
   refuseSizes(members, electionTick, oneWay);
+  if (oneWay && options.broken !== undefined) {
+    throw new UsageError("--one-way has no effect with --broken: write a one-way link as '1->2'.");
+  }
   const shown = options.broken?.join() ?? "mn-0--sn-2";
   const asked = names.length === 0 ? ["etcd-3.5", "etcd-3.5+no-prevote"] : names;
   const variants = asked.map((name) => resolveSupportedVariant(name, shown, electionTick));
@@ -174,12 +178,10 @@ function rowOf(
 ): BrokenLinksRow {
   const sized = (ticks: number, symmetry: "none" | "members"): ModelSetup => ({
     ...resolveSetup(variant, { ...healthy, members, electionTick: ticks, broken }),
-    searchConfig: overrideSearchConfig(defaultSearchConfig, {
-      skew: "async",
-      capacity: 1000,
-      por: false,
-      symmetry: symmetry === "members",
-    }),
+    searchConfig: withMarkovChainReductions(
+      overrideSearchConfig(defaultSearchConfig, { skew: "async", capacity: 1000 }),
+      { symmetry: symmetry === "members" },
+    ),
   });
   const setup = sized(electionTick, "none");
   const { localStates } = createCluster(setup).initial[0];

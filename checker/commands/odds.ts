@@ -1,12 +1,19 @@
 /** `quorate odds`: prints the distribution of the time to a stable leader. */
 
-import { defaultSearchConfig, overrideSearchConfig } from "../../model/cluster/config.ts";
+import {
+  defaultSearchConfig,
+  zeroFaultBudgets,
+  overrideSearchConfig,
+} from "../../model/cluster/config.ts";
 import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { probabilityTolerance } from "../analysis/markov/distribution.ts";
 import { syncNetwork, describeNetwork, describeTiming } from "../check/network.ts";
-import { areOddsExact, computeOdds } from "../check/odds.ts";
-import { pickModelOptions, resolveModel } from "../check/resolve.ts";
+import { areOddsExact, computeOdds, resolveOddsModel } from "../check/odds.ts";
+import { pickModelOptions } from "../check/resolve.ts";
+
+import type { ModelSetup } from "../check/setup.ts";
+import { describeAssumptions } from "../report/assumptions.ts";
 
 export interface OddsCommandOptions extends ModelOptions {
   /** The durations, in seconds, whose tail probability to print. */
@@ -23,13 +30,13 @@ export function runOddsCommand(
   out: (text: string) => void,
 ): number {
   const { maxStates, atLeast: seconds, format } = options;
-  const setup = resolveModel(variant, pickModelOptions(options));
+  const setup = resolveOddsModel(variant, pickModelOptions(options));
   const odds = computeOdds(setup, { maxStates, atLeast: seconds.length > 0 ? seconds : undefined });
-  out(format === "json" ? JSON.stringify(odds, null, 1) : oddsLines(odds).join("\n"));
+  out(format === "json" ? JSON.stringify(odds, null, 1) : oddsLines(odds, setup).join("\n"));
   return areOddsExact(odds) ? 0 : 3;
 }
 
-function oddsLines(odds: RecoveryTimeOdds): readonly string[] {
+function oddsLines(odds: RecoveryTimeOdds, setup: ModelSetup): readonly string[] {
   const {
     variant,
     scenario = "",
@@ -69,8 +76,17 @@ function oddsLines(odds: RecoveryTimeOdds): readonly string[] {
     "",
     `never stable: ${about}${never}; cut off: ${cut}; not sampled, but solved on ${states} states`,
     "Assumed:",
+    `  ${describeModelAndLinks(setup)}.`,
     ...assumptions.map((assumption) => `  ${assumption}`),
   ];
+}
+
+function describeModelAndLinks(setup: ModelSetup): string {
+  const { model, faults } = describeAssumptions(
+    { ...setup, scenario: { ...setup.scenario, budgets: zeroFaultBudgets } },
+    false,
+  );
+  return [model, ...faults].join("; ");
 }
 
 const mostRows = 14;

@@ -113,7 +113,12 @@ export const listParser =
 export const collectRepeatedOption = (
   value: string,
   before: readonly string[],
-): readonly string[] => [...before, ...value.split(",").filter((name) => name !== "")];
+): readonly string[] => {
+  const values = value.split(",");
+  if (values.includes(""))
+    throw new InvalidArgumentError("Expected a comma-separated list without empty items.");
+  return [...before, ...values];
+};
 
 const count = integerParser(0);
 

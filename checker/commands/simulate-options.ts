@@ -31,7 +31,7 @@ export function addSimulateCommand(program: Command, { out, setExitCode }: Comma
     .option("--max-seconds <time>", "stop after this time, such as 90s or 10m", parseSeconds)
     .option(
       "--property <names>",
-      "safety properties, separated by commas; default: all",
+      "comma-separated invariants; default: safety, and LinearizableReads if clients read",
       collectRepeatedOption,
       [],
     )

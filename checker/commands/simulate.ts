@@ -13,13 +13,17 @@ import {
   createStateMachine,
   checkStepViolation,
 } from "../check/concretize.ts";
+import { rejectUndecidableProperties } from "../check/consistency.ts";
 import { toFlagName } from "../check/flags.ts";
+import { withConcreteStates } from "../check/plan.ts";
+import { resolveProperties } from "../check/user-files.ts";
 import { pickDefined, pickModelOptions, resolveModel } from "../check/resolve.ts";
 import { runWithProgress } from "../check/search-context.ts";
 import { createCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import { findInvariant, safetyProperties } from "../properties/properties.ts";
+import { linearizableReads } from "../properties/invariants.ts";
+import { safetyProperties } from "../properties/properties.ts";
 import { shrink, simulate } from "../check/simulate.ts";
 import type { ViolatingWalk, ViolationCheck } from "../check/simulate.ts";
 import { UsageError } from "../usage-error.ts";
@@ -54,11 +58,18 @@ export async function runSimulateCommand(
 ): Promise<number> {
   const setup = setupBeyondBounds(name, options);
   const { variant, scenario, searchConfig } = setup;
-  const properties = resolveSimulatedProperties(options.property);
+  const properties = resolveSimulatedProperties(options.property, setup);
   const expectations = parseExpectations(
     options.expect,
     properties.map((property) => property.name),
   );
+  for (const [property, verdict] of expectations) {
+    if (verdict === "holds" || verdict === "vacuous") {
+      throw new UsageError(
+        `--expect ${property}=${verdict}: a simulation verifies nothing; expected violated or unknown.`,
+      );
+    }
+  }
   const { seed, walks, steps, maxSeconds = Infinity } = options;
   const startMs = performance.now();
   const cluster = createCluster(setup);
@@ -166,23 +177,30 @@ function setupBeyondBounds(name: string, options: SimulateOptions): ModelSetup {
       `--[no-]${toFlagName(reduction)} has no effect: a simulation does not use this reduction.`,
     );
   }
-  return resolveModel(name, pickModelOptions(options), simulationDefaults);
+  const setup = resolveModel(name, pickModelOptions(options), simulationDefaults);
+  return { ...setup, searchConfig: withConcreteStates(setup.searchConfig) };
 }
 
-function resolveSimulatedProperties(names: readonly string[]): readonly ClusterInvariant[] {
-  if (names.length === 0) return safetyProperties;
-  return names.flatMap((name) => {
-    const found = safetyProperties.filter(
-      (property) => name === "safety" || property.name === name,
+/** Returns the named invariants. The default is safety, and linearizability if clients read. */
+function resolveSimulatedProperties(
+  names: readonly string[],
+  setup: ModelSetup,
+): readonly ClusterInvariant[] {
+  const hasReads = (setup.scenario.budgets.reads ?? 0) > 0;
+  if (names.length === 0)
+    return hasReads ? [...safetyProperties, linearizableReads] : safetyProperties;
+  const requested = resolveProperties(names);
+  const [unsupported] = [
+    ...requested.properties.filter(({ kind }) => kind === "counter"),
+    ...requested.progress,
+  ];
+  if (unsupported !== undefined) {
+    throw new UsageError(
+      `--property ${unsupported.name}: progress is not guaranteed under unlimited faults; expected a safety invariant or ${linearizableReads.name}.`,
     );
-    if (found.length > 0) return found;
-    const known = ["safety", ...safetyProperties.map((property) => property.name)].join(", ");
-    const why =
-      findInvariant(name) === null
-        ? `no safety property "${name}"`
-        : `"${name}" is a bound, which cannot hold under unlimited faults`;
-    throw new UsageError(`${why}. Known: ${known}.`);
-  });
+  }
+  rejectUndecidableProperties(setup, requested);
+  return requested.properties;
 }
 
 function shrinkToTrace(setup: ModelSetup, property: ClusterInvariant, found: ViolatingWalk): Trace {

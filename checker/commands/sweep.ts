@@ -1,9 +1,14 @@
 /** `quorate sweep`: runs the uncached jobs of a plan and prints all results. */
 
+import { partition, uniq } from "es-toolkit";
+
 import type { PropertyResult } from "../../traces/schema/documents.ts";
 import type { SweepReport, SweepJobResult, SweepCell } from "../../traces/schema/sweep.ts";
 import { createProgressReporter } from "../check/search-context.ts";
-import { safetyProperties } from "../properties/properties.ts";
+import { hasInconclusiveCell } from "../check/comparison.ts";
+import { areOddsExact } from "../check/odds.ts";
+import { describeBoundsAndFaults, formatTableAssumptions } from "../report/assumptions.ts";
+import { combineVerdicts, exitCodeOf, isSafetyResult } from "../report/expectations.ts";
 import { readSweepPlan } from "../sweep/jobs.ts";
 import { createRedisQueueExecutor, runRedisQueueWorker } from "../sweep/queue.ts";
 import { jobStopReasonOf, getSourceVersion, openResultCache } from "../sweep/store.ts";
@@ -77,14 +82,18 @@ export async function runSweepCommand(
   const texts = {
     json: () => JSON.stringify(found, null, 1),
     csv: () => formatCsvTable(table),
-    md: () => formatMarkdownTable(table),
-    text: () => [formatTerminalTable(table), ...remarksOn(found)].join("\n"),
+    md: () =>
+      [formatMarkdownTable(table), "", "```", ...formatSweepBounds(found), "```"].join("\n"),
+    text: () =>
+      [formatTerminalTable(table), "", ...formatSweepBounds(found), "", ...remarksOn(found)].join(
+        "\n",
+      ),
   };
   out(texts[options.format]());
   if (hasUsageError) return 2;
   const answers = found.cells.map(({ result: answer }) => answer);
   if (answers.some((answer) => answer !== null && isViolated(answer))) return 1;
-  return answers.some((answer) => answer === null || jobStopReasonOf(answer) !== null) ? 3 : 0;
+  return answers.some((answer) => answer === null || isUndecided(answer)) ? 3 : 0;
 }
 
 async function runSweepJobs(
@@ -152,21 +161,56 @@ const isViolated = (answer: SweepJobResult): boolean =>
     : answer.format === "quorate-report" &&
       answer.results.some(({ verdict }) => verdict === "violated");
 
+/** Tests whether the job's own command would exit with 3. */
+function isUndecided(answer: SweepJobResult): boolean {
+  switch (answer.format) {
+    case "quorate-comparison":
+      return answer.rows.some(hasInconclusiveCell);
+    case "quorate-report":
+      return exitCodeOf(answer.results) === 3;
+    case "quorate-odds":
+      return !areOddsExact(answer);
+  }
+}
+
+/** Lists the parameters whose values differ between cells. */
+function listVariedParameters({ cells }: SweepReport): (keyof SweepCell["parameters"])[] {
+  const names = uniq(
+    cells.flatMap(({ parameters }) => Object.keys(parameters)),
+  ) as (keyof SweepCell["parameters"])[];
+  return names.filter((name) => new Set(cells.map(({ parameters }) => parameters[name])).size > 1);
+}
+
+/** Formats the networks, bounds and faults of the cells. A cell is named by its varied parameters. */
+function formatSweepBounds(report: SweepReport): string[] {
+  const varied = listVariedParameters(report);
+  const entries = report.cells.flatMap(({ parameters: fields, result: answer }) => {
+    if (answer === null || answer.format === "quorate-odds") return [];
+    const label = varied.flatMap((name) => fields[name] ?? []).join("/");
+    const models = answer.format === "quorate-report" ? (answer.checks ?? []) : answer.rows;
+    return models.map(({ scenario, assumptions }) => ({
+      label: models.length > 1 ? `${label} (${scenario})`.trim() : label,
+      fields: {
+        Scenario: scenario,
+        Network: assumptions.network,
+        ...describeBoundsAndFaults(assumptions),
+      },
+    }));
+  });
+  return formatTableAssumptions(entries);
+}
+
 type Found = Readonly<Record<string, string>>;
 
 /** Builds a table with the parameters and the result of each job. */
-export function buildSweepTable({ cells }: SweepReport): Table {
+export function buildSweepTable(report: SweepReport): Table {
+  const { cells } = report;
   const found = cells.map(({ result: answer, error: failed }): Found =>
     answer === null
       ? { states: failed === undefined ? "not asked" : "failed" }
       : measuresOf(answer),
   );
-  const names = [
-    ...new Set(cells.flatMap(({ parameters: fields }) => Object.keys(fields))),
-  ] as (keyof SweepCell["parameters"])[];
-  const varied = names.filter(
-    (name) => new Set(cells.map(({ parameters: fields }) => fields[name])).size > 1,
-  );
+  const varied = listVariedParameters(report);
   const measures = [...new Set(found.flatMap(Object.keys))];
   return {
     head: [...varied, ...measures],
@@ -189,16 +233,11 @@ function measuresOf(answer: SweepJobResult): Found {
         : Object.fromEntries(shown.map(({ title, cell }) => [title, cell(row)]));
     }
     case "quorate-report": {
-      const isSafety = ({ property }: PropertyResult): boolean =>
-        safetyProperties.some(({ name }) => name === property);
-      const safety = answer.results.filter(isSafety).map(({ verdict }) => verdict);
-      const others = answer.results.filter((result) => !isSafety(result));
+      const [safety, others] = partition(answer.results, isSafetyResult);
       const states = answer.explorations.reduce((sum, exploration) => sum + exploration.states, 0);
-      const worst =
-        (["violated", "unknown", "holds"] as const).find((verdict) => safety.includes(verdict)) ??
-        "vacuous";
+
       return {
-        ...(safety.length === 0 ? {} : { safety: worst }),
+        ...(safety.length === 0 ? {} : { safety: combineVerdicts(safety) }),
         ...Object.fromEntries(others.map((result) => [result.property, worstCase(result)])),
         states: `${states.toLocaleString("en")}${jobStopReasonOf(answer) === null ? "" : " (incomplete)"}`,
       };

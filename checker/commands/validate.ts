@@ -60,10 +60,7 @@ export async function runValidateCommand(
   const history = unwrap(await readHistoryFromFiles(paths, { members }));
   const beganMs = Date.now();
   const isTimeUp = (): boolean => Date.now() - beganMs > options.maxSeconds * 1000;
-  if (history.product !== "etcd")
-    throw new UsageError(
-      `these are logs of ${history.product}: validate knows only etcd's lines. Use quorate explain.`,
-    );
+
   const print = options.format === "text" ? out : () => undefined;
   let validation = validateAgainstVariants(history, options, isTimeUp);
   print(formatValidationReport(validation));
@@ -205,6 +202,11 @@ export function validateAgainstVariants(
   { variant, electionTick }: Pick<ValidateCommandOptions, "variant" | "electionTick">,
   isTimeUp: () => boolean,
 ): LogValidationReport {
+  if (history.product !== "etcd") {
+    throw new UsageError(
+      `these are logs of ${history.product}, but validate supports only etcd. Use quorate explain.`,
+    );
+  }
   const ticks = electionTick ?? inferElectionTick(history);
   const ask = (name: string): Answer =>
     validateHistory(

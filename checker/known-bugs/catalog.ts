@@ -569,7 +569,7 @@ export const knownBugs: readonly KnownBug[] = [
       "candidate is granted the vote without a log comparison, and becomes leader although it " +
       "lacks a committed entry.",
     source: "hashicorp/raft, which Consul, Nomad and Vault use (hashicorp/raft#661, 2025)",
-    extends: "hashicorp-raft-1.3",
+    extends: "raft-basic",
     bug: { repeatedVote: "granted" },
     fix: { repeatedVote: "comparesLogs" },
     fixDescription:

@@ -1,5 +1,7 @@
 /** Describes what a check assumed, so that no report shows a verdict without its bounds. */
 
+import { groupBy, uniq } from "es-toolkit";
+
 import type { FaultBudgets } from "../../model/cluster/config.ts";
 import type { NetworkLink } from "../../model/cluster/scenarios.ts";
 import { wrapText, formatDuration, pluralize } from "../../traces/util/format.ts";
@@ -46,6 +48,8 @@ export function buildCheckSummary(
     stopReason === null &&
     endedEarly !== true &&
     searchBoundNames.every((bound) => !boundHits[bound]);
+  const complete = explorations.every(isComplete);
+  const unspent = complete ? listUnspentBudgets(setup, explorations) : [];
   return {
     variant: setup.variant.name,
     scenario: setup.scenario.name,
@@ -53,8 +57,38 @@ export function buildCheckSummary(
     network: setup.searchConfig.network,
     bounds: setup.searchConfig.bounds,
     assumptions: describeAssumptions(setup, asked.progress.length > 0),
-    complete: explorations.every(isComplete),
+    complete,
+    ...(unspent.length > 0 && {
+      notes: [
+        `Not exercised: no execution has ${unspent.join(", ")}, although the bounds allow them.`,
+      ],
+    }),
   };
+}
+
+/** Names the budgeted faults and client requests that complete searches never took. */
+function listUnspentBudgets(
+  setup: ModelSetup,
+  explorations: readonly SearchStatistics[],
+): string[] {
+  const { budgets } = setup.scenario;
+  const { loss, dup } = setup.searchConfig.network;
+  const unusable = findUnusableBudgets(setup);
+  const usable = (name: keyof FaultBudgets): number =>
+    unusable.has(name) ? 0 : (budgets[name] ?? 0);
+  const budgeted = [
+    { count: usable("proposals"), action: "propose", noun: budgetNouns.proposals[1] },
+    { count: usable("transfers"), action: "transfer", noun: budgetNouns.transfers[1] },
+    { count: usable("reads"), action: "read", noun: budgetNouns.reads[1] },
+    { count: loss, action: "lose", noun: "lost messages" },
+    { count: dup, action: "duplicate", noun: "duplicated messages" },
+  ];
+  return budgeted
+    .filter(
+      ({ count, action }) =>
+        count > 0 && explorations.every(({ actions }) => actions[action] === 0),
+    )
+    .map(({ noun }) => noun);
 }
 
 /** @param checksProgress - Whether a liveness property or a worst case is checked; these assume fairness. */
@@ -216,8 +250,9 @@ function listExcludedFaults({ scenario, searchConfig: { network } }: ModelSetup)
 }
 
 /** Formats a labeled paragraph of a report, wrapped to 80 columns. */
-export const formatField = (label: string, text: string): readonly string[] =>
-  wrapText(text, label.padEnd(10), " ".repeat(10), 80);
+function formatField(label: string, text: string): readonly string[] {
+  return wrapText(text, `${label} `.padEnd(10), " ".repeat(10), 80);
+}
 
 /** Formats the header of a report. Empty fields are omitted. */
 export function formatAssumptions(assumptions: CheckAssumptions): string[] {
@@ -232,6 +267,40 @@ export function formatAssumptions(assumptions: CheckAssumptions): string[] {
     Fairness: assumptions.fairness,
   };
   return Object.entries(fields).flatMap(([label, text]) => (text ? formatField(label, text) : []));
+}
+
+/** The assumptions and reductions behind one row or column of a table. */
+export interface LabeledAssumptions {
+  readonly label: string;
+  readonly fields: Readonly<Record<string, string>>;
+}
+
+/** Returns the bounds and faults of a table entry, by the label under which they are printed. */
+export const describeBoundsAndFaults = ({
+  bounds,
+  faults,
+  excludedFaults,
+}: CheckAssumptions): Record<string, string> => ({
+  Bounds: bounds.join(", "),
+  Faults: faults.join("; "),
+  Excluded: excludedFaults.join(", "),
+});
+
+/** Formats the assumptions below a table. A field whose value differs is printed once per value, with the entries that have it. */
+export function formatTableAssumptions(entries: readonly LabeledAssumptions[]): string[] {
+  const names = uniq(entries.flatMap(({ fields }) => Object.keys(fields)));
+  return names.flatMap((name) => {
+    const having = entries.filter(({ fields }) => name in fields);
+    const groups = Object.entries(groupBy(having, ({ fields }) => fields[name]!));
+    return groups.flatMap(([text, group], i) => {
+      const title = i === 0 ? name : "";
+      if (groups.length === 1) return text === "" ? [] : formatField(title, text);
+      return formatField(
+        title,
+        `${uniq(group.map(({ label }) => label)).join(", ")}: ${text || "none"}`,
+      );
+    });
+  });
 }
 
 /** Returns the header and the completeness of a check as one text, for CI formats. */

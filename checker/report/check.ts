@@ -13,7 +13,7 @@ import { colours } from "./terminal.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { formatAssumptions } from "./assumptions.ts";
 import { formatCounterexample } from "./counterexample.ts";
-import { isAsExpected, summarizeVerdicts, isInconclusive } from "./expectations.ts";
+import { isAsExpected, summarizeVerdicts, isInconclusive, isSafetyResult } from "./expectations.ts";
 
 /** Results that share one variant, scenario and network model. */
 export interface CheckSection {
@@ -80,9 +80,7 @@ function selectCounterexamples(traces: readonly Trace[]): Trace[] {
 
 /** Merges the rows of safety invariants that are not violated and have the same verdict and notes. */
 function collapseSafety(results: readonly PropertyResult[]): readonly PropertyResult[] {
-  const safety = results.filter(({ property }) =>
-    safetyProperties.some(({ name }) => name === property),
-  );
+  const safety = results.filter(isSafetyResult);
   if (safety.length < safetyProperties.length) return results;
   const keyOf = ({ verdict, reason, notes, expected }: PropertyResult): string =>
     JSON.stringify([verdict, reason, notes, expected]);
@@ -146,6 +144,7 @@ function formatSearch({ summary, explorations }: CheckSection): readonly string[
     ),
   ].map(describeStopReason);
   let text = `Search incomplete: a bound excluded some steps (${size}).`;
+  if (summary.method !== undefined) text = `Search inconclusive: ${size}.`;
   if (reasons.length > 0) {
     text = `Search incomplete: ${reasons.join(", ")} (${sum("states")} states found, ${sum("frontier")} unexplored).`;
   } else if (explorations.some(({ endedEarly }) => endedEarly === true)) {

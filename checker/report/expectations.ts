@@ -33,6 +33,9 @@ export function parseExpectations(
         `--expect ${text}: "${name}" is not being checked; expected one of ${known}.`,
       );
     }
+    const earlier = expectations.get(name) ?? verdict;
+    if (earlier !== verdict)
+      throw new UsageError(`--expect ${text} conflicts with --expect ${name}=${earlier}.`);
     expectations.set(name, verdict);
   }
   return expectations;
@@ -53,12 +56,21 @@ export function applyExpectations<T extends PropertyResult>(
  * A property without an explicit expectation is expected to hold. Few scenarios exercise all safety
  * invariants, so one of those may also be vacuous.
  */
-export function isAsExpected({ property, verdict, expected }: PropertyResult): boolean {
+export function isAsExpected(result: PropertyResult): boolean {
+  const { verdict, expected } = result;
   if (expected !== undefined) return verdict === expected;
-  return (
-    verdict === "holds" || (verdict === "vacuous" && findInvariant(property)?.kind === "safety")
-  );
+  return verdict === "holds" || (verdict === "vacuous" && isSafetyResult(result));
 }
+
+/** Tests whether a result is about one of the built-in safety invariants. */
+export const isSafetyResult = ({ property }: PropertyResult): boolean =>
+  findInvariant(property)?.kind === "safety";
+
+/** Returns the verdict of a conjunction of properties. It is vacuous only if all of them are. */
+export const combineVerdicts = (results: readonly Pick<PropertyResult, "verdict">[]): Verdict =>
+  (["violated", "unknown", "holds"] as const).find((candidate) =>
+    results.some(({ verdict }) => verdict === candidate),
+  ) ?? "vacuous";
 
 /** Tests whether a verdict neither verifies nor refutes its property. */
 export const isInconclusive = (verdict: Verdict): boolean =>

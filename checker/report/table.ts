@@ -2,6 +2,7 @@
 
 import type { VariantComparisonRow, WorstCaseValue } from "../../traces/schema/documents.ts";
 import { describeNetwork, describeTiming } from "../check/network.ts";
+import { describeBoundsAndFaults } from "./assumptions.ts";
 import { colours } from "./terminal.ts";
 
 export interface Table {
@@ -29,7 +30,7 @@ export function formatTerminalTable({ head, rows }: Table): string {
 function colourVerdict(cell: string): string {
   if (cell === "unbounded" || cell === "violated" || cell === "failed") return colours.red(cell);
   if (cell === "holds") return colours.green(cell);
-  return cell.includes("unknown") ? colours.yellow(cell) : cell;
+  return cell === "vacuous" || cell.includes("unknown") ? colours.yellow(cell) : cell;
 }
 
 /** Fits a wide table to a terminal by transposing or splitting it. */
@@ -87,11 +88,13 @@ const worstCell =
     const worst = of(row);
     if (worst === "unbounded") return "unbounded";
     if (worst !== null) return String(worst);
+    if (row.vacuous.includes(name)) return "vacuous";
     const found = row.lowerBounds[name];
     return found === undefined ? "unknown" : `≥ ${found} (incomplete)`;
   };
 
 function secondsCell(row: VariantComparisonRow): string {
+  if (row.vacuous.includes("TimeToStableLeader")) return "vacuous";
   const ticks = row.ticks ?? row.lowerBounds["TimeToStableLeader"];
   if (ticks === "unbounded") return "unbounded";
   if (ticks === undefined) return "unknown";
@@ -150,6 +153,7 @@ function leaderCell({
 }: VariantComparisonRow): string {
   if (stableLeaderReachable === "violated") return "may be lost permanently";
   if (eventuallyStableLeader === "violated") return "may be lost until the new member is up";
+  if (eventuallyStableLeader === "vacuous") return "vacuous";
   if (eventuallyStableLeader === "unknown" || typeof ticks !== "number") return "unknown";
   return ticks === 0 ? "stays" : `is replaced within ${((ticks * tickMs) / 1000).toFixed(1)} s`;
 }
@@ -177,9 +181,7 @@ export function groupRowsByNetwork(
 
 /** Builds the table for one network. The election timeout gets a column if it varies. */
 export function buildComparisonTable(rows: readonly VariantComparisonRow[]): Table {
-  const hasOdds = rows.some(
-    ({ network, meanSeconds }) => network.delay === "sync" && meanSeconds !== null,
-  );
+  const hasOdds = rows.some(({ meanSeconds }) => meanSeconds !== null);
   const isSwept = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
   const isReplaced = rows.some(({ steps }) => steps !== undefined);
   const [variant, ...others] = comparisonColumns;
@@ -204,21 +206,37 @@ export function buildComparisonTable(rows: readonly VariantComparisonRow[]): Tab
   };
 }
 
-/** Describes the bound hits and limits that make a row incomplete. */
-export function describeLimitingBounds({
-  variant,
+/** Explains why cells of a row are unknown, vacuous or only lower bounds. */
+export function describeRowCaveats({
   limitingBounds,
   stopReason,
+  notes,
 }: VariantComparisonRow): readonly string[] {
+  const caveats = [...notes];
   const hits = Object.entries(limitingBounds).map(
     ([name, count]) => `${name} ${count.toLocaleString("en")}`,
   );
-  return [
-    ...(hits.length === 0
-      ? []
-      : [`${variant}: not verified, because bounds excluded some steps: ${hits.join(", ")}`]),
-    ...(stopReason === null
-      ? []
-      : [`${variant}: search incomplete (stop reason: ${stopReason}); violations found are valid`]),
-  ];
+  if (hits.length > 0)
+    caveats.push(`not verified, because bounds excluded some steps: ${hits.join(", ")}`);
+  if (stopReason !== null)
+    caveats.push(`search incomplete (stop reason: ${stopReason}); violations found are valid`);
+  return caveats;
+}
+
+/** Returns the bounds, faults and reductions of a row, by the label under which they are printed. */
+export function describeRowAssumptions({
+  members,
+  assumptions,
+  appliedReductions,
+}: VariantComparisonRow): Record<string, string> {
+  const searches = Object.entries(appliedReductions).map(
+    ([search, names]) => `${names.join(", ") || "none"} (${search})`,
+  );
+  return {
+    ...describeBoundsAndFaults({
+      ...assumptions,
+      bounds: [`${members} members`, ...assumptions.bounds],
+    }),
+    Reductions: searches.join("; ") || "not searched",
+  };
 }

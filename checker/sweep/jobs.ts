@@ -17,7 +17,7 @@ import { parseDocument } from "../../traces/schema/read.ts";
 import { sanitizeFileName } from "../../traces/schema/write.ts";
 import { planCheck, runCheck } from "../check/run-check.ts";
 import type { PlannedCheck } from "../check/run-check.ts";
-import { assertOddsApply, computeOdds } from "../check/odds.ts";
+import { computeOdds, resolveOddsModel } from "../check/odds.ts";
 import { pickDefined, pickModelOptions, resolveModel } from "../check/resolve.ts";
 import { resolveProperties, readTextFile } from "../check/user-files.ts";
 import { computeProgressRow, computeComparisonRow } from "../check/comparison.ts";
@@ -58,6 +58,11 @@ export function createAnalysisJob(
   const model = pickModelOptions(options);
   const limits: LimitOptions = pickDefined(options, limitNames);
   const models = resolveJobModels(analysis, variant, model);
+  if (analysis === "odds" && limits.maxSeconds !== undefined) {
+    throw new UsageError(
+      'maxSeconds has no effect on odds, which are limited by maxStates only: give these cells their own limits in "overrides".',
+    );
+  }
   const oddsFlags = [...Object.keys(oddsOptionSchemas), "maxStates"];
   const words = [
     ...(analysis === "odds" || analysis === "compare"
@@ -86,8 +91,7 @@ function resolveJobModels(
 ): Pick<AnalysisJob, "setup" | "asyncSafety"> {
   if (analysis === "odds") {
     const initialState = pickDefined(options, Object.keys(oddsOptionSchemas));
-    const setup = resolveModel(variant, initialState);
-    assertOddsApply(setup);
+    const setup = resolveOddsModel(variant, initialState);
     if (isJsonEqual(setup, resolveModel(variant, options))) return { setup };
     throw new UsageError(
       `the odds analysis accepts no network or search options; exclude the cell with ${toCliArguments(options).join(" ")}.`,

@@ -294,13 +294,22 @@ const comparisonRowSchema = strictObject({
   steps: optional(textSchema),
   /** The number of times that a member with a stale log deposes a leader that has a quorum. */
   disruptions: worstCaseSchema,
+  /** The worst cases that are null because nothing that they count can occur. */
+  vacuous: Type.Array(nameSchema),
+  /** The reductions that each search applied (`quorate list reductions`). A search that did not run is absent. */
+  appliedReductions: strictObject({
+    progress: optional(Type.Array(nameSchema)),
+    safety: optional(Type.Array(nameSchema)),
+  }),
+  /** Caveats, such as the reason why a complete search gives no verdict. */
+  notes: Type.Array(textSchema),
   /** For each worst case that is null, the largest value found. */
   lowerBounds: countsByNameSchema,
   /** The hit count of each bound that may have affected the results. */
   limitingBounds: countsByNameSchema,
-  members: optional(countSchema),
+  members: countSchema,
   /** The bounds and faults under which the row was computed. */
-  assumptions: optional(assumptionsSchema),
+  assumptions,
   stableStates: countSchema,
   transitions: countSchema,
   depth: countSchema,

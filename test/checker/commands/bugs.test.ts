@@ -42,14 +42,9 @@ test("a torn vote loses a committed entry but preserves ElectionSafety", async (
   const exhibit = knownBugs.find(({ name }) => name === "hashicorp-661-torn-vote");
   assert.ok(exhibit !== undefined && typeof exhibit.start === "object");
   const start = { ...exhibit.start, budgets: { restarts: 1 }, targets: ["sn-2"] };
+  const [buggy] = buildBuggyAndFixedVariants(exhibit);
   const verdictOn = async (property: string) =>
-    (
-      await checkKnownBug(
-        { ...exhibit, start, property },
-        resolveVariant("hashicorp-raft-1.3"),
-        run,
-      )
-    ).result.verdict;
+    (await checkKnownBug({ ...exhibit, start, property }, buggy!, run)).result.verdict;
   assert.equal(await verdictOn("LeaderCompleteness"), "violated");
   assert.equal(await verdictOn("ElectionSafety"), "holds");
 });

@@ -64,7 +64,7 @@ test("times take units, and a version of etcd is a variant", async () => {
     await quorate("odds", "etcd-3.5", ...asked, "3"),
   ];
   assert.equal(one.code, 0, one.err);
-  assert.equal(one.out.replace("etcd-3.5.9", "etcd-3.5"), other.out);
+  assert.equal(one.out.replaceAll("etcd-3.5.9", "etcd-3.5"), other.out);
   assert.match(
     other.out,
     /^etcd-3\.5, rejoin, synchronous network, heartbeat 100 ms, timeout 500 ms\n/,
@@ -320,6 +320,6 @@ test("compare skips a permissive network after a stricter one was incomplete", a
   );
   assert.equal(code, 3);
   assert.match(out, /stop reason: states\)/);
-  assert.match(out, /stop reason: states on a stricter network/);
+  assert.match(out, /stop reason: states on a stricter\s+network/);
   assert.match(out, /Safety is not decided in 2 of 2 rows/);
 });

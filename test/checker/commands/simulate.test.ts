@@ -194,8 +194,21 @@ test("a clean simulation exits with 0, is deterministic and never reports holds"
 test("rejects unsupported properties and lists the supported ones", async () => {
   const refusal = async (property: string, why: RegExp): Promise<void> =>
     assert.rejects(simulated("etcd-3.4", { property: [property] }), why);
-  await refusal("Luck", /no safety property "Luck".*Known: safety, ElectionSafety/);
-  await refusal("ElectionRounds:3", /is a bound, which cannot hold/);
+  await refusal("Luck", /unknown property "Luck"/);
+  await refusal("ElectionRounds:3", /not guaranteed under unlimited faults/);
+  await refusal("LinearizableReads", /no client reads/);
+});
+
+test("checks linearizability whenever clients read", async () => {
+  const { code, text } = await simulated("etcd-3.4+lease-reads", {
+    scenario: "reads",
+    reads: 20,
+    walks: 200,
+    steps: 60,
+    format: "text",
+  });
+  assert.equal(code, 1);
+  assert.match(text, /LinearizableReads +violated/);
 });
 
 test("stops at the first violation", async () => {

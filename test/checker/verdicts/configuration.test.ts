@@ -10,6 +10,7 @@ import { resolveCheck, resolveModel } from "../../../checker/check/resolve.ts";
 import { resolveVariant } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { exitCodeOf } from "../../../checker/report/expectations.ts";
+import { createJob } from "../../../checker/sweep/jobs.ts";
 import { reductionRegistry } from "../../../model/reductions/registry.ts";
 import { slowTest } from "../../support/suite.ts";
 import { quorate } from "../commands/in-process.ts";
@@ -82,6 +83,11 @@ test("an option that contradicts another, or cannot take effect, exits with code
     "--network sync --delay 1": /conflicts/,
     "--skew async --property TimeToStableLeader:0": /time is not counted/,
     "--scenario rejoin --property LinearizableReads": /no client reads/,
+    "--scenario bootstrap --broken 1--2,1--3,2--3 --proposals 1": /--proposals has no effect/,
+    "--scenario bootstrap --broken 1->2,1->3,2->3 --transfers 1": /--transfers has no effect/,
+    "--verbose --json": /--verbose has no effect/,
+    "--property ,": /without empty items/,
+    "--expect NoPanic=holds,NoPanic=unknown": /conflicts/,
   };
   for (const [flags, expected] of Object.entries(cases)) {
     const { code, err } = await quorate(
@@ -94,6 +100,78 @@ test("an option that contradicts another, or cannot take effect, exits with code
     assert.equal(code, 2, flags);
     assert.match(err, expected);
   }
+});
+
+test("the other commands also reject options that cannot take effect", async () => {
+  const cases = {
+    "odds etcd-3.5 --proposals 1": /--proposals has no effect/,
+    "links --one-way --broken 1--2": /--one-way has no effect/,
+    "compare --property LinearizableReads --jobs 2": /cannot be used with/,
+    "compare --property LinearizableReads --loss 1": /--loss has no effect/,
+    "simulate etcd-3.5 --expect NoPanic=holds": /verifies nothing/,
+  };
+  for (const [command, expected] of Object.entries(cases)) {
+    const { code, err } = await quorate(...command.split(" "));
+    assert.equal(code, 2, command);
+    assert.match(err, expected);
+  }
+  assert.throws(
+    () => createJob("odds", "etcd-3.5", { maxSeconds: 1 }),
+    isUsageError(/maxSeconds has no effect/),
+  );
+});
+
+test("a report names the budgets that no execution could spend", async () => {
+  // The running members are a quorum, but neither can win: one is a learner.
+  const cluster = downMembers.map((member, i) =>
+    i === 0 ? member : { ...member, condition: "up" as const },
+  );
+  const scenario = scenarioFile({ cluster, voters: ["mn-0", "mn-1"], electionTick: 2 });
+  const { checks } = await check(
+    { variant: "etcd-3.5", scenario, proposals: 1 },
+    { properties: ["NoPanic"] },
+  );
+  assert.match(checks[0]?.notes?.join() ?? "", /no execution has client writes/);
+});
+
+test("nothing holds for a library whose model omits executions", async () => {
+  const variant = "hashicorp-raft-1.7";
+  assert.equal(await verdicts({ variant, network: "async", maxEntries: 1 }, "NoPanic"), "unknown");
+  const healthy = { variant, scenario: "leader-crash", crashes: 0, restarts: 0, proposals: 0 };
+  const { checks, results } = await check(
+    { ...healthy, electionTick: 3 },
+    { properties: ["NoPanic", "StableLeaderReachable"] },
+  );
+  assert.deepEqual(
+    [checks[0]?.complete, ...results.map(({ verdict }) => verdict)],
+    [true, "unknown", "unknown"],
+  );
+});
+
+test("safety on any network is unknown if the rules break an assumption of that search", async () => {
+  const variant = "mutant:pre-vote-changes-term";
+  const { checks, results } = await check(
+    { variant, maxEntries: 1, electionTick: 2 },
+    { properties: ["NoPanic"], maxStates: 200 },
+  );
+  assert.match(checks[0]?.notes?.join() ?? "", /break the assumption/);
+  assert.equal(results[0]?.verdict, "unknown");
+  assert.equal(exitCodeOf(results), 3);
+});
+
+test("a stale read on the sync network recurs on the async one, given enough timeouts", async () => {
+  const config = { variant: "etcd-3.1.1", scenario: "reads", reads: 1, broken: ["1--3", "2--3"] };
+  assert.equal(await verdicts({ ...config, network: "sync" }, "LinearizableReads"), "violated");
+  assert.equal(await verdicts({ ...config, expiries: 1 }, "LinearizableReads"), "violated");
+  const { results } = await check(
+    { ...config, expiries: 0 },
+    { properties: ["LinearizableReads"] },
+  );
+  assert.notEqual(results[0]?.verdict, "violated");
+  assert.match(
+    results[0]?.notes?.join() ?? "",
+    /--expiries 0 .*--network sync .* may find a violation/,
+  );
 });
 
 test("inconsistent scenario files are rejected", () => {

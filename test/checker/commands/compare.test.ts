@@ -1,0 +1,50 @@
+/** The cells, assumptions and exit codes of `compare`. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { formatTableAssumptions } from "../../../checker/report/assumptions.ts";
+import { unwrap } from "../../../checker/usage-error.ts";
+import { parseDocument } from "../../../traces/schema/read.ts";
+import { quorate } from "./in-process.ts";
+
+const compare = (args: string) =>
+  quorate("compare", ...`--election-tick 2 --jobs 1 --quiet ${args}`.split(" "));
+
+test("reports vacuous cells as check does, and exits with 3", async () => {
+  const { code, out } = await compare(
+    "etcd-3.5 --scenario bootstrap --crashes 0 --broken 1--2,1--3,2--3",
+  );
+  assert.equal(code, 3);
+  assert.match(out, /^step-downs +vacuous$/m);
+  assert.match(out, /vacuous: no member is ever leader/);
+});
+
+test("exits with 3 for a library that has only lower bounds, and names each column's reductions", async () => {
+  const { code, out } = await compare("etcd-3.5 hashicorp-raft-1.7 --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --election-tick 3");
+assert.equal(code, 3);
+assert.match(out, /^safety +holds +unknown$/m);
+assert.match(out, /^StableLeaderReachable +holds +unknown$/m);
+assert.doesNotMatch(out, /stop reason/);
+assert.match(out, /^Reductions etcd-3\.5: [^:]+\n +hashicorp-raft-1\.7: lazy timeouts/m);
+});
+
+test("JSON names the reductions of each search, and has no odds for a lossy network", async () => {
+  const { out } = await compare("etcd-3.5 --loss 0,1 --max-states 300 --json");
+  const [reliable, lossy] = unwrap(parseDocument("quorate-comparison", out)).rows;
+  assert.equal(reliable?.appliedReductions.progress?.includes("symmetry"), false);
+  assert.ok(reliable?.appliedReductions.safety?.includes("symmetry"));
+  assert.deepEqual([typeof reliable?.meanSeconds, lossy?.meanSeconds], ["number", null]);
+});
+
+test("assumptions that differ between rows are printed separately", () => {
+  const lines = formatTableAssumptions([
+    { label: "a", fields: { Bounds: "3 members", Faults: "up to 1 crash" } },
+    { label: "b", fields: { Bounds: "3 members", Faults: "" } },
+  ]);
+  assert.deepEqual(lines, [
+    "Bounds    3 members",
+    "Faults    a: up to 1 crash",
+    "          b: none",
+  ]);
+});
