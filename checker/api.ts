@@ -31,21 +31,21 @@ import { readHistoryFromFiles } from "../traces/logs/ingest/read-files.ts";
 import type { LogSource } from "../traces/logs/ingest/read-files.ts";
 import type { MachineState } from "../traces/trace/record.ts";
 import { planCheck, runCheck } from "./check/run-check.ts";
-import { assertRecordedWith, verifyTrace } from "./check/replay.ts";
+import { assertTraceMatchesModule, verifyTrace } from "./check/replay.ts";
 import { computeOdds, resolveOddsModel } from "./check/odds.ts";
-import { validateUserProperty, loadProperties, parseVariant } from "./check/user-files.ts";
+import { validateUserProperty, loadProperties, parseVariantDocument } from "./check/user-files.ts";
 import {
-  resolveLimits,
-  silentProgress,
-  createSilentContext,
+  resolveSearchLimits,
+  silentProgressReporter,
+  createSilentSearchContext,
   allocateTimeShare,
   startSearchClock,
 } from "./check/search-context.ts";
 import type { SearchContext } from "./check/search-context.ts";
 import { resolveVariant, variantsAndMutants } from "./check/setup.ts";
 import { createOptionsValidator } from "./check/validate-options.ts";
-import { explainWithModel } from "./commands/explain.ts";
-import { exportTrace as renderTrace } from "./commands/export.ts";
+import { explainHistoryWithOdds } from "./commands/explain.ts";
+import { verifyAndExportTrace as renderTrace } from "./commands/export.ts";
 import { traceExporters } from "./commands/exporters.ts";
 import { validateAgainstVariants } from "./commands/validate.ts";
 import type { SearchProgress } from "./explore/explore.ts";
@@ -192,13 +192,13 @@ export async function check(config: ModelConfig, options: CheckOptions = {}): Pr
   const results: PropertyResult[] = [];
   const explorations: SearchStatistics[] = [];
   const traces: Record<string, Trace> = {};
-  const keep = (trace: Trace): null => {
+  const collectTrace = (trace: Trace): null => {
     traces[trace.property] = trace;
     return null;
   };
   for (const [i, request] of requests.entries()) {
     const share = allocateTimeShare(requests.length - i, context);
-    for (const section of await runCheck(request, share, keep)) {
+    for (const section of await runCheck(request, share, collectTrace)) {
       checks.push(section.summary);
       results.push(...section.results);
       explorations.push(...section.explorations);
@@ -213,13 +213,13 @@ function toVariant(variant: ModelConfig["variant"]) {
   // A bare step function or an imported namespace gets the error that describes a module.
   if ("step" in Object(variant) || typeof variant === "function" || "variant" in Object(variant))
     return loadVariantModuleObject(variant as VariantModule, (base) => resolveVariant(base).rules);
-  return parseVariant(variant as VariantFile, "variant");
+  return parseVariantDocument(variant as VariantFile, "variant");
 }
 
 /** Validates a trace, and loads its variant module if one is given. */
 function prepareTrace(given: Trace, variant: string | VariantModule | undefined): Trace {
   const trace = parseTrace(JSON.stringify(given));
-  if (variant !== undefined) assertRecordedWith(trace, toVariant(variant));
+  if (variant !== undefined) assertTraceMatchesModule(trace, toVariant(variant));
   return trace;
 }
 
@@ -228,8 +228,8 @@ function createContext({ signal, onProgress, ...limits }: SearchOptions): Search
     throw new UsageError("onProgress: expected a function.");
   }
   return {
-    ...createSilentContext(resolveLimits(limits)),
-    progress: { ...silentProgress, show: (_label, progress) => onProgress?.(progress) },
+    ...createSilentSearchContext(resolveSearchLimits(limits)),
+    progress: { ...silentProgressReporter, show: (_label, progress) => onProgress?.(progress) },
     isInterrupted: () => signal?.aborted === true,
   };
 }
@@ -272,7 +272,7 @@ export function odds(config: OddsConfig): RecoveryTimeOdds {
   });
 }
 
-export interface LogOptions {
+export interface ParseLogsOptions {
   /** Member names that replace those found in the logs. */
   readonly members?: readonly MemberAlias[];
   /** The etcd version, such as "3.4.9", for members whose logs do not state it. */
@@ -316,7 +316,7 @@ const validateLogOptions = createOptionsValidator("options", {
  */
 export async function parseLogs(
   sources: readonly LogSource[],
-  options: LogOptions = {},
+  options: ParseLogsOptions = {},
 ): Promise<History> {
   validateLogSources({ sources });
   const { members = [], etcdVersion } = validateLogOptions(options);
@@ -356,7 +356,7 @@ export async function explain(
   requireHistory(history);
   const { model = true } = validateExplainOptions(options);
   return await Promise.resolve(
-    explainWithModel(history, { gain: model, episodes: model }, silentProgress),
+    explainHistoryWithOdds(history, { gain: model, episodes: model }, silentProgressReporter),
   );
 }
 
@@ -467,11 +467,11 @@ export function replay(
   property: UserProperty | null = null,
   variant?: string | VariantModule,
 ): ReplayResult {
-  const own =
+  const adapted =
     property === null
       ? null
       : adaptUserProperty(validateUserProperty(property, "the property"), property.name);
-  const found = verifyTrace(prepareTrace(trace, variant), own ?? findInvariant(trace.property));
+  const found = verifyTrace(prepareTrace(trace, variant), adapted ?? findInvariant(trace.property));
   if (!found.ok) return found;
   return { ok: true, states: found.states.map((state) => toStateView(state, trace.members)) };
 }

@@ -12,7 +12,7 @@ import { Command, CommanderError, Help, Option } from "commander";
 import type { Argument } from "commander";
 
 import manifest from "../package.json" with { type: "json" };
-import { describeRenamedArgument } from "./check/renamed.ts";
+import { describeRenamedArgument } from "./check/renamed-arguments.ts";
 import { addBugsCommand } from "./commands/bugs-options.ts";
 import { addCheckCommand } from "./commands/check-options.ts";
 import { addCompareCommand } from "./commands/compare-options.ts";
@@ -36,7 +36,7 @@ export interface OutputStreams {
   readonly err: (text: string) => void;
 }
 
-const standard: OutputStreams = {
+const standardStreams: OutputStreams = {
   out: (text) => print(`${escapeControlCharacters(text)}\n`),
   err: (text) => process.stderr.write(text),
 };
@@ -59,11 +59,11 @@ function print(text: string): void {
 }
 
 /** Omits the defaults false and [] from an option's help text. */
-function withoutPlainDefault(option: Option): string {
+function describeOption(option: Option): string {
   const defaultValue: unknown = option.defaultValue;
-  const isPlain =
+  const isTrivial =
     defaultValue === false || (Array.isArray(defaultValue) && defaultValue.length === 0);
-  return isPlain ? option.description : new Help().optionDescription(option);
+  return isTrivial ? option.description : new Help().optionDescription(option);
 }
 
 /** The commands by heading, in the order of `--help`. */
@@ -81,7 +81,7 @@ const commandGroups = {
   "Utilities:": [addListCommand, addSweepCommand, addWorkerCommand],
 };
 
-const argumentText = (argument: Argument): string => {
+const formatArgument = (argument: Argument): string => {
   const text = `${argument.name()}${argument.variadic ? "..." : ""}`;
   return argument.required ? `<${text}>` : `[${text}]`;
 };
@@ -104,16 +104,19 @@ function addJsonAlias(command: Command): void {
 }
 
 /** Runs the command line; returns the exit code. Expected failures print one error. */
-export async function main(args: readonly string[], { out, err } = standard): Promise<number> {
+export async function runCli(
+  args: readonly string[],
+  { out, err } = standardStreams,
+): Promise<number> {
   const quorate = new Command("quorate")
     .description("A Jepsen-style model checker for Raft histories, following etcd's rules.")
     .version(manifest.version, "-V, --version", "the version of quorate")
     .exitOverride()
     .configureOutput({ writeErr: err, writeOut: (text) => out(text.trimEnd()) })
     .configureHelp({
-      optionDescription: withoutPlainDefault,
+      optionDescription: describeOption,
       subcommandTerm: (command) =>
-        [command.name(), ...command.registeredArguments.map(argumentText)].join(" "),
+        [command.name(), ...command.registeredArguments.map(formatArgument)].join(" "),
       // The top-level help lists only commands.
       visibleOptions: (command) =>
         command.parent === null ? [] : new Help().visibleOptions(command),
@@ -126,8 +129,8 @@ export async function main(args: readonly string[], { out, err } = standard): Pr
     )
     .addHelpText("after", examples)
     .showHelpAfterError("(see: quorate --help)");
-  let exit = 0;
-  const context = { out, setExitCode: (code: number) => void (exit = code) };
+  let exitCode = 0;
+  const context = { out, setExitCode: (code: number) => void (exitCode = code) };
   for (const [heading, commands] of Object.entries(commandGroups)) {
     quorate.commandsGroup(heading);
     for (const addCommand of commands) addCommand(quorate, context);
@@ -139,7 +142,7 @@ export async function main(args: readonly string[], { out, err } = standard): Pr
     const renamed = describeRenamedArgument(args);
     if (renamed !== null) throw new UsageError(renamed);
     await quorate.parseAsync([...args], { from: "user" });
-    return exit;
+    return exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
     if (!(error instanceof UsageError)) throw error;
@@ -149,14 +152,14 @@ export async function main(args: readonly string[], { out, err } = standard): Pr
 }
 
 /** The exit code of an internal error (EX_SOFTWARE), which is distinct from every verdict. */
-const exitOfFault = 70;
+const internalErrorExitCode = 70;
 
-function endByFault(error: unknown): void {
-  const what = error instanceof Error ? (error.stack ?? error.message) : String(error);
+function exitWithInternalError(error: unknown): void {
+  const details = error instanceof Error ? (error.stack ?? error.message) : String(error);
   process.stderr.write(
-    `quorate: internal error; please report it, with the command and its input:\n${escapeControlCharacters(what)}\n`,
+    `quorate: internal error; please report it, with the command and its input:\n${escapeControlCharacters(details)}\n`,
   );
-  process.exit(exitOfFault);
+  process.exit(internalErrorExitCode);
 }
 
 /**
@@ -176,9 +179,12 @@ function guardOutput(): void {
   });
 }
 
-const [, started] = process.argv;
-if (started !== undefined && realpathSync(started) === fileURLToPath(import.meta.url)) {
+const [, entryPath] = process.argv;
+if (entryPath !== undefined && realpathSync(entryPath) === fileURLToPath(import.meta.url)) {
   guardOutput();
-  process.on("uncaughtException", endByFault);
-  await main(process.argv.slice(2)).then((code) => (process.exitCode = code), endByFault);
+  process.on("uncaughtException", exitWithInternalError);
+  await runCli(process.argv.slice(2)).then(
+    (code) => (process.exitCode = code),
+    exitWithInternalError,
+  );
 }

@@ -18,17 +18,18 @@ export class UsageError extends Error {
  *
  * @throws UsageError, prefixed with `where`, if the result is an error.
  */
-export function unwrap<Value>(read: Result<Value>, where?: string): Value {
-  if (!read.ok) throw new UsageError(where === undefined ? read.error : `${where}: ${read.error}`);
-  return read.value;
+export function unwrap<Value>(result: Result<Value>, where?: string): Value {
+  if (!result.ok)
+    throw new UsageError(where === undefined ? result.error : `${where}: ${result.error}`);
+  return result.value;
 }
 
 /** Returns a command that the user can copy: for the repository, npx, or an installed package. */
 export function formatCommandHint(args: string): string {
-  const isThroughNpx = process.env["npm_command"] === "exec";
+  const isRunByNpx = process.env["npm_command"] === "exec";
   const program = isRunningFromSource
     ? "npm run -s quorate --"
-    : isThroughNpx
+    : isRunByNpx
       ? "npx quorate"
       : "quorate";
   return `${program} ${args}`;

@@ -41,7 +41,7 @@ import { stepWithoutOutput } from "../../model/raft/inputs.ts";
 import { nextTerm, asNodeId } from "../../model/raft/ids.ts";
 import { searchBoundNames } from "../analysis/progress.ts";
 import type { ClusterSearchResult } from "../analysis/progress.ts";
-import { startSearchClock, remainingLimits } from "../check/search-context.ts";
+import { startSearchClock, remainingSearchLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { exploreStateSpace } from "../explore/explore.ts";
@@ -117,7 +117,7 @@ export async function verifyAbsentMemberCannotDisrupt(
     properties: [noSuspiciousEdge],
     keepsGraph: false,
     exploresAll: false,
-    limits: remainingLimits(run),
+    limits: remainingSearchLimits(run),
     nowMs: run.nowMs,
     isInterrupted: run.isInterrupted,
     onProgress: (progress) => run.progress.show(label, progress),

@@ -6,7 +6,7 @@ import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { SearchContext } from "../check/search-context.ts";
-import { createCluster } from "../check/setup.ts";
+import { createModelCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import type { SearchStopReason } from "../explore/explore.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
@@ -141,7 +141,7 @@ function findTrace(
   const goals = planCounterexampleTerms(local, boundary, property);
   for (const oneEntryPerAppend of [false, true]) {
     const setup = { ...request.setup, scenario: { ...request.setup.scenario, oneEntryPerAppend } };
-    const nodes = createCluster(setup).initial[0].localStates.map(({ node }) => node);
+    const nodes = createModelCluster(setup).initial[0].localStates.map(({ node }) => node);
     const schedule = new ConcreteCounterexampleSearch(
       local,
       createProtocol(request, setup),

@@ -1,6 +1,6 @@
 /** Limits, progress and interrupts for searches that do not run in the explorer. */
 
-import { remainingLimits } from "../check/search-context.ts";
+import { remainingSearchLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import type { SearchStopReason, SearchLimits } from "../explore/explore.ts";
 
@@ -15,7 +15,7 @@ export class SearchLimitMonitor {
     readonly run: SearchContext,
     readonly label: string,
   ) {
-    this.#limits = remainingLimits(run);
+    this.#limits = remainingSearchLimits(run);
     this.#startMs = this.#yieldedMs = run.nowMs();
   }
 

@@ -8,10 +8,10 @@ import { recordTrace } from "../../traces/trace/record.ts";
 import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
 import {
   substituteMemberNames,
-  createStateMachine,
+  createUnreducedStateMachine,
   checkStepViolation,
 } from "../check/concretize.ts";
-import { createCluster } from "../check/setup.ts";
+import { createModelCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { maxTimeoutsWithoutOutput } from "./counterexample.ts";
@@ -43,8 +43,8 @@ export function recordScheduleAsTrace(
       capacity: base.searchConfig.bounds.capacity + schedule.length,
     }),
   };
-  const cluster = createCluster(setup);
-  const machine = createStateMachine(cluster);
+  const cluster = createModelCluster(setup);
+  const machine = createUnreducedStateMachine(cluster);
   const path = expandSchedule(
     machine,
     schedule,

@@ -1,8 +1,8 @@
 /** The entry point of the web worker that runs the model inside an HTML report. */
 
-import { listNextSteps } from "./live.ts";
+import { listNextTraceSteps } from "./live.ts";
 import type { NextStepsRequest } from "../../traces/viewer/exploration-panel.tsx";
 
 addEventListener("message", ({ data }: MessageEvent<NextStepsRequest>) =>
-  postMessage(listNextSteps(data)),
+  postMessage(listNextTraceSteps(data)),
 );

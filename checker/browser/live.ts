@@ -9,7 +9,7 @@ import type {
   NextStepsRequest,
   NextStepsResponse,
 } from "../../traces/viewer/exploration-panel.tsx";
-import { createClusterForTrace, createStateMachine } from "../check/concretize.ts";
+import { createClusterForTrace, createUnreducedStateMachine } from "../check/concretize.ts";
 import type { TraceSetup } from "../check/concretize.ts";
 
 /**
@@ -17,13 +17,13 @@ import type { TraceSetup } from "../check/concretize.ts";
  *
  * @throws If the prefix does not replay or a chosen step is not enabled.
  */
-export function listNextSteps({
+export function listNextTraceSteps({
   trace,
   after,
   allowFaults: allowFaults,
   chosen,
 }: NextStepsRequest): NextStepsResponse {
-  const machine = createStateMachine(
+  const machine = createUnreducedStateMachine(
     createClusterForTrace(allowFaults ? withFaults(trace) : trace),
   );
   const start = replayPrefix(trace, after);
@@ -49,30 +49,35 @@ function replayPrefix(
   after: number,
 ): MachineState {
   const prefix: Trace = { ...trace, kind: "walk", steps: trace.steps.slice(0, after) };
-  const machine = createStateMachine(createClusterForTrace(trace));
+  const machine = createUnreducedStateMachine(createClusterForTrace(trace));
   const replayed = replayTraceSteps(prefix, machine);
   if (!replayed.ok) throw new Error(replayed.error);
   return replayed.states.at(-1) ?? machine.initial;
 }
 
 /** The fault budgets after the branch, if the user enables faults. */
-const faults = createUniformBudgets(2);
-const losses = 3;
+const branchBudgets = createUniformBudgets(2);
+const branchLosses = 3;
 
 const withFaults = (trace: Trace): TraceSetup => ({
   ...trace,
   scenarioSettings: {
     ...trace.scenarioSettings,
-    budgets: faults,
+    budgets: branchBudgets,
     targets: trace.members.map((_, processIndex) => processIndex + 1),
   },
-  ...overrideSearchConfig(trace, { loss: losses }),
+  ...overrideSearchConfig(trace, { loss: branchLosses }),
 });
 
 function refillFaultBudgets(
   state: MachineState,
   { network }: Pick<Trace, "network">,
 ): MachineState {
-  const remainingBudget = { ...state.shared.remainingBudget, ...faults, losses, dups: network.dup };
+  const remainingBudget = {
+    ...state.shared.remainingBudget,
+    ...branchBudgets,
+    losses: branchLosses,
+    dups: network.dup,
+  };
   return { ...state, shared: { ...state.shared, remainingBudget } };
 }

@@ -22,14 +22,14 @@ import type {
 } from "../properties/properties.ts";
 import { EndlessDeliveryError } from "../analysis/markov/schedule.ts";
 import { describeAssumptions } from "../report/assumptions.ts";
-import { combineVerdicts, isInconclusive } from "../report/expectations.ts";
-import { omitsRealExecutions, omittedExecutionsNote } from "./fidelity.ts";
-import { syncNetwork } from "./network.ts";
+import { combineVerdicts, isInconclusiveVerdict } from "../report/expectations.ts";
+import { omitsRealExecutions, omittedExecutionsNote } from "./omitted-executions.ts";
+import { syncNetworkOverrides } from "./describe-network.ts";
 import { areOddsExact, computeOdds, listUnscheduledFaults } from "./odds.ts";
 import { evaluateProperties } from "./evaluate.ts";
-import { runProgressAnalyses, pickDecidingAnalysis } from "./progress-search.ts";
+import { runProgressAnalyses, selectAnalysisForFinding } from "./progress-search.ts";
 import type { ProgressAnalysis } from "./progress-search.ts";
-import { evaluateProgress } from "./progress.ts";
+import { evaluateProgressProperty } from "./progress.ts";
 import type { ResultWithTrace } from "./progress.ts";
 import { startSearchClock, allocateTimeShare } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
@@ -40,42 +40,45 @@ import { withModuleSafeguards } from "./module-safeguards.ts";
 /** Computes one row. If `write` is given, it receives a trace for each finding. */
 export async function computeComparisonRow(
   setup: ModelSetup,
-  run: SearchContext,
+  context: SearchContext,
   write: TraceWriter | null = null,
 ): Promise<VariantComparisonRow> {
-  return await withModuleSafeguards(setup, startSearchClock(run), async (model, all) => {
-    const row = await computeProgressRow(model, allocateTimeShare(2, all), write);
-    return withSafetyVerdict(row, await evaluateProperties(model, safetyAsked, all, write));
+  return await withModuleSafeguards(setup, startSearchClock(context), async (model, rowContext) => {
+    const row = await computeProgressRow(model, allocateTimeShare(2, rowContext), write);
+    return addSafetyVerdictToRow(
+      row,
+      await evaluateProperties(model, safetyRequest, rowContext, write),
+    );
   });
 }
 
-const safetyAsked: RequestedProperties = { properties: safetyProperties, progress: [] };
+const safetyRequest: RequestedProperties = { properties: safetyProperties, progress: [] };
 
 /** Computes a row without its safety verdict, which needs a separate search. */
 export async function computeProgressRow(
   setup: ModelSetup,
-  run: SearchContext,
+  context: SearchContext,
   write: TraceWriter | null = null,
 ): Promise<VariantComparisonRow> {
   const { scenario, variant, searchConfig } = setup;
-  const note = (phase: string): void => run.progress.note(`${variant.name}: ${phase}`);
+  const note = (phase: string): void => context.progress.note(`${variant.name}: ${phase}`);
   const analyses = await runProgressAnalyses(
     { ...setup, searchConfig: withProgressReductions(searchConfig) },
-    run,
+    context,
   );
-  const [{ progress, explored: one }] = analyses;
+  const [{ progress, explored }] = analyses;
   note("odds");
   // The Markov chain needs term normalization, which a module may have ruled out.
   const canNormalize =
     variant.rules.module === undefined || searchConfig.reductions.termNormalization;
-  const hasTime = one.stopReason !== "time" && !run.isInterrupted();
+  const hasTime = explored.stopReason !== "time" && !context.isInterrupted();
   const odds = (canNormalize && hasTime ? computeExactOdds(setup) : null) ?? noOdds;
-  run.progress.done();
+  context.progress.done();
   const worstFinding = (name: WorstCaseMetric) =>
-    pickDecidingAnalysis(name, analyses).progress.worst.find((found) => found.name === name);
+    selectAnalysisForFinding(name, analyses).progress.worst.find((found) => found.name === name);
   const worst = (name: WorstCaseMetric) => worstFinding(name)?.worst ?? null;
   const liveness = (name: LivenessPropertyName) =>
-    pickDecidingAnalysis(name, analyses).progress.liveness.find((found) => found.name === name)
+    selectAnalysisForFinding(name, analyses).progress.liveness.find((found) => found.name === name)
       ?.verdict ?? "unknown";
   const seconds = (ticks: number | null) =>
     ticks === null ? null : (ticks * scenario.tickMs) / 1000;
@@ -118,21 +121,21 @@ export async function computeProgressRow(
     members: scenario.members,
     assumptions: describeAssumptions(setup, true),
     stableStates: progress.stableStates,
-    stopReason: one.stopReason,
-    traces: write === null ? {} : writeTraces(shown(analyses), write),
+    stopReason: explored.stopReason,
+    traces: write === null ? {} : writeTraces(evaluateAllFindings(analyses), write),
   };
-  return withSearches(
+  return addSearchStatistics(
     row,
     analyses.map(({ explored }) => explored),
   );
 }
 
 /** Adds the result of the safety search to a row. */
-export const withSafetyVerdict = (
+export const addSafetyVerdictToRow = (
   row: VariantComparisonRow,
-  { results, explorations }: Findings,
+  { results, explorations }: SafetyResults,
 ): VariantComparisonRow => ({
-  ...withSearches(row, explorations),
+  ...addSearchStatistics(row, explorations),
   safety: combineVerdicts(results),
   appliedReductions: {
     ...row.appliedReductions,
@@ -144,18 +147,18 @@ export const withSafetyVerdict = (
     row.stopReason ??
     explorations.find(({ stopReason }) => stopReason !== null)?.stopReason ??
     null,
-  traces: { ...tracesOf(results), ...row.traces },
+  traces: { ...collectTraceFiles(results), ...row.traces },
 });
 
-type Findings = Pick<CheckReport, "results" | "explorations">;
+type SafetyResults = Pick<CheckReport, "results" | "explorations">;
 
-const tracesOf = (results: Findings["results"]): VariantComparisonRow["traces"] =>
+const collectTraceFiles = (results: SafetyResults["results"]): VariantComparisonRow["traces"] =>
   Object.fromEntries(
     results.flatMap(({ property, trace }) => (trace === undefined ? [] : [[property, trace]])),
   );
 
 /** Adds the state and transition counts of further searches to a row. */
-const withSearches = (
+const addSearchStatistics = (
   row: VariantComparisonRow,
   searches: readonly Pick<SearchStatistics, "states" | "transitions" | "depth">[],
 ): VariantComparisonRow => ({
@@ -167,7 +170,7 @@ const withSearches = (
 
 /** A table cannot qualify its figures, so it shows odds only if they are exact for the row's own network. */
 function computeExactOdds(setup: ModelSetup): RecoveryTimeOdds | null {
-  const { network } = overrideSearchConfig(defaultSearchConfig, syncNetwork);
+  const { network } = overrideSearchConfig(defaultSearchConfig, syncNetworkOverrides);
   if (!isJsonEqual(setup.searchConfig.network, network)) return null;
   if (listUnscheduledFaults(setup.scenario).length > 0) return null;
   try {
@@ -186,16 +189,18 @@ const noOdds: Pick<RecoveryTimeOdds, "meanTicks" | "p99Ticks" | "atLeast"> = {
 
 /** Tests whether a row has a cell that is unknown or vacuous. */
 export const hasInconclusiveCell = (row: VariantComparisonRow): boolean =>
-  [row.safety, row.eventuallyStableLeader, row.stableLeaderReachable].some(isInconclusive) ||
+  [row.safety, row.eventuallyStableLeader, row.stableLeaderReachable].some(isInconclusiveVerdict) ||
   [row.rounds, row.elections, row.stepDowns, row.ticks, row.disruptions].includes(null);
 
-const shown = (
+const evaluateAllFindings = (
   analyses: readonly [ProgressAnalysis, ...ProgressAnalysis[]],
 ): readonly ResultWithTrace[] =>
   [...analyses[0].progress.worst, ...analyses[0].progress.liveness].flatMap(({ name }) => {
     const property = findProgressProperty(name);
-    const analysis = pickDecidingAnalysis(name, analyses);
-    return property === null ? [] : [evaluateProgress(property, analysis.progress, analysis)];
+    const analysis = selectAnalysisForFinding(name, analyses);
+    return property === null
+      ? []
+      : [evaluateProgressProperty(property, analysis.progress, analysis)];
   });
 
 /** Writes the traces and returns their file names by property. */

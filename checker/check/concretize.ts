@@ -21,19 +21,19 @@ import {
 } from "../explore/successors.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 
-const digitsOfHash = 12;
+const hashDigits = 12;
 
 /** Creates an unreduced state machine, on which a replay may take any step of the model. */
-export function createStateMachine(cluster: ClusterTransitionSystem): StateMachine {
+export function createUnreducedStateMachine(cluster: ClusterTransitionSystem): StateMachine {
   return {
     members: cluster.members,
     initial: cluster.initial[0],
     successors: (state) => listEnabledSteps(cluster, state).map(({ step }) => step),
     limitingBounds: (state) => computeSuccessors(cluster, state).refused,
     hashOf: (state) =>
-      bytesToHex(sha256(utf8ToBytes(globalStateKey(cluster, state)))).slice(0, digitsOfHash),
+      bytesToHex(sha256(utf8ToBytes(globalStateKey(cluster, state)))).slice(0, hashDigits),
     canonicalKey: (state) =>
-      globalStateKey(cluster, canonicalizeState(cluster, withoutDead(cluster, state))),
+      globalStateKey(cluster, canonicalizeState(cluster, normalizeCrashedMembers(cluster, state))),
   };
 }
 
@@ -41,28 +41,28 @@ export function createStateMachine(cluster: ClusterTransitionSystem): StateMachi
  * Normalizes the state of permanently crashed members. Their terms and logs fall ever further
  * behind, so a livelock would otherwise never repeat a state.
  */
-function withoutDead(
+function normalizeCrashedMembers(
   cluster: ClusterTransitionSystem,
   { localStates, shared }: MachineState,
 ): MachineState {
   const alive = localStates.find(({ up }) => up);
-  const isDead = (localState: Member, processIndex: number): boolean =>
+  const isDownForever = (localState: Member, processIndex: number): boolean =>
     !localState.up && cluster.transitions(processIndex, localState).transitions.length === 0;
-  if (alive === undefined || !localStates.some(isDead)) return { localStates, shared };
+  if (alive === undefined || !localStates.some(isDownForever)) return { localStates, shared };
   const { term, commit, log } = alive.node;
-  const buried = (localState: Member): Member => ({
+  const normalize = (localState: Member): Member => ({
     ...localState,
     node: { ...localState.node, term, commit, log },
   });
   return {
     localStates: localStates.map((localState, processIndex) =>
-      isDead(localState, processIndex) ? buried(localState) : localState,
+      isDownForever(localState, processIndex) ? normalize(localState) : localState,
     ),
     shared,
   };
 }
 
-interface MarkedStep {
+interface LabeledStep {
   readonly step: MachineStep;
   readonly edgeLabels: number;
 }
@@ -70,7 +70,7 @@ interface MarkedStep {
 export const listEnabledSteps = (
   cluster: ClusterTransitionSystem,
   state: MachineState,
-): readonly MarkedStep[] =>
+): readonly LabeledStep[] =>
   computeSuccessors(cluster, state).steps.map(({ transition, edgeLabels, after }) => {
     // A cluster's transitions are member transitions, which also carry events and messages.
     const { action, events, sent } = transition as MemberTransition;
@@ -87,13 +87,13 @@ export function checkStepViolation(
   const localStates = after.localStates.map((localState, processIndex) =>
     cluster.observe(processIndex, localState),
   );
-  const byState =
+  const stateViolation =
     checkState?.({ localStates, shared: cluster.observeShared(after.shared) }) ?? null;
-  if (byState !== null || checkTransition === null) return byState;
-  for (const [processIndex, seen] of localStates.entries()) {
+  if (stateViolation !== null || checkTransition === null) return stateViolation;
+  for (const [processIndex, observation] of localStates.entries()) {
     const earlier = before.localStates[processIndex];
     if (earlier === undefined || earlier === after.localStates[processIndex]) continue;
-    const reason = checkTransition(cluster.observe(processIndex, earlier), seen);
+    const reason = checkTransition(cluster.observe(processIndex, earlier), observation);
     if (reason !== null) return reason;
   }
   return null;
@@ -103,10 +103,10 @@ export function checkStepViolation(
 export const substituteMemberNames = (text: string, members: readonly MemberIdentity[]): string =>
   text.replaceAll(
     /\bmember (\d+)\b/g,
-    (whole, number: string) => members.find(({ node }) => node === Number(number))?.name ?? whole,
+    (match, number: string) => members.find(({ node }) => node === Number(number))?.name ?? match,
   );
 
-type IsWanted = (before: MachineState, after: MachineState) => boolean;
+type StepPredicate = (before: MachineState, after: MachineState) => boolean;
 
 /**
  * Finds concrete steps along a path of canonical states, given without its initial state.
@@ -117,16 +117,16 @@ type IsWanted = (before: MachineState, after: MachineState) => boolean;
 export function concretizePath(
   cluster: ClusterTransitionSystem,
   states: readonly MachineState[],
-  isLast: IsWanted = () => true,
+  isLast: StepPredicate = () => true,
 ): readonly MachineStep[] | null {
   const taken: MachineStep[] = [];
   let state: MachineState = cluster.initial[0];
   for (const [i, to] of states.entries()) {
     const from = state;
-    const isArrival = isRepresentativeOf(cluster, to);
-    const isWanted: IsWanted = i === states.length - 1 ? isLast : () => true;
+    const reachesTarget = isRepresentativeOf(cluster, to);
+    const isAcceptable: StepPredicate = i === states.length - 1 ? isLast : () => true;
     const found = listEnabledSteps(cluster, from).find(
-      ({ step: { after } }) => isArrival(after) && isWanted(from, after),
+      ({ step: { after } }) => reachesTarget(after) && isAcceptable(from, after),
     );
     if (found === undefined) return null;
     taken.push(found.step);
@@ -136,7 +136,7 @@ export function concretizePath(
 }
 
 /** The target and the labels of an edge. */
-export interface PathEdge {
+export interface StatePathEdge {
   readonly to: MachineState;
   readonly edgeLabels: number;
 }
@@ -148,37 +148,40 @@ export interface PathEdge {
  */
 export function concretizeGraphPath(
   cluster: ClusterTransitionSystem,
-  edges: readonly PathEdge[],
+  edges: readonly StatePathEdge[],
 ): readonly (readonly MachineStep[])[] | null {
-  const real = cluster.unreduced ?? cluster;
+  const unreduced = cluster.unreduced ?? cluster;
   let state: MachineState = cluster.initial[0];
-  let kept = canonicalizeState(cluster, state);
-  const walked: MachineStep[][] = [];
+  let representative = canonicalizeState(cluster, state);
+  const stepsByEdge: MachineStep[][] = [];
   for (const { to, edgeLabels } of edges) {
     const target = globalStateKey(cluster, to);
-    const isArrival = ({ after }: MachineStep): boolean =>
+    const reachesTarget = ({ after }: MachineStep): boolean =>
       globalStateKey(cluster, canonicalizeState(cluster, after)) === target;
     const taken: MachineStep[] = [];
-    let at = listEnabledSteps(cluster, kept).findIndex(
-      (step) => step.edgeLabels === edgeLabels && isArrival(step.step),
+    let position = listEnabledSteps(cluster, representative).findIndex(
+      (step) => step.edgeLabels === edgeLabels && reachesTarget(step.step),
     );
-    while (at !== -1) {
-      const [found, alike] = [listEnabledSteps(real, state)[at], listEnabledSteps(real, kept)[at]];
-      if (found === undefined || alike === undefined) break;
+    while (position !== -1) {
+      const [found, abstractStep] = [
+        listEnabledSteps(unreduced, state)[position],
+        listEnabledSteps(unreduced, representative)[position],
+      ];
+      if (found === undefined || abstractStep === undefined) break;
       taken.push(found.step);
-      [state, kept] = [found.step.after, alike.step.after];
-      at = real === cluster ? -1 : freeDelivery(real, kept);
+      [state, representative] = [found.step.after, abstractStep.step.after];
+      position = unreduced === cluster ? -1 : findSilentAmpleStep(unreduced, representative);
     }
-    if (taken.length === 0 || at !== -1) return null;
-    kept = to;
-    walked.push(taken);
+    if (taken.length === 0 || position !== -1) return null;
+    representative = to;
+    stepsByEdge.push(taken);
   }
-  return walked;
+  return stepsByEdge;
 }
 
 /** Returns the position of an ample step that has no message or shared effect, or -1. */
-function freeDelivery(cluster: ClusterTransitionSystem, state: MachineState): number {
-  const free = state.localStates.flatMap((localState, processIndex) => {
+function findSilentAmpleStep(cluster: ClusterTransitionSystem, state: MachineState): number {
+  const ampleActions = state.localStates.flatMap((localState, processIndex) => {
     const { transitions, ample } = cluster.transitions(processIndex, localState);
     const transition = ample === null ? undefined : transitions[ample];
     return transition !== undefined &&
@@ -188,7 +191,7 @@ function freeDelivery(cluster: ClusterTransitionSystem, state: MachineState): nu
       : [];
   });
   return listEnabledSteps(cluster, state).findIndex(({ step }) =>
-    isJsonEqual(step.action, free[0]),
+    isJsonEqual(step.action, ampleActions[0]),
   );
 }
 
@@ -208,8 +211,8 @@ function isRepresentativeOf(
     if (globalStateKey(cluster, form) === target) return true;
     if (symmetries.length === 0 || sortedSignatures(cluster, form) !== targetSignatures)
       return false;
-    return symmetries.some((renaming) => {
-      const renamed = canonicalizeState(cluster, applyRelabelling(state, renaming));
+    return symmetries.some((permutation) => {
+      const renamed = canonicalizeState(cluster, applyRelabelling(state, permutation));
       return globalStateKey(cluster, renamed) === target;
     });
   };

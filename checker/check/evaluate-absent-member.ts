@@ -5,8 +5,8 @@ import type { PropertyResult } from "../../traces/schema/documents.ts";
 import { verifyAbsentMemberCannotDisrupt } from "../abstraction/absent-member.ts";
 import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";
 import { buildCheckSummary, describeAssumptions } from "../report/assumptions.ts";
-import type { CheckSection } from "../report/check.ts";
-import { omitsRealExecutions } from "./fidelity.ts";
+import type { CheckReportSection } from "../report/check.ts";
+import { omitsRealExecutions } from "./omitted-executions.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { withConcreteStates } from "./plan.ts";
 import type { SearchContext } from "./search-context.ts";
@@ -29,16 +29,17 @@ const faultsOfAbsentMember = [
  * @returns A section in which they all hold, or null if the exact search has to decide them.
  */
 export async function evaluateAbsentMember(
-  requested: ModelSetup,
-  asked: RequestedProperties,
+  requestedSetup: ModelSetup,
+  requested: RequestedProperties,
   context: SearchContext,
-): Promise<CheckSection | null> {
-  const consequences = listConsequences(asked);
+): Promise<CheckReportSection | null> {
+  const consequences = listConsequences(requested);
   const isDisabled =
-    requested.searchConfig.reductions.abstraction === "none" || omitsRealExecutions(requested);
+    requestedSetup.searchConfig.reductions.abstraction === "none" ||
+    omitsRealExecutions(requestedSetup);
   if (consequences.length === 0 || isDisabled) return null;
-  const searchConfig = withConcreteStates(requested.searchConfig);
-  const setup = { ...requested, searchConfig };
+  const searchConfig = withConcreteStates(requestedSetup.searchConfig);
+  const setup = { ...requestedSetup, searchConfig };
   const proof = await verifyAbsentMemberCannotDisrupt(setup, context);
   if (proof === null) return null;
 
@@ -66,7 +67,7 @@ export async function evaluateAbsentMember(
     ),
   };
   return {
-    summary: { ...buildCheckSummary(setup, asked, explorations), method, assumptions },
+    summary: { ...buildCheckSummary(setup, requested, explorations), method, assumptions },
     results: consequences.map((result) => ({
       ...subject,
       ...searchConfig,

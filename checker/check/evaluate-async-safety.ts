@@ -13,21 +13,21 @@ import type { AsyncSafetyOutcome, AsyncSafetyRequest } from "../abstraction/asyn
 import { ensureVariantModuleLoaded } from "../modules/load.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { buildCheckSummary } from "../report/assumptions.ts";
-import type { CheckSection } from "../report/check.ts";
-import { omitsRealExecutions, withholdIfModelOmitsExecutions } from "./fidelity.ts";
+import type { CheckReportSection } from "../report/check.ts";
+import { omitsRealExecutions, withholdIfModelOmitsExecutions } from "./omitted-executions.ts";
 import { withConcreteStates } from "./plan.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
-import { resolveSetup } from "./setup.ts";
-import type { ModelSetup, SetupOptions } from "./setup.ts";
+import { buildModelSetup } from "./setup.ts";
+import type { ModelSetup, ModelSetupOptions } from "./setup.ts";
 
 const method = "term-by-term";
 
 /** Returns the exact model in which the counterexamples of the term-by-term search are recorded. */
-export function createAsyncSetup(
+export function createAsyncNetworkSetup(
   variant: RaftVariant | string,
-  options: Pick<SetupOptions, "members" | "tickMs" | "electionTick"> = {},
+  options: Pick<ModelSetupOptions, "members" | "tickMs" | "electionTick"> = {},
 ): ModelSetup {
-  const setup = resolveSetup(variant, {
+  const setup = buildModelSetup(variant, {
     ...options,
     scenario: "bootstrap",
     searchConfig: { delay: "async", skew: "async", order: "any" },
@@ -45,7 +45,7 @@ export async function evaluateAsyncSafety(
   request: Omit<AsyncSafetyRequest, "step">,
   context: SearchContext,
   write: TraceWriter,
-): Promise<{ section: CheckSection; isApplicable: boolean }> {
+): Promise<{ section: CheckReportSection; isApplicable: boolean }> {
   const { setup, properties, maxEntries } = request;
   const outcome = await checkAsyncSafety({ ...request, step: selectStep(setup.variant) }, context);
   const { states, transitions, depth, frontier, stopReason, counterexamples } = outcome;
@@ -77,7 +77,7 @@ export async function evaluateAsyncSafety(
     return file === null ? result : { ...result, trace: file };
   });
   const summary = buildCheckSummary(setup, { properties, progress: [] }, [exploration]);
-  const section: CheckSection = {
+  const section: CheckReportSection = {
     summary: {
       ...summary,
       method,

@@ -22,15 +22,15 @@ import type { ClusterInvariant } from "../properties/invariants.ts";
 import { isUserProperty, withFullStateObservation } from "../properties/user-property.ts";
 import {
   substituteMemberNames,
-  createStateMachine,
+  createUnreducedStateMachine,
   checkStepViolation,
   concretizePath,
 } from "./concretize.ts";
-import { withholdIfModelOmitsExecutions } from "./fidelity.ts";
-import { evaluateProgress } from "./progress.ts";
+import { withholdIfModelOmitsExecutions } from "./omitted-executions.ts";
+import { evaluateProgressProperty } from "./progress.ts";
 import type { ResultWithTrace, FinishedSearch } from "./progress.ts";
-import { pickDecidingAnalysis, runProgressAnalyses } from "./progress-search.ts";
-import { mapWithTimeShares, remainingLimits } from "./search-context.ts";
+import { selectAnalysisForFinding, runProgressAnalyses } from "./progress-search.ts";
+import { mapWithTimeShares, remainingSearchLimits } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
 import {
   planSearches,
@@ -41,19 +41,19 @@ import {
   withoutPartialOrder,
 } from "./plan.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
-import { createCluster } from "./setup.ts";
+import { createModelCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
-import { describeTimerBounds, findInvariantVacuity } from "./vacuity.ts";
+import { describeTimeoutBudgets, findInvariantVacuity } from "./vacuity.ts";
 import { withModuleSafeguards } from "./module-safeguards.ts";
 
 /** One search, and its result for each property, in order. */
-export interface SearchEvaluation extends FinishedSearch {
+export interface InvariantSearchResult extends FinishedSearch {
   readonly exploration: SearchStatistics;
   readonly evaluated: readonly ResultWithTrace[];
 }
 
 /** What one planned search found, as plain data. */
-export interface SearchOutcome {
+export interface PlannedSearchResult {
   readonly evaluated: readonly ResultWithTrace[];
   readonly explorations: readonly SearchStatistics[];
 }
@@ -67,16 +67,16 @@ export type SearchRunner = typeof runPlannedSearch;
  */
 export async function evaluateProperties(
   setup: ModelSetup,
-  asked: RequestedProperties,
-  given: SearchContext,
+  requested: RequestedProperties,
+  parentContext: SearchContext,
   write: TraceWriter | null = null,
   pool?: SearchRunner,
 ): Promise<Pick<CheckReport, "results" | "explorations">> {
   if (setup.variant.rules.module === undefined)
-    return await runPlan(setup, asked, given, write, pool);
+    return await runPlan(setup, requested, parentContext, write, pool);
   // The searches of a module stay on this thread, where they share its audited transitions.
-  return await withModuleSafeguards(setup, given, async (model, context, note) => {
-    const found = await runPlan(model, asked, context, write);
+  return await withModuleSafeguards(setup, parentContext, async (model, context, note) => {
+    const found = await runPlan(model, requested, context, write);
     const [first, ...others] = found.results;
     if (note === undefined || first === undefined) return found;
     return { ...found, results: [{ ...first, notes: [note, ...(first.notes ?? [])] }, ...others] };
@@ -85,17 +85,17 @@ export async function evaluateProperties(
 
 async function runPlan(
   setup: ModelSetup,
-  asked: RequestedProperties,
-  given: SearchContext,
+  requested: RequestedProperties,
+  parentContext: SearchContext,
   write: TraceWriter | null,
   pool?: SearchRunner,
 ): Promise<Pick<CheckReport, "results" | "explorations">> {
-  const searches = planSearches(asked, setup.searchConfig);
+  const searches = planSearches(requested, setup.searchConfig);
   const runSearch = pool ?? runPlannedSearch;
   const reports = await mapWithTimeShares(
     searches,
     pool ? searches.length : 1,
-    given,
+    parentContext,
     async (search, context) => {
       const { evaluated, explorations } = await runSearch(
         { ...setup, searchConfig: search.searchConfig },
@@ -121,7 +121,7 @@ export async function runPlannedSearch(
   setup: ModelSetup,
   { properties, progress }: RequestedProperties,
   context: SearchContext,
-): Promise<SearchOutcome> {
+): Promise<PlannedSearchResult> {
   if (progress.length === 0) {
     const { evaluated, exploration } = await evaluateInvariants(setup, properties, false, context);
     return { evaluated, explorations: [exploration] };
@@ -133,10 +133,10 @@ export async function runPlannedSearch(
   );
   return {
     evaluated: progress.map((property) => {
-      const analysis = pickDecidingAnalysis(property.analysis, analyses);
-      return evaluateProgress(property, analysis.progress, analysis, setup.searchConfig);
+      const analysis = selectAnalysisForFinding(property.analysis, analyses);
+      return evaluateProgressProperty(property, analysis.progress, analysis, setup.searchConfig);
     }),
-    explorations: analyses.map((analysis) => explorationOf(analysis.setup, analysis.explored)),
+    explorations: analyses.map((analysis) => toSearchStatistics(analysis.setup, analysis.explored)),
   };
 }
 
@@ -148,9 +148,9 @@ export async function evaluateInvariants(
   setup: ModelSetup,
   properties: readonly ClusterInvariant[],
   keepsGraph: boolean,
-  run: SearchContext,
-): Promise<SearchEvaluation> {
-  const cluster = clusterFor(setup, properties);
+  context: SearchContext,
+): Promise<InvariantSearchResult> {
+  const cluster = createClusterForProperties(setup, properties);
   const label = `${setup.variant.name}, ${setup.scenario.name}`;
   // A violation found under an abstraction must be confirmed without it.
   let isUnconfirmed = false;
@@ -158,26 +158,26 @@ export async function evaluateInvariants(
     properties,
     keepsGraph,
     exploresAll: keepsGraph,
-    limits: remainingLimits(run),
-    nowMs: run.nowMs,
-    isInterrupted: () => isUnconfirmed || run.isInterrupted(),
-    onProgress: (progress) => run.progress.show(label, progress),
-    onViolation: (at, depth) => {
+    limits: remainingSearchLimits(context),
+    nowMs: context.nowMs,
+    isInterrupted: () => isUnconfirmed || context.isInterrupted(),
+    onProgress: (progress) => context.progress.show(label, progress),
+    onViolation: (propertyIndex, depth) => {
       if (cluster.abstraction === "safety") isUnconfirmed = true;
-      else run.onViolation?.(properties[at]?.name ?? "", depth);
+      else context.onViolation?.(properties[propertyIndex]?.name ?? "", depth);
     },
   });
-  run.progress.done();
-  const searched = { setup, cluster, explored };
+  context.progress.done();
+  const search = { setup, cluster, explored };
   if (
     cluster.abstraction === "safety" &&
     explored.violations.some((violation) => violation !== null)
   ) {
     // Search again without the abstraction, to get a concrete trace.
     const searchConfig = withoutAbstraction(setup.searchConfig);
-    return await evaluateInvariants({ ...setup, searchConfig }, properties, keepsGraph, run);
+    return await evaluateInvariants({ ...setup, searchConfig }, properties, keepsGraph, context);
   }
-  const shortest = await shortestViolations(searched, properties, run);
+  const shortest = await findShortestViolations(search, properties, context);
   const traces = shortest.map((found, i) => {
     const property = properties[i];
     return found === null || property === undefined ? null : recordCounterexample(found, property);
@@ -187,29 +187,29 @@ export async function evaluateInvariants(
       { ...setup, searchConfig: withConcreteTerms(setup.searchConfig) },
       properties,
       keepsGraph,
-      run,
+      context,
     );
   }
   const evaluated = properties.map((property, i): ResultWithTrace => {
     const trace = traces[i] ?? null;
-    const notes = shortest[i]?.isShortest === false ? [mayBeLonger] : [];
+    const notes = shortest[i]?.isShortest === false ? [notShortestNote] : [];
     return {
-      result: resultOf(searched, property, trace, explored.relevant[i] ?? 0, notes),
+      result: buildInvariantResult(search, property, trace, explored.relevant[i] ?? 0, notes),
       trace,
     };
   });
-  return { ...searched, exploration: explorationOf(setup, explored), evaluated };
+  return { ...search, exploration: toSearchStatistics(setup, explored), evaluated };
 }
 
-const clusterFor = (
+const createClusterForProperties = (
   setup: ModelSetup,
   properties: readonly ClusterInvariant[],
 ): ClusterTransitionSystem =>
   properties.some(isUserProperty)
-    ? withFullStateObservation(createCluster(setup))
-    : createCluster(setup);
+    ? withFullStateObservation(createModelCluster(setup))
+    : createModelCluster(setup);
 
-const mayBeLonger =
+const notShortestNote =
   "the counterexample may not be the shortest; --no-por finds that, but takes longer";
 
 /** A violation, and the search that found it. */
@@ -227,42 +227,43 @@ const minUnreducedStates = 50_000;
  * Returns the shortest known violation of each property, or null. Partial-order reduction can add
  * needless steps, so a limited second search runs without it.
  */
-async function shortestViolations(
-  searched: FinishedSearch,
+async function findShortestViolations(
+  search: FinishedSearch,
   properties: readonly ClusterInvariant[],
-  run: SearchContext,
+  context: SearchContext,
 ): Promise<readonly (Counterexample | null)[]> {
-  const { setup, explored } = searched;
-  const isInterleaved = !setup.searchConfig.reductions.por;
+  const { setup, explored } = search;
+  const isUnreduced = !setup.searchConfig.reductions.por;
   const first = explored.violations.map((violation): Counterexample | null =>
     violation === null
       ? null
-      : { ...searched, violation, isShortest: isInterleaved || violation.depth <= 1 },
+      : { ...search, violation, isShortest: isUnreduced || violation.depth <= 1 },
   );
-  const unsure = properties.filter((_, i) => first[i]?.isShortest === false);
-  if (unsure.length === 0) return first;
-  const plain: ModelSetup = {
+  const shortenable = properties.filter((_, i) => first[i]?.isShortest === false);
+  if (shortenable.length === 0) return first;
+  const unreducedSetup: ModelSetup = {
     ...setup,
     searchConfig: withoutPartialOrder(setup.searchConfig),
   };
-  const cluster = clusterFor(plain, properties);
-  const again = await exploreStateSpace(cluster, {
-    properties: unsure,
+  const cluster = createClusterForProperties(unreducedSetup, properties);
+  const unreduced = await exploreStateSpace(cluster, {
+    properties: shortenable,
     keepsGraph: false,
     exploresAll: false,
     onProgress: () => undefined,
-    nowMs: run.nowMs,
-    isInterrupted: run.isInterrupted,
+    nowMs: context.nowMs,
+    isInterrupted: context.isInterrupted,
     limits: {
-      ...remainingLimits(run),
+      ...remainingSearchLimits(context),
       maxStates: Math.max(minUnreducedStates, unreducedStateFactor * explored.states),
     },
   });
-  return first.map((one, i) => {
-    const violation = again.violations[unsure.indexOf(properties[i] as ClusterInvariant)] ?? null;
-    if (one === null || violation === null) return one;
-    if (violation.depth === one.violation.depth) return { ...one, isShortest: true };
-    return { setup: plain, cluster, explored: again, violation, isShortest: true };
+  return first.map((original, i) => {
+    const violation =
+      unreduced.violations[shortenable.indexOf(properties[i] as ClusterInvariant)] ?? null;
+    if (original === null || violation === null) return original;
+    if (violation.depth === original.violation.depth) return { ...original, isShortest: true };
+    return { setup: unreducedSetup, cluster, explored: unreduced, violation, isShortest: true };
   });
 }
 
@@ -286,18 +287,18 @@ function recordCounterexample(
   reason ??= checkStepViolation(cluster, property, initial, initial);
   if (reason === null)
     throw new Error(`the path to a violation of ${property.name} does not show it`);
-  const machine = createStateMachine(cluster);
-  const about = { property: property.name, reason: substituteMemberNames(reason, machine.members) };
-  const trace = recordTrace({ ...setup, kind: "counterexample", ...about }, machine, path);
+  const machine = createUnreducedStateMachine(cluster);
+  const claim = { property: property.name, reason: substituteMemberNames(reason, machine.members) };
+  const trace = recordTrace({ ...setup, kind: "counterexample", ...claim }, machine, path);
   return isUserProperty(property) ? { ...trace, propertyFile: basename(property.origin) } : trace;
 }
 
-function resultOf(
+function buildInvariantResult(
   { setup, explored }: FinishedSearch,
   property: ClusterInvariant,
   trace: Trace | null,
   relevant: number,
-  furtherNotes: readonly string[],
+  traceNotes: readonly string[],
 ): PropertyResult {
   const limitingBounds = trace === null ? findLimitingBounds(explored) : [];
   const isComplete = explored.stopReason === null && limitingBounds.length === 0;
@@ -310,10 +311,10 @@ function resultOf(
   if (searchConfig.network.timers === "free" && property.kind !== "reads") verdict = "unknown";
   if (trace !== null) verdict = "violated";
   const notes = [
-    ...furtherNotes,
-    ...(verdict !== "violated" ? describeTimerBounds(setup) : []),
+    ...traceNotes,
+    ...(verdict !== "violated" ? describeTimeoutBudgets(setup) : []),
     ...limitingBounds.map((bound) =>
-      hidingNote(bound, explored.boundHits[bound] ?? 0, searchConfig),
+      describeLimitingBound(bound, explored.boundHits[bound] ?? 0, searchConfig),
     ),
   ];
   return withholdIfModelOmitsExecutions(setup, {
@@ -333,7 +334,7 @@ function resultOf(
 const findLimitingBounds = (explored: ClusterSearchResult): readonly SearchBoundName[] =>
   searchBoundNames.filter((bound) => (explored.boundHits[bound] ?? 0) > 0);
 
-function hidingNote(
+function describeLimitingBound(
   bound: SearchBoundName,
   hits: number,
   { bounds: { maxCampaigns: campaigns, capacity } }: SearchConfig,
@@ -358,7 +359,7 @@ function hidingNote(
   }
 }
 
-function explorationOf(setup: ModelSetup, explored: ClusterSearchResult): SearchStatistics {
+function toSearchStatistics(setup: ModelSetup, explored: ClusterSearchResult): SearchStatistics {
   const { variant, scenario } = setup;
   const { states, transitions, depth, boundHits, actions, frontier, stopReason } = explored;
   return {

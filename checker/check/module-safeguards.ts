@@ -16,10 +16,10 @@ const defaultMaxStates = 3_000_000;
  */
 export async function withModuleSafeguards<T>(
   setup: ModelSetup,
-  given: SearchContext,
+  parentContext: SearchContext,
   search: (setup: ModelSetup, context: SearchContext, note?: string) => Promise<T>,
 ): Promise<T> {
-  let context = startSearchClock(given);
+  let context = startSearchClock(parentContext);
   if (setup.variant.rules.module === undefined) return await search(setup, context);
   const { limits } = context;
   if (limits.maxStates === Infinity && limits.maxSeconds === Infinity) {

@@ -28,11 +28,11 @@ import type { LastElectionDistribution } from "../analysis/markov/distribution.t
 import { createMarkovChainBuilder } from "../analysis/markov/chain.ts";
 import type { MarkovChainBuilder } from "../analysis/markov/chain.ts";
 import { UsageError } from "../usage-error.ts";
-import { omitsRealExecutions } from "./fidelity.ts";
+import { omitsRealExecutions } from "./omitted-executions.ts";
 import { toFlagName } from "./flags.ts";
 import { withMarkovChainReductions } from "./plan.ts";
-import { pickDefined, resolveModel } from "./resolve.ts";
-import { createCluster } from "./setup.ts";
+import { pickDefined, resolveModelOptions } from "./resolve.ts";
+import { createModelCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 
 export interface OddsOptions {
@@ -67,10 +67,10 @@ export function listUnscheduledFaults({ budgets, steps, unlimitedFaults }: Scena
  * @throws UsageError if an option is invalid or has no effect, or the scenario allows faults.
  */
 export function resolveOddsModel(
-  variant: Parameters<typeof resolveModel>[0],
+  variant: Parameters<typeof resolveModelOptions>[0],
   options: ModelOptions,
 ): ModelSetup {
-  const setup = resolveModel(variant, options);
+  const setup = resolveModelOptions(variant, options);
   assertOddsApply(setup);
   for (const [name, count] of Object.entries(
     pickDefined(options, Object.keys(budgetFieldSchemas)),
@@ -111,7 +111,7 @@ export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): Recov
   assertOddsApply(setup);
   const { found, states, assumptions, approximations } = solveOrScale(setup, options);
   const distribution = toTickDistribution(found);
-  const isKnown = isCompleteDistribution(found);
+  const isComplete = isCompleteDistribution(found);
   return {
     format: "quorate-odds",
     version: 2,
@@ -127,13 +127,13 @@ export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): Recov
     p90Ticks: computeQuantileTicks(distribution, 0.9),
     p99Ticks: computeQuantileTicks(distribution, 0.99),
     // Infinite or unknown unless every execution was followed to its stable leader.
-    expectedCampaigns: isKnown ? found.campaigns : null,
-    expectedStepDowns: isKnown ? found.stepDowns : null,
+    expectedCampaigns: isComplete ? found.campaigns : null,
+    expectedStepDowns: isComplete ? found.stepDowns : null,
     truncatedProbability: found.truncatedProbability,
     neverStableProbability: found.neverStableProbability,
-    atLeast: seconds.map((least) => {
-      const ticks = secondsToTicks(least, tickMs);
-      return { seconds: least, ticks, probability: computeTailProbability(distribution, ticks) };
+    atLeast: seconds.map((duration) => {
+      const ticks = secondsToTicks(duration, tickMs);
+      return { seconds: duration, ticks, probability: computeTailProbability(distribution, ticks) };
     }),
     states,
     assumptions,
@@ -174,11 +174,13 @@ const maxSingleEntries = 50;
 
 function sendsSingleEntries(setup: ModelSetup): boolean {
   if (!setup.scenario.oneEntryPerAppend) return false;
-  const ends = createCluster(setup).initial[0].localStates.map(({ node }) => lastIndex(node.log));
-  return Math.max(...ends) - Math.min(...ends) <= maxSingleEntries;
+  const lastIndexes = createModelCluster(setup).initial[0].localStates.map(({ node }) =>
+    lastIndex(node.log),
+  );
+  return Math.max(...lastIndexes) - Math.min(...lastIndexes) <= maxSingleEntries;
 }
 
-interface Solved {
+interface ChainSolution {
   readonly found: LastElectionDistribution;
   readonly states: number;
   readonly assumptions: readonly string[];
@@ -186,57 +188,64 @@ interface Solved {
 }
 
 /** An election timeout too large to solve quickly is scaled up from this one, in ticks. */
-const scaledFrom = 12;
+const scalingBaseTicks = 12;
 
 /**
  * Solves the chain, or scales up the solution for a shorter timeout. The reported error is that of
  * scaling from half of `scaledFrom` to `scaledFrom`.
  */
-function solveOrScale(setup: ModelSetup, options: OddsOptions): Solved {
+function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
   const { electionTick, members, memberOverrides = {} } = setup.scenario;
-  const orders = permutations(Array.from({ length: members }, (_, processIndex) => processIndex));
-  const roundsWith = (ticks: number): MarkovChainBuilder => {
+  const orders = listPermutations(
+    Array.from({ length: members }, (_, processIndex) => processIndex),
+  );
+  const createBuilder = (ticks: number): MarkovChainBuilder => {
     const resized = { ...setup, scenario: { ...setup.scenario, electionTick: ticks } };
     return createMarkovChainBuilder(
       createChainCluster(resized),
       options.maxStates ?? defaultMaxStates(members),
     );
   };
-  const rounds = roundsWith(electionTick);
-  const isShared = Object.values(memberOverrides).every((own) => own.electionTick === undefined);
-  const mayScale =
-    electionTick > scaledFrom && members === 3 && options.maxStates === undefined && isShared;
-  // The other orders have about as many states.
-  if (!mayScale || !rounds.build(orders[0] ?? []).isTruncated)
-    return solveAllOrders(rounds, orders);
-  const half = solveAllOrders(roundsWith(scaledFrom / 2), orders);
-  const whole = solveAllOrders(roundsWith(scaledFrom), orders);
-  const error = computeRelativeMeanError(
-    scaleDistributionToTimeout(half.found, scaledFrom / 2, scaledFrom),
-    whole.found,
+  const builder = createBuilder(electionTick);
+  const hasUniformTimeout = Object.values(memberOverrides).every(
+    (own) => own.electionTick === undefined,
   );
-  const says =
-    `Scaled up from an election timeout of ${scaledFrom} ticks: times may be off by about ` +
-    `${(100 * error).toFixed(1)} % and ${Math.ceil(electionTick / scaledFrom)} ticks. ` +
+  const mayScale =
+    electionTick > scalingBaseTicks &&
+    members === 3 &&
+    options.maxStates === undefined &&
+    hasUniformTimeout;
+  // The other orders have about as many states.
+  if (!mayScale || !builder.build(orders[0] ?? []).isTruncated)
+    return solveAllOrders(builder, orders);
+  const half = solveAllOrders(createBuilder(scalingBaseTicks / 2), orders);
+  const base = solveAllOrders(createBuilder(scalingBaseTicks), orders);
+  const error = computeRelativeMeanError(
+    scaleDistributionToTimeout(half.found, scalingBaseTicks / 2, scalingBaseTicks),
+    base.found,
+  );
+  const approximation =
+    `Scaled up from an election timeout of ${scalingBaseTicks} ticks: times may be off by about ` +
+    `${(100 * error).toFixed(1)} % and ${Math.ceil(electionTick / scalingBaseTicks)} ticks. ` +
     "Small probabilities may be entirely wrong. --max-states 1000000 disables the scaling.";
   return {
-    ...whole,
-    found: scaleDistributionToTimeout(whole.found, scaledFrom, electionTick),
-    approximations: [says, ...whole.approximations],
+    ...base,
+    found: scaleDistributionToTimeout(base.found, scalingBaseTicks, electionTick),
+    approximations: [approximation, ...base.approximations],
   };
 }
 
 /** Solves the chain of each tick order and averages the results. */
 function solveAllOrders(
-  rounds: MarkovChainBuilder,
+  builder: MarkovChainBuilder,
   orders: readonly (readonly number[])[],
-): Solved {
-  const chains = orders.map(rounds.build);
+): ChainSolution {
+  const chains = orders.map(builder.build);
   return {
     found: mixDistributions(chains.map(computeLastElectionDistribution)),
     states: chains.reduce((sum, { transitions }) => sum + transitions.length, 0),
-    assumptions: assumptionsOf(orders.length),
-    approximations: rounds
+    assumptions: listOddsAssumptions(orders.length),
+    approximations: builder
       .boundHits()
       .map((bound) => `Term normalization may have merged different states (${bound}).`),
   };
@@ -245,14 +254,14 @@ function solveAllOrders(
 /** Returns the default state limit per tick order. Five members have 120 orders instead of 6. */
 const defaultMaxStates = (members: number): number => (members > 3 ? 4_000 : 14_000);
 
-export function permutations(items: readonly number[]): readonly (readonly number[])[] {
+export function listPermutations(items: readonly number[]): readonly (readonly number[])[] {
   if (items.length === 0) return [[]];
   return items.flatMap((first) =>
-    permutations(items.filter((item) => item !== first)).map((rest) => [first, ...rest]),
+    listPermutations(items.filter((item) => item !== first)).map((rest) => [first, ...rest]),
   );
 }
 
-const assumptionsOf = (orders: number): readonly string[] => [
+const listOddsAssumptions = (orders: number): readonly string[] => [
   "Every reset draws a timeout uniformly from electionTick to 2 x electionTick - 1 ticks.",
   `In every tick all members tick once, always in one order; ${orders} orders are equally likely.`,
   "All messages arrive, first sent first, before the next member ticks; no further faults occur.",
@@ -262,7 +271,7 @@ const assumptionsOf = (orders: number): readonly string[] => [
 /** The chain's schedule keeps the clocks together, so their skew needs no bound. */
 function createChainCluster(setup: ModelSetup): ClusterTransitionSystem {
   const oneEntryPerAppend = sendsSingleEntries(setup);
-  return createCluster({
+  return createModelCluster({
     variant: setup.variant,
     scenario: { ...setup.scenario, budgets: zeroFaultBudgets, oneEntryPerAppend },
     searchConfig: withMarkovChainReductions(

@@ -113,21 +113,21 @@ export function planSearches(
   searchConfig: SearchConfig,
 ): readonly PlannedSearch[] {
   const searches: PlannedSearch[] = [];
-  const add = (asked: Partial<RequestedProperties>, config: SearchConfig): void => {
-    const search = { properties: [], progress: [], ...asked, searchConfig: config };
+  const add = (requested: Partial<RequestedProperties>, config: SearchConfig): void => {
+    const search = { properties: [], progress: [], ...requested, searchConfig: config };
     if (search.properties.length + search.progress.length > 0) searches.push(search);
   };
   const ofKind = (kind: InvariantKind) => properties.filter((property) => property.kind === kind);
-  const aboutLogs = progress.filter(({ analysis }) => analysis === "EventuallyCaughtUp");
+  const catchUp = progress.filter(({ analysis }) => analysis === "EventuallyCaughtUp");
 
   add({ properties: ofKind("safety") }, withSafetyReductions(searchConfig));
   add({ properties: ofKind("reads") }, withReadReductions(searchConfig));
   add(
-    { progress: progress.filter((property) => !aboutLogs.includes(property)) },
+    { progress: progress.filter((property) => !catchUp.includes(property)) },
     withProgressReductions(searchConfig),
   );
   // The progress abstraction would merge stable clusters whose logs differ.
-  add({ progress: aboutLogs }, withoutAbstraction(withProgressReductions(searchConfig)));
+  add({ progress: catchUp }, withoutAbstraction(withProgressReductions(searchConfig)));
   // A counter multiplies the number of states, so each gets its own search.
   for (const property of properties) {
     if (property.bound !== undefined)
@@ -172,13 +172,16 @@ export function resolveEffectiveReductions(setup: ModelSetup): Required<Reductio
 
 /** Throws `UsageError` if the user requires a reduction that one of the searches cannot use. */
 export function rejectUnsoundReductions(
-  asked: RequestedProperties,
+  requested: RequestedProperties,
   setup: ModelSetup,
   given: ModelOptions,
 ): void {
   for (const name of ["termNormalization", "por", "symmetry", "abstraction"] as const) {
     if (given[name] !== true) continue;
-    for (const { properties, progress, searchConfig } of planSearches(asked, setup.searchConfig)) {
+    for (const { properties, progress, searchConfig } of planSearches(
+      requested,
+      setup.searchConfig,
+    )) {
       if (
         listAppliedReductions({ ...setup, searchConfig }).some(
           (used) => reductionRegistry[used].option === name,

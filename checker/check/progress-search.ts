@@ -8,11 +8,11 @@ import type {
   ProgressFindings,
 } from "../analysis/progress.ts";
 import { exploreStateSpace } from "../explore/explore.ts";
-import { confirmProgressFindings } from "./progress.ts";
+import { withholdUnsupportedFindings } from "./progress.ts";
 import type { FinishedSearch } from "./progress.ts";
-import { allocateTimeShare, remainingLimits, startSearchClock } from "./search-context.ts";
+import { allocateTimeShare, remainingSearchLimits, startSearchClock } from "./search-context.ts";
 import type { SearchContext } from "./search-context.ts";
-import { createCluster } from "./setup.ts";
+import { createModelCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 
 export interface ProgressAnalysis extends FinishedSearch {
@@ -40,26 +40,26 @@ class AnalysisAborted extends Error {}
  */
 export async function runProgressAnalyses(
   setup: ModelSetup,
-  given: SearchContext,
+  parentContext: SearchContext,
   findings: readonly ProgressPropertyName[] = defaultProgressPropertyNames,
 ): Promise<readonly [ProgressAnalysis, ...ProgressAnalysis[]]> {
-  const context = startSearchClock(given);
+  const context = startSearchClock(parentContext);
   const { network } = setup.searchConfig;
   const isUnreliable = network.order === "any" || network.loss > 0 || network.dup > 0;
   const hasStricter =
     network.delay !== "lockstep" && (isUnreliable || (maxDelayTicks(network) ?? 0) > 0);
   if (!hasStricter) return [await searchAndAnalyze(setup, context, findings)];
 
-  const requested = await searchAndAnalyze(
+  const primary = await searchAndAnalyze(
     setup,
     allocateTimeShare(1 / requestedNetworkShare, context),
     findings,
   );
   // A more permissive network may offer a way out, so reachability does not carry over from a stricter one.
-  const open = findings.filter(
-    (name) => name !== "StableLeaderReachable" && isUndecided(name, requested.progress),
+  const undecided = findings.filter(
+    (name) => name !== "StableLeaderReachable" && isUndecided(name, primary.progress),
   );
-  if (open.length === 0 || context.isInterrupted()) return [requested];
+  if (undecided.length === 0 || context.isInterrupted()) return [primary];
   const delay = network.delay === "sync" ? "sync" : 0;
   const searchConfig = overrideSearchConfig(setup.searchConfig, {
     delay,
@@ -67,16 +67,16 @@ export async function runProgressAnalyses(
     loss: 0,
     dup: 0,
   });
-  return [requested, await searchAndAnalyze({ ...setup, searchConfig }, context, open)];
+  return [primary, await searchAndAnalyze({ ...setup, searchConfig }, context, undecided)];
 }
 
 /** Returns the analysis of the requested network, unless only the stricter one refutes the finding. */
-export function pickDecidingAnalysis(
+export function selectAnalysisForFinding(
   name: ProgressPropertyName,
-  [requested, stricter]: readonly ProgressAnalysis[],
+  [primary, stricter]: readonly ProgressAnalysis[],
 ): ProgressAnalysis {
-  if (requested === undefined) throw new Error(`nothing was analyzed for ${name}`);
-  return stricter !== undefined && isRefuted(name, stricter.progress) ? stricter : requested;
+  if (primary === undefined) throw new Error(`nothing was analyzed for ${name}`);
+  return stricter !== undefined && isRefuted(name, stricter.progress) ? stricter : primary;
 }
 
 /**
@@ -89,7 +89,7 @@ async function searchAndAnalyze(
   context: SearchContext,
   findings: readonly ProgressPropertyName[],
 ): Promise<ProgressAnalysis> {
-  const cluster = createCluster(setup);
+  const cluster = createModelCluster(setup);
   const label = `${setup.variant.name}, ${setup.scenario.name}`;
   let latest: ProgressFindings | undefined;
   let checkpoint = firstCheckpointStates;
@@ -97,7 +97,7 @@ async function searchAndAnalyze(
   const throwIfAborted = (): void => {
     // The first analysis is small, and always finishes so that there is something to report.
     if (latest === undefined) return;
-    if (context.isInterrupted() || remainingLimits(context).maxSeconds === 0)
+    if (context.isInterrupted() || remainingSearchLimits(context).maxSeconds === 0)
       throw new AnalysisAborted();
   };
   const analyze = (explored: ClusterSearchResult): ProgressFindings => {
@@ -105,11 +105,14 @@ async function searchAndAnalyze(
       throwIfAborted();
       context.progress.note(`${label}: analyzing ${explored.states.toLocaleString("en")} states`);
       const graph = explored.graph && { ...explored.graph, throwIfAborted };
-      return confirmProgressFindings(analyzeProgressProperties({ ...explored, graph }, findings), {
-        setup,
-        cluster,
-        explored,
-      });
+      return withholdUnsupportedFindings(
+        analyzeProgressProperties({ ...explored, graph }, findings),
+        {
+          setup,
+          cluster,
+          explored,
+        },
+      );
     } catch (error) {
       if (error instanceof AnalysisAborted && latest !== undefined) return latest;
       throw error;
@@ -120,7 +123,7 @@ async function searchAndAnalyze(
     properties: [],
     keepsGraph: true,
     exploresAll: true,
-    limits: remainingLimits(context),
+    limits: remainingSearchLimits(context),
     nowMs: context.nowMs,
     isInterrupted: context.isInterrupted,
     onProgress: (progress) => context.progress.show(label, progress),
@@ -135,10 +138,12 @@ async function searchAndAnalyze(
           ({ shown }) => shown?.kind === "lasso" && shown.keepsLeader === true,
         );
       const isDecided = refuted.length === findings.length && !mayImprove;
-      const news = refuted.filter((name) => latest === undefined || !isRefuted(name, latest));
-      if (!isDecided && news.length > 0)
-        context.progress.say(
-          `${label}: found a counterexample for ${news.join(", ")}. Still searching; Ctrl-C prints the report.`,
+      const newlyRefuted = refuted.filter(
+        (name) => latest === undefined || !isRefuted(name, latest),
+      );
+      if (!isDecided && newlyRefuted.length > 0)
+        context.progress.print(
+          `${label}: found a counterexample for ${newlyRefuted.join(", ")}. Still searching; Ctrl-C prints the report.`,
         );
       latest = progress;
       return isDecided;

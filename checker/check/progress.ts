@@ -8,15 +8,15 @@ import type { GraphPath } from "../analysis/paths.ts";
 import type { ClusterSearchResult, ProgressFindings, WitnessPath } from "../analysis/progress.ts";
 import { metricUnitNames } from "../properties/properties.ts";
 import type { ProgressProperty, WorstCaseMetric } from "../properties/properties.ts";
-import { createStateMachine, concretizeGraphPath } from "./concretize.ts";
-import type { PathEdge } from "./concretize.ts";
+import { createUnreducedStateMachine, concretizeGraphPath } from "./concretize.ts";
+import type { StatePathEdge } from "./concretize.ts";
 import {
   omitsRealExecutions,
   omittedExecutionsNote,
   withholdProgressGuarantees,
-} from "./fidelity.ts";
+} from "./omitted-executions.ts";
 import { resolveEffectiveReductions, withoutAbstraction } from "./plan.ts";
-import { createCluster } from "./setup.ts";
+import { createModelCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 import { withholdVacuousProgress } from "./vacuity.ts";
 
@@ -36,30 +36,32 @@ export interface ResultWithTrace {
  * Evaluates a progress property for the requested configuration. The findings may come from a
  * search on a stricter network.
  */
-export function evaluateProgress(
+export function evaluateProgressProperty(
   property: ProgressProperty,
   progress: ProgressFindings,
-  searched: FinishedSearch,
-  searchConfig: SearchConfig = searched.setup.searchConfig,
+  search: FinishedSearch,
+  searchConfig: SearchConfig = search.setup.searchConfig,
 ): ResultWithTrace {
-  const { variant, scenario } = searched.setup;
-  const { verdict, worst, reason, shown } = findingFor(property, progress);
+  const { variant, scenario } = search.setup;
+  const { verdict, worst, reason, shown } = decideProperty(property, progress);
   const limitingBounds = Object.keys(progress.limitingBounds);
   const notes = [
     ...(verdict === "unknown" && limitingBounds.length > 0
       ? [`not verified, because these bounds excluded some steps: ${limitingBounds.join(", ")}`]
       : []),
   ];
-  if (verdict !== "violated" && omitsRealExecutions(searched.setup))
+  if (verdict !== "violated" && omitsRealExecutions(search.setup))
     notes.push(omittedExecutionsNote);
   const trace =
-    shown === null ? null : traceOf(searched, property.name, reason ?? property.description, shown);
+    shown === null
+      ? null
+      : recordFindingTrace(search, property.name, reason ?? property.description, shown);
   return {
     result: {
       variant: variant.name,
       scenario: scenario.name,
       ...searchConfig,
-      reductions: resolveEffectiveReductions(searched.setup),
+      reductions: resolveEffectiveReductions(search.setup),
       property: property.name,
       verdict,
       ...(reason === null ? {} : { reason }),
@@ -71,113 +73,124 @@ export function evaluateProgress(
   };
 }
 
-export const describeUnbounded = (metric: WorstCaseMetric): string =>
+export const describeUnboundedMetric = (metric: WorstCaseMetric): string =>
   `the number of ${metricUnitNames[metric]}s is unbounded`;
 
-interface Finding {
+interface ProgressVerdict {
   readonly verdict: Verdict;
   readonly worst: number | "unbounded" | null;
   readonly reason: string | null;
   readonly shown: WitnessPath | null;
 }
 
-function findingFor(
+function decideProperty(
   { analysis, max }: ProgressProperty,
-  { worst: worsts, liveness }: ProgressFindings,
-): Finding {
-  const live = liveness.find(({ name }) => name === analysis);
-  if (live !== undefined) return { ...live, worst: null };
-  const found = worsts.find(({ name }) => name === analysis);
+  { worst: worstCases, liveness }: ProgressFindings,
+): ProgressVerdict {
+  const livenessFinding = liveness.find(({ name }) => name === analysis);
+  if (livenessFinding !== undefined) return { ...livenessFinding, worst: null };
+  const found = worstCases.find(({ name }) => name === analysis);
   if (found === undefined) throw new Error(`no finding ${analysis}`);
   const { worst, atLeast, shown } = found;
   const noun = metricUnitNames[found.name];
-  const counted = (count: number): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
+  const formatMetric = (count: number): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
   if (worst === "unbounded") {
-    return { verdict: "violated", worst, reason: describeUnbounded(found.name), shown };
+    return { verdict: "violated", worst, reason: describeUnboundedMetric(found.name), shown };
   }
-  const seen = worst ?? atLeast ?? 0;
-  if (max !== null && seen > max) {
-    return { verdict: "violated", worst, reason: `an execution has ${counted(seen)}`, shown };
+  const largest = worst ?? atLeast ?? 0;
+  if (max !== null && largest > max) {
+    return {
+      verdict: "violated",
+      worst,
+      reason: `an execution has ${formatMetric(largest)}`,
+      shown,
+    };
   }
   if (found.withheld !== undefined) return { ...found.withheld, worst: null, shown: null };
   if (worst === null)
-    return { verdict: "unknown", worst, reason: `at least ${counted(seen)}`, shown };
-  return { verdict: "holds", worst, reason: `at most ${counted(worst)}`, shown };
+    return { verdict: "unknown", worst, reason: `at least ${formatMetric(largest)}`, shown };
+  return { verdict: "holds", worst, reason: `at most ${formatMetric(worst)}`, shown };
 }
 
 /** Downgrades to unknown any finding whose path has no concrete execution. */
-export function confirmProgressFindings(
+export function withholdUnsupportedFindings(
   findings: ProgressFindings,
-  searched: FinishedSearch,
+  search: FinishedSearch,
 ): ProgressFindings {
-  const supported = withholdVacuousProgress(findings, searched);
-  const progress = omitsRealExecutions(searched.setup)
+  const supported = withholdVacuousProgress(findings, search);
+  const progress = omitsRealExecutions(search.setup)
     ? withholdProgressGuarantees(supported)
     : supported;
   if (progress.limitingBounds["farGap"] === undefined) return progress;
-  const isReal = ({
+  const hasConcretePath = ({
     name,
     shown,
   }: {
     readonly name: string;
     readonly shown: WitnessPath | null;
-  }): boolean => shown === null || traceOf(searched, name, "", shown) !== null;
+  }): boolean => shown === null || recordFindingTrace(search, name, "", shown) !== null;
   return {
     ...progress,
     worst: progress.worst.map((analysis) =>
-      isReal(analysis) ? analysis : { ...analysis, worst: null, atLeast: null, shown: null },
+      hasConcretePath(analysis)
+        ? analysis
+        : { ...analysis, worst: null, atLeast: null, shown: null },
     ),
     liveness: progress.liveness.map((analysis) =>
-      isReal(analysis) ? analysis : { ...analysis, verdict: "unknown", reason: null, shown: null },
+      hasConcretePath(analysis)
+        ? analysis
+        : { ...analysis, verdict: "unknown", reason: null, shown: null },
     ),
   };
 }
 
-const noSteps = "no steps lead along the path";
-const lapsMax = 8;
+const noConcretePath = "no steps lead along the path";
+const maxWarmUpIterations = 8;
 
 /**
  * Records the trace of a finding, with a lasso's cycle repeated twice. Returns null if the path is
  * spurious because of a far gap.
  */
-function traceOf(
+function recordFindingTrace(
   { setup, cluster, explored }: FinishedSearch,
   property: string,
   reason: string,
   shown: WitnessPath,
 ): Trace | null {
-  const unshown = (why: string): null => {
+  const handleSpuriousPath = (why: string): null => {
     if ((explored.boundHits["farGap"] ?? 0) > 0) return null;
     throw new Error(`${property} of ${cluster.name}: ${why}`);
   };
-  const edgesOf = ({ edges, states }: GraphPath): readonly PathEdge[] =>
+  const edgesOf = ({ edges, states }: GraphPath): readonly StatePathEdge[] =>
     edges.map((edge, i) => ({
       to: explored.stateAt(states[i + 1] ?? 0),
       edgeLabels: explored.graph?.edgeLabels[edge] ?? 0,
     }));
   // Traces are replayed without abstraction.
-  const whole: ModelSetup = {
+  const concreteSetup: ModelSetup = {
     ...setup,
     searchConfig: withoutAbstraction(setup.searchConfig),
   };
-  const header = { ...whole, kind: shown.kind, property, reason };
-  const machine = createStateMachine(createCluster(whole));
+  const header = { ...concreteSetup, kind: shown.kind, property, reason };
+  const machine = createUnreducedStateMachine(createModelCluster(concreteSetup));
   if (shown.kind === "witness") {
     const steps = concretizeGraphPath(cluster, edgesOf(shown.path));
-    return steps === null ? unshown(noSteps) : recordTrace(header, machine, steps.flat());
+    return steps === null
+      ? handleSpuriousPath(noConcretePath)
+      : recordTrace(header, machine, steps.flat());
   }
   const { stem, cycle } = shown.lasso;
   // Abstracted values may still change in the first iterations, so the cycle starts after them.
-  for (let before = 0; before < lapsMax; before += 1) {
-    const loopIterations = Array.from({ length: before + 2 }, () => edgesOf(cycle)).flat();
+  for (let warmUp = 0; warmUp < maxWarmUpIterations; warmUp += 1) {
+    const loopIterations = Array.from({ length: warmUp + 2 }, () => edgesOf(cycle)).flat();
     const steps = concretizeGraphPath(cluster, [...edgesOf(stem), ...loopIterations]);
-    if (steps === null) return unshown(noSteps);
+    if (steps === null) return handleSpuriousPath(noConcretePath);
     const path = steps.flat();
     const start = steps.slice(0, steps.length - 2 * cycle.edges.length).flat().length;
     const next = steps.slice(0, steps.length - cycle.edges.length).flat().length;
-    const keyAt = (at: number): string =>
-      machine.canonicalKey(path[at - 1]?.after ?? machine.initial);
+    const keyAt = (stepCount: number): string =>
+      machine.canonicalKey(path[stepCount - 1]?.after ?? machine.initial);
     if (keyAt(start) === keyAt(next)) return recordTrace(header, machine, path, start);
   }
-  return unshown(`the cycle does not close in ${lapsMax} laps`);
+  return handleSpuriousPath(`the cycle does not close in ${maxWarmUpIterations} laps`);
 }

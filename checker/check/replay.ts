@@ -26,11 +26,11 @@ import { isUserProperty, withFullStateObservation } from "../properties/user-pro
 import {
   createClusterForTrace,
   substituteMemberNames,
-  createStateMachine,
+  createUnreducedStateMachine,
   listEnabledSteps,
   checkStepViolation,
 } from "./concretize.ts";
-import { describeUnbounded } from "./progress.ts";
+import { describeUnboundedMetric } from "./progress.ts";
 import { variantsAndMutants } from "./setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { ensureVariantModuleLoaded } from "../modules/load.ts";
@@ -44,58 +44,60 @@ import { UsageError } from "../usage-error.ts";
  */
 export function verifyTrace(trace: Trace, property: ClusterInvariant | null): StepReplayResult {
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
-  const known = variantsAndMutants.find(({ name }) => name === trace.variant);
+  const builtIn = variantsAndMutants.find(({ name }) => name === trace.variant);
   if (
-    known !== undefined &&
+    builtIn !== undefined &&
     trace.rules.module === undefined &&
-    !isJsonEqual(known.rules, trace.rules)
+    !isJsonEqual(builtIn.rules, trace.rules)
   ) {
     const why = `its rules are not those of ${trace.variant}; change its variant name, or its rules.`;
     return { ok: false, step: -1, error: why };
   }
-  const made = createClusterForTrace(trace);
+  const cluster = createClusterForTrace(trace);
   const system =
     property !== null && isUserProperty(property)
-      ? withFullStateObservation(made, trace.members)
-      : made;
-  const found = replayTraceSteps(trace, createStateMachine(system));
-  if (!found.ok) return found;
+      ? withFullStateObservation(cluster, trace.members)
+      : cluster;
+  const replayed = replayTraceSteps(trace, createUnreducedStateMachine(system));
+  if (!replayed.ok) return replayed;
   // A walk claims only to be an execution.
-  if (trace.kind === "walk") return found;
+  if (trace.kind === "walk") return replayed;
   const name = trace.property;
   if (trace.kind !== "counterexample") {
-    const why = findUnsupportedClaim(trace, system, found.states);
-    return why === null ? found : { ok: false, step: -1, error: `every step replays, but ${why}.` };
+    const why = findUnsupportedClaim(trace, system, replayed.states);
+    return why === null
+      ? replayed
+      : { ok: false, step: -1, error: `every step replays, but ${why}.` };
   }
   if (property === null) {
-    if (trace.propertyFile !== undefined && findProgressProperty(name) === null) return found;
+    if (trace.propertyFile !== undefined && findProgressProperty(name) === null) return replayed;
     return {
       ok: false,
       step: -1,
       error: `it claims to violate "${name}", which is not a known property. List them: quorate list properties`,
     };
   }
-  const { states } = found;
+  const { states } = replayed;
   const reasons = states.map((after, i) =>
     checkStepViolation(system, property, states[i - 1] ?? after, after),
   );
   const first = reasons.findIndex((reason) => reason !== null);
-  const refused = (why: string): StepReplayResult => ({
+  const reject = (why: string): StepReplayResult => ({
     ok: false,
     step: Math.max(-1, first - 1),
     error: why,
   });
-  if (first === -1) return refused(`every step replays, but none violates ${name}.`);
+  if (first === -1) return reject(`every step replays, but none violates ${name}.`);
   const { violatedAt = trace.steps.length - 1 } = trace;
   if (first - 1 !== violatedAt) {
-    return refused(
+    return reject(
       `every step replays, but ${name} is first violated by step ${first - 1}, not by step ${violatedAt}.`,
     );
   }
   const reason = substituteMemberNames(reasons[first] ?? "", trace.members);
   return reason === trace.reason
-    ? found
-    : refused(`its reason is not that of the model: ${reason}.`);
+    ? replayed
+    : reject(`its reason is not that of the model: ${reason}.`);
 }
 
 /* Verification of lassos and worst-case witnesses. */
@@ -109,12 +111,12 @@ function findUnsupportedClaim(
   const { property: name, kind, loop = 0, loopIterations = 1, steps, reason } = trace;
   const property = findProgressProperty(name);
   if (property === null) return `"${name}" is not a known property of progress`;
-  const taken = computeEdgeLabels(trace, cluster, states);
+  const stepLabels = computeEdgeLabels(trace, cluster, states);
   if (trace.violatedAt !== undefined) return `a ${kind} has no single violating step (violatedAt)`;
   const { analysis } = property;
   const claim = isLiveness(analysis)
     ? livenessViolationMessages[analysis]
-    : describeUnbounded(analysis);
+    : describeUnboundedMetric(analysis);
   if (kind === "witness" && isLiveness(analysis)) {
     if (keepsTicking(cluster, states.at(-1) ?? cluster.initial[0]))
       return `it has neither a cycle nor a deadlock, so it shows nothing about ${name}`;
@@ -125,24 +127,25 @@ function findUnsupportedClaim(
     const why = findCountMismatch(
       property,
       reason,
-      computeMetric(property.analysis, taken, states),
+      computeMetric(property.analysis, stepLabels, states),
     );
     if (why === null || property.analysis !== "TimeToStableLeader") return why;
     return findCountMismatch(
       property,
       reason,
-      computeMetric("TimeToStableLeader", removeStableTime(taken, cluster, states), states),
+      computeMetric("TimeToStableLeader", removeStableTime(stepLabels, cluster, states), states),
     );
   }
   const end = loop + (steps.length - loop) / loopIterations;
-  const [cycle, within] = [taken.slice(loop, end), states.slice(loop, end + 1)];
-  const isShown =
-    mayRepeat[property.analysis](cycle, within) ||
+  const [cycle, cycleStates] = [stepLabels.slice(loop, end), states.slice(loop, end + 1)];
+  const isRefuted =
+    cycleRefutes[property.analysis](cycle, cycleStates) ||
     // A leader is also unstable if it can remain indefinitely and still be deposed later.
-    (aboutStability.includes(property.analysis) &&
+    (stabilityFindings.includes(property.analysis) &&
       canLeaderChange(cluster, states[loop] ?? cluster.initial[0]));
-  if (!isShown) return `nothing in its cycle breaks ${name}`;
-  const keepsLeader = analysis === "EventuallyStableLeader" && !isRestless(cycle, within);
+  if (!isRefuted) return `nothing in its cycle breaks ${name}`;
+  const keepsLeader =
+    analysis === "EventuallyStableLeader" && !hasUnstableLeadership(cycle, cycleStates);
   const expected = keepsLeader ? unstableLeaderMessage : claim;
   return reason === expected ? null : `its reason should be "${expected}"`;
 }
@@ -169,15 +172,15 @@ function keepsTicking(cluster: ClusterTransitionSystem, from: MachineState): boo
 
 /** Removes the time label from steps in stable states. Finding those requires a search. */
 const removeStableTime = (
-  taken: readonly number[],
+  stepLabels: readonly number[],
   cluster: ClusterTransitionSystem,
   states: readonly MachineState[],
 ): readonly number[] =>
-  taken.map((own, i) => {
+  stepLabels.map((labels, i) => {
     const state = states[i] ?? cluster.initial[0];
     return hasLeaderWithQuorum(state.localStates) && !canLeaderChange(cluster, state)
-      ? own & ~edgeLabelBits.time
-      : own;
+      ? labels & ~edgeLabelBits.time
+      : labels;
   });
 
 /** Returns the edge labels of each step. */
@@ -186,35 +189,36 @@ function computeEdgeLabels(
   cluster: ClusterTransitionSystem,
   states: readonly MachineState[],
 ): readonly number[] {
-  const { hashOf } = createStateMachine(cluster);
+  const { hashOf } = createUnreducedStateMachine(cluster);
   return steps.map(({ action, hash }, i) => {
-    const ways = listEnabledSteps(cluster, states[i] ?? cluster.initial[0]);
+    const enabled = listEnabledSteps(cluster, states[i] ?? cluster.initial[0]);
     return (
-      ways.find(({ step }) => isJsonEqual(step.action, action) && hashOf(step.after) === hash)
+      enabled.find(({ step }) => isJsonEqual(step.action, action) && hashOf(step.after) === hash)
         ?.edgeLabels ?? 0
     );
   });
 }
 
-const has =
-  (mark: number) =>
-  (taken: readonly number[]): boolean =>
-    taken.some((own) => (own & mark) !== 0);
+const hasLabel =
+  (label: number) =>
+  (stepLabels: readonly number[]): boolean =>
+    stepLabels.some((labels) => (labels & label) !== 0);
 
-const disruptions = (taken: readonly number[], states: readonly MachineState[]): number =>
-  taken.filter((own, i) => {
-    const isDeposition = (own & edgeLabelBits.stepDown) !== 0 && decodeStepDownSender(own) !== 0;
+const countDisruptions = (stepLabels: readonly number[], states: readonly MachineState[]): number =>
+  stepLabels.filter((labels, i) => {
+    const isStepDown =
+      (labels & edgeLabelBits.stepDown) !== 0 && decodeStepDownSender(labels) !== 0;
     return (
-      isDeposition && isDisruptiveServer(states[i]?.localStates ?? [], decodeStepDownSender(own))
+      isStepDown && isDisruptiveServer(states[i]?.localStates ?? [], decodeStepDownSender(labels))
     );
   }).length;
 
 /** Tests whether the cycle has an election, a step-down, or a state without a working leader. */
-const isRestless: Repeats = (cycle, states) =>
-  has(edgeLabelBits.election | edgeLabelBits.stepDown)(cycle) ||
+const hasUnstableLeadership: CycleCheck = (cycle, states) =>
+  hasLabel(edgeLabelBits.election | edgeLabelBits.stepDown)(cycle) ||
   states.some(({ localStates }) => !hasLeaderWithQuorum(localStates));
 
-const aboutStability: readonly ProgressProperty["analysis"][] = [
+const stabilityFindings: readonly ProgressProperty["analysis"][] = [
   "TimeToStableLeader",
   "EventuallyStableLeader",
   "StableLeaderReachable",
@@ -225,51 +229,52 @@ const maxStates = 20_000;
 
 /** Tests whether an election or step-down is reachable without further faults. */
 function canLeaderChange(cluster: ClusterTransitionSystem, from: MachineState): boolean {
-  const found = new Set<string>();
-  const open = [canonicalizeState(cluster, from)];
-  for (let i = 0; i < open.length && i < maxStates; i += 1) {
-    for (const { step, edgeLabels: taken } of listEnabledSteps(cluster, open[i] ?? from)) {
-      if ((taken & edgeLabelBits.fault) !== 0) continue;
-      if ((taken & (edgeLabelBits.election | edgeLabelBits.stepDown)) !== 0) return true;
+  const visited = new Set<string>();
+  const queue = [canonicalizeState(cluster, from)];
+  for (let i = 0; i < queue.length && i < maxStates; i += 1) {
+    for (const { step, edgeLabels: stepLabels } of listEnabledSteps(cluster, queue[i] ?? from)) {
+      if ((stepLabels & edgeLabelBits.fault) !== 0) continue;
+      if ((stepLabels & (edgeLabelBits.election | edgeLabelBits.stepDown)) !== 0) return true;
       const next = canonicalizeState(cluster, step.after);
       const key = globalStateKey(cluster, next);
-      if (!found.has(key)) open.push(next);
-      found.add(key);
+      if (!visited.has(key)) queue.push(next);
+      visited.add(key);
     }
   }
   return false;
 }
 
-type Repeats = (cycle: readonly number[], states: readonly MachineState[]) => boolean;
+type CycleCheck = (cycle: readonly number[], states: readonly MachineState[]) => boolean;
 
-const neverShared =
-  (name: LivenessPropertyName): Repeats =>
+const neverSatisfies =
+  (name: LivenessPropertyName): CycleCheck =>
   (_cycle, states) => {
     const property = allMemberLivenessGoals.find((goal) => goal.name === name);
     return states.every(({ localStates }) => property?.isSatisfied(localStates) === false);
   };
 
 /** For each finding, tests whether repeating a cycle forever refutes it. */
-const mayRepeat: Readonly<Record<ProgressProperty["analysis"], Repeats>> = {
-  ElectionRounds: has(edgeLabelBits.campaign),
-  Elections: has(edgeLabelBits.election),
-  StepDowns: has(edgeLabelBits.stepDown),
-  Disruptions: (cycle, states) => disruptions(cycle, states) > 0,
-  TimeToStableLeader: isRestless,
-  EventuallyStableLeader: isRestless,
-  EventuallyFollowed: neverShared("EventuallyFollowed"),
-  EventuallyCaughtUp: neverShared("EventuallyCaughtUp"),
+const cycleRefutes: Readonly<Record<ProgressProperty["analysis"], CycleCheck>> = {
+  ElectionRounds: hasLabel(edgeLabelBits.campaign),
+  Elections: hasLabel(edgeLabelBits.election),
+  StepDowns: hasLabel(edgeLabelBits.stepDown),
+  Disruptions: (cycle, states) => countDisruptions(cycle, states) > 0,
+  TimeToStableLeader: hasUnstableLeadership,
+  EventuallyStableLeader: hasUnstableLeadership,
+  EventuallyFollowed: neverSatisfies("EventuallyFollowed"),
+  EventuallyCaughtUp: neverSatisfies("EventuallyCaughtUp"),
   // Necessary but not sufficient: only a search shows that no other execution leaves the cycle.
-  StableLeaderReachable: isRestless,
+  StableLeaderReachable: hasUnstableLeadership,
 };
 
 /** Computes a worst-case metric for one execution. Returns null for a liveness property. */
 function computeMetric(
   analysis: WorstCaseMetric | LivenessPropertyName,
-  taken: readonly number[],
+  stepLabels: readonly number[],
   states: readonly MachineState[],
 ): number | null {
-  const count = (mark: number, of = taken): number => of.filter((own) => (own & mark) !== 0).length;
+  const count = (label: number, labelList = stepLabels): number =>
+    labelList.filter((labels) => (labels & label) !== 0).length;
   switch (analysis) {
     case "ElectionRounds":
       return count(edgeLabelBits.campaign);
@@ -278,10 +283,10 @@ function computeMetric(
     case "StepDowns":
       return count(edgeLabelBits.stepDown);
     case "Disruptions":
-      return disruptions(taken, states);
+      return countDisruptions(stepLabels, states);
     case "TimeToStableLeader": {
-      const last = taken.findLastIndex((own) => (own & edgeLabelBits.election) !== 0);
-      return count(edgeLabelBits.time, taken.slice(0, 1 + last));
+      const last = stepLabels.findLastIndex((labels) => (labels & edgeLabelBits.election) !== 0);
+      return count(edgeLabelBits.time, stepLabels.slice(0, 1 + last));
     }
     default:
       return null;
@@ -295,15 +300,17 @@ function findCountMismatch(
   count: number | null,
 ): string | null {
   if (count === null) return null;
-  const one = metricUnitNames[analysis as WorstCaseMetric];
-  const isSaid = new RegExp(`\\b${count} (${one}s?|${analysis.toLowerCase()})(?!\\w)`).test(reason);
-  return isSaid
+  const unit = metricUnitNames[analysis as WorstCaseMetric];
+  const isStated = new RegExp(`\\b${count} (${unit}s?|${analysis.toLowerCase()})(?!\\w)`).test(
+    reason,
+  );
+  return isStated
     ? null
-    : `it has ${count} ${one}${count === 1 ? "" : "s"}, not what its reason says`;
+    : `it has ${count} ${unit}${count === 1 ? "" : "s"}, not what its reason says`;
 }
 
 /** @throws UsageError unless `variant` is the module with which the trace was recorded. */
-export function assertRecordedWith(trace: Trace, { name, rules }: RaftVariant): void {
+export function assertTraceMatchesModule(trace: Trace, { name, rules }: RaftVariant): void {
   const expected = trace.rules.module;
   if (expected === undefined) {
     throw new UsageError(`--variant ${name}: the trace contains its rules and needs no module.`);

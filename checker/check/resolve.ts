@@ -11,11 +11,11 @@ import { modelOptionSchemas } from "../../traces/schema/options.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { selectDefaultPropertyNames } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
-import { rejectIneffectiveOptions, rejectUndecidableProperties } from "./consistency.ts";
+import { rejectIneffectiveOptions, rejectUndecidableProperties } from "./ineffective-options.ts";
 import { toFlagName } from "./flags.ts";
 import { rejectUnsoundReductions } from "./plan.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
-import { resolveSetup } from "./setup.ts";
+import { buildModelSetup } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 import { resolveProperties } from "./user-files.ts";
 import { createOptionsValidator } from "./validate-options.ts";
@@ -23,7 +23,7 @@ import { createOptionsValidator } from "./validate-options.ts";
 /** A model and the properties to check on it. */
 export interface CheckRequest {
   readonly setup: ModelSetup;
-  readonly asked: RequestedProperties;
+  readonly requested: RequestedProperties;
 }
 
 const validateModelOptions = createOptionsValidator(
@@ -49,7 +49,7 @@ export const pickModelOptions = (options: object): ModelOptions =>
  * @param defaults - A command's own defaults. They override the scenario and need not take effect.
  * @throws UsageError if an option is unknown, malformed, contradictory or without effect.
  */
-export function resolveModel(
+export function resolveModelOptions(
   variant: string | VariantFile | RaftVariant,
   options: ModelOptions,
   defaults: ModelOptions = {},
@@ -69,7 +69,7 @@ export function resolveModel(
     ...(merged.abstraction === false && { abstraction: "none" }),
   };
   const budgets = pickDefined(merged, Object.keys(budgetFieldSchemas));
-  const setup = resolveSetup(variant, { ...merged, budgets, searchConfig }, "sync");
+  const setup = buildModelSetup(variant, { ...merged, budgets, searchConfig }, "sync");
   rejectIneffectiveOptions(setup, given, defaults);
   return setup;
 }
@@ -87,14 +87,14 @@ export function resolveCheck(
   properties: RequestedProperties | null,
 ): CheckRequest[] {
   const request = (
-    asked: RequestedProperties | null,
+    requested: RequestedProperties | null,
     defaults: ModelOptions = {},
   ): CheckRequest => {
-    const setup = resolveModel(variant, options, defaults);
-    asked ??= resolveProperties(selectDefaultPropertyNames(setup.searchConfig.network));
-    rejectUndecidableProperties(setup, asked);
-    rejectUnsoundReductions(asked, setup, options);
-    return { setup, asked };
+    const setup = resolveModelOptions(variant, options, defaults);
+    requested ??= resolveProperties(selectDefaultPropertyNames(setup.searchConfig.network));
+    rejectUndecidableProperties(setup, requested);
+    rejectUnsoundReductions(requested, setup, options);
+    return { setup, requested };
   };
   if (properties === null || options.scenario !== undefined) return [request(properties)];
 

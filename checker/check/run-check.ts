@@ -5,7 +5,7 @@ import type { ModelOptions } from "../../traces/schema/options.ts";
 import { buildCheckSummary } from "../report/assumptions.ts";
 import { UsageError } from "../usage-error.ts";
 import { evaluateAbsentMember } from "./evaluate-absent-member.ts";
-import { createAsyncSetup, evaluateAsyncSafety } from "./evaluate-async-safety.ts";
+import { createAsyncNetworkSetup, evaluateAsyncSafety } from "./evaluate-async-safety.ts";
 import { evaluateProperties } from "./evaluate.ts";
 import type { SearchRunner } from "./evaluate.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
@@ -14,7 +14,7 @@ import { resolveCheck } from "./resolve.ts";
 import type { CheckRequest } from "./resolve.ts";
 import { allocateTimeShare, startSearchClock } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
-import type { CheckSection } from "../report/check.ts";
+import type { CheckReportSection } from "../report/check.ts";
 import type { ModelSetup } from "./setup.ts";
 
 export interface PlannedCheck extends CheckRequest {
@@ -53,14 +53,14 @@ export function planCheck(
   );
   const isEnabled = options.scenario === undefined && allowsTermByTermSearch(options);
   const checks = resolveCheck(variant, options, properties).map((request): PlannedCheck => {
-    const { setup, asked } = request;
-    if (!isEnabled || !asked.properties.some(({ kind }) => kind === "safety")) return request;
+    const { setup, requested } = request;
+    if (!isEnabled || !requested.properties.some(({ kind }) => kind === "safety")) return request;
     const { members, tickMs, electionTick } = setup.scenario;
     const timing = given.some((name) => timingOptions.includes(name))
       ? { tickMs, electionTick }
       : {};
     const asyncSafety = {
-      setup: createAsyncSetup(setup.variant, { members, ...timing }),
+      setup: createAsyncNetworkSetup(setup.variant, { members, ...timing }),
       maxEntries: maxEntries ?? defaultMaxEntries,
       replacesExact:
         setup.searchConfig.network.delay === "async" &&
@@ -80,24 +80,24 @@ export function planCheck(
 
 /** Runs a check, and returns one section for each engine that took part. */
 export async function runCheck(
-  { setup, asked, asyncSafety }: PlannedCheck,
-  given: SearchContext,
+  { setup, requested, asyncSafety }: PlannedCheck,
+  parentContext: SearchContext,
   write: TraceWriter,
   pool?: SearchRunner,
-): Promise<CheckSection[]> {
-  const context = startSearchClock(given);
-  const sections: CheckSection[] = [];
-  let remaining = asked;
-  const removeAnswered = ({ results }: CheckSection): void => {
-    const answered = new Set(results.map(({ property }) => property));
+): Promise<CheckReportSection[]> {
+  const context = startSearchClock(parentContext);
+  const sections: CheckReportSection[] = [];
+  let remaining = requested;
+  const removeDecided = ({ results }: CheckReportSection): void => {
+    const decided = new Set(results.map(({ property }) => property));
     remaining = {
-      properties: remaining.properties.filter(({ name }) => !answered.has(name)),
-      progress: remaining.progress.filter(({ name }) => !answered.has(name)),
+      properties: remaining.properties.filter(({ name }) => !decided.has(name)),
+      progress: remaining.progress.filter(({ name }) => !decided.has(name)),
     };
   };
 
   if (asyncSafety !== undefined) {
-    const properties = asked.properties.filter(({ kind }) => kind === "safety");
+    const properties = requested.properties.filter(({ kind }) => kind === "safety");
     const share = allocateTimeShare(asyncSafety.replacesExact ? 1 : 2, context);
     const { section, isApplicable } = await evaluateAsyncSafety(
       { ...asyncSafety, properties },
@@ -116,22 +116,26 @@ export async function runCheck(
     }
     if (isViolated && asyncSafety.stopsOnViolation) return sections;
     // If the argument does not apply to these rules, the exact search may still find a violation.
-    if (isViolated || (asyncSafety.replacesExact && isApplicable)) removeAnswered(section);
+    if (isViolated || (asyncSafety.replacesExact && isApplicable)) removeDecided(section);
   }
 
-  const prevention = await evaluateAbsentMember(setup, remaining, allocateTimeShare(2, context));
-  if (prevention !== null) {
-    sections.push(prevention);
-    removeAnswered(prevention);
+  const absentMemberSection = await evaluateAbsentMember(
+    setup,
+    remaining,
+    allocateTimeShare(2, context),
+  );
+  if (absentMemberSection !== null) {
+    sections.push(absentMemberSection);
+    removeDecided(absentMemberSection);
   }
 
   if (remaining.properties.length + remaining.progress.length > 0) {
     const counterexamples: Trace[] = [];
-    const keep: TraceWriter = (trace, verdict) => {
+    const saveTrace: TraceWriter = (trace, verdict) => {
       if (verdict === "violated") counterexamples.push(trace);
       return write(trace, verdict);
     };
-    const found = await evaluateProperties(setup, remaining, context, keep, pool);
+    const found = await evaluateProperties(setup, remaining, context, saveTrace, pool);
     // Parallel searches end in any order.
     const order = found.results.map(({ property }) => property);
     counterexamples.sort((a, b) => order.indexOf(a.property) - order.indexOf(b.property));

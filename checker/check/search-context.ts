@@ -22,7 +22,7 @@ export interface SearchContext {
   readonly onViolation?: (property: string, depth: number) => void;
 }
 
-export interface LimitOptions {
+export interface SearchLimitOptions {
   readonly maxStates?: number;
   readonly maxSeconds?: number;
 }
@@ -31,17 +31,20 @@ export interface LimitOptions {
 const memoryShare = 0.5;
 
 /** Returns the memory of the machine or its container, whichever is smaller, in bytes. */
-function memory(): number {
-  const granted = process.constrainedMemory();
-  return granted > 0 ? Math.min(granted, totalmem()) : totalmem();
+function availableMemoryBytes(): number {
+  const containerBytes = process.constrainedMemory();
+  return containerBytes > 0 ? Math.min(containerBytes, totalmem()) : totalmem();
 }
 
-export const resolveLimits = ({ maxStates, maxSeconds }: LimitOptions): SearchLimits => ({
+export const resolveSearchLimits = ({
+  maxStates,
+  maxSeconds,
+}: SearchLimitOptions): SearchLimits => ({
   maxStates: maxStates ?? Infinity,
   maxSeconds: maxSeconds ?? Infinity,
-  maxBytes: memory() * memoryShare,
+  maxBytes: availableMemoryBytes() * memoryShare,
   isHeapFull,
-  isMachineFull: () => process.memoryUsage.rss() > memory() * memoryShare,
+  isMachineFull: () => process.memoryUsage.rss() > availableMemoryBytes() * memoryShare,
 });
 
 /**
@@ -49,7 +52,7 @@ export const resolveLimits = ({ maxStates, maxSeconds }: LimitOptions): SearchLi
  * search, which creates many short-lived objects.
  */
 export const workerResourceLimits = (): ResourceLimits => ({
-  maxOldGenerationSizeMb: Math.floor((memory() * memoryShare) / 2 ** 20),
+  maxOldGenerationSizeMb: Math.floor((availableMemoryBytes() * memoryShare) / 2 ** 20),
   maxYoungGenerationSizeMb: 192,
 });
 
@@ -70,31 +73,31 @@ function isHeapFull(): boolean {
  * Progress on standard error: one line that changes on a terminal, otherwise a new line every few seconds.
  */
 export interface ProgressReporter {
-  readonly show: (label: string, now: SearchProgress) => void;
+  readonly show: (label: string, current: SearchProgress) => void;
   /** Shows a phase without numbers, such as an analysis. */
   readonly note: (text: string) => void;
   /** Prints a permanent line. */
-  readonly say: (text: string) => void;
+  readonly print: (text: string) => void;
   /** Clears the line. */
   readonly done: () => void;
 }
 
-const nothing = (): void => undefined;
-export const silentProgress: ProgressReporter = {
-  show: nothing,
-  note: nothing,
-  say: nothing,
-  done: nothing,
+const ignore = (): void => undefined;
+export const silentProgressReporter: ProgressReporter = {
+  show: ignore,
+  note: ignore,
+  print: ignore,
+  done: ignore,
 };
 
 /** Starts the clock of the time limit, unless it is already running. */
-export const startSearchClock = (run: SearchContext): SearchContext => ({
-  startMs: run.nowMs(),
-  ...run,
+export const startSearchClock = (context: SearchContext): SearchContext => ({
+  startMs: context.nowMs(),
+  ...context,
 });
 
 /** Returns the limits for one of `count` searches that share the remaining time. */
-export function remainingLimits(
+export function remainingSearchLimits(
   { limits, startMs, nowMs }: SearchContext,
   count = 1,
 ): SearchLimits {
@@ -103,46 +106,46 @@ export function remainingLimits(
 }
 
 /** Returns the context for the next of `count` searches that share the remaining time. */
-export const allocateTimeShare = (count: number, run: SearchContext): SearchContext => ({
-  ...run,
-  startMs: run.nowMs(),
-  limits: remainingLimits(run, count),
+export const allocateTimeShare = (count: number, context: SearchContext): SearchContext => ({
+  ...context,
+  startMs: context.nowMs(),
+  limits: remainingSearchLimits(context, count),
 });
 
 /** Maps items with up to `lanes` tasks at once. A task gets an equal share of the time that is left when it starts. */
 export async function mapWithTimeShares<Item, Result>(
   items: readonly Item[],
-  lanes: number,
-  given: SearchContext,
+  concurrency: number,
+  parentContext: SearchContext,
   task: (item: Item, context: SearchContext) => Promise<Result>,
 ): Promise<Result[]> {
-  const context = startSearchClock(given);
+  const context = startSearchClock(parentContext);
   const results: Result[] = [];
-  const waiting = items.entries();
-  const runLane = async (): Promise<void> => {
-    for (const [i, item] of waiting) {
+  const pending = items.entries();
+  const runWorker = async (): Promise<void> => {
+    for (const [i, item] of pending) {
       results[i] = await task(
         item,
-        allocateTimeShare(Math.ceil((items.length - i) / lanes), context),
+        allocateTimeShare(Math.ceil((items.length - i) / concurrency), context),
       );
     }
   };
-  await Promise.all(Array.from({ length: Math.min(lanes, items.length) }, runLane));
+  await Promise.all(Array.from({ length: Math.min(concurrency, items.length) }, runWorker));
   return results;
 }
 
 /** Creates a context that reports no progress and is never interrupted. */
-export const createSilentContext = (limits: SearchLimits): SearchContext => ({
+export const createSilentSearchContext = (limits: SearchLimits): SearchContext => ({
   limits,
-  progress: silentProgress,
+  progress: silentProgressReporter,
   nowMs: () => performance.now(),
   isInterrupted: () => false,
 });
 
-const msBetweenPlainLines = 5000;
+const plainLineIntervalMs = 5000;
 
 export function createProgressReporter(isQuiet: boolean): ProgressReporter {
-  if (isQuiet) return silentProgress;
+  if (isQuiet) return silentProgressReporter;
   const stream = process.stderr;
   let lastMs = performance.now();
   let isShown = false;
@@ -150,7 +153,7 @@ export function createProgressReporter(isQuiet: boolean): ProgressReporter {
     if (stream.isTTY) {
       stream.write(`\r\u001b[2K${text.slice(0, Math.max(20, (stream.columns || 100) - 1))}`);
       isShown = true;
-    } else if (performance.now() - lastMs >= msBetweenPlainLines) {
+    } else if (performance.now() - lastMs >= plainLineIntervalMs) {
       stream.write(`${text}\n`);
       lastMs = performance.now();
     }
@@ -160,9 +163,9 @@ export function createProgressReporter(isQuiet: boolean): ProgressReporter {
     isShown = false;
   };
   return {
-    show: (label, now) => note(`${label}: ${formatProgress(now)}`),
+    show: (label, current) => note(`${label}: ${formatSearchProgress(current)}`),
     note,
-    say: (text) => {
+    print: (text) => {
       done();
       stream.write(`${text}\n`);
     },
@@ -170,49 +173,49 @@ export function createProgressReporter(isQuiet: boolean): ProgressReporter {
   };
 }
 
-export function formatProgress({
+export function formatSearchProgress({
   states,
   statesPerSecond,
   depth,
   frontier,
   bytes,
 }: SearchProgress): string {
-  const grouped = (value: number): string => Math.round(value).toLocaleString("en");
+  const formatRounded = (value: number): string => Math.round(value).toLocaleString("en");
   return (
-    `${grouped(states)} states, ${grouped(statesPerSecond)}/s, depth ${depth}, ` +
-    `queue ${grouped(frontier)}, ${Math.round(bytes / 2 ** 20)} MiB`
+    `${formatRounded(states)} states, ${formatRounded(statesPerSecond)}/s, depth ${depth}, ` +
+    `queue ${formatRounded(frontier)}, ${Math.round(bytes / 2 ** 20)} MiB`
   );
 }
 
 /** npm and tsx repeat Ctrl-C, so one press arrives several times within this time. */
-const msOfOneInterrupt = 500;
+const repeatedSignalWindowMs = 500;
 
 /**
  * Runs searches with progress on standard error. The first Ctrl-C aborts the signal: searches stop, and the
  * command prints what is known. The second one ends the process.
  */
-export async function runWithProgress<Result>(
-  options: LimitOptions & { readonly quiet: boolean },
-  search: (run: SearchContext, signal: AbortSignal) => Promise<Result>,
+export async function runInterruptibleSearch<Result>(
+  options: SearchLimitOptions & { readonly quiet: boolean },
+  search: (context: SearchContext, signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const progress = createProgressReporter(options.quiet);
   const interrupt = new AbortController();
   const { signal } = interrupt;
   let firstMs = Infinity;
   const onSignal = (): void => {
-    if (performance.now() - firstMs > msOfOneInterrupt) process.exit(130);
+    if (performance.now() - firstMs > repeatedSignalWindowMs) process.exit(130);
     firstMs = Math.min(firstMs, performance.now());
     interrupt.abort();
   };
   const names = ["SIGINT", "SIGTERM"] as const;
   for (const name of names) process.on(name, onSignal);
   try {
-    const run = {
-      ...createSilentContext(resolveLimits(options)),
+    const context = {
+      ...createSilentSearchContext(resolveSearchLimits(options)),
       progress,
       isInterrupted: () => signal.aborted,
     };
-    return await search(run, signal);
+    return await search(context, signal);
   } finally {
     progress.done();
     for (const name of names) process.off(name, onSignal);
@@ -226,8 +229,8 @@ export type TraceWriter = (trace: Trace, verdict?: Verdict) => string | null;
  * Creates a writer for the subfolder `below` of `folder`. Returned names are relative to `folder`.
  */
 export const createTraceWriter =
-  (folder: string, below = ""): TraceWriter =>
+  (folder: string, subfolder = ""): TraceWriter =>
   (trace) => {
-    unwrap(writeDocument(join(folder, below), formatTraceFileName(trace), trace));
-    return join(below, formatTraceFileName(trace));
+    unwrap(writeDocument(join(folder, subfolder), formatTraceFileName(trace), trace));
+    return join(subfolder, formatTraceFileName(trace));
   };

@@ -10,13 +10,17 @@ import { Semaphore } from "es-toolkit";
 import { resolveWorkerUrl } from "../sweep/worker-entry.ts";
 import { UsageError } from "../usage-error.ts";
 import { runPlannedSearch } from "./evaluate.ts";
-import type { SearchOutcome, SearchRunner } from "./evaluate.ts";
-import { allocateTimeShare, remainingLimits, workerResourceLimits } from "./search-context.ts";
+import type { PlannedSearchResult, SearchRunner } from "./evaluate.ts";
+import {
+  allocateTimeShare,
+  remainingSearchLimits,
+  workerResourceLimits,
+} from "./search-context.ts";
 import type { SearchContext } from "./search-context.ts";
 import type { ModelSetup } from "./setup.ts";
 
 /** The input of search-worker.ts. */
-export interface SearchTask {
+export interface SearchWorkerInput {
   readonly setup: ModelSetup;
   readonly propertyNames: readonly string[];
   readonly maxStates: number;
@@ -26,33 +30,35 @@ export interface SearchTask {
   readonly interrupted: Int32Array;
 }
 
-export type SearchMessage =
+export type SearchWorkerMessage =
   | { readonly kind: "progress" | "notice" | "usageError"; readonly text: string }
   | { readonly kind: "violation"; readonly property: string; readonly depth: number }
-  | { readonly kind: "done"; readonly outcome: SearchOutcome };
+  | { readonly kind: "done"; readonly outcome: PlannedSearchResult };
 
 /** Creates a runner for up to `size` searches at once. All stop when `signal` is aborted or one of them fails. */
 export function createSearchPool(size: number, signal: AbortSignal): SearchRunner {
-  const processIndexes = new Semaphore(size);
+  const workerSlots = new Semaphore(size);
   const interrupted = new Int32Array(new SharedArrayBuffer(4));
   const interrupt = (): void => void Atomics.store(interrupted, 0, 1);
   signal.addEventListener("abort", interrupt, { once: true });
   let unfinished = 0;
 
-  return async (setup, asked, given) => {
+  return async (setup, requested, given) => {
     unfinished += 1;
-    await processIndexes.acquire();
+    await workerSlots.acquire();
     try {
       const context = {
         ...allocateTimeShare(Math.ceil(unfinished / size), given),
         isInterrupted: () => Atomics.load(interrupted, 0) === 1,
       };
-      const { maxStates, maxSeconds } = remainingLimits(context);
+      const { maxStates, maxSeconds } = remainingSearchLimits(context);
       // A user's property is a function, which cannot be sent to a worker.
-      const hasUserCode = asked.properties.some(({ kind }) => kind === "user");
+      const hasUserCode = requested.properties.some(({ kind }) => kind === "user");
       if (hasUserCode || maxSeconds === 0 || context.isInterrupted())
-        return await runPlannedSearch(setup, asked, context);
-      const propertyNames = [...asked.properties, ...asked.progress].map(({ name }) => name);
+        return await runPlannedSearch(setup, requested, context);
+      const propertyNames = [...requested.properties, ...requested.progress].map(
+        ({ name }) => name,
+      );
       const deadlineMs = Date.now() + 1000 * maxSeconds;
       return await runInWorker(
         { setup, propertyNames, maxStates, deadlineMs, interrupted },
@@ -63,16 +69,16 @@ export function createSearchPool(size: number, signal: AbortSignal): SearchRunne
       throw error;
     } finally {
       unfinished -= 1;
-      processIndexes.release();
+      workerSlots.release();
     }
   };
 }
 
 /** Each search gets a new worker, so that its memory is released as soon as it ends. */
 async function runInWorker(
-  workerData: SearchTask,
+  workerData: SearchWorkerInput,
   { progress, onViolation }: SearchContext,
-): Promise<SearchOutcome> {
+): Promise<PlannedSearchResult> {
   const worker = new Worker(resolveWorkerUrl("check/search-worker"), {
     workerData,
     resourceLimits: workerResourceLimits(),
@@ -81,12 +87,12 @@ async function runInWorker(
     return await new Promise((resolve, reject) => {
       worker.on("error", reject);
       worker.on("exit", () => reject(new Error("a search thread exited without a result")));
-      worker.on("message", (message: SearchMessage) => {
+      worker.on("message", (message: SearchWorkerMessage) => {
         switch (message.kind) {
           case "progress":
             return progress.note(message.text);
           case "notice":
-            return progress.say(message.text);
+            return progress.print(message.text);
           case "violation":
             return onViolation?.(message.property, message.depth);
           case "usageError":

@@ -5,26 +5,27 @@ import { parentPort, workerData } from "node:worker_threads";
 import { UsageError } from "../usage-error.ts";
 import { runPlannedSearch } from "./evaluate.ts";
 import {
-  createSilentContext,
-  formatProgress,
-  resolveLimits,
+  createSilentSearchContext,
+  formatSearchProgress,
+  resolveSearchLimits,
   startSearchClock,
 } from "./search-context.ts";
-import type { SearchMessage, SearchTask } from "./search-pool.ts";
+import type { SearchWorkerMessage, SearchWorkerInput } from "./search-pool.ts";
 import { resolveProperties } from "./user-files.ts";
 
-const { setup, propertyNames, maxStates, deadlineMs, interrupted } = workerData as SearchTask;
-const post = (message: SearchMessage): void => parentPort?.postMessage(message);
+const { setup, propertyNames, maxStates, deadlineMs, interrupted } =
+  workerData as SearchWorkerInput;
+const post = (message: SearchWorkerMessage): void => parentPort?.postMessage(message);
 
 const context = startSearchClock({
-  ...createSilentContext(
-    resolveLimits({ maxStates, maxSeconds: (deadlineMs - Date.now()) / 1000 }),
+  ...createSilentSearchContext(
+    resolveSearchLimits({ maxStates, maxSeconds: (deadlineMs - Date.now()) / 1000 }),
   ),
   progress: {
     show: (label, progress) =>
-      post({ kind: "progress", text: `${label}: ${formatProgress(progress)}` }),
+      post({ kind: "progress", text: `${label}: ${formatSearchProgress(progress)}` }),
     note: (text) => post({ kind: "progress", text }),
-    say: (text) => post({ kind: "notice", text }),
+    print: (text) => post({ kind: "notice", text }),
     done: () => undefined,
   },
   isInterrupted: () => Atomics.load(interrupted, 0) === 1,

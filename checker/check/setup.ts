@@ -36,12 +36,12 @@ import { UsageError } from "../usage-error.ts";
 import { upgradeVariantName } from "../../traces/schema/upgrade.ts";
 import {
   isJsonFile,
-  parseLink,
-  parseMember,
+  parseNetworkLink,
+  parseMemberNumber,
   readScenarioFile,
-  parseScenario,
+  parseScenarioDocument,
   readVariantFile,
-  parseVariant,
+  parseVariantDocument,
   findBuiltInVariant,
 } from "./user-files.ts";
 import { isCodeVariantName, loadCodeVariant, ensureVariantModuleLoaded } from "../modules/load.ts";
@@ -53,7 +53,7 @@ export interface ModelSetup {
 }
 
 /** Model options with the budgets and the search configuration grouped. Omitted values come from the scenario. */
-export interface SetupOptions
+export interface ModelSetupOptions
   extends
     InitialStateOptions,
     Pick<ModelOptions, "targets" | "broken" | "flapping" | "pauseTicks" | "changes"> {
@@ -68,16 +68,16 @@ export const variantsAndMutants: readonly RaftVariant[] = [
 ];
 
 /**
- * Applies trusted options to a variant and a scenario. User input must go through `resolveModel`,
+ * Applies trusted options to a variant and a scenario. User input must go through `resolveModelOptions`,
  * which also validates it.
  *
  * @param given - A variant's name, its file, the contents of one, or the variant itself.
  * @param defaultDelay - Used unless the options or the scenario choose a network.
  * @throws UsageError if a name is unknown or the options contradict the scenario.
  */
-export function resolveSetup(
+export function buildModelSetup(
   given: string | VariantFile | RaftVariant,
-  options: SetupOptions = {},
+  options: ModelSetupOptions = {},
   defaultDelay = defaultSearchConfig.network.delay,
 ): ModelSetup {
   const variant = withPreVote(toVariant(given), options.preVote);
@@ -99,7 +99,7 @@ export function resolveSetup(
   const searchConfig = buildSearchConfig({ delay, ...options.searchConfig }, budgets);
   const names = defaultMemberIdentities(members).map(({ name }) => name);
   const targets =
-    options.targets?.map((name) => parseMember(name, names, "--targets")) ?? scenario.targets;
+    options.targets?.map((name) => parseMemberNumber(name, names, "--targets")) ?? scenario.targets;
   if (variant.rules.module !== undefined && searchConfig.network.timers === "free") {
     throw new UsageError(
       `${variant.name}: reads on the async network abstract from timers, which is not checked for a variant module; use --network sync or --delay N.`,
@@ -137,12 +137,12 @@ export function resolveSetup(
 }
 
 function parseFaultOptions(
-  { broken, flapping, pauseTicks }: SetupOptions,
+  { broken, flapping, pauseTicks }: ModelSetupOptions,
   members: number,
 ): FaultConfig {
   const names = defaultMemberIdentities(members).map(({ name }) => name);
   const parseLinks = (links: readonly string[], flag: string): readonly NetworkLink[] =>
-    links.map((link) => parseLink(link, names, flag));
+    links.map((link) => parseNetworkLink(link, names, flag));
   return {
     ...(broken && { broken: parseLinks(broken, "--broken") }),
     ...(flapping && { flappingLinks: parseLinks(flapping, "--flapping"), unlimitedFaults: true }),
@@ -150,7 +150,7 @@ function parseFaultOptions(
   };
 }
 
-export function createCluster({
+export function createModelCluster({
   variant,
   scenario,
   searchConfig,
@@ -166,11 +166,11 @@ export function createCluster({
 
 function toVariant(given: string | VariantFile | RaftVariant): RaftVariant {
   if (typeof given === "string") return resolveVariant(given);
-  return "format" in given ? parseVariant(given, "variant") : given;
+  return "format" in given ? parseVariantDocument(given, "variant") : given;
 }
 
 const toScenario = (given: string | ScenarioFile): Scenario =>
-  typeof given === "string" ? findScenario(given) : parseScenario(given, "scenario");
+  typeof given === "string" ? findScenario(given) : parseScenarioDocument(given, "scenario");
 
 /** Resolves a variant or mutant name, an etcd version such as 3.5.9, or a variant file. */
 export function resolveVariant(name: string): RaftVariant {
@@ -220,24 +220,24 @@ function withPreVote(variant: RaftVariant, preVote: boolean | undefined): RaftVa
 
 function validateScenarioOptions(
   scenario: Scenario,
-  given: SetupOptions,
+  given: ModelSetupOptions,
   { members, term, electionTick }: Pick<Scenario, "members" | "term" | "electionTick">,
 ): void {
-  const refuse = (why: string): never => {
-    throw new UsageError(why);
+  const reject = (message: string): never => {
+    throw new UsageError(message);
   };
   const { sizes, minTerm } = initialStateDefinitions[scenario.start];
   if (scenario.cluster !== undefined) {
     for (const name of ["members", "term"] as const) {
       if (given[name] !== undefined && given[name] !== scenario[name])
-        refuse(`--${name}: ${scenario.name} gives every member itself; change its "cluster".`);
+        reject(`--${name}: ${scenario.name} gives every member itself; change its "cluster".`);
     }
   } else if (!sizes.includes(members)) {
-    refuse(
+    reject(
       `--members ${members}: ${scenario.name} has ${sizes.slice(0, -1).join(", ")} or ${sizes.at(-1)} members.`,
     );
   } else if (minTerm === null ? term !== scenario.term : term < minTerm) {
-    refuse(
+    reject(
       `--term ${term}: the initial term of ${scenario.name} is ${minTerm === null ? "fixed" : `${minTerm} or more`}.`,
     );
   }
@@ -247,19 +247,19 @@ function validateScenarioOptions(
     (id) => id > members,
   );
   if (missing !== undefined)
-    refuse(`--members ${members}: ${scenario.name} refers to member ${missing}.`);
-  const isReplaced = scenario.steps !== undefined;
-  if (given.changes !== undefined && !isReplaced) {
-    refuse(`--changes: in ${scenario.name} no member is replaced. Add --scenario replace-member.`);
+    reject(`--members ${members}: ${scenario.name} refers to member ${missing}.`);
+  const replacesMember = scenario.steps !== undefined;
+  if (given.changes !== undefined && !replacesMember) {
+    reject(`--changes: in ${scenario.name} no member is replaced. Add --scenario replace-member.`);
   }
   if (electionTick < 2) {
     const { electionTimeout, tickMs = scenario.tickMs } = given;
     if (given.electionTick === undefined && electionTimeout !== undefined) {
-      refuse(
+      reject(
         `--election-timeout ${electionTimeout}ms: give at least two heartbeat intervals (${2 * tickMs}ms).`,
       );
     }
-    refuse(
+    reject(
       `--election-tick ${electionTick}: must be at least 2, as it must be above the heartbeat tick (1).`,
     );
   }
@@ -276,7 +276,7 @@ function buildSearchConfig(given: SearchConfigOverrides, { expiries }: FaultBudg
 }
 
 /** Returns a short label for a network, such as "sync, fifo, loss 1". */
-export function summarizeNetwork({
+export function formatNetworkLabel({
   network: { delay, order, loss, dup, skew },
 }: SearchConfig): string {
   return [

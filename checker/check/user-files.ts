@@ -45,7 +45,7 @@ import {
 } from "../properties/properties.ts";
 import { adaptUserProperty } from "../properties/user-property.ts";
 import type { AdaptedUserProperty, UserProperty } from "../properties/user-property.ts";
-import { currentPropertyName } from "./renamed.ts";
+import { currentPropertyName } from "./renamed-arguments.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
@@ -55,9 +55,9 @@ export const readVariantFile = (path: string): RaftVariant =>
 export const readScenarioFile = (path: string): Scenario => buildScenario(readTextFile(path), path);
 
 /** Validates a variant object as if it were a file. `where` names it in errors. */
-export const parseVariant = (file: VariantFile, where: string): RaftVariant =>
+export const parseVariantDocument = (file: VariantFile, where: string): RaftVariant =>
   buildVariant(JSON.stringify(file), where);
-export const parseScenario = (file: ScenarioFile, where: string): Scenario =>
+export const parseScenarioDocument = (file: ScenarioFile, where: string): Scenario =>
   buildScenario(JSON.stringify(file), where);
 
 /**
@@ -69,9 +69,9 @@ export function readTextFile(path: string): string {
   try {
     return readFileSync(path, "utf8");
   } catch (error) {
-    const why = describeSystemError(error);
+    const cause = describeSystemError(error);
     throw new UsageError(
-      `${path}: cannot be read (${why}). Give the path of a file that you may read.`,
+      `${path}: cannot be read (${cause}). Give the path of a file that you may read.`,
     );
   }
 }
@@ -112,8 +112,8 @@ function buildVariant(text: string, where: string): RaftVariant {
     rules,
   } = unwrap(parseDocument("quorate-variant", text), where);
   const builtIn = [...etcdVariants, ...nonEtcdVariants];
-  const known = findBuiltInVariant(extended) ?? named(extended, builtIn, "variant", where);
-  refuseTaken(name, findBuiltInVariant(name) === null ? [] : [{ name }], "variant", where);
+  const known = findBuiltInVariant(extended) ?? findBase(extended, builtIn, "variant", where);
+  rejectBuiltInName(name, findBuiltInVariant(name) === null ? [] : [{ name }], "variant", where);
   return {
     name,
     description: description ?? `${extended}, changed by ${where}.`,
@@ -124,11 +124,12 @@ function buildVariant(text: string, where: string): RaftVariant {
 
 function buildScenario(text: string, where: string): Scenario {
   const file = unwrap(parseDocument("quorate-scenario", text), where);
-  const base = named(file.extends, builtInScenarios, "scenario", where);
-  refuseTaken(file.name, builtInScenarios, "scenario", where);
+  const base = findBase(file.extends, builtInScenarios, "scenario", where);
+  rejectBuiltInName(file.name, builtInScenarios, "scenario", where);
   const size = file.members ?? file.cluster?.length ?? base.members;
   const names = defaultMemberIdentities(size).map(({ name }) => name);
-  const cluster = file.cluster === undefined ? null : clusterOf(file.cluster, names, where);
+  const cluster =
+    file.cluster === undefined ? null : parseInitialMembers(file.cluster, names, where);
   if (cluster !== null && file.term !== undefined) {
     throw new UsageError(
       `${where}: term: each member in "cluster" has its own; leave it out here.`,
@@ -165,48 +166,59 @@ function buildScenario(text: string, where: string): Scenario {
     tickMs: tickMs ?? base.tickMs,
     budgets: { ...base.budgets, ...budgets },
     targets:
-      targets?.map((name, i) => numberOf(name, names, `${where}: targets[${i}]`)) ?? base.targets,
+      targets?.map((name, i) => findMemberNumber(name, names, `${where}: targets[${i}]`)) ??
+      base.targets,
     oneEntryPerAppend: oneEntryPerAppend ?? base.oneEntryPerAppend,
-    ...breakagesOf(file, names, where),
+    ...parseFaultFields(file, names, where),
     ...(cluster === null ? {} : { cluster }),
     ...(file.changes && { steps: file.changes }),
     ...(file.voters && {
-      voters: file.voters.map((name) => asNodeId(numberOf(name, names, `${where}: voters`))),
+      voters: file.voters.map((name) =>
+        asNodeId(findMemberNumber(name, names, `${where}: voters`)),
+      ),
     }),
   };
 }
 
-function breakagesOf(
+function parseFaultFields(
   { broken, flappingLinks, pauseTicks, unlimitedFaults, memberOverrides }: ScenarioFile,
   names: readonly string[],
   where: string,
 ): Partial<Scenario> {
-  const own = Object.entries(memberOverrides ?? {}).map(
+  const overrides = Object.entries(memberOverrides ?? {}).map(
     ([name, rules]): readonly [number, MemberRuleOverrides] => [
-      numberOf(name, names, `${where}: memberOverrides`),
+      findMemberNumber(name, names, `${where}: memberOverrides`),
       rules,
     ],
   );
   return {
-    ...(broken && { broken: broken.map((text) => parseLink(text, names, `${where}: broken`)) }),
+    ...(broken && {
+      broken: broken.map((text) => parseNetworkLink(text, names, `${where}: broken`)),
+    }),
     ...(flappingLinks && {
-      flappingLinks: flappingLinks.map((text) => parseLink(text, names, `${where}: flappingLinks`)),
+      flappingLinks: flappingLinks.map((text) =>
+        parseNetworkLink(text, names, `${where}: flappingLinks`),
+      ),
     }),
     ...(pauseTicks !== undefined && { pauseTicks }),
     ...(unlimitedFaults && { unlimitedFaults }),
-    ...(memberOverrides && { memberOverrides: Object.fromEntries(own) }),
+    ...(memberOverrides && { memberOverrides: Object.fromEntries(overrides) }),
   };
 }
 
 /** Returns the number of the member that `text` identifies by name or by number. */
-export function parseMember(text: string, names: readonly string[], where: string): number {
+export function parseMemberNumber(text: string, names: readonly string[], where: string): number {
   return /^[1-9]$/.test(text) && Number(text) <= names.length
     ? Number(text)
-    : numberOf(text, names, where);
+    : findMemberNumber(text, names, where);
 }
 
 /** Parses a two-way link `a--b` or a one-way link `a->b`, with member names or numbers. */
-export function parseLink(text: string, names: readonly string[], where: string): NetworkLink {
+export function parseNetworkLink(
+  text: string,
+  names: readonly string[],
+  where: string,
+): NetworkLink {
   const [, from = "", arrow = "", to = ""] = /^(.+?)(--|->)(.+)$/.exec(text) ?? [];
   const example = `${names[0] ?? "1"}--${names[1] ?? "2"}`;
   if (arrow === "") {
@@ -214,19 +226,19 @@ export function parseLink(text: string, names: readonly string[], where: string)
       `${where}: "${text}" is not a link. Give one as ${example}, or with -> for one way.`,
     );
   }
-  const [one, other] = [from, to].map((name) => parseMember(name, names, where));
-  if (one === other)
+  const [fromNumber, toNumber] = [from, to].map((name) => parseMemberNumber(name, names, where));
+  if (fromNumber === toNumber)
     throw new UsageError(`${where}: "${text}" links a member with itself; give ${example}.`);
-  return { from: asNodeId(one ?? 0), to: asNodeId(other ?? 0), oneWay: arrow === "->" };
+  return { from: asNodeId(fromNumber ?? 0), to: asNodeId(toNumber ?? 0), oneWay: arrow === "->" };
 }
 
 /** Sorts the members by number and fills in their defaults. */
-function clusterOf(
+function parseInitialMembers(
   given: readonly ScenarioFileMember[],
   names: readonly string[],
   where: string,
 ): readonly InitialMemberSpec[] {
-  given.forEach(({ name }, i) => numberOf(name, names, `${where}: cluster[${i}].name`));
+  given.forEach(({ name }, i) => findMemberNumber(name, names, `${where}: cluster[${i}].name`));
   const leaders = given.filter(({ role }) => role === "leader");
   const cluster = given
     .toSorted((a, b) => names.indexOf(a.name) - names.indexOf(b.name))
@@ -244,17 +256,19 @@ function clusterOf(
       }): InitialMemberSpec => {
         const number = (
           member: string | null | undefined,
-          otherwise: string | undefined,
+          fallback: string | undefined,
           field: string,
         ): number => {
-          const asked = member === undefined ? (otherwise ?? null) : member;
-          return asked === null
+          const memberName = member === undefined ? (fallback ?? null) : member;
+          return memberName === null
             ? 0
-            : numberOf(asked, names, `${where}: cluster (${name}).${field}`);
+            : findMemberNumber(memberName, names, `${where}: cluster (${name}).${field}`);
         };
-        const itself = role === "leader" ? name : undefined;
-        const knowsLead = condition === "up" || condition === "isolated";
-        const leader = knowsLead ? leaders.find((leader) => leader.term === term)?.name : undefined;
+        const ownName = role === "leader" ? name : undefined;
+        const mayKnowLeader = condition === "up" || condition === "isolated";
+        const leader = mayKnowLeader
+          ? leaders.find((leader) => leader.term === term)?.name
+          : undefined;
         return {
           name,
           condition,
@@ -263,8 +277,8 @@ function clusterOf(
           commit,
           log,
           ...(compacted === undefined ? {} : { compacted }),
-          vote: number(vote, itself, "vote"),
-          lead: number(lead, itself ?? leader, "lead"),
+          vote: number(vote, ownName, "vote"),
+          lead: number(lead, ownName ?? leader, "lead"),
         };
       },
     );
@@ -277,20 +291,20 @@ function clusterOf(
   return cluster;
 }
 
-function numberOf(name: string, names: readonly string[], where: string): number {
-  const at = names.indexOf(name);
-  if (at !== -1) return at + 1;
+function findMemberNumber(name: string, names: readonly string[], where: string): number {
+  const index = names.indexOf(name);
+  if (index !== -1) return index + 1;
   throw new UsageError(
     `${where}: no member "${name}" is in this cluster; give one of ${names.join(", ")}.`,
   );
 }
 
-type Noun = "variant" | "scenario";
+type DocumentKind = "variant" | "scenario";
 
-function named<Item extends { readonly name: string }>(
+function findBase<Item extends { readonly name: string }>(
   name: string,
   items: readonly Item[],
-  noun: Noun,
+  noun: DocumentKind,
   where: string,
 ): Item {
   const found = items.find((item) => item.name === name);
@@ -305,13 +319,13 @@ function named<Item extends { readonly name: string }>(
 }
 
 /** Rejects a built-in name, which would be ambiguous in traces and reports. */
-function refuseTaken(
+function rejectBuiltInName(
   name: string,
   known: readonly { readonly name: string }[],
-  noun: Noun,
+  noun: DocumentKind,
   where: string,
 ): void {
-  if (!known.some((one) => one.name === name)) return;
+  if (!known.some((item) => item.name === name)) return;
   throw new UsageError(
     `${where}: name: "${name}" is a ${noun} that is built in; give another name.`,
   );
@@ -325,30 +339,32 @@ export async function loadProperties(
 ): Promise<RequestedProperties | null> {
   if (given.length === 0) return null;
   const names: string[] = [];
-  const users: AdaptedUserProperty[] = [];
+  const userProperties: AdaptedUserProperty[] = [];
   for (const [i, entry] of given.entries()) {
     if (typeof entry !== "string") {
-      users.push(adaptUserProperty(validateUserProperty(entry, `properties[${i}]`), entry.name));
-    } else if (isModule(entry)) {
+      userProperties.push(
+        adaptUserProperty(validateUserProperty(entry, `properties[${i}]`), entry.name),
+      );
+    } else if (isModulePath(entry)) {
       for (const property of await importUserProperties(entry))
-        users.push(adaptUserProperty(property, entry));
+        userProperties.push(adaptUserProperty(property, entry));
     } else names.push(entry);
   }
-  const duplicate = users.find(
-    ({ name }, i) => users.findIndex((user) => user.name === name) !== i,
+  const duplicate = userProperties.find(
+    ({ name }, i) => userProperties.findIndex((user) => user.name === name) !== i,
   );
   if (duplicate !== undefined) {
     throw new UsageError(
       `${duplicate.origin}: name: "${duplicate.name}" is given twice; property names must be unique.`,
     );
   }
-  return resolveProperties(names, users);
+  return resolveProperties(names, userProperties);
 }
 
 /** Looks up built-in properties and groups by name, and appends the user's own properties. */
 export function resolveProperties(
   given: readonly string[],
-  users: readonly AdaptedUserProperty[] = [],
+  userProperties: readonly AdaptedUserProperty[] = [],
 ): RequestedProperties {
   const names = [
     ...new Set(
@@ -376,12 +392,12 @@ export function resolveProperties(
     name === "safety" ? safetyProperties : [findInvariant(name)],
   );
   return {
-    properties: [...new Set(builtIn.filter((property) => property !== null)), ...users],
+    properties: [...new Set(builtIn.filter((property) => property !== null)), ...userProperties],
     progress: names.map(findProgressProperty).filter((property) => property !== null),
   };
 }
 
-const isModule = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);
+const isModulePath = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);
 
 /** Imports a module's `property` or `properties` export. TypeScript types are not checked. */
 export async function importUserProperties(path: string): Promise<readonly UserProperty[]> {
@@ -412,9 +428,9 @@ async function importModule(path: string): Promise<Readonly<Record<string, unkno
           "Use that, or give the property as JavaScript (.mjs).",
       );
     }
-    const why = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+    const cause = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
     throw new UsageError(
-      `${path}: cannot be imported (${why.split("\n").slice(0, 3).join(" ")}). Fix the file.`,
+      `${path}: cannot be imported (${cause.split("\n").slice(0, 3).join(" ")}). Fix the file.`,
     );
   }
 }
@@ -425,12 +441,12 @@ async function importModule(path: string): Promise<Readonly<Record<string, unkno
  * @throws UsageError, prefixed with `where`, if it is invalid.
  */
 export function validateUserProperty(value: unknown, where: string): UserProperty {
-  const wrong =
+  const problem =
     typeof value === "object" && value !== null
       ? findShapeError(value)
       : "is no object with name, description, checkState";
-  if (wrong === null) return value as UserProperty;
-  throw new UsageError(`${where}: ${wrong}. Fix the property.`);
+  if (problem === null) return value as UserProperty;
+  throw new UsageError(`${where}: ${problem}. Fix the property.`);
 }
 
 function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknown }):
@@ -443,8 +459,8 @@ function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknow
     return `name: is ${formatValueForError(name)}, not letters, digits and inner spaces, 100 at most`;
   }
   if (typeof description !== "string") return `${name}: description: is no sentence`;
-  const functions = [checkState, checkTransition, relevant].filter((one) => one !== undefined);
-  if (functions.some((one) => typeof one !== "function")) {
+  const functions = [checkState, checkTransition, relevant].filter((field) => field !== undefined);
+  if (functions.some((field) => typeof field !== "function")) {
     return `${name}: checkState, checkTransition and relevant must be functions`;
   }
   if (checkState === undefined && checkTransition === undefined)

@@ -17,7 +17,7 @@ interface Search {
   readonly explored: ClusterSearchResult;
 }
 
-const noSteps = "no member ever takes a step";
+const noStepsReason = "no member ever takes a step";
 
 /**
  * Returns why an invariant that a complete search did not violate is vacuous, or null if it was exercised.
@@ -29,7 +29,7 @@ export function findInvariantVacuity(
   explored: ClusterSearchResult,
   relevantStates: number,
 ): string | null {
-  if (explored.transitions === 0) return noSteps;
+  if (explored.transitions === 0) return noStepsReason;
   if (relevantStates > 0) return null;
   return kind === "reads"
     ? "no read can coincide with a change of term"
@@ -42,22 +42,25 @@ export function withholdVacuousProgress(
   search: Search,
 ): ProgressFindings {
   const worst = progress.worst.map((finding) => {
-    const withheld = typeof finding.worst === "number" ? findObstacle(finding.name, search) : null;
+    const withheld =
+      typeof finding.worst === "number" ? findWithheldVerdict(finding.name, search) : null;
     if (withheld === null) return finding;
     if (withheld.verdict === "vacuous") return { ...finding, worst: null, shown: null, withheld };
     return { ...finding, worst: null, atLeast: Number(finding.worst), withheld };
   });
   const liveness = progress.liveness.map((finding) =>
-    finding.verdict === "holds" ? { ...finding, ...findObstacle(finding.name, search) } : finding,
+    finding.verdict === "holds"
+      ? { ...finding, ...findWithheldVerdict(finding.name, search) }
+      : finding,
   );
   return { ...progress, worst, liveness };
 }
 
-function findObstacle(
+function findWithheldVerdict(
   name: ProgressProperty["analysis"],
   { setup, explored }: Search,
 ): WithheldVerdict | null {
-  if (explored.transitions === 0) return { verdict: "vacuous", reason: noSteps };
+  if (explored.transitions === 0) return { verdict: "vacuous", reason: noStepsReason };
   if (name === "StepDowns" || name === "Disruptions") {
     const hasLeader = explored.flagStates(
       (_processIndex, { up, node }) => up && node.role === "leader",
@@ -103,7 +106,10 @@ function hasTimelock({ graph }: ClusterSearchResult): boolean {
 }
 
 /** Returns the notes that qualify a verdict where timeouts are budgeted instead of timed. */
-export function describeTimerBounds({ scenario: { budgets }, searchConfig }: ModelSetup): string[] {
+export function describeTimeoutBudgets({
+  scenario: { budgets },
+  searchConfig,
+}: ModelSetup): string[] {
   if (searchConfig.network.timers !== "free") return [];
   return [
     `covers only executions within --expiries ${budgets.expiries} and --heartbeats ${budgets.heartbeats ?? 0}; ` +

@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 
-import type { BugsOptions } from "./bugs.ts";
+import type { BugsCommandOptions } from "./bugs.ts";
 import { createFormatOption, addQuietOption } from "./options.ts";
 import type { CommandContext } from "./options.ts";
 
@@ -13,7 +13,7 @@ export function addBugsCommand(program: Command, { out, setExitCode }: CommandCo
     .option("--variant <name>", "test this variant for the bugs: a name or a .json file")
     .option("--out <dir>", "directory for traces and HTML reports")
     .addOption(createFormatOption("report", "text", "json"))
-    .action(async (name: string | undefined, options: BugsOptions) => {
+    .action(async (name: string | undefined, options: BugsCommandOptions) => {
       const { runBugsCommand } = await import("./bugs.ts");
       setExitCode(await runBugsCommand(name, options, out));
     });

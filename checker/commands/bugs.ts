@@ -19,16 +19,16 @@ import { knownBugs } from "../known-bugs/catalog.ts";
 import type { KnownBug } from "../known-bugs/known-bug.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
 import { resolveProperties } from "../check/user-files.ts";
-import { runWithProgress } from "../check/search-context.ts";
+import { runInterruptibleSearch } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
-import { resolveSetup, resolveVariant } from "../check/setup.ts";
+import { buildModelSetup, resolveVariant } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { buildCheckSummary } from "../report/assumptions.ts";
-import { isInconclusive } from "../report/expectations.ts";
+import { isInconclusiveVerdict } from "../report/expectations.ts";
 import { formatTerminalTable } from "../report/table.ts";
 import { UsageError, formatCommandHint, unwrap } from "../usage-error.ts";
 
-export interface BugsOptions {
+export interface BugsCommandOptions {
   /** A variant, by name or file, to test against every known bug. */
   readonly variant?: string;
   readonly out?: string;
@@ -56,61 +56,65 @@ const maxSeconds = 120;
  */
 export async function runBugsCommand(
   name: string | undefined,
-  { variant, out: folder, format, quiet }: BugsOptions,
+  { variant, out: folder, format, quiet }: BugsCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const asked = name === undefined ? knownBugs : [findKnownBug(name)];
-  const own = variant === undefined ? null : resolveVariant(variant);
+  const requested = name === undefined ? knownBugs : [findKnownBug(name)];
+  const customVariant = variant === undefined ? null : resolveVariant(variant);
   const found: KnownBugResult[] = [];
   const missing: KnownBug[] = [];
-  await runWithProgress({ quiet, maxSeconds }, async (run) => {
-    for (const exhibit of asked) {
-      for (const rules of own === null ? buildBuggyAndFixedVariants(exhibit) : [own]) {
-        if (!run.isInterrupted()) found.push(await checkKnownBug(exhibit, rules, run));
-        else if (!missing.includes(exhibit)) missing.push(exhibit);
+  await runInterruptibleSearch({ quiet, maxSeconds }, async (context) => {
+    for (const bug of requested) {
+      for (const rules of customVariant === null
+        ? buildBuggyAndFixedVariants(bug)
+        : [customVariant]) {
+        if (!context.isInterrupted()) found.push(await checkKnownBug(bug, rules, context));
+        else if (!missing.includes(bug)) missing.push(bug);
       }
     }
   });
-  const written = folder === undefined ? found : await writeAll(found, missing, folder, own);
-  if (format === "json") out(JSON.stringify(reportOf(written), null, 1));
-  else out(textOf(written, own, { missing, isWhole: name !== undefined, folder }));
-  return missing.length > 0 ? 3 : exitCodeOf(written, own !== null);
+  const written =
+    folder === undefined ? found : await writeReports(found, missing, folder, customVariant);
+  if (format === "json") out(JSON.stringify(buildReport(written), null, 1));
+  else
+    out(formatText(written, customVariant, { missing, isSingleBug: name !== undefined, folder }));
+  return missing.length > 0 ? 3 : computeExitCode(written, customVariant !== null);
 }
 
 function findKnownBug(name: string): KnownBug {
-  const found = knownBugs.find((exhibit) => exhibit.name === name);
+  const found = knownBugs.find((bug) => bug.name === name);
   if (found !== undefined) return found;
   throw new UsageError(
     formatUnknownNameError(
       "known bug",
       name,
-      knownBugs.map((exhibit) => exhibit.name),
+      knownBugs.map((bug) => bug.name),
     ),
   );
 }
 
-const curedName = ({ name }: KnownBug): string => `${name}+fix`;
+const fixedVariantName = ({ name }: KnownBug): string => `${name}+fix`;
 
 /** Returns the rules with the bug, then those with the fix, if there is one. */
-export function buildBuggyAndFixedVariants(exhibit: KnownBug): readonly RaftVariant[] {
-  const rules = { ...resolveVariant(exhibit.extends).rules, ...exhibit.rules };
+export function buildBuggyAndFixedVariants(bug: KnownBug): readonly RaftVariant[] {
+  const rules = { ...resolveVariant(bug.extends).rules, ...bug.rules };
   const withBug = {
-    name: exhibit.name,
-    description: exhibit.description,
-    rules: { ...rules, ...exhibit.bug },
+    name: bug.name,
+    description: bug.description,
+    rules: { ...rules, ...bug.bug },
   };
-  const cured = {
-    name: curedName(exhibit),
-    description: exhibit.fixDescription,
-    rules: { ...rules, ...exhibit.fix },
+  const withFix = {
+    name: fixedVariantName(bug),
+    description: bug.fixDescription,
+    rules: { ...rules, ...bug.fix },
   };
-  return (exhibit.fix === null ? [withBug] : [withBug, cured]).map((one) => ({
-    ...one,
+  return (bug.fix === null ? [withBug] : [withBug, withFix]).map((entry) => ({
+    ...entry,
     caughtBy: null,
   }));
 }
 
-function setupFor(
+function buildBugSetup(
   { name, description, start, searchConfig }: KnownBug,
   variant: RaftVariant,
 ): ModelSetup {
@@ -121,7 +125,7 @@ function setupFor(
     description,
     extends: "rejoin",
   } as const;
-  return resolveSetup(variant, {
+  return buildModelSetup(variant, {
     scenario: typeof start === "string" ? start : { ...header, ...start },
     electionTick: (typeof start === "string" ? null : start.electionTick) ?? 3,
     searchConfig: { delay: "sync", ...searchConfig },
@@ -130,34 +134,39 @@ function setupFor(
 
 /** Checks a known bug's property, and also looks for a lasso and the recovery time. */
 export async function checkKnownBug(
-  exhibit: KnownBug,
+  bug: KnownBug,
   variant: RaftVariant,
-  run: SearchContext,
+  context: SearchContext,
 ): Promise<KnownBugResult> {
-  const { property } = exhibit;
+  const { property } = bug;
   const { progress } = resolveProperties([property]);
-  const also =
+  const extraProperties =
     progress.length === 0
       ? []
       : ["EventuallyStableLeader", "TimeToStableLeader"].filter((name) => name !== property);
   const traces = new Map<string, Trace>();
-  const keep = (trace: Trace): null => {
+  const collectTrace = (trace: Trace): null => {
     traces.set(trace.property, trace);
     return null;
   };
-  const asked = resolveProperties([property, ...also]);
-  const setup = setupFor(exhibit, variant);
-  const { results, explorations } = await evaluateProperties(setup, asked, run, keep);
-  const by = (name: string) => results.find((result) => result.property === name);
-  const result = by(property);
-  if (result === undefined) throw new Error(`${exhibit.name}: no answer about ${property}`);
-  const worst = by("TimeToStableLeader")?.worst;
+  const requested = resolveProperties([property, ...extraProperties]);
+  const setup = buildBugSetup(bug, variant);
+  const { results, explorations } = await evaluateProperties(
+    setup,
+    requested,
+    context,
+    collectTrace,
+  );
+  const findResults = (name: string) => results.find((result) => result.property === name);
+  const result = findResults(property);
+  if (result === undefined) throw new Error(`${bug.name}: no answer about ${property}`);
+  const worst = findResults("TimeToStableLeader")?.worst;
   const cycle =
     property === "StableLeaderReachable" ? traces.get("EventuallyStableLeader") : undefined;
   const slowest = result.verdict === "holds" ? traces.get("TimeToStableLeader") : undefined;
   return {
-    knownBug: exhibit,
-    summary: buildCheckSummary(setup, asked, explorations),
+    knownBug: bug,
+    summary: buildCheckSummary(setup, requested, explorations),
     explorations,
     result,
     ticks: typeof worst === "number" ? worst : null,
@@ -166,32 +175,38 @@ export async function checkKnownBug(
 }
 
 /** Returns the file name of a result's HTML report, or null if it has none. */
-const pageOf = (result: KnownBugResult): string | null =>
+const reportFileName = (result: KnownBugResult): string | null =>
   result.trace === null || result.result.verdict === "unknown"
     ? null
-    : `${isCure(result) ? curedName(result.knownBug) : result.knownBug.name}.html`;
+    : `${isFixResult(result) ? fixedVariantName(result.knownBug) : result.knownBug.name}.html`;
 
 /** Writes each trace as JSON and HTML, and an index page. */
-async function writeAll(
-  shown: readonly KnownBugResult[],
+async function writeReports(
+  bugResults: readonly KnownBugResult[],
   missing: readonly KnownBug[],
   folder: string,
-  own: RaftVariant | null,
+  customVariant: RaftVariant | null,
 ): Promise<readonly KnownBugResult[]> {
   const { renderKnownBugsPage, renderTracePage } = await import("../../traces/viewer/page.tsx");
-  const pairs = pairsOf(shown);
+  const pairs = pairBugsWithFixes(bugResults);
   for (const pair of pairs) {
-    for (const one of [pair.bug, pair.fix]) {
-      const page = one === null ? null : pageOf(one);
-      if (one === null || one.trace === null || page === null) continue;
-      unwrap(writeDocument(folder, formatTraceFileName(one.trace), one.trace));
-      unwrap(writeFileAtomic(folder, page, await renderTracePage(one.trace, frameOf(one, pair))));
+    for (const entry of [pair.bug, pair.fix]) {
+      const page = entry === null ? null : reportFileName(entry);
+      if (entry === null || entry.trace === null || page === null) continue;
+      unwrap(writeDocument(folder, formatTraceFileName(entry.trace), entry.trace));
+      unwrap(
+        writeFileAtomic(
+          folder,
+          page,
+          await renderTracePage(entry.trace, buildPageFrame(entry, pair)),
+        ),
+      );
     }
   }
   const titles = missing.map(({ title }) => title);
-  const museum = { bugs: pairs.map((pair) => onPage(pair, own)), missing: titles };
-  unwrap(writeFileAtomic(folder, "index.html", await renderKnownBugsPage(museum)));
-  return shown.map((result) =>
+  const index = { bugs: pairs.map((pair) => toIndexEntry(pair, customVariant)), missing: titles };
+  unwrap(writeFileAtomic(folder, "index.html", await renderKnownBugsPage(index)));
+  return bugResults.map((result) =>
     result.trace !== null && result.result.verdict === "violated"
       ? { ...result, result: { ...result.result, trace: formatTraceFileName(result.trace) } }
       : result,
@@ -199,19 +214,19 @@ async function writeAll(
 }
 
 /** Returns the heading and the navigation links of a trace's report. */
-function frameOf(result: KnownBugResult, { bug, fix }: Pair): ReportPageOptions {
+function buildPageFrame(result: KnownBugResult, { bug, fix }: BugAndFix): ReportPageOptions {
   const { name, title, description, fixDescription } = result.knownBug;
   const back = { text: "← All known bugs", href: `index.html#${name}` };
   if (result === fix) {
-    const toBug = pageOf(bug);
-    const links = toBug === null ? [back] : [back, { text: "With the bug", href: toBug }];
+    const bugHref = reportFileName(bug);
+    const links = bugHref === null ? [back] : [back, { text: "With the bug", href: bugHref }];
     return { title: `${title}: the fix`, description: fixDescription, links };
   }
-  const toCure = (fix === null ? null : pageOf(fix)) ?? `index.html#${name}`;
-  return { title, description, links: [back, { text: "The fix", href: toCure }] };
+  const fixHref = (fix === null ? null : reportFileName(fix)) ?? `index.html#${name}`;
+  return { title, description, links: [back, { text: "The fix", href: fixHref }] };
 }
 
-function onPage({ bug, fix }: Pair, own: RaftVariant | null): KnownBugEntry {
+function toIndexEntry({ bug, fix }: BugAndFix, customVariant: RaftVariant | null): KnownBugEntry {
   const { name, title, description, source, fixDescription } = bug.knownBug;
   return {
     name,
@@ -220,88 +235,94 @@ function onPage({ bug, fix }: Pair, own: RaftVariant | null): KnownBugEntry {
     source,
     result: summarizeResult(bug),
     isViolated: bug.result.verdict === "violated",
-    variantLabel: own === null ? "With the bug" : own.name,
+    variantLabel: customVariant === null ? "With the bug" : customVariant.name,
     fixResult: fix === null ? null : summarizeResult(fix),
     fixDescription,
-    link: pageOf(bug),
-    fixLink: fix === null ? null : pageOf(fix),
+    link: reportFileName(bug),
+    fixLink: fix === null ? null : reportFileName(fix),
   };
 }
 
-const reportOf = (shown: readonly KnownBugResult[]): CheckReport => ({
+const buildReport = (bugResults: readonly KnownBugResult[]): CheckReport => ({
   format: "quorate-report",
   version: 2,
-  checks: shown.map(({ summary }) => summary),
-  results: shown.map(({ result }) => result),
-  explorations: shown.flatMap(({ explorations }) => explorations),
+  checks: bugResults.map(({ summary }) => summary),
+  results: bugResults.map(({ result }) => result),
+  explorations: bugResults.flatMap(({ explorations }) => explorations),
 });
 
-const isCure = ({ knownBug, result }: KnownBugResult): boolean =>
-  result.variant === curedName(knownBug);
+const isFixResult = ({ knownBug, result }: KnownBugResult): boolean =>
+  result.variant === fixedVariantName(knownBug);
 
 /** Computes the exit code. A bug that has no fix does not count against a user's variant. */
-function exitCodeOf(shown: readonly KnownBugResult[], isOwn: boolean): number {
-  const isAsWanted = (result: KnownBugResult): boolean =>
-    isOwn
+function computeExitCode(bugResults: readonly KnownBugResult[], isCustomVariant: boolean): number {
+  const isExpected = (result: KnownBugResult): boolean =>
+    isCustomVariant
       ? result.result.verdict === "holds" || result.knownBug.fix === null
-      : result.result.verdict === (isCure(result) ? "holds" : "violated");
-  const decided = shown.filter(({ result }) => !isInconclusive(result.verdict));
-  if (!decided.every(isAsWanted)) return 1;
-  return decided.length < shown.length ? 3 : 0;
+      : result.result.verdict === (isFixResult(result) ? "holds" : "violated");
+  const decided = bugResults.filter(({ result }) => !isInconclusiveVerdict(result.verdict));
+  if (!decided.every(isExpected)) return 1;
+  return decided.length < bugResults.length ? 3 : 0;
 }
 
 interface TextOptions {
   readonly missing: readonly KnownBug[];
-  readonly isWhole: boolean;
+  readonly isSingleBug: boolean;
   readonly folder: string | undefined;
 }
 
-function textOf(
-  shown: readonly KnownBugResult[],
-  own: RaftVariant | null,
-  { missing, isWhole, folder }: TextOptions,
+function formatText(
+  bugResults: readonly KnownBugResult[],
+  customVariant: RaftVariant | null,
+  { missing, isSingleBug, folder }: TextOptions,
 ): string {
-  const lines = own === null ? sideBySide(shown) : comparedWith(shown, own);
-  const about = isWhole && shown[0] !== undefined ? [...labelOf(shown[0].knownBug), ""] : [];
+  const lines =
+    customVariant === null
+      ? formatBugTable(bugResults)
+      : formatVariantResults(bugResults, customVariant);
+  const about =
+    isSingleBug && bugResults[0] !== undefined ? [...describeBug(bugResults[0].knownBug), ""] : [];
   const pages = folder === undefined ? [] : ["", `HTML report: ${join(folder, "index.html")}`];
-  const more = isWhole
+  const more = isSingleBug
     ? []
     : ["", `One of them, with its trace and source: ${formatCommandHint("bugs NAME")}`];
-  const names = missing.map((exhibit) => exhibit.name).join(", ");
+  const names = missing.map((bug) => bug.name).join(", ");
   const stopped =
     missing.length === 0 ? [] : ["", ...wrapText(`Stopped early. Not checked: ${names}.`, "", "")];
   return [...about, ...lines, ...stopped, ...pages, ...more].join("\n");
 }
 
-function labelOf(exhibit: KnownBug): readonly string[] {
-  const { title, description, source, fixDescription } = exhibit;
-  const rules = { ...exhibit.rules, ...exhibit.bug };
+function describeBug(bug: KnownBug): readonly string[] {
+  const { title, description, source, fixDescription } = bug;
+  const rules = { ...bug.rules, ...bug.bug };
   const changed =
     Object.keys(rules).length === 0 ? "" : ` with ${JSON.stringify(rules).replaceAll(",", ", ")}`;
   const texts = [
     description,
     `Source: ${source}.`,
-    `Rules: ${exhibit.extends}${changed}.`,
+    `Rules: ${bug.extends}${changed}.`,
     `Fix: ${fixDescription}`,
   ];
   return [title, ...texts.flatMap((text) => wrapText(text, "", ""))];
 }
 
-interface Pair {
+interface BugAndFix {
   readonly bug: KnownBugResult;
   readonly fix: KnownBugResult | null;
 }
 
-const pairsOf = (shown: readonly KnownBugResult[]): readonly Pair[] =>
-  shown
-    .filter((result) => !isCure(result))
+const pairBugsWithFixes = (bugResults: readonly KnownBugResult[]): readonly BugAndFix[] =>
+  bugResults
+    .filter((result) => !isFixResult(result))
     .map((bug) => ({
       bug,
-      fix: shown.find((result) => result.knownBug === bug.knownBug && isCure(result)) ?? null,
+      fix:
+        bugResults.find((result) => result.knownBug === bug.knownBug && isFixResult(result)) ??
+        null,
     }));
 
-function sideBySide(shown: readonly KnownBugResult[]): readonly string[] {
-  const rows = pairsOf(shown).map(({ bug, fix }) => [
+function formatBugTable(bugResults: readonly KnownBugResult[]): readonly string[] {
+  const rows = pairBugsWithFixes(bugResults).map(({ bug, fix }) => [
     bug.knownBug.name,
     summarizeResult(bug),
     fix !== null
@@ -314,27 +335,34 @@ function sideBySide(shown: readonly KnownBugResult[]): readonly string[] {
 }
 
 /** Lists the scenarios in which a user's variant fails, with their fixes, and names the others. */
-function comparedWith(shown: readonly KnownBugResult[], { name }: RaftVariant): readonly string[] {
-  const by = (verdict: PropertyResult["verdict"]): readonly KnownBugResult[] =>
-    shown.filter(({ result }) => result.verdict === verdict);
-  const shared = by("violated");
-  const named = (says: string, ones: readonly KnownBugResult[]): readonly string[] =>
-    ones.length === 0
+function formatVariantResults(
+  bugResults: readonly KnownBugResult[],
+  { name }: RaftVariant,
+): readonly string[] {
+  const findResults = (verdict: PropertyResult["verdict"]): readonly KnownBugResult[] =>
+    bugResults.filter(({ result }) => result.verdict === verdict);
+  const violated = findResults("violated");
+  const listNames = (label: string, group: readonly KnownBugResult[]): readonly string[] =>
+    group.length === 0
       ? []
       : [
           "",
-          ...wrapText(`${says}: ${ones.map(({ knownBug }) => knownBug.name).join(", ")}.`, "", ""),
+          ...wrapText(
+            `${label}: ${group.map(({ knownBug }) => knownBug.name).join(", ")}.`,
+            "",
+            "",
+          ),
         ];
   return [
-    `${name} fails in ${shared.length} of ${shown.length} known bugs${shared.length === 0 ? "." : ":"}`,
-    ...shared.flatMap((result) => [
+    `${name} fails in ${violated.length} of ${bugResults.length} known bugs${violated.length === 0 ? "." : ":"}`,
+    ...violated.flatMap((result) => [
       "",
       `${result.knownBug.name}: ${summarizeResult(result)}`,
       ...wrapText(`Fix there: ${result.knownBug.fixDescription}`, "  ", "  "),
     ]),
-    ...named("Verified within the bounds", by("holds")),
-    ...named("Vacuous (the scenario does not exercise the property)", by("vacuous")),
-    ...named("Unknown (search incomplete)", by("unknown")),
+    ...listNames("Verified within the bounds", findResults("holds")),
+    ...listNames("Vacuous (the scenario does not exercise the property)", findResults("vacuous")),
+    ...listNames("Unknown (search incomplete)", findResults("unknown")),
   ];
 }
 
@@ -346,7 +374,7 @@ function summarizeResult({ result, ticks }: KnownBugResult): string {
   if (verdict === "violated") {
     if (property === "StepDowns:0") return "a healthy leader is deposed";
     if (property === "LinearizableReads") return "a client reads stale data";
-    if (worst === "unbounded") return `${nounOf(property)} without end`;
+    if (worst === "unbounded") return `${describeMetric(property)} without end`;
     if (property === "EventuallyFollowed") return "a member that never follows";
     if (property === "EventuallyCaughtUp") return "a member that never gets the log";
     return property === "EventuallyStableLeader" || property === "StableLeaderReachable"
@@ -360,8 +388,8 @@ function summarizeResult({ result, ticks }: KnownBugResult): string {
   if (property === "StableLeaderReachable") return "a leader can always be elected";
   return worst === undefined
     ? "holds"
-    : `at most ${worst} ${nounOf(property).slice(0, worst === 1 ? -1 : undefined)}`;
+    : `at most ${worst} ${describeMetric(property).slice(0, worst === 1 ? -1 : undefined)}`;
 }
 
-const nounOf = (property: string): string =>
+const describeMetric = (property: string): string =>
   property === "ElectionRounds" ? "campaigns" : property.toLowerCase();

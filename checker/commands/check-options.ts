@@ -7,10 +7,10 @@ import {
   collectRepeatedOption,
   createFormatOption,
   createExpectOption,
-  addLimitOptions,
+  addSearchLimitOptions,
   addQuietOption,
-  addSetupOptions,
-  integerParser,
+  addModelOptions,
+  createIntegerParser,
 } from "./options.ts";
 import type { CommandContext } from "./options.ts";
 
@@ -30,15 +30,15 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
     .option(
       "--max-entries <n>",
       "log length up to which safety is checked on any network; default: 2",
-      integerParser(1),
+      createIntegerParser(1),
     )
     .addOption(createExpectOption())
     .option(
       "--jobs <n>",
       "number of searches to run in parallel; default: one per core, or 1 for a small model",
-      integerParser(1),
+      createIntegerParser(1),
     );
-  addQuietOption(addLimitOptions(addSetupOptions(check)).optionsGroup("Output:"))
+  addQuietOption(addSearchLimitOptions(addModelOptions(check)).optionsGroup("Output:"))
     .option(
       "--out <dir>",
       "directory for counterexamples and worst-case traces; default: counterexamples only, in traces-out",
@@ -47,7 +47,7 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
     .addOption(createFormatOption("report", "text", "json", "junit", "github"))
     .option("--verbose", "print every invariant, every counterexample and search statistics", false)
     .action(async (names: string[], options: CheckCommandOptions) => {
-      const { runCheckCommand: run } = await import("./check.ts");
-      setExitCode(await run(names, options, out));
+      const { runCheckCommand } = await import("./check.ts");
+      setExitCode(await runCheckCommand(names, options, out));
     });
 }

@@ -10,19 +10,23 @@ import type { SearchRunner } from "../check/evaluate.ts";
 import { createSearchPool, isSmallModel } from "../check/search-pool.ts";
 import { pickModelOptions } from "../check/resolve.ts";
 import { loadProperties } from "../check/user-files.ts";
-import { mapWithTimeShares, runWithProgress } from "../check/search-context.ts";
-import type { LimitOptions, SearchContext, TraceWriter } from "../check/search-context.ts";
+import { mapWithTimeShares, runInterruptibleSearch } from "../check/search-context.ts";
+import type { SearchLimitOptions, SearchContext, TraceWriter } from "../check/search-context.ts";
 import { assertDistinctModuleNames } from "../modules/load.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { formatCheckReport } from "../report/check.ts";
-import type { CheckSection } from "../report/check.ts";
-import { applyExpectations, exitCodeOf, parseExpectations } from "../report/expectations.ts";
-import { formatGithub } from "../report/github.ts";
-import { formatJunit } from "../report/junit.ts";
-import { TraceFiles } from "../report/trace-files.ts";
+import type { CheckReportSection } from "../report/check.ts";
+import {
+  attachExpectedVerdicts,
+  computeCheckExitCode,
+  parseExpectedVerdicts,
+} from "../report/expectations.ts";
+import { formatGithubAnnotations } from "../report/github.ts";
+import { formatJunitReport } from "../report/junit.ts";
+import { TraceFileSaver } from "../report/trace-files.ts";
 import { UsageError } from "../usage-error.ts";
 
-export interface CheckCommandOptions extends ModelOptions, LimitOptions {
+export interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
   readonly property: readonly string[];
   readonly maxEntries?: number;
   readonly jobs?: number;
@@ -46,41 +50,42 @@ export async function runCheckCommand(
     );
   }
   const properties = await loadProperties(options.property);
-  const questions = names.flatMap((name) =>
+  const checks = names.flatMap((name) =>
     planCheck(name, { ...pickModelOptions(options), maxEntries: options.maxEntries }, properties),
   );
-  assertDistinctModuleNames(questions.map(({ setup }) => setup.variant));
-  const asked = questions.flatMap((question) => [
-    ...question.asked.properties,
-    ...question.asked.progress,
+  assertDistinctModuleNames(checks.map(({ setup }) => setup.variant));
+  const checkedProperties = checks.flatMap((check) => [
+    ...check.requested.properties,
+    ...check.requested.progress,
   ]);
-  const expectations = parseExpectations(
+  const expectations = parseExpectedVerdicts(
     options.expect,
-    asked.map(({ name }) => name),
+    checkedProperties.map(({ name }) => name),
   );
-  const files = new TraceFiles(options.out);
+  const files = new TraceFileSaver(options.out);
   const startMs = performance.now();
-  const checked = await runWithProgress(options, (context, signal) => {
-    const workers = countWorkers(questions, options);
+  const checked = await runInterruptibleSearch(options, (context, signal) => {
+    const workers = countWorkers(checks, options);
     const pool = workers === 0 ? undefined : createSearchPool(workers, signal);
-    return mapWithTimeShares(questions, Math.max(1, workers), context, (question, share) =>
-      checkVariant(question, options, share, files, pool),
+    return mapWithTimeShares(checks, Math.max(1, workers), context, (check, share) =>
+      checkVariant(check, options, share, files, pool),
     );
   });
-  const sections = checked
-    .flat()
-    .map((section) => ({ ...section, results: applyExpectations(section.results, expectations) }));
+  const sections = checked.flat().map((section) => ({
+    ...section,
+    results: attachExpectedVerdicts(section.results, expectations),
+  }));
   const { directory } = files;
   const report = buildReport(sections, directory, Math.round(performance.now() - startMs));
   const formatters = {
     json: () => JSON.stringify(report, null, 1),
-    junit: () => formatJunit(report),
-    github: () => formatGithub(report),
+    junit: () => formatJunitReport(report),
+    github: () => formatGithubAnnotations(report),
     text: () => formatCheckReport(sections, { directory, verbose: options.verbose }).join("\n"),
   };
   out(formatters[options.format]());
   files.throwIfFailed();
-  return exitCodeOf(report.results);
+  return computeCheckExitCode(report.results);
 }
 
 /** Returns the number of worker threads to use; with 0, all searches run in the main thread. */
@@ -99,15 +104,15 @@ function countWorkers(
 async function checkVariant(
   check: PlannedCheck,
   options: CheckCommandOptions,
-  run: SearchContext,
-  files: TraceFiles,
+  context: SearchContext,
+  files: TraceFileSaver,
   pool: SearchRunner | undefined,
-): Promise<CheckSection[]> {
+): Promise<CheckReportSection[]> {
   const save: TraceWriter = (trace, verdict) =>
     verdict === "violated" || options.out !== undefined ? files.saveJson(trace) : null;
-  const onViolation = violationReporter(check.setup.variant.name, check.asked, run);
-  const sections: CheckSection[] = [];
-  for (const section of await runCheck(check, { ...run, onViolation }, save, pool)) {
+  const onViolation = createViolationReporter(check.setup.variant.name, check.requested, context);
+  const sections: CheckReportSection[] = [];
+  for (const section of await runCheck(check, { ...context, onViolation }, save, pool)) {
     const results: PropertyResult[] = [];
     for (const result of section.results) {
       const trace = section.counterexamples.find(({ property }) => property === result.property);
@@ -120,7 +125,7 @@ async function checkVariant(
 }
 
 function buildReport(
-  sections: readonly CheckSection[],
+  sections: readonly CheckReportSection[],
   directory: string | null,
   elapsedMs: number,
 ): CheckReport {
@@ -138,13 +143,15 @@ function buildReport(
 }
 
 /** Announces a violation while the search for the other properties continues. */
-function violationReporter(
+function createViolationReporter(
   name: string,
   { properties }: RequestedProperties,
   { progress }: SearchContext,
 ): NonNullable<SearchContext["onViolation"]> {
   return (property) => {
     if (properties.length > 1)
-      progress.say(`${name}: ${property} is violated. Still searching; Ctrl-C prints the report.`);
+      progress.print(
+        `${name}: ${property} is violated. Still searching; Ctrl-C prints the report.`,
+      );
   };
 }

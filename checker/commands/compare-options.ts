@@ -3,19 +3,21 @@
 import { Option } from "commander";
 import type { Command } from "commander";
 
-import type { CompareOptions } from "./compare.ts";
+import type { CompareCommandOptions } from "./compare.ts";
 import {
   createFormatOption,
   createJobsOption,
-  addLimitOptions,
+  addSearchLimitOptions,
   addQuietOption,
-  addMultiValueSetupOptions,
+  addMultiValueModelOptions,
 } from "./options.ts";
 import type { CommandContext } from "./options.ts";
 
 export function addCompareCommand(program: Command, { out, setExitCode }: CommandContext): void {
   addQuietOption(
-    addLimitOptions(addMultiValueSetupOptions(program.command("compare"))).optionsGroup("Output:"),
+    addSearchLimitOptions(addMultiValueModelOptions(program.command("compare"))).optionsGroup(
+      "Output:",
+    ),
   )
     .option("--out <dir>", "folder for the traces that show each finding")
     .addOption(createJobsOption())
@@ -36,7 +38,7 @@ export function addCompareCommand(program: Command, { out, setExitCode }: Comman
       "\n--scenario also takes a comma-separated list, and prints one table for each.\n" +
         "Exit codes: 1 if safety is violated; 3 if a cell is unknown or vacuous; otherwise 0, even for a livelock.",
     )
-    .action(async (names: string[], options: CompareOptions) => {
+    .action(async (names: string[], options: CompareCommandOptions) => {
       const { runCompareCommand } = await import("./compare.ts");
       setExitCode(await runCompareCommand(names, options, out));
     });

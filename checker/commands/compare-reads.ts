@@ -12,9 +12,13 @@ import type {
 } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
-import { pickModelOptions, resolveModel } from "../check/resolve.ts";
-import { startSearchClock, createTraceWriter, runWithProgress } from "../check/search-context.ts";
-import type { LimitOptions } from "../check/search-context.ts";
+import { pickModelOptions, resolveModelOptions } from "../check/resolve.ts";
+import {
+  startSearchClock,
+  createTraceWriter,
+  runInterruptibleSearch,
+} from "../check/search-context.ts";
+import type { SearchLimitOptions } from "../check/search-context.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { resolveProperties } from "../check/user-files.ts";
 import { toFlagName } from "../check/flags.ts";
@@ -30,7 +34,7 @@ import { fitTableToWidth, formatTerminalTable } from "../report/table.ts";
 import { formatMarkdownTable } from "../../traces/util/format.ts";
 import { getTerminalWidth } from "../report/terminal.ts";
 
-export interface CompareReadsOptions extends LimitOptions {
+export interface CompareReadsOptions extends SearchLimitOptions {
   readonly property: string;
   readonly out?: string;
   readonly format: "text" | "json" | "md";
@@ -43,14 +47,14 @@ interface Network {
 }
 
 /** One read is enough where ticks are counted. */
-const timed = { scenario: "reads", electionTick: 3, reads: 1, readRetries: 0 } as const;
+const timedOptions = { scenario: "reads", electionTick: 3, reads: 1, readRetries: 0 } as const;
 
 const networks: readonly Network[] = [
-  { title: "sync network", options: { ...timed, delay: "sync" } },
-  { title: "bounded delay 0", options: { ...timed, delay: 0 } },
+  { title: "sync network", options: { ...timedOptions, delay: "sync" } },
+  { title: "bounded delay 0", options: { ...timedOptions, delay: 0 } },
   {
     title: "leader cut off",
-    options: { ...timed, delay: "sync", broken: ["mn-0--sn-2", "mn-1--sn-2"] },
+    options: { ...timedOptions, delay: "sync", broken: ["mn-0--sn-2", "mn-1--sn-2"] },
   },
   { title: "any delay, any clocks", options: { scenario: "reads", delay: "async" } },
 ];
@@ -58,16 +62,16 @@ const networks: readonly Network[] = [
 /**
  * Checks quorum and lease reads of each variant. Returns 1 for a stale read and 3 if incomplete.
  */
-export async function compareReads(
+export async function runCompareReadsCommand(
   names: readonly string[],
   options: CompareReadsOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const asked = resolveProperties([options.property]);
-  refuseOthers(options, asked);
+  const requested = resolveProperties([options.property]);
+  rejectOtherOptions(options, requested);
   const variants = (names.length === 0 ? ["etcd-3.6"] : names)
     .map(resolveVariant)
-    .flatMap((base) => waysOf(base).map((variant) => ({ name: base.name, variant })));
+    .flatMap((base) => listReadModes(base).map((variant) => ({ name: base.name, variant })));
   const write = options.out === undefined ? null : createTraceWriter(options.out);
   const assumptions: LabeledAssumptions[] = [];
   const checks: CheckConfigurationSummary[] = [];
@@ -75,18 +79,18 @@ export async function compareReads(
   const explorations: SearchStatistics[] = [];
   const rows: (readonly string[])[] = [];
   const startMs = performance.now();
-  await runWithProgress(options, async (given) => {
-    const run = startSearchClock(given);
+  await runInterruptibleSearch(options, async (parentContext) => {
+    const context = startSearchClock(parentContext);
     for (const { name, variant } of variants) {
       const cells: string[] = [];
       for (const network of networks) {
-        const setup = resolveModel(variant, network.options);
-        const found = await evaluateProperties(setup, asked, run, write);
-        const summary = buildCheckSummary(setup, asked, found.explorations);
+        const setup = resolveModelOptions(variant, network.options);
+        const found = await evaluateProperties(setup, requested, context, write);
+        const summary = buildCheckSummary(setup, requested, found.explorations);
         checks.push(summary);
         results.push(...found.results);
         explorations.push(...found.explorations);
-        cells.push(...found.results.map(cellOf));
+        cells.push(...found.results.map(formatCell));
         const reductions = uniq(found.explorations.flatMap((search) => search.reductions ?? []));
         assumptions.push({
           label: network.title,
@@ -96,7 +100,7 @@ export async function compareReads(
           },
         });
       }
-      rows.push([name, isByLease(variant) ? "lease" : "quorum", ...cells]);
+      rows.push([name, usesLeaseReads(variant) ? "lease" : "quorum", ...cells]);
     }
   });
   const elapsedMs = Math.round(performance.now() - startMs);
@@ -111,7 +115,7 @@ export async function compareReads(
   const table = {
     head: ["variant", "reads by", ...networks.map(({ title }) => title)],
     rows,
-    naming: 2,
+    keyColumns: 2,
   };
   const footer = [...legend, "", ...formatTableAssumptions(assumptions)].join("\n");
   const formatters = {
@@ -130,10 +134,10 @@ const legend = [
   "vacuous: the leader cannot change, so any read protocol would pass.",
   "quorum: the leader confirms its leadership before each read, as in etcd's server.",
   "lease: the leader skips that confirmation and relies on CheckQuorum.",
-  `The first three columns have an election timeout of ${timed.electionTick} ticks.`,
+  `The first three columns have an election timeout of ${timedOptions.electionTick} ticks.`,
 ];
 
-function refuseOthers(
+function rejectOtherOptions(
   options: CompareReadsOptions,
   { properties, progress }: RequestedProperties,
 ): void {
@@ -151,12 +155,14 @@ function refuseOthers(
 }
 
 /** The library refuses leases without check-quorum. */
-const waysOf = (variant: RaftVariant): readonly RaftVariant[] =>
-  isByLease(variant) || !variant.rules.checkQuorum ? [variant] : [variant, withLeaseReads(variant)];
+const listReadModes = (variant: RaftVariant): readonly RaftVariant[] =>
+  usesLeaseReads(variant) || !variant.rules.checkQuorum
+    ? [variant]
+    : [variant, withLeaseReads(variant)];
 
-const isByLease = ({ rules }: RaftVariant): boolean => rules.readOnly === "leaseBased";
+const usesLeaseReads = ({ rules }: RaftVariant): boolean => rules.readOnly === "leaseBased";
 
-function cellOf({ verdict, depth }: PropertyResult): string {
+function formatCell({ verdict, depth }: PropertyResult): string {
   if (verdict === "violated") return `stale (${depth} steps)`;
   return verdict === "holds" ? "fresh" : verdict;
 }

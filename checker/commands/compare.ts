@@ -10,10 +10,11 @@ import type {
 } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import type { SweepJobResult } from "../../traces/schema/sweep.ts";
-import { hasInconclusiveCell, withSafetyVerdict } from "../check/comparison.ts";
-import { omitsRealExecutions } from "../check/fidelity.ts";
-import { runWithProgress } from "../check/search-context.ts";
-import type { LimitOptions } from "../check/search-context.ts";
+import { hasInconclusiveCell, addSafetyVerdictToRow } from "../check/comparison.ts";
+import { assertDistinctModuleNames } from "../modules/load.ts";
+import { omitsRealExecutions } from "../check/omitted-executions.ts";
+import { runInterruptibleSearch } from "../check/search-context.ts";
+import type { SearchLimitOptions } from "../check/search-context.ts";
 import { describeAssumptions, formatTableAssumptions } from "../report/assumptions.ts";
 import { cartesianProduct, createAnalysisJob } from "../sweep/jobs.ts";
 import type { AnalysisJob } from "../sweep/jobs.ts";
@@ -21,7 +22,7 @@ import { createInlineExecutor, createThreadPoolExecutor } from "../sweep/threads
 import type { JobExecutor } from "../sweep/threads.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError, formatCommandHint } from "../usage-error.ts";
-import { compareReads } from "./compare-reads.ts";
+import { runCompareReadsCommand } from "./compare-reads.ts";
 import {
   fitTableToWidth,
   groupRowsByNetwork,
@@ -31,11 +32,11 @@ import {
   formatTerminalTable,
 } from "../report/table.ts";
 import { formatMarkdownTable, wrapText } from "../../traces/util/format.ts";
-import type { NetworkRowGroup } from "../report/table.ts";
-import { colours, getTerminalWidth } from "../report/terminal.ts";
+import type { ComparisonRowGroup } from "../report/table.ts";
+import { terminalColors, getTerminalWidth } from "../report/terminal.ts";
 
 /** These options take several values, and each value gets its own rows. */
-interface Swept {
+interface MultiValueOptions {
   readonly electionTick?: readonly number[];
   readonly network?: readonly NonNullable<ModelOptions["network"]>[];
   readonly delay?: readonly NonNullable<ModelOptions["delay"]>[];
@@ -43,7 +44,8 @@ interface Swept {
   readonly loss?: readonly number[];
 }
 
-export interface CompareOptions extends Omit<ModelOptions, keyof Swept>, LimitOptions, Swept {
+export interface CompareCommandOptions
+  extends Omit<ModelOptions, keyof MultiValueOptions>, SearchLimitOptions, MultiValueOptions {
   /** Restricts the comparison to one property; see compare-reads.ts. */
   readonly property?: string;
   readonly out?: string;
@@ -52,7 +54,7 @@ export interface CompareOptions extends Omit<ModelOptions, keyof Swept>, LimitOp
   readonly quiet: boolean;
 }
 
-type Out = (text: string) => void;
+type Printer = (text: string) => void;
 
 /**
  * Runs `compare`, by default on a synchronous network.
@@ -61,11 +63,11 @@ type Out = (text: string) => void;
  */
 export async function runCompareCommand(
   names: readonly string[],
-  options: CompareOptions,
-  out: Out,
+  options: CompareCommandOptions,
+  out: Printer,
 ): Promise<number> {
   const { property } = options;
-  if (property !== undefined) return compareReads(names, { ...options, property }, out);
+  if (property !== undefined) return runCompareReadsCommand(names, { ...options, property }, out);
   const jobs = createComparisonJobs(names, options);
   assertDistinctModuleNames(jobs.map(({ setup }) => setup.variant));
   const { rows } = await runComparison(jobs, options, out);
@@ -76,7 +78,7 @@ export async function runCompareCommand(
 const defaultVariants = ["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3.5"];
 
 /** Where a member is replaced, each of these orders gets a row, unless one is given. */
-const ordersOfChanges = [
+const replacementOrders = [
   ["remove", "add"],
   ["add", "remove"],
   ["learner", "promote", "remove"],
@@ -85,7 +87,7 @@ const ordersOfChanges = [
 /** Creates a job for each row, ordered by network and then by variant. */
 function createComparisonJobs(
   names: readonly string[],
-  options: CompareOptions,
+  options: CompareCommandOptions,
 ): readonly AnalysisJob[] {
   const { network = [], order, loss, electionTick } = options;
   const delays = [...network, ...(options.delay ?? [])];
@@ -96,7 +98,7 @@ function createComparisonJobs(
   return scenarioNames.flatMap((scenario) => {
     const replacesMember =
       builtInScenarios.find((builtIn) => builtIn.name === scenario)?.steps !== undefined;
-    const changes = replacesMember && options.changes === undefined ? ordersOfChanges : undefined;
+    const changes = replacesMember && options.changes === undefined ? replacementOrders : undefined;
     const axes = Object.entries({ delay, order, loss, name, electionTick, changes }).flatMap(
       ([field, values]) => (values === undefined ? [] : [[field, values] as const]),
     );
@@ -105,13 +107,13 @@ function createComparisonJobs(
       return createAnalysisJob(
         "compare",
         String(variant),
-        rowOptions as ModelOptions & LimitOptions,
+        rowOptions as ModelOptions & SearchLimitOptions,
       );
     });
   });
 }
 
-interface FoundRow {
+interface FinishedRow {
   readonly job: AnalysisJob;
   readonly row: VariantComparisonRow;
   readonly elapsedMs: number;
@@ -122,48 +124,48 @@ interface FoundRow {
  */
 async function runComparison(
   jobs: readonly AnalysisJob[],
-  options: CompareOptions,
-  out: Out,
+  options: CompareCommandOptions,
+  out: Printer,
 ): Promise<VariantComparison> {
-  const { out: folder, jobs: atOnce, format } = options;
+  const { out: folder, jobs: concurrency, format } = options;
   const startMs = performance.now();
-  const found: (FoundRow | undefined)[] = [];
+  const found: (FinishedRow | undefined)[] = [];
   const unprinted = groupByNetwork(jobs);
-  const rowsOf = (some: readonly AnalysisJob[]): readonly FoundRow[] =>
-    some.flatMap((job) => found[jobs.indexOf(job)] ?? []);
-  await runWithProgress(options, async (run, signal) => {
-    const isAlone = jobs.length === 1 || atOnce === 1;
-    const ask = isAlone
-      ? createInlineExecutor(run, folder)
-      : createThreadPoolExecutor(atOnce, { out: folder, note: run.progress.note });
-    const onRow = (row: FoundRow): void => {
+  const finishedRows = (subset: readonly AnalysisJob[]): readonly FinishedRow[] =>
+    subset.flatMap((job) => found[jobs.indexOf(job)] ?? []);
+  await runInterruptibleSearch(options, async (context, signal) => {
+    const isSequential = jobs.length === 1 || concurrency === 1;
+    const execute = isSequential
+      ? createInlineExecutor(context, folder)
+      : createThreadPoolExecutor(concurrency, { out: folder, note: context.progress.note });
+    const onRow = (row: FinishedRow): void => {
       found[jobs.indexOf(row.job)] = row;
       while (
         format === "text" &&
         unprinted[0]?.every((job) => found[jobs.indexOf(job)] !== undefined)
       ) {
-        run.progress.done();
-        for (const line of tablesOf(rowsOf(unprinted.shift() ?? []))) out(line);
+        context.progress.done();
+        for (const line of formatTextTables(finishedRows(unprinted.shift() ?? []))) out(line);
       }
     };
     // Start with the last and the first built-in variant, which take longest.
-    const ordered = groupByNetwork(jobs).flatMap((some) => [
-      ...some.slice(-1),
-      ...some.slice(0, -1),
+    const ordered = groupByNetwork(jobs).flatMap((subset) => [
+      ...subset.slice(-1),
+      ...subset.slice(0, -1),
     ]);
-    await runRowJobs(ordered, ask, onRow, signal);
+    await runRowJobs(ordered, execute, onRow, signal);
   });
-  const all = rowsOf(jobs);
+  const all = finishedRows(jobs);
   const elapsedMs = Math.round(performance.now() - startMs);
   const times = Object.fromEntries(all.map((row, i) => [`row${i}Ms`, row.elapsedMs]));
   const rows = all.map(({ row }) => row);
   const run = { elapsedMs, ...times };
   const comparison: VariantComparison = { format: "quorate-comparison", version: 2, rows, run };
   if (format === "json") out(JSON.stringify(comparison, null, 1));
-  else if (format === "md") out(groupRowsByNetwork(rows).map(markdownOf).join("\n\n"));
+  else if (format === "md") out(groupRowsByNetwork(rows).map(formatMarkdownGroup).join("\n\n"));
   else {
-    for (const line of tablesOf(rowsOf(unprinted.flat()))) out(line);
-    for (const line of summaryOf(all, elapsedMs, folder ?? null)) out(line);
+    for (const line of formatTextTables(finishedRows(unprinted.flat()))) out(line);
+    for (const line of formatFooter(all, elapsedMs, folder ?? null)) out(line);
   }
   return comparison;
 }
@@ -171,51 +173,50 @@ async function runComparison(
 /** Each row needs two searches, for progress and for safety: threads can run both at once. */
 async function runRowJobs(
   jobs: readonly AnalysisJob[],
-  ask: JobExecutor,
-  onRow: (found: FoundRow) => void,
+  execute: JobExecutor,
+  onRow: (found: FinishedRow) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const searches = new Map(
-    jobs.flatMap((job) => partsOf(job).map((part) => [{ ...job, analysis: part }, job] as const)),
+    jobs.flatMap((job) =>
+      listSearchesOfRow(job).map((part) => [{ ...job, analysis: part }, job] as const),
+    ),
   );
-  const known = new Map<AnalysisJob, readonly Answered[]>();
-  const cut: IncompleteSearch[] = [];
-  const onOutcome: Parameters<JobExecutor>[1] = (
-    search,
-    { result: answer, error: failed },
-    elapsedMs,
-  ) => {
+  const resultsByJob = new Map<AnalysisJob, readonly TimedResult[]>();
+  const incomplete: IncompleteSearch[] = [];
+  const onOutcome: Parameters<JobExecutor>[1] = (search, { result, error: failed }, elapsedMs) => {
     const job = searches.get(search);
-    if (job === undefined || answer === null)
+    if (job === undefined || result === null)
       throw new UsageError(
         `${search.command}: ${failed?.replaceAll(/\n */g, "; ") ?? "gave no row"}`,
       );
-    if (isIncomplete(answer)) cut.push({ search, answer });
-    const both = [...(known.get(job) ?? []), { answer, elapsedMs }];
-    known.set(job, both);
-    if (both.length === partsOf(job).length) onRow(rowFrom(job, both));
+    if (isIncomplete(result)) incomplete.push({ search, result });
+    const received = [...(resultsByJob.get(job) ?? []), { result, elapsedMs }];
+    resultsByJob.set(job, received);
+    if (received.length === listSearchesOfRow(job).length) onRow(assembleRow(job, received));
   };
-  function* worthwhile(): Iterable<AnalysisJob> {
+  function* pendingSearches(): Iterable<AnalysisJob> {
     for (const search of searches.keys()) {
-      const before = cut.find(
-        (one) => one.search.analysis === search.analysis && isStricter(one.search, search),
+      const stricter = incomplete.find(
+        (candidate) =>
+          candidate.search.analysis === search.analysis && isStricter(candidate.search, search),
       );
-      if (before === undefined) yield search;
-      else onOutcome(search, { result: deriveUnknownResult(before.answer, search) }, 0);
+      if (stricter === undefined) yield search;
+      else onOutcome(search, { result: deriveUnknownResult(stricter.result, search) }, 0);
     }
   }
-  await ask(worthwhile(), onOutcome, signal);
+  await execute(pendingSearches(), onOutcome, signal);
   // After an interrupt, the safety of a row may not have been searched for.
-  for (const [job, answered] of known)
-    if (answered.length < partsOf(job).length) onRow(rowFrom(job, answered));
+  for (const [job, parts] of resultsByJob)
+    if (parts.length < listSearchesOfRow(job).length) onRow(assembleRow(job, parts));
 }
 
 /** The searches of a module stay on one thread, where they share its audited transitions. */
-const partsOf = ({ setup }: AnalysisJob): readonly string[] =>
+const listSearchesOfRow = ({ setup }: AnalysisJob): readonly string[] =>
   setup.variant.rules.module === undefined ? ["progress", "safety"] : ["compare"];
 
-interface Answered {
-  readonly answer: SweepJobResult;
+interface TimedResult {
+  readonly result: SweepJobResult;
   readonly elapsedMs: number;
 }
 
@@ -223,42 +224,42 @@ interface Answered {
 
 interface IncompleteSearch {
   readonly search: AnalysisJob;
-  readonly answer: SweepJobResult;
+  readonly result: SweepJobResult;
 }
 
-const isIncomplete = (answer: SweepJobResult): boolean =>
-  answer.format === "quorate-report"
-    ? answer.explorations.some(({ stopReason }) => isLimit(stopReason))
-    : answer.format === "quorate-comparison" &&
-      answer.rows.some(({ stopReason }) => isLimit(stopReason));
+const isIncomplete = (result: SweepJobResult): boolean =>
+  result.format === "quorate-report"
+    ? result.explorations.some(({ stopReason }) => isResourceLimit(stopReason))
+    : result.format === "quorate-comparison" &&
+      result.rows.some(({ stopReason }) => isResourceLimit(stopReason));
 
-const isLimit = (cut: string | null): boolean =>
-  cut === "states" || cut === "time" || cut === "memory";
+const isResourceLimit = (stopReason: string | null): boolean =>
+  stopReason === "states" || stopReason === "time" || stopReason === "memory";
 
 /** Tests whether two jobs differ only in that the first has a network at least as strict. */
-function isStricter({ setup: strict }: AnalysisJob, { setup: loose }: AnalysisJob): boolean {
-  const [a, b] = [strict.searchConfig.network, loose.searchConfig.network];
+function isStricter({ setup: strict }: AnalysisJob, { setup: permissive }: AnalysisJob): boolean {
+  const [a, b] = [strict.searchConfig.network, permissive.searchConfig.network];
   const { delay, order, loss, dup } = b;
   const hasLessDelay =
     delay !== "sync" && (maxDelayTicks(a) ?? Infinity) <= (maxDelayTicks(b) ?? Infinity);
   const hasNoMore = (a.delay === delay || hasLessDelay) && a.loss <= loss && a.dup <= dup;
-  const onLoose = {
+  const relaxed = {
     ...strict,
     searchConfig: overrideSearchConfig(strict.searchConfig, { delay, order, loss, dup }),
   };
-  return hasNoMore && (a.order === "fifo" || order === "any") && isJsonEqual(onLoose, loose);
+  return hasNoMore && (a.order === "fifo" || order === "any") && isJsonEqual(relaxed, permissive);
 }
 
 /** Derives an unknown result from an incomplete search on a stricter network. */
-function deriveUnknownResult(answer: SweepJobResult, { setup }: AnalysisJob): SweepJobResult {
-  if (answer.format === "quorate-report") return { ...answer, explorations: [] };
-  if (answer.format !== "quorate-comparison") return answer;
+function deriveUnknownResult(result: SweepJobResult, { setup }: AnalysisJob): SweepJobResult {
+  if (result.format === "quorate-report") return { ...result, explorations: [] };
+  if (result.format !== "quorate-comparison") return result;
   // Only violations carry over to a more permissive network.
   const keepUnbounded = (worst: WorstCaseValue): WorstCaseValue =>
     worst === "unbounded" ? worst : null;
   const keepViolated = (verdict: Verdict): Verdict =>
     verdict === "violated" ? verdict : "unknown";
-  const rows = answer.rows.map((row): VariantComparisonRow => {
+  const rows = result.rows.map((row): VariantComparisonRow => {
     return {
       ...row,
       ...setup.searchConfig,
@@ -279,20 +280,20 @@ function deriveUnknownResult(answer: SweepJobResult, { setup }: AnalysisJob): Sw
       stopReason: `${row.stopReason} on a stricter network`,
     };
   });
-  return { ...answer, rows };
+  return { ...result, rows };
 }
 
-function rowFrom(job: Job, answered: readonly Answered[]): FoundRow {
-  const [safety] = answered.flatMap(({ answer }) =>
-    answer.format === "quorate-report" ? [answer] : [],
+function assembleRow(job: AnalysisJob, parts: readonly TimedResult[]): FinishedRow {
+  const [safety] = parts.flatMap(({ result }) =>
+    result.format === "quorate-report" ? [result] : [],
   );
-  const [row] = answered.flatMap(({ answer }) =>
-    answer.format === "quorate-comparison" ? answer.rows : [],
+  const [row] = parts.flatMap(({ result }) =>
+    result.format === "quorate-comparison" ? result.rows : [],
   );
   if (row === undefined)
     throw new UsageError(`${job.command}: was interrupted before it gave a row`);
-  const elapsedMs = Math.round(answered.reduce((sum, answered) => sum + answered.elapsedMs, 0));
-  return { job, row: safety === undefined ? row : withSafetyVerdict(row, safety), elapsedMs };
+  const elapsedMs = Math.round(parts.reduce((sum, parts) => sum + parts.elapsedMs, 0));
+  return { job, row: safety === undefined ? row : addSafetyVerdictToRow(row, safety), elapsedMs };
 }
 
 function groupByNetwork(jobs: readonly AnalysisJob[]): (readonly AnalysisJob[])[] {
@@ -304,7 +305,7 @@ function groupByNetwork(jobs: readonly AnalysisJob[]): (readonly AnalysisJob[])[
   return [...groups.values()];
 }
 
-const markdownOf = (group: NetworkRowGroup): string =>
+const formatMarkdownGroup = (group: ComparisonRowGroup): string =>
   [
     `${group.title}:`,
     "",
@@ -319,7 +320,7 @@ const markdownOf = (group: NetworkRowGroup): string =>
 /** Names a row by its variant, and by whatever else distinguishes it within its table. */
 function labelRow(
   { variant, electionTick, steps }: VariantComparisonRow,
-  { rows }: NetworkRowGroup,
+  { rows }: ComparisonRowGroup,
 ): string {
   const details: string[] = [];
   if (rows.some((row) => row.electionTick !== electionTick)) details.push(`${electionTick} ticks`);
@@ -327,21 +328,21 @@ function labelRow(
   return details.length === 0 ? variant : `${variant} (${details.join("; ")})`;
 }
 
-const formatGroupBounds = (group: NetworkRowGroup): string[] =>
+const formatGroupBounds = (group: ComparisonRowGroup): string[] =>
   formatTableAssumptions(
     group.rows.map((row) => ({ label: labelRow(row, group), fields: describeRowAssumptions(row) })),
   );
 
-const formatGroupCaveats = (group: NetworkRowGroup): string[] =>
+const formatGroupCaveats = (group: ComparisonRowGroup): string[] =>
   group.rows.flatMap((row) =>
     describeRowCaveats(row).flatMap((caveat) =>
       wrapText(`${labelRow(row, group)}: ${caveat}`, "Note".padEnd(10), " ".repeat(10), 80),
     ),
   );
 
-const tablesOf = (found: readonly FoundRow[]): readonly string[] =>
+const formatTextTables = (found: readonly FinishedRow[]): readonly string[] =>
   groupRowsByNetwork(found.map(({ row }) => row)).flatMap((group) => [
-    colours.bold(group.title),
+    terminalColors.bold(group.title),
     ...fitTableToWidth(buildComparisonTable(group.rows), getTerminalWidth()).flatMap((table) => [
       "",
       formatTerminalTable(table),
@@ -352,8 +353,8 @@ const tablesOf = (found: readonly FoundRow[]): readonly string[] =>
     "",
   ]);
 
-function summaryOf(
-  found: readonly FoundRow[],
+function formatFooter(
+  found: readonly FinishedRow[],
   elapsedMs: number,
   folder: string | null,
 ): readonly string[] {
@@ -367,7 +368,7 @@ function summaryOf(
       .slice(0, 1)
       .flatMap(({ job, row }) => [
         `Safety is not decided in ${undecided.length} of ${found.length} rows. To search ${row.variant} without limits:`,
-        `    ${formatCommandHint(safetyOf(job))}`,
+        `    ${formatCommandHint(toSafetyCommand(job))}`,
       ]),
     "Counts are worst cases. A disruption is a step-down caused by a stale member.",
     ...found.flatMap(({ job, row }) =>
@@ -388,5 +389,5 @@ function summaryOf(
 const seconds = (ms: number): string => (ms / 1000).toFixed(1);
 
 /** Returns the command that checks safety alone, without the comparison's limits. */
-const safetyOf = ({ command }: AnalysisJob): string =>
+const toSafetyCommand = ({ command }: AnalysisJob): string =>
   `${command.replace(/^compare/, "check").replaceAll(/ --max-[\w-]+ \S+/g, "")} --property safety`;

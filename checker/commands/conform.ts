@@ -27,13 +27,14 @@ export async function runConformCommand(
   out: (line: string) => void,
 ): Promise<number> {
   let total: Counts = { traces: 0, actions: 0, differences: 0 };
-  for (const file of findRecordingFiles(paths)) total = sum(total, await conformFile(file, out));
+  for (const file of findRecordingFiles(paths))
+    total = addCounts(total, await conformFile(file, out));
   const { traces, actions, differences } = total;
   out(`${traces} traces, ${actions} actions, ${differences} differences`);
   return differences === 0 ? 0 : 1;
 }
 
-const sum = (a: Counts, b: Counts): Counts => ({
+const addCounts = (a: Counts, b: Counts): Counts => ({
   traces: a.traces + b.traces,
   actions: a.actions + b.actions,
   differences: a.differences + b.differences,
@@ -43,27 +44,32 @@ const sum = (a: Counts, b: Counts): Counts => ({
 async function conformFile(file: string, out: (line: string) => void): Promise<Counts> {
   let trace: { readonly header: RecordingHeader; readonly replay: RecordingReplayer } | null = null;
   let [traces, actions, differences] = [0, 0, 0];
-  let differs = false;
-  const tell = (header: RecordingHeader, place: string, found: RecordingMismatch | null): void => {
+  let hasMismatch = false;
+  const reportMismatch = (
+    header: RecordingHeader,
+    location: string,
+    found: RecordingMismatch | null,
+  ): void => {
     if (found === null) return;
-    differs = true;
+    hasMismatch = true;
     differences += 1;
-    out(`${header.trace} ${place}: ${describe(found)}`);
+    out(`${header.trace} ${location}: ${describeMismatch(found)}`);
   };
   for await (const { text, where } of readNonBlankLines(file)) {
-    const read = parseRecordingLine(text, where);
-    if (read.kind === "header") {
-      trace = { header: read.header, replay: createRecordingReplayer(read.header) };
+    const parsed = parseRecordingLine(text, where);
+    if (parsed.kind === "header") {
+      trace = { header: parsed.header, replay: createRecordingReplayer(parsed.header) };
       traces += 1;
-      differs = false;
-      tell(trace.header, "at the start", trace.replay.initialMismatch);
+      hasMismatch = false;
+      reportMismatch(trace.header, "at the start", trace.replay.initialMismatch);
       continue;
     }
     if (trace === null) {
       throw new UsageError(`${where}: an action before any header. Begin with a trace's header.`);
     }
     actions += 1;
-    if (!differs) tell(trace.header, placeOf(read.line), trace.replay.replay(read.line));
+    if (!hasMismatch)
+      reportMismatch(trace.header, describeAction(parsed.line), trace.replay.replay(parsed.line));
   }
   if (trace === null) {
     throw new UsageError(`${file}: no header in it, so no trace. Give a recording of raft steps.`);
@@ -71,19 +77,19 @@ async function conformFile(file: string, out: (line: string) => void): Promise<C
   return { traces, actions, differences };
 }
 
-function placeOf({ step, action }: RecordedAction): string {
-  const at = "node" in action ? ` at ${action.node}` : "";
+function describeAction({ step, action }: RecordedAction): string {
+  const node = "node" in action ? ` at ${action.node}` : "";
   const type =
     action.type === "deliver"
-      ? `deliver ${textOf((action.msg as JsonObject)["type"])}`
+      ? `deliver ${formatValue((action.msg as JsonObject)["type"])}`
       : action.type;
-  return `step ${step} ${type}${at}`;
+  return `step ${step} ${type}${node}`;
 }
 
-const describe = ({ field, recorded, computed }: RecordingMismatch): string =>
-  `${field} recorded ${textOf(recorded)}, computed ${textOf(computed)}`;
+const describeMismatch = ({ field, recorded, computed }: RecordingMismatch): string =>
+  `${field} recorded ${formatValue(recorded)}, computed ${formatValue(computed)}`;
 
-function textOf(value: JsonValue | undefined): string {
+function formatValue(value: JsonValue | undefined): string {
   if (value === undefined) return "nothing";
   const isWord = typeof value === "string" && /^\w+$/.test(value);
   return isWord ? value : JSON.stringify(value);

@@ -3,11 +3,11 @@
 import type { Command } from "commander";
 import { Option } from "commander";
 
-import type { DrillOptions } from "./drill.ts";
+import type { DrillCommandOptions } from "./drill.ts";
 import {
   createFormatOption,
-  millisecondsParser,
-  integerParser,
+  createMillisecondsParser,
+  createIntegerParser,
   addQuietOption,
 } from "./options.ts";
 import type { CommandContext } from "./options.ts";
@@ -32,8 +32,8 @@ With 30 runs or more, the times of rejoins stand beside the model's odds:
 Exit code 1: something differs from the model.`;
 
 export function addDrillCommand(program: Command, { out, setExitCode }: CommandContext): void {
-  const choice = (flags: string, says: string): Option =>
-    new Option(flags, says).choices(["on", "off", "both"]).default("both");
+  const createSwitchOption = (flags: string, description: string): Option =>
+    new Option(flags, description).choices(["on", "off", "both"]).default("both");
   addQuietOption(program.command("drill"))
     .description("inject faults into three real etcd servers")
     .addOption(
@@ -45,23 +45,28 @@ export function addDrillCommand(program: Command, { out, setExitCode }: CommandC
     .option(
       "--runs <n>",
       "runs of each setting; several clusters run side by side",
-      integerParser(1),
+      createIntegerParser(1),
       3,
     )
     .option(
       "--heartbeat-interval, --heartbeat-ms <time>",
       "as etcd's flag",
-      millisecondsParser(10),
+      createMillisecondsParser(10),
       100,
     )
     .option(
       "--election-timeout, --election-ms <time>",
       "as etcd's flag",
-      millisecondsParser(50),
+      createMillisecondsParser(50),
       500,
     )
-    .addOption(choice("--pre-vote <setting>", "the server's pre-vote, from 3.4 on"))
-    .addOption(choice("--tick-advance <setting>", "its initial-election-tick-advance, from 3.4 on"))
+    .addOption(createSwitchOption("--pre-vote <setting>", "the server's pre-vote, from 3.4 on"))
+    .addOption(
+      createSwitchOption(
+        "--tick-advance <setting>",
+        "its initial-election-tick-advance, from 3.4 on",
+      ),
+    )
     .addOption(
       new Option("--logger <name>", "the server's logger")
         .choices(["zap", "capnslog"])
@@ -75,7 +80,7 @@ export function addDrillCommand(program: Command, { out, setExitCode }: CommandC
     .option("--out <dir>", "directory for the report, the logs and the client histories")
     .addOption(createFormatOption("table", "text", "json", "md"))
     .addHelpText("after", drillHelp)
-    .action(async (options: DrillOptions) => {
+    .action(async (options: DrillCommandOptions) => {
       const { runDrillCommand } = await import("./drill.ts");
       setExitCode(await runDrillCommand(options, out));
     });

@@ -11,9 +11,9 @@ import { createDrillCluster } from "../drill/servers.ts";
 import type { DrillCluster, EtcdBinary, EtcdServerSettings } from "../drill/servers.ts";
 import { UsageError } from "../usage-error.ts";
 
-interface Options {
+interface StaleReadDrillOptions {
   readonly runs: number;
-  readonly say: (text: string) => void;
+  readonly onProgress: (text: string) => void;
   /** The clusters that run; the caller closes them. */
   readonly started: Set<DrillCluster>;
 }
@@ -29,18 +29,18 @@ export interface StaleReadDrillResult {
 export async function runStaleReadDrill(
   program: EtcdBinary,
   setting: EtcdServerSettings,
-  options: Options,
+  options: StaleReadDrillOptions,
 ): Promise<StaleReadDrillResult> {
-  const { runs, say, started } = options;
+  const { runs, onProgress, started } = options;
   const histories: (readonly ClientHistoryEntry[])[] = [];
   while (histories.length < runs) {
-    const late = createMessageDelayer();
-    const cluster = await createDrillCluster(program, setting, false, late.intercept);
+    const delayer = createMessageDelayer();
+    const cluster = await createDrillCluster(program, setting, false, delayer.intercept);
     started.add(cluster);
     for (const name of drillMemberNames) cluster.start(name);
-    histories.push(await attemptStaleReadOnCluster(cluster, late, setting));
+    histories.push(await attemptStaleReadOnCluster(cluster, delayer, setting));
     await cluster.stop();
-    say(`${histories.length} of ${runs} runs done`);
+    onProgress(`${histories.length} of ${runs} runs done`);
     cluster.close();
     started.delete(cluster);
   }
@@ -66,7 +66,7 @@ export function summarizeStaleReadDrill(
     lines.push(`Inconclusive: no write succeeded in ${withoutWrite} of these runs.`);
   let exitCode = withoutWrite === histories.length ? 3 : 0;
   if (stale[0] !== undefined) {
-    lines.push("", ...stale[0].map(lineOf));
+    lines.push("", ...stale[0].map(formatOperation));
     exitCode = 1;
   }
   return { text: lines.join("\n"), exitCode, histories };
@@ -83,10 +83,10 @@ function describeModel(version: string): string {
   }
 }
 
-function lineOf({ process, type, f, value, time, member }: ClientHistoryEntry): string {
+function formatOperation({ process, type, f, value, time, member }: ClientHistoryEntry): string {
   const seconds = `${(time / 1e9).toFixed(2)} s`.padStart(8);
-  const done = f === "read" ? `reads ${value ?? "nothing"}` : `has written ${value}`;
-  const asks = `asks ${member} to ${f}${f === "write" ? ` ${value}` : ""}`;
-  const says = type === "invoke" ? asks : type === "ok" ? done : "gets no answer";
-  return `${seconds}  client ${process} ${says}`;
+  const completion = f === "read" ? `reads ${value ?? "nothing"}` : `has written ${value}`;
+  const invocation = `asks ${member} to ${f}${f === "write" ? ` ${value}` : ""}`;
+  const text = type === "invoke" ? invocation : type === "ok" ? completion : "gets no answer";
+  return `${seconds}  client ${process} ${text}`;
 }

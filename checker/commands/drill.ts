@@ -11,7 +11,7 @@ import {
   writeFileAtomic,
 } from "../../traces/schema/write.ts";
 import { selectVariantForEtcdVersion } from "../../traces/logs/ingest/versions.ts";
-import { createProgressReporter, createSilentContext } from "../check/search-context.ts";
+import { createProgressReporter, createSilentSearchContext } from "../check/search-context.ts";
 import type { ProgressReporter } from "../check/search-context.ts";
 import {
   drillAssumptions,
@@ -41,7 +41,7 @@ import { formatMarkdownTable } from "../../traces/util/format.ts";
 
 type Switch = "on" | "off" | "both";
 
-export interface DrillOptions {
+export interface DrillCommandOptions {
   readonly fault: DrillFaultName | "all" | "late-acknowledgements";
   readonly etcd: string;
   readonly runs: number;
@@ -63,7 +63,7 @@ export interface DrillOptions {
  * @throws UsageError if the drill cannot run.
  */
 export async function runDrillCommand(
-  options: DrillOptions,
+  options: DrillCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
   const { heartbeatMs, electionMs, out: folder } = options;
@@ -72,13 +72,13 @@ export async function runDrillCommand(
   const { fault } = options;
   // A drill takes a while, so the directory is checked first.
   if (folder !== undefined) {
-    writing(() => {
+    withWriteErrors(() => {
       ensureDirectory(folder);
       accessSync(`${folder}/.`, constants.W_OK);
     });
   }
   if (fault === "late-acknowledgements") return runReadDrill(program, options, out);
-  const asked = (fault === "all" ? drillFaultNames : [fault]).flatMap((name) =>
+  const tasks = (fault === "all" ? drillFaultNames : [fault]).flatMap((name) =>
     resolveServerSettings(options, program, drillFaults[name]).map((settings) => ({
       name,
       fault: drillFaults[name],
@@ -88,7 +88,7 @@ export async function runDrillCommand(
   const progress = createProgressReporter(options.quiet);
   const [at, startMs] = [new Date().toISOString(), performance.now()];
   const relayReason = await probeNamespaces();
-  const rows = await rowsFor(asked, program, relayReason === null, options, progress);
+  const rows = await runDrillRows(tasks, program, relayReason === null, options, progress);
   progress.done();
   const document: DrillReport = {
     format: "quorate-drill",
@@ -105,12 +105,12 @@ export async function runDrillCommand(
   if (folder !== undefined) {
     unwrap(writeFileAtomic(folder, "drill.json", `${text}\n`), `--out ${folder}`);
   }
-  const texts = {
+  const formatters = {
     json: () => text,
     md: () => formatMarkdownTable(buildDrillTable(rows)),
     text: () => formatDrillReport(document),
   };
-  out(texts[options.format]());
+  out(formatters[options.format]());
   if (listFailedDrillChecks(document).length > 0) return 1;
   return rows.some(isStaleReadCheckInconclusive) ? 3 : 0;
 }
@@ -118,7 +118,7 @@ export async function runDrillCommand(
 /** Runs the stale read drill. Returns 1 if a linearizable read was stale. */
 async function runReadDrill(
   program: EtcdBinary,
-  options: DrillOptions,
+  options: DrillCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
   const { runs, out: folder, format } = options;
@@ -133,7 +133,7 @@ async function runReadDrill(
   const exitCodes: number[] = [];
   for (const setting of resolveServerSettings(options, program, drillFaults.pause)) {
     const { text, exitCode, histories } = await withClusterCleanup((started) =>
-      runStaleReadDrill(program, setting, { runs, say: progress.note, started }),
+      runStaleReadDrill(program, setting, { runs, onProgress: progress.note, started }),
     );
     progress.done();
     out(exitCodes.length === 0 ? text : `\n${text}`);
@@ -159,7 +159,7 @@ async function probeNamespaces(): Promise<string | null> {
 
 export function resolveServerSettings(
   options: Pick<
-    DrillOptions,
+    DrillCommandOptions,
     "clients" | "heartbeatMs" | "electionMs" | "preVote" | "tickAdvance" | "logger"
   >,
   program: EtcdBinary,
@@ -167,24 +167,24 @@ export function resolveServerSettings(
 ): readonly EtcdServerSettings[] {
   const { heartbeatMs, electionMs } = options;
   const isOld = isOlderThanEtcd34(program);
-  const refuse = (flag: string): never => {
+  const reject = (flag: string): never => {
     throw new UsageError(
       `${flag}: etcd ${program.version} cannot do that; 3.4 is the first that can. Leave it out.`,
     );
   };
-  if (isOld && options.clients) refuse("--clients");
-  if (isOld && options.preVote === "on") refuse("--pre-vote on");
-  if (isOld && options.tickAdvance === "off") refuse("--tick-advance off");
+  if (isOld && options.clients) reject("--clients");
+  if (isOld && options.preVote === "on") reject("--pre-vote on");
+  if (isOld && options.tickAdvance === "off") reject("--tick-advance off");
   const logger = isOld ? "capnslog" : options.logger;
   if (logger === "capnslog" && !isOld && !/^3\.4\./.test(program.version)) {
     throw new UsageError(`--logger capnslog: etcd ${program.version} has zap only.`);
   }
-  const values = (asked: Switch): readonly boolean[] =>
-    asked === "both" ? [false, true] : [asked === "on"];
+  const values = (choice: Switch): readonly boolean[] =>
+    choice === "both" ? [false, true] : [choice === "on"];
   // Tick advance matters only for a member that restarts.
-  const isOneAdvance = isOld || (ends !== "restarts" && options.tickAdvance === "both");
+  const hasOneTickAdvance = isOld || (ends !== "restarts" && options.tickAdvance === "both");
   return values(isOld ? "off" : options.preVote).flatMap((preVote) =>
-    values(isOneAdvance ? "on" : options.tickAdvance)
+    values(hasOneTickAdvance ? "on" : options.tickAdvance)
       .toReversed()
       .map((tickAdvance) => {
         const variant =
@@ -197,16 +197,16 @@ export function resolveServerSettings(
 /**
  * Runs the servers first and the model afterwards, so that they do not compete for the processor.
  */
-async function rowsFor(
-  asked: readonly (DrillTask & { readonly name: DrillFaultName })[],
+async function runDrillRows(
+  tasks: readonly (DrillTask & { readonly name: DrillFaultName })[],
   program: EtcdBinary,
   usesNamespaces: boolean,
-  { runs: count, out, clients: hasClients }: DrillOptions,
+  { runs: count, out, clients: hasClients }: DrillCommandOptions,
   progress: ProgressReporter,
 ): Promise<readonly DrillConfigurationResult[]> {
   const rows: DrillConfigurationResult[] = [];
   return withClusterCleanup(async (started) => {
-    const all = await runDrillTasks(asked, {
+    const all = await runDrillTasks(tasks, {
       program,
       runs: count,
       usesNamespaces,
@@ -214,23 +214,23 @@ async function rowsFor(
       started,
       onProgress: progress.note,
     });
-    for (const one of asked) {
-      const { name, fault, settings: setting } = one;
+    for (const task of tasks) {
+      const { name, fault, settings: setting } = task;
       const { variant, preVote, tickAdvance, logger } = setting;
-      const own = all.filter((cluster) => cluster.task === one);
+      const taskResults = all.filter((cluster) => cluster.task === task);
       progress.note(`${name}, ${variant}: reading the logs`);
       const logs = [];
-      for (const [i, result] of own.entries()) {
+      for (const [i, result] of taskResults.entries()) {
         logs.push(await analyzeDrillLogs(result.cluster.logFiles, setting));
-        if (out !== undefined) keep(result, join(out, `${name}-${variant}-${i + 1}`));
+        if (out !== undefined) saveLogs(result, join(out, `${name}-${variant}-${i + 1}`));
       }
       progress.note(`${name}, ${variant}: asking the model`);
       const model = await predictDrillOutcome(fault, setting, {
-        ...createSilentContext(noSearchLimits),
+        ...createSilentSearchContext(noSearchLimits),
         progress,
       });
-      const runs = own.flatMap((cluster) => cluster.runs);
-      const clients = hasClients ? clientsOf(own) : {};
+      const runs = taskResults.flatMap((cluster) => cluster.runs);
+      const clients = hasClients ? summarizeClients(taskResults) : {};
       const row = {
         fault: name,
         variant,
@@ -249,9 +249,9 @@ async function rowsFor(
 }
 
 /** Runs a drill and stops its servers however the process ends. */
-async function withClusterCleanup<Found>(
-  drilled: (started: Set<DrillCluster>) => Promise<Found>,
-): Promise<Found> {
+async function withClusterCleanup<Result>(
+  runDrill: (started: Set<DrillCluster>) => Promise<Result>,
+): Promise<Result> {
   const started = new Set<DrillCluster>();
   const close = (): void => started.forEach((cluster) => cluster.close());
   const stop = (): void => {
@@ -262,7 +262,7 @@ async function withClusterCleanup<Found>(
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
   for (const signal of signals) process.on(signal, stop);
   try {
-    return await drilled(started);
+    return await runDrill(started);
   } catch (error) {
     throw error instanceof DrillClusterError ? new UsageError(`drill: ${error.message}`) : error;
   } finally {
@@ -271,8 +271,10 @@ async function withClusterCleanup<Found>(
   }
 }
 
-function clientsOf(own: readonly DrillTaskResult[]): Pick<DrillConfigurationResult, "clients"> {
-  const histories = own.map(({ history }) => history);
+function summarizeClients(
+  taskResults: readonly DrillTaskResult[],
+): Pick<DrillConfigurationResult, "clients"> {
+  const histories = taskResults.map(({ history }) => history);
   return {
     clients: {
       linearizable: countStaleReads(histories, false),
@@ -282,8 +284,8 @@ function clientsOf(own: readonly DrillTaskResult[]): Pick<DrillConfigurationResu
   };
 }
 
-const keep = ({ cluster: { logFiles }, history }: DrillTaskResult, folder: string): void =>
-  writing(() => {
+const saveLogs = ({ cluster: { logFiles }, history }: DrillTaskResult, folder: string): void =>
+  withWriteErrors(() => {
     ensureDirectory(folder);
     for (const file of logFiles) copyFileSync(file, join(folder, basename(file)));
     if (history.length === 0) return;
@@ -291,7 +293,7 @@ const keep = ({ cluster: { logFiles }, history }: DrillTaskResult, folder: strin
     writeFileSync(join(folder, "clients-serializable.jsonl"), formatClientHistory(history, true));
   });
 
-function writing(write: () => void): void {
+function withWriteErrors(write: () => void): void {
   try {
     write();
   } catch (error) {
@@ -302,14 +304,14 @@ function writing(write: () => void): void {
 }
 
 export function validateDrillTiming(heartbeatMs: number, electionMs: number): void {
-  const refuse = (why: string): never => {
-    throw new UsageError(`--election-ms ${electionMs}: ${why}`);
+  const reject = (problem: string): never => {
+    throw new UsageError(`--election-ms ${electionMs}: ${problem}`);
   };
   if (electionMs < 5 * heartbeatMs)
-    refuse(`etcd requires at least 5 times --heartbeat-ms (${heartbeatMs}).`);
-  if (electionMs > 50_000) refuse("etcd takes up to 50000.");
+    reject(`etcd requires at least 5 times --heartbeat-ms (${heartbeatMs}).`);
+  if (electionMs > 50_000) reject("etcd takes up to 50000.");
   if (electionMs > 20 * heartbeatMs) {
-    refuse(
+    reject(
       `more than 20 heartbeats of ${heartbeatMs} ms; the model's bounds would take too long. ` +
         "Give a longer --heartbeat-ms.",
     );
@@ -327,10 +329,10 @@ export function inspectEtcdBinary(path: string): EtcdBinary {
     timeout: 10_000,
   });
   if (error !== undefined) {
-    const why =
+    const problem =
       (error as NodeJS.ErrnoException).code === "ENOENT" ? "it is not there" : error.message;
     throw new UsageError(
-      `no etcd: cannot run "${path}" (${why}). ` +
+      `no etcd: cannot run "${path}" (${problem}). ` +
         "Install it (Debian: apt-get install etcd-server), or give its path: --etcd PATH.",
     );
   }

@@ -16,12 +16,12 @@ import { discoverLocalLogs } from "../../traces/logs/ingest/discover.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import type { LogFileReadOptions } from "../../traces/logs/ingest/read-files.ts";
 import { computeOdds } from "../check/odds.ts";
-import { createProgressReporter, runWithProgress } from "../check/search-context.ts";
+import { createProgressReporter, runInterruptibleSearch } from "../check/search-context.ts";
 import type { ProgressReporter } from "../check/search-context.ts";
-import { resolveSetup } from "../check/setup.ts";
+import { buildModelSetup } from "../check/setup.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
-import { colours, getTerminalWidth } from "../report/terminal.ts";
-import { followStdin } from "./follow.ts";
+import { terminalColors, getTerminalWidth } from "../report/terminal.ts";
+import { followStdinLogs } from "./follow.ts";
 
 export interface ExplainCommandOptions {
   readonly format: "text" | "md" | "json" | "html";
@@ -54,7 +54,7 @@ export async function runExplainCommand(
   );
   const { model, full = false } = options;
   const isGainAsked = model !== false;
-  const explanation = explainWithModel(
+  const explanation = explainHistoryWithOdds(
     history,
     { gain: isGainAsked, episodes: model ?? full },
     progress,
@@ -106,8 +106,8 @@ async function historyFrom(
   };
   if (paths.length === 0) return await ownHistory(reading, progress);
   if (!paths.includes("-")) return unwrap(await readHistoryFromFiles(paths, reading));
-  return await runWithProgress(options, async (run, signal) => {
-    const { source, onStart } = followStdin(run.progress.say, signal);
+  return await runInterruptibleSearch(options, async (context, signal) => {
+    const { source, onStart } = followStdinLogs(context.progress.print, signal);
     const sources = paths.map((path) => (path === "-" ? source : path));
     return unwrap(await readHistoryFromFiles(sources, { ...reading, onStart }));
   });
@@ -136,7 +136,7 @@ async function ownHistory(
   for (const { place, sources } of discoverLocalLogs()) {
     const read = await readHistoryFromFiles(sources, reading);
     if (read.ok) {
-      progress.say(`Read ${place}.`);
+      progress.print(`Read ${place}.`);
       return read.value;
     }
     refusals.push(read.error);
@@ -156,7 +156,7 @@ async function ownHistory(
 const widest = 100;
 
 const shortLines = (explanation: Explanation): readonly string[] =>
-  renderAnswer(explanation, Math.min(getTerminalWidth(), widest), colours.bold);
+  renderAnswer(explanation, Math.min(getTerminalWidth(), widest), terminalColors.bold);
 
 /** Which predictions to compute: the effect of the advice, and the slower odds of each episode. */
 interface ModelUse {
@@ -165,14 +165,14 @@ interface ModelUse {
 }
 
 /** Explains a history and adds the model's predictions. */
-export const explainWithModel = (
+export const explainHistoryWithOdds = (
   history: History,
   { gain, episodes }: ModelUse,
   progress: ProgressReporter,
 ): Explanation =>
   explain(history, {
     // Five members take ten times as long.
-    askGain: gain ? (asked) => (asked.members === 3 ? oddsFor(asked, gainStatesMax) : null) : null,
+    askGain: gain ? (query) => (query.members === 3 ? oddsFor(query, gainStatesMax) : null) : null,
     ask: episodes ? createRejoinModel(progress) : null,
   });
 
@@ -190,12 +190,12 @@ function exitCodeOf({ checks, complete }: Explanation): number {
 /** Creates a memoized model, because episodes repeat the same queries. */
 function createRejoinModel(progress: ProgressReporter): RejoinModel {
   const known = new Map<string, ModelOdds | null>();
-  return (asked) => {
-    const key = JSON.stringify(asked);
+  return (query) => {
+    const key = JSON.stringify(query);
     const before = known.get(key);
     if (before !== undefined) return before;
-    progress.note(`the model: ${asked.variant}`);
-    const odds = oddsFor(asked);
+    progress.note(`the model: ${query.variant}`);
+    const odds = oddsFor(query);
     known.set(key, odds);
     return odds;
   };
@@ -208,12 +208,12 @@ const statesOfFive = 2_000;
 const gainStatesMax = 900;
 
 function oddsFor(
-  asked: RejoinQuery,
-  maxStates = asked.members === 5 ? statesOfFive : undefined,
+  query: RejoinQuery,
+  maxStates = query.members === 5 ? statesOfFive : undefined,
 ): ModelOdds | null {
-  const { variant, scenario, members, electionTick, tickMs, tookMs } = asked;
+  const { variant, scenario, members, electionTick, tickMs, tookMs } = query;
   if (electionTick < 2 || electionTick > electionTickMax) return null;
-  const setup = resolveSetup(variant, { scenario, members, electionTick, tickMs });
+  const setup = buildModelSetup(variant, { scenario, members, electionTick, tickMs });
   const atLeast = tookMs === null ? [] : [tookMs / 1000];
   const odds = computeOdds(setup, { atLeast, maxStates });
   const isBounded = odds.truncatedProbability === 0 && odds.neverStableProbability === 0;

@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import { Option } from "commander";
 
-import type { ReplayOptions } from "./export.ts";
+import type { ReplayCommandOptions } from "./export.ts";
 import { traceExporters } from "./exporters.ts";
 import type { CommandContext } from "./options.ts";
 
@@ -21,7 +21,7 @@ export function addExportCommand(program: Command, { out }: CommandContext): voi
     .addOption(to.choices(traceExporters.map(({ name }) => name)).makeOptionMandatory())
     .option("--variant <file>", variantHelp)
     .action(async (path: string, { format, variant }: { format: string; variant?: string }) => {
-      const { exportTrace, readTraceFile } = await import("./export.ts");
+      const { verifyAndExportTrace: exportTrace, readTraceFile } = await import("./export.ts");
       out((await exportTrace(readTraceFile(path, variant), format, path)).replace(/\n$/, ""));
     });
 }
@@ -33,7 +33,7 @@ export function addReplayCommand(program: Command, { out, setExitCode }: Command
     .argument("<trace>", "a trace's JSON file")
     .option("--variant <file>", variantHelp)
     .option("--property <file>", "your own property, if the trace is about one")
-    .action(async (path: string, options: ReplayOptions) => {
+    .action(async (path: string, options: ReplayCommandOptions) => {
       const { runReplayCommand } = await import("./export.ts");
       setExitCode(await runReplayCommand(path, out, options));
     });

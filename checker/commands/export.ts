@@ -3,7 +3,7 @@
 import type { Trace } from "../../traces/schema/documents.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
-import { assertRecordedWith, verifyTrace } from "../check/replay.ts";
+import { assertTraceMatchesModule, verifyTrace } from "../check/replay.ts";
 import { importUserProperties, readTextFile } from "../check/user-files.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { findInvariant } from "../properties/properties.ts";
@@ -17,7 +17,7 @@ import { resolveVariant } from "../check/setup.ts";
  *
  * @throws UsageError if the trace does not replay.
  */
-export async function exportTrace(
+export async function verifyAndExportTrace(
   trace: Trace,
   format: string,
   where = "the trace",
@@ -36,7 +36,7 @@ export async function exportTrace(
   return await exporter.write(trace);
 }
 
-export interface ReplayOptions {
+export interface ReplayCommandOptions {
   /** The file of the user's own property, if the trace is about one. */
   readonly property?: string;
   /** The variant module with which the trace was recorded. */
@@ -47,19 +47,21 @@ export interface ReplayOptions {
 export async function runReplayCommand(
   path: string,
   out: (text: string) => void,
-  { property: file, variant }: ReplayOptions = {},
+  { property: file, variant }: ReplayCommandOptions = {},
 ): Promise<number> {
   const trace = readTraceFile(path, variant);
   const property =
-    file === undefined ? findInvariant(trace.property) : await userProperty(trace, file);
+    file === undefined ? findInvariant(trace.property) : await loadUserProperty(trace, file);
   const found = verifyTrace(trace, property);
   if (!found.ok) {
     out(`${path}: ${found.error}`);
     return 1;
   }
   const { property: name, propertyFile, reason, steps, loop, kind } = trace;
-  const lap = loop === undefined ? "" : `, the cycle from step ${loop + 1} twice`;
-  out(`${path}: ${steps.length} steps replayed${lap}; every state, message and log line matches.`);
+  const cycleNote = loop === undefined ? "" : `, the cycle from step ${loop + 1} twice`;
+  out(
+    `${path}: ${steps.length} steps replayed${cycleNote}; every state, message and log line matches.`,
+  );
   if (trace.history !== undefined)
     out("Not checked: that it matches the original logs (use quorate validate).");
   if (kind === "witness")
@@ -67,12 +69,17 @@ export async function runReplayCommand(
   if (kind === "walk") out("Not checked: any property, because the trace is a plain execution.");
   if (kind !== "counterexample") return 0;
   const violatingStep = (trace.violatedAt ?? steps.length - 1) + 1;
-  const unknown = `${name} is defined in ${propertyFile} and was not checked: add --property ${propertyFile}.`;
-  out(property === null ? unknown : `${name} is violated at step ${violatingStep}: ${reason}`);
+  const uncheckedNote = `${name} is defined in ${propertyFile} and was not checked: add --property ${propertyFile}.`;
+  out(
+    property === null ? uncheckedNote : `${name} is violated at step ${violatingStep}: ${reason}`,
+  );
   return 0;
 }
 
-async function userProperty({ property: name }: Trace, file: string): Promise<ClusterInvariant> {
+async function loadUserProperty(
+  { property: name }: Trace,
+  file: string,
+): Promise<ClusterInvariant> {
   const properties = await importUserProperties(file);
   const found = properties.find((property) => property.name === name);
   if (found !== undefined) return adaptUserProperty(found, file);
@@ -85,6 +92,6 @@ async function userProperty({ property: name }: Trace, file: string): Promise<Cl
 /** Reads a trace, and loads its variant module if the user has named one. */
 export function readTraceFile(path: string, variant?: string): Trace {
   const trace = unwrap(parseDocument("quorate-trace", readTextFile(path)), path);
-  if (variant !== undefined) assertRecordedWith(trace, resolveVariant(variant));
+  if (variant !== undefined) assertTraceMatchesModule(trace, resolveVariant(variant));
   return trace;
 }

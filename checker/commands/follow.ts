@@ -21,7 +21,7 @@ const backoffFactor = 10;
  * Follows standard input until it ends or `signal` aborts. Updates are driven by a timer, so they
  * depend neither on the log's timestamps nor on pauses in the input.
  */
-export function followStdin(print: (line: string) => void, signal: AbortSignal): LiveLogSource {
+export function followStdinLogs(print: (line: string) => void, signal: AbortSignal): LiveLogSource {
   const trackStatus = createStatusTracker();
   let getHistory: () => History;
   let timer: NodeJS.Timeout;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 import type { Command } from "commander";
 
-import type { IncidentOptions } from "./incident.ts";
+import type { IncidentCommandOptions } from "./incident.ts";
 import { addQuietOption } from "./options.ts";
 import type { CommandContext } from "./options.ts";
 
@@ -12,7 +12,7 @@ export function addIncidentCommand(program: Command, { out, setExitCode }: Comma
   addQuietOption(program.command("incident"))
     .description("reproduce the etcd 3.1.4 incident, verify the fix")
     .option("--out <dir>", "directory for traces and HTML reports", join("traces-out", "incident"))
-    .action(async (options: IncidentOptions) => {
+    .action(async (options: IncidentCommandOptions) => {
       const { runIncidentCommand } = await import("./incident.ts");
       setExitCode(await runIncidentCommand(options, out));
     });

@@ -7,16 +7,16 @@ import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import type { VerdictCell } from "../../traces/viewer/incident-report.tsx";
-import { runWithProgress } from "../check/search-context.ts";
+import { runInterruptibleSearch } from "../check/search-context.ts";
 import { isRunningFromSource } from "../sweep/worker-entry.ts";
 import { analyzeIncident } from "../incident/analyze.ts";
 import type { IncidentAnalysis } from "../incident/analyze.ts";
-import { isPrevented, summarizeIncident } from "../incident/summarize.ts";
+import { isDisruptionPrevented, summarizeIncident } from "../incident/summarize.ts";
 import type { IncidentSummary } from "../incident/summarize.ts";
 import { unwrap } from "../usage-error.ts";
-import { colours } from "../report/terminal.ts";
+import { terminalColors } from "../report/terminal.ts";
 
-export interface IncidentOptions {
+export interface IncidentCommandOptions {
   /** The directory for the HTML report and the traces. */
   readonly out: string;
   readonly quiet: boolean;
@@ -37,12 +37,12 @@ const incidentLogPath = fileURLToPath(
  * if a search was incomplete.
  */
 export async function runIncidentCommand(
-  options: IncidentOptions,
+  options: IncidentCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
   const history = unwrap(await readHistoryFromFiles([incidentLogPath]));
-  const analysis = await runWithProgress(options, (run, signal) =>
-    analyzeIncident(history, run, signal),
+  const analysis = await runInterruptibleSearch(options, (context, signal) =>
+    analyzeIncident(history, context, signal),
   );
   const summary = summarizeIncident(analysis);
   out(formatSummary(summary));
@@ -52,22 +52,22 @@ export async function runIncidentCommand(
   out(`\nReport  ${unwrap(await writeIncidentReport(options.out, report))}`);
   if (summary.matching !== null)
     out(`Trace   ${join(options.out, `${summary.matching.name}.trace.json`)}`);
-  return exitCode(analysis);
+  return computeExitCode(analysis);
 }
 
-function exitCode({
+function computeExitCode({
   reproduction,
   withoutPreVote,
   withPreVote,
   prevention,
 }: IncidentAnalysis): number {
-  const ofFix = [...withPreVote.results, ...prevention.results];
-  if (ofFix.some(({ verdict }) => verdict === "violated")) return 1;
-  const isIncomplete = [...withoutPreVote.results, ...ofFix].some(
+  const fixResults = [...withPreVote.results, ...prevention.results];
+  if (fixResults.some(({ verdict }) => verdict === "violated")) return 1;
+  const isIncomplete = [...withoutPreVote.results, ...fixResults].some(
     ({ verdict }) => verdict === "unknown",
   );
   if (isIncomplete || reproduction.match.stopReason !== null) return 3;
-  return isPrevented(prevention) ? 0 : 1;
+  return isDisruptionPrevented(prevention) ? 0 : 1;
 }
 
 const screenWidth = 79;
@@ -85,12 +85,12 @@ function formatSummary({
 }: IncidentSummary): string {
   const paragraph = (text: string): readonly string[] => wrapText(text, "", "  ", screenWidth);
   const formatCell = ({ text, status }: VerdictCell): string =>
-    (status === "fail" ? colours.red(text) : text) +
+    (status === "fail" ? terminalColors.red(text) : text) +
     " ".repeat(Math.max(1, columnWidth - text.length));
   const formatRow = (label: string, cells: readonly VerdictCell[]): string =>
     (label.padEnd(labelWidth) + cells.map(formatCell).join("")).trimEnd();
   return [
-    colours.bold(title),
+    terminalColors.bold(title),
     "",
     ...paragraph(`Cause: ${causeSummary}`),
     ...cause.flatMap(({ time, text }) =>
@@ -98,7 +98,7 @@ function formatSummary({
     ),
     ...paragraph(reproduction),
     "",
-    colours.bold(
+    terminalColors.bold(
       formatRow(
         verdicts.caption,
         verdicts.columns.map((text) => ({ text })),

@@ -15,19 +15,23 @@ import {
   findQuorumConnectedMembers,
   computeStabilizationTimes,
 } from "../analysis/markov/link-failures.ts";
-import { syncNetwork, describeNetwork, describeTiming } from "../check/network.ts";
-import { permutations } from "../check/odds.ts";
+import {
+  syncNetworkOverrides,
+  describeNetworkModel,
+  describeTimerSettings,
+} from "../check/describe-network.ts";
+import { listPermutations } from "../check/odds.ts";
 import { withMarkovChainReductions } from "../check/plan.ts";
-import { runWithProgress } from "../check/search-context.ts";
-import { createCluster, resolveSetup, resolveVariant } from "../check/setup.ts";
+import { runInterruptibleSearch } from "../check/search-context.ts";
+import { createModelCluster, buildModelSetup, resolveVariant } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
-import { parseLink } from "../check/user-files.ts";
+import { parseNetworkLink } from "../check/user-files.ts";
 import { UsageError, formatCommandHint } from "../usage-error.ts";
 import { formatTerminalTable } from "../report/table.ts";
 import { formatMarkdownTable } from "../../traces/util/format.ts";
 import { assertNotVariantModule } from "../modules/load.ts";
 
-export interface LinksOptions {
+export interface LinksCommandOptions {
   readonly members: number;
   /** Default: 10 for three members, as etcd has it, and 5 for five, which have far more states. */
   readonly electionTick?: number;
@@ -40,9 +44,9 @@ export interface LinksOptions {
   readonly format: "text" | "json" | "md";
 }
 
-const electionTicks: Readonly<Record<number, number>> = { 3: 10, 5: 5 };
+const defaultElectionTick: Readonly<Record<number, number>> = { 3: 10, 5: 5 };
 /** A state must fit into one number, which limits the timeout. */
-const electionTickMax: Readonly<Record<number, number>> = { 3: 50, 5: 7 };
+const maxElectionTick: Readonly<Record<number, number>> = { 3: 50, 5: 7 };
 
 /** In every scenario the third member leads (scenarios.ts). */
 const leader = 3;
@@ -50,33 +54,35 @@ const leader = 3;
 /** Prints the table, and returns exit code 3 if a search was incomplete or interrupted, otherwise 0. */
 export async function runLinksCommand(
   names: readonly string[],
-  options: LinksOptions,
+  options: LinksCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
   const { members, oneWay, format } = options;
-  const electionTick = options.electionTick ?? electionTicks[members] ?? 0;
-  refuseSizes(members, electionTick, oneWay);
+  const electionTick = options.electionTick ?? defaultElectionTick[members] ?? 0;
+  validateSizes(members, electionTick, oneWay);
   if (oneWay && options.broken !== undefined) {
     throw new UsageError("--one-way has no effect with --broken: write a one-way link as '1->2'.");
   }
-  const shown = options.broken?.join() ?? "mn-0--sn-2";
-  const asked = names.length === 0 ? ["etcd-3.5", "etcd-3.5+no-prevote"] : names;
-  const variants = asked.map((name) => resolveSupportedVariant(name, shown, electionTick));
-  const nameOf = defaultMemberIdentities(members).map(({ name }) => name);
-  const links = options.broken?.map((link) => parseLink(link, nameOf, "--broken"));
+  const exampleLinks = options.broken?.join() ?? "mn-0--sn-2";
+  const variantNames = names.length === 0 ? ["etcd-3.5", "etcd-3.5+no-prevote"] : names;
+  const variants = variantNames.map((name) =>
+    resolveSupportedVariant(name, exampleLinks, electionTick),
+  );
+  const memberNames = defaultMemberIdentities(members).map(({ name }) => name);
+  const links = options.broken?.map((link) => parseNetworkLink(link, memberNames, "--broken"));
   const patterns =
     links === undefined
-      ? patternsOf(members, oneWay)
+      ? listPatterns(members, oneWay)
       : [links.map(({ from, to, oneWay: isOneWay }) => `${from}${isOneWay ? "->" : "--"}${to}`)];
   const rows: BrokenLinksRow[] = [];
-  await runWithProgress(options, async ({ progress, isInterrupted }) => {
+  await runInterruptibleSearch(options, async ({ progress, isInterrupted }) => {
     for (const variant of variants) {
       for (const [i, broken] of patterns.entries()) {
         // A search blocks the event loop, so Ctrl-C takes effect between patterns.
         await setImmediate();
         if (isInterrupted()) return;
         progress.note(`${variant.name}: pattern ${i + 1} of ${patterns.length}`);
-        rows.push(rowOf(variant, broken, { ...options, electionTick }));
+        rows.push(analyzePattern(variant, broken, { ...options, electionTick }));
       }
     }
   });
@@ -86,13 +92,13 @@ export async function runLinksCommand(
     version: 2,
     members: members === 5 ? 5 : 3,
     electionTick,
-    leader: nameOf[leader - 1] ?? "",
-    names: nameOf,
+    leader: memberNames[leader - 1] ?? "",
+    names: memberNames,
     rows,
     skippedRows,
   };
   if (format === "json") out(JSON.stringify(table, null, 1));
-  else for (const line of linesOf(table, format === "md")) out(line);
+  else for (const line of formatLinksTable(table, format === "md")) out(line);
   return skippedRows > 0 || rows.some(({ stopReason }) => stopReason !== null) ? 3 : 0;
 }
 
@@ -109,21 +115,21 @@ function resolveSupportedVariant(name: string, broken: string, electionTick: num
   }
   const unknown = findUnsupportedRule("stableTimers", variant.rules);
   if (unknown === null) return variant;
-  const asks = `check ${name} --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --network sync`;
+  const checkCommand = `check ${name} --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --network sync`;
   throw new UsageError(
     `${variant.name}: links knows "${unknown}" only as etcd has it. Ask about one pattern of links: ` +
       formatCommandHint(
-        `${asks} --election-tick ${electionTick} --property "StableLeaderReachable,TimeToStableLeader" --broken ${broken}`,
+        `${checkCommand} --election-tick ${electionTick} --property "StableLeaderReachable,TimeToStableLeader" --broken ${broken}`,
       ),
   );
 }
 
-function refuseSizes(members: number, electionTick: number, oneWay: boolean): void {
-  const most = electionTickMax[members];
-  if (most === undefined) throw new UsageError(`--members ${members}: give 3 or 5.`);
-  if (electionTick < 3 || electionTick > most) {
+function validateSizes(members: number, electionTick: number, oneWay: boolean): void {
+  const maxTicks = maxElectionTick[members];
+  if (maxTicks === undefined) throw new UsageError(`--members ${members}: give 3 or 5.`);
+  if (electionTick < 3 || electionTick > maxTicks) {
     throw new UsageError(
-      `--election-tick ${electionTick}: give 3 to ${most} for ${members} members.`,
+      `--election-tick ${electionTick}: give 3 to ${maxTicks} for ${members} members.`,
     );
   }
   if (oneWay && members !== 3) throw new UsageError("--one-way: give --members 3 with it.");
@@ -135,62 +141,66 @@ function refuseSizes(members: number, electionTick: number, oneWay: boolean): vo
 type Pattern = readonly string[];
 
 /** Lists the patterns up to permutation of followers, with the fewest cut links first. */
-function patternsOf(members: number, oneWay: boolean): readonly Pattern[] {
+function listPatterns(members: number, oneWay: boolean): readonly Pattern[] {
   const numbers = Array.from({ length: members }, (_, i) => i + 1);
   const followers = numbers.filter((number) => number !== leader);
   const pairs = numbers.flatMap((number) =>
     numbers.slice(number).map((other) => [number, other] as const),
   );
   const all = pairs.reduce<readonly Pattern[]>(
-    (patterns, [one, other]) => {
-      const oneWays = oneWay ? [[`${one}->${other}`], [`${other}->${one}`]] : [];
-      const choices = [[], [`${one}--${other}`], ...oneWays];
+    (patterns, [first, other]) => {
+      const oneWays = oneWay ? [[`${first}->${other}`], [`${other}->${first}`]] : [];
+      const choices = [[], [`${first}--${other}`], ...oneWays];
       return patterns.flatMap((links) => choices.map((broken) => [...links, ...broken]));
     },
     [[]],
   );
-  const renamings = permutations(followers).map(
+  const renamings = listPermutations(followers).map(
     (order) => new Map(followers.map((number, i) => [String(number), String(order[i])])),
   );
-  const firsts = all.map((links) => {
-    const [first = []] = renamings.map((names) => renamed(links, names)).sort(byText);
+  const representatives = all.map((links) => {
+    const [first = []] = renamings
+      .map((names) => permuteMembers(links, names))
+      .sort(comparePatterns);
     return [first.join(), first] as const;
   });
-  return [...new Map(firsts).values()].sort((a, b) => a.length - b.length || byText(a, b));
+  return [...new Map(representatives).values()].sort(
+    (a, b) => a.length - b.length || comparePatterns(a, b),
+  );
 }
 
-const renamed = (links: Pattern, names: ReadonlyMap<string, string>): Pattern =>
+const permuteMembers = (links: Pattern, names: ReadonlyMap<string, string>): Pattern =>
   links
     .map((link) => link.replace(/\d/g, (number) => names.get(number) ?? number))
     .map((link) => (link.includes("--") ? link.split("--").sort().join("--") : link))
     .sort();
 
-const byText = (a: Pattern, b: Pattern): number => (a.join() < b.join() ? -1 : 1);
+const comparePatterns = (a: Pattern, b: Pattern): number => (a.join() < b.join() ? -1 : 1);
 
 /* The result for one pattern. */
 
 const healthy = { scenario: "leader-crash", budgets: zeroFaultBudgets, searchConfig: {} } as const;
 
-function rowOf(
+function analyzePattern(
   variant: RaftVariant,
   broken: Pattern,
-  { members, electionTick, maxStates }: LinksOptions & { readonly electionTick: number },
+  { members, electionTick, maxStates }: LinksCommandOptions & { readonly electionTick: number },
 ): BrokenLinksRow {
-  const sized = (ticks: number, symmetry: "none" | "members"): ModelSetup => ({
-    ...resolveSetup(variant, { ...healthy, members, electionTick: ticks, broken }),
+  const createSetup = (ticks: number, symmetry: "none" | "members"): ModelSetup => ({
+    ...buildModelSetup(variant, { ...healthy, members, electionTick: ticks, broken }),
     searchConfig: withMarkovChainReductions(
       overrideSearchConfig(defaultSearchConfig, { skew: "async", capacity: 1000 }),
       { symmetry: symmetry === "members" },
     ),
   });
-  const setup = sized(electionTick, "none");
-  const { localStates } = createCluster(setup).initial[0];
+  const setup = createSetup(electionTick, "none");
+  const { localStates } = createModelCluster(setup).initial[0];
   const nameOf = (processIndex: number): string =>
     defaultMemberIdentities(members)[processIndex]?.name ?? "";
-  const able = findQuorumConnectedMembers(localStates);
+  const quorumConnected = findQuorumConnectedMembers(localStates);
   // Winning an election and remaining leader both require responses from a majority.
   const found =
-    able.length === 0
+    quorumConnected.length === 0
       ? {
           worst: null,
           meanTicks: null,
@@ -200,29 +210,29 @@ function rowOf(
           isComplete: true,
         }
       : computeStabilizationTimes(
-          (...sizes) => createCluster(sized(...sizes)),
+          (...sizes) => createModelCluster(createSetup(...sizes)),
           electionTick,
           maxStates,
         );
-  const isLasting = found.neverStableProbability === 0;
-  const isAnalytic = isLasting && !found.isComplete;
-  const isOpen = isLasting && (found.worst === null || (!found.isComplete && !isAnalytic));
-  const outcome = !isLasting ? "neverStable" : found.worst === 0 ? "noDisruption" : "recovers";
-  const numbersOf = broken.map((link) => link.split(/--|->/).map(Number));
+  const stabilizes = found.neverStableProbability === 0;
+  const isAnalytic = stabilizes && !found.isComplete;
+  const isUndecided = stabilizes && (found.worst === null || (!found.isComplete && !isAnalytic));
+  const outcome = !stabilizes ? "neverStable" : found.worst === 0 ? "noDisruption" : "recovers";
+  const endpoints = broken.map((link) => link.split(/--|->/).map(Number));
   return {
     variant: variant.name,
     broken: broken.map((link) => link.replace(/\d/g, (number) => nameOf(Number(number) - 1))),
     outcome,
-    possibleLeaders: able.map(nameOf),
-    cutOffFromLeader: [...new Set(numbersOf.filter((ends) => ends.includes(leader)).flat())]
+    possibleLeaders: quorumConnected.map(nameOf),
+    cutOffFromLeader: [...new Set(endpoints.filter((ends) => ends.includes(leader)).flat())]
       .filter((number) => number !== leader)
       .map((number) => nameOf(number - 1)),
     worst: found.worst,
     meanTicks: found.meanTicks,
     p99Ticks: found.p99Ticks,
     states: found.states,
-    stopReason: isOpen ? "states" : null,
-    ...(isAnalytic && !isOpen ? { isAnalytic } : {}),
+    stopReason: isUndecided ? "states" : null,
+    ...(isAnalytic && !isUndecided ? { isAnalytic } : {}),
   };
 }
 
@@ -231,24 +241,29 @@ function rowOf(
 /** etcd's own heartbeat interval. */
 const tickMs = 100;
 
-function linesOf(table: BrokenLinksReport, isMarkdown: boolean): readonly string[] {
-  const { rows, members, electionTick, leader: leading, skippedRows } = table;
+function formatLinksTable(table: BrokenLinksReport, isMarkdown: boolean): readonly string[] {
+  const { rows, members, electionTick, leader: leaderName, skippedRows } = table;
   const variants = [...new Set(rows.map(({ variant }) => variant))];
   const patterns = [...new Set(rows.map(({ broken }) => broken.join()))].map((pattern) =>
     variants.map((variant) =>
       rows.find((row) => row.variant === variant && row.broken.join() === pattern),
     ),
   );
-  const isCalm = (cells: readonly (BrokenLinksRow | undefined)[]): boolean =>
+  const isUndisturbed = (cells: readonly (BrokenLinksRow | undefined)[]): boolean =>
     cells.every((row) => row?.outcome === "noDisruption");
   const shown =
-    patterns.length > patternsShown ? patterns.filter((cells) => !isCalm(cells)) : patterns;
+    patterns.length > maxListedPatterns
+      ? patterns.filter((cells) => !isUndisturbed(cells))
+      : patterns;
   const cells = {
     head: ["broken links", ...variants],
-    rows: shown.map((own) => [describeLinks(own[0]?.broken ?? [], members), ...own.map(cellOf)]),
+    rows: shown.map((patternRows) => [
+      describeLinks(patternRows[0]?.broken ?? [], members),
+      ...patternRows.map(formatCell),
+    ]),
   };
   return [
-    `${members} members, ${leading} leads, ${describeNetwork(overrideSearchConfig(defaultSearchConfig, syncNetwork))}, ${describeTiming({ electionTick, tickMs })}:`,
+    `${members} members, ${leaderName} leads, ${describeNetworkModel(overrideSearchConfig(defaultSearchConfig, syncNetworkOverrides))}, ${describeTimerSettings({ electionTick, tickMs })}:`,
     ...(shown.length === patterns.length
       ? []
       : [
@@ -272,31 +287,32 @@ function linesOf(table: BrokenLinksReport, isMarkdown: boolean): readonly string
 }
 
 /** With more patterns than this, those that disturb no leader are counted, not listed. */
-const patternsShown = 40;
+const maxListedPatterns = 40;
 
 /** Lists the cut links or, for five members, the working links if there are fewer of those. */
 function describeLinks(broken: readonly string[], members: number): string {
   const names = defaultMemberIdentities(members).map(({ name }) => name);
   const all = names.flatMap((name, i) => names.slice(i + 1).map((other) => `${name}--${other}`));
-  const whole = all.filter((link) => !broken.includes(link));
+  const working = all.filter((link) => !broken.includes(link));
   if (broken.length === 0) return "none";
   if (members === 3 || broken.length <= all.length / 2) return broken.join(", ");
-  return whole.length === 0 ? "all" : `all but ${whole.join(", ")}`;
+  return working.length === 0 ? "all" : `all but ${working.join(", ")}`;
 }
 
-function cellOf(row: BrokenLinksRow | undefined): string {
+function formatCell(row: BrokenLinksRow | undefined): string {
   if (row === undefined) return "not searched";
   const { outcome, worst, p99Ticks, meanTicks, cutOffFromLeader, stopReason, isAnalytic } = row;
   switch (outcome) {
     case "noDisruption":
       return `undisturbed${cutOffFromLeader.length === 0 ? "" : `, without ${cutOffFromLeader.join(" and ")}`}`;
     case "recovers": {
-      const most = stopReason !== null ? "?" : worst === "unbounded" ? "∞" : `at most ${worst}`;
+      const worstText =
+        stopReason !== null ? "?" : worst === "unbounded" ? "∞" : `at most ${worst}`;
       const within = worst === "unbounded" && p99Ticks !== null ? [`99 % within ${p99Ticks}`] : [];
       const average = meanTicks === null ? [] : [`mean ${meanTicks.toFixed(1)}`];
       const numbers = [...within, ...average];
       if (isAnalytic === true) return ["settles in the end", ...numbers].join(", ");
-      return `settles: ${[most, ...numbers].join(", ")}`;
+      return `settles: ${[worstText, ...numbers].join(", ")}`;
     }
     case "neverStable":
       return "never settles";

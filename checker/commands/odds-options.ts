@@ -5,16 +5,16 @@ import type { Command } from "commander";
 import type { OddsCommandOptions } from "./odds.ts";
 import {
   createFormatOption,
-  parseSeconds,
-  integerParser,
+  parseDurationSeconds,
+  createIntegerParser,
   addInitialStateOptions,
 } from "./options.ts";
 import type { CommandContext } from "./options.ts";
 
 export function addOddsCommand(program: Command, { out, setExitCode }: CommandContext): void {
-  const severalSeconds = (text: string, before: readonly number[]): readonly number[] => [
+  const collectSeconds = (text: string, before: readonly number[]): readonly number[] => [
     ...before,
-    parseSeconds(text),
+    parseDurationSeconds(text),
   ];
   const odds = program
     .command("odds")
@@ -23,23 +23,23 @@ export function addOddsCommand(program: Command, { out, setExitCode }: CommandCo
     .option(
       "--at-least <time>",
       "print the probability of at least this duration; default: 13s; may be repeated",
-      severalSeconds,
+      collectSeconds,
       [],
     )
     .option(
       "--max-states <n>",
       "stop after this many states for each order of ticks",
-      integerParser(1),
+      createIntegerParser(1),
     );
   addInitialStateOptions(odds)
-    .option("--election-tick <ticks>", "election timeout in ticks", integerParser(0))
+    .option("--election-tick <ticks>", "election timeout in ticks", createIntegerParser(0))
     .option(
       "--crashes <n>",
       "0 removes the scenario's crashes, which have no probability",
-      integerParser(0),
+      createIntegerParser(0),
     )
-    .option("--restarts <n>", "0 removes its restarts", integerParser(0))
-    .option("--proposals <n>", "0 removes its client writes", integerParser(0))
+    .option("--restarts <n>", "0 removes its restarts", createIntegerParser(0))
+    .option("--proposals <n>", "0 removes its client writes", createIntegerParser(0))
     .optionsGroup("Output:")
     .addOption(createFormatOption("answer", "text", "json"))
     .action(async (name: string, options: OddsCommandOptions) => {

@@ -8,7 +8,11 @@ import {
 import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { probabilityTolerance } from "../analysis/markov/distribution.ts";
-import { syncNetwork, describeNetwork, describeTiming } from "../check/network.ts";
+import {
+  syncNetworkOverrides,
+  describeNetworkModel,
+  describeTimerSettings,
+} from "../check/describe-network.ts";
 import { areOddsExact, computeOdds, resolveOddsModel } from "../check/odds.ts";
 import { pickModelOptions } from "../check/resolve.ts";
 
@@ -32,11 +36,11 @@ export function runOddsCommand(
   const { maxStates, atLeast: seconds, format } = options;
   const setup = resolveOddsModel(variant, pickModelOptions(options));
   const odds = computeOdds(setup, { maxStates, atLeast: seconds.length > 0 ? seconds : undefined });
-  out(format === "json" ? JSON.stringify(odds, null, 1) : oddsLines(odds, setup).join("\n"));
+  out(format === "json" ? JSON.stringify(odds, null, 1) : formatOdds(odds, setup).join("\n"));
   return areOddsExact(odds) ? 0 : 3;
 }
 
-function oddsLines(odds: RecoveryTimeOdds, setup: ModelSetup): readonly string[] {
+function formatOdds(odds: RecoveryTimeOdds, setup: ModelSetup): readonly string[] {
   const {
     variant,
     scenario = "",
@@ -46,17 +50,17 @@ function oddsLines(odds: RecoveryTimeOdds, setup: ModelSetup): readonly string[]
     assumptions = [],
     approximations = [],
   } = odds;
-  const isBound = truncatedProbability > probabilityTolerance;
-  const about = approximations.length > 0 ? "~" : "";
-  const never = neverStableProbability > 0 ? percent(neverStableProbability) : "0";
+  const isUpperBound = truncatedProbability > probabilityTolerance;
+  const approximationMark = approximations.length > 0 ? "~" : "";
+  const never = neverStableProbability > 0 ? formatPercent(neverStableProbability) : "0";
   const start = [
     variant,
     scenario,
-    describeNetwork(overrideSearchConfig(defaultSearchConfig, syncNetwork)),
-    describeTiming(odds),
+    describeNetworkModel(overrideSearchConfig(defaultSearchConfig, syncNetworkOverrides)),
+    describeTimerSettings(odds),
   ];
-  const cut = isBound
-    ? percent(truncatedProbability)
+  const truncated = isUpperBound
+    ? formatPercent(truncatedProbability)
     : truncatedProbability > 0
       ? truncatedProbability.toExponential(1)
       : "0";
@@ -64,17 +68,19 @@ function oddsLines(odds: RecoveryTimeOdds, setup: ModelSetup): readonly string[]
     start.join(", "),
     ...(odds.atLeast ?? []).map(({ seconds, probability }) => {
       const rarity =
-        probability > 0 && probability < 0.5 ? ` (${about}1 in ${rounded(1 / probability)})` : "";
-      const chance = `${isBound ? "at most " : ""}${about}${percent(probability)}${rarity}`;
-      return `  ${seconds} s or more has ${about && "approximate "}probability ${chance}.`;
+        probability > 0 && probability < 0.5
+          ? ` (${approximationMark}1 in ${formatRounded(1 / probability)})`
+          : "";
+      const chance = `${isUpperBound ? "at most " : ""}${approximationMark}${formatPercent(probability)}${rarity}`;
+      return `  ${seconds} s or more has ${approximationMark && "approximate "}probability ${chance}.`;
     }),
     ...approximations.map((reason) => `  Not exact: ${reason}`),
     "",
-    ...histogram(odds, about),
+    ...formatHistogram(odds, approximationMark),
     "",
-    ...figures(odds, about),
+    ...formatStatistics(odds, approximationMark),
     "",
-    `never stable: ${about}${never}; cut off: ${cut}; not sampled, but solved on ${states} states`,
+    `never stable: ${approximationMark}${never}; cut off: ${truncated}; not sampled, but solved on ${states} states`,
     "Assumed:",
     `  ${describeModelAndLinks(setup)}.`,
     ...assumptions.map((assumption) => `  ${assumption}`),
@@ -89,15 +95,15 @@ function describeModelAndLinks(setup: ModelSetup): string {
   return [model, ...faults].join("; ");
 }
 
-const mostRows = 14;
+const maxHistogramRows = 14;
 const barWidth = 48;
 /** The histogram ends once less than this probability remains. */
-const leftOut = 0.004;
+const histogramTailProbability = 0.004;
 
 /** Draws a histogram in which each row covers one tick or a range of ticks. */
-function histogram(
+function formatHistogram(
   { distribution, neverStableProbability = 0, tickMs }: RecoveryTimeOdds,
-  about: string,
+  approximationMark: string,
 ): readonly string[] {
   const first = distribution[0]?.[0];
   if (first === undefined) return ["No execution was found to become stable."];
@@ -108,33 +114,33 @@ function histogram(
     );
   const last =
     distribution.find(
-      ([ticks]) => shareFrom(ticks + 1) <= leftOut * (1 - neverStableProbability),
+      ([ticks]) => shareFrom(ticks + 1) <= histogramTailProbability * (1 - neverStableProbability),
     )?.[0] ?? first;
-  const ticksPerRow = Math.ceil((last - first + 1) / mostRows);
+  const ticksPerRow = Math.ceil((last - first + 1) / maxHistogramRows);
   const count = Math.ceil((last - first + 1) / ticksPerRow);
   const rows = Array.from({ length: count }, (_, i) => {
     const from = first + i * ticksPerRow;
     const to = from + ticksPerRow - 1;
     const ends = ticksPerRow === 1 ? [from] : [from, to];
     return {
-      label: ends.map((ticks) => secondsText(ticks, tickMs)).join(" - "),
+      label: ends.map((ticks) => formatSeconds(ticks, tickMs)).join(" - "),
       share: shareFrom(from, to),
     };
   });
   const later = { label: "later", share: shareFrom(first + count * ticksPerRow) };
   const shown = later.share > 0 ? [...rows, later] : rows;
   const width = Math.max("seconds".length, ...shown.map(({ label }) => label.length));
-  const most = Math.max(...shown.map(({ share }) => share));
+  const maxShare = Math.max(...shown.map(({ share }) => share));
   return [
     `${"seconds".padStart(width)}  probability of the stable leader's election`,
     ...shown.map(({ label, share }) => {
-      const bar = "#".repeat(Math.round((share / most) * barWidth));
-      return `${label.padStart(width)}  ${(about + percent(share)).padStart(8)} ${bar}`.trimEnd();
+      const bar = "#".repeat(Math.round((share / maxShare) * barWidth));
+      return `${label.padStart(width)}  ${(approximationMark + formatPercent(share)).padStart(8)} ${bar}`.trimEnd();
     }),
   ];
 }
 
-function figures(
+function formatStatistics(
   {
     meanTicks,
     medianTicks,
@@ -144,9 +150,9 @@ function figures(
     expectedCampaigns,
     expectedStepDowns,
   }: RecoveryTimeOdds,
-  about: string,
+  approximationMark: string,
 ): readonly string[] {
-  const named = Object.entries({
+  const statistics = Object.entries({
     mean: meanTicks,
     median: medianTicks,
     p90: p90Ticks,
@@ -155,30 +161,31 @@ function figures(
   const row = (title: string, cells: readonly string[]): string =>
     title.padEnd(8) + cells.map((cell) => cell.padStart(10)).join("");
   const texts = (textOf: (ticks: number) => string): readonly string[] =>
-    named.map(([, ticks]) => (ticks === null ? "-" : about + textOf(ticks)));
-  const amount = (expected: number | null): string =>
-    expected === null ? "an unknown number of" : about + expected.toFixed(2);
+    statistics.map(([, ticks]) => (ticks === null ? "-" : approximationMark + textOf(ticks)));
+  const formatExpected = (expected: number | null): string =>
+    expected === null ? "an unknown number of" : approximationMark + expected.toFixed(2);
   return [
     row(
       "",
-      named.map(([name]) => name),
+      statistics.map(([name]) => name),
     ),
     row(
       "seconds",
-      texts((ticks) => secondsText(ticks, tickMs)),
+      texts((ticks) => formatSeconds(ticks, tickMs)),
     ),
-    row("ticks", texts(rounded)),
-    `expected until stable: ${amount(expectedCampaigns)} campaigns, ${amount(expectedStepDowns)} step-downs`,
+    row("ticks", texts(formatRounded)),
+    `expected until stable: ${formatExpected(expectedCampaigns)} campaigns, ${formatExpected(expectedStepDowns)} step-downs`,
   ];
 }
 
-const secondsText = (ticks: number, tickMs: number): string => ((ticks * tickMs) / 1000).toFixed(2);
+const formatSeconds = (ticks: number, tickMs: number): string =>
+  ((ticks * tickMs) / 1000).toFixed(2);
 
-const rounded = (value: number): string =>
+const formatRounded = (value: number): string =>
   Number.isInteger(value) || value >= 1000 ? String(Math.round(value)) : value.toPrecision(3);
 
 /** Formats a percentage with three significant digits, in scientific notation if it is tiny. */
-function percent(probability: number): string {
+function formatPercent(probability: number): string {
   if (probability === 0) return "0 %";
   if (probability < 1e-6) return `${(100 * probability).toExponential(1)} %`;
   const value = 100 * probability;

@@ -16,17 +16,17 @@ import { parseGoDurationMs } from "../../traces/util/duration.ts";
 import { toFlagName } from "../check/flags.ts";
 
 /** Creates a parser for integers of at least `least`. */
-export const integerParser =
-  (least: number) =>
+export const createIntegerParser =
+  (minimum: number) =>
   (text: string): number => {
     const value = Number(text);
-    if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < least) {
-      throw new InvalidArgumentError(`Give a whole number, ${least} or more.`);
+    if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < minimum) {
+      throw new InvalidArgumentError(`Give a whole number, ${minimum} or more.`);
     }
     return value;
   };
 
-function changes(text: string): readonly MemberReplacementStep[] {
+function parseReplacementSteps(text: string): readonly MemberReplacementStep[] {
   const steps = text
     .split(",")
     .flatMap((word) => memberReplacementSteps.filter((step) => step === word));
@@ -51,7 +51,7 @@ function parseDurationMs(text: string, defaultUnit: "ms" | "s"): number | null {
 }
 
 /** Parses a duration such as 13s or 2m into seconds. A bare number is in seconds. */
-export function parseSeconds(text: string): number {
+export function parseDurationSeconds(text: string): number {
   const ms = parseDurationMs(text, "s");
   if (ms !== null) return ms / 1000;
   throw new InvalidArgumentError("Give a time above 0, such as 13s, 2m or 500ms.");
@@ -60,20 +60,20 @@ export function parseSeconds(text: string): number {
 /**
  * Creates a parser for durations such as 300ms or 1.5s. As in etcd, a bare number is milliseconds.
  */
-export const millisecondsParser =
-  (least: number) =>
+export const createMillisecondsParser =
+  (minimum: number) =>
   (text: string): number => {
     const ms = parseDurationMs(text, "ms");
-    if (ms !== null && Number.isInteger(ms) && ms >= least) return ms;
-    throw new InvalidArgumentError(`Give a time of ${least}ms or more, such as 300ms or 1.5s.`);
+    if (ms !== null && Number.isInteger(ms) && ms >= minimum) return ms;
+    throw new InvalidArgumentError(`Give a time of ${minimum}ms or more, such as 300ms or 1.5s.`);
   };
 
-function delayTicks(text: string): number {
-  if (!["prompt", "sync", "async"].includes(text)) return count(text);
+function parseDelay(text: string): number {
+  if (!["prompt", "sync", "async"].includes(text)) return parseCount(text);
   throw new InvalidArgumentError(`Use --network ${text === "async" ? "async" : "sync"}.`);
 }
 
-function networkKind(text: string): "sync" | "async" {
+function parseNetworkKind(text: string): "sync" | "async" {
   if (text === "sync" || text === "async") return text;
   throw new InvalidArgumentError("Expected sync or async; for a bounded delay, use --delay N.");
 }
@@ -82,49 +82,54 @@ const networkHelp =
   "sync: every message arrives before the next tick of any member; async: unbounded delay";
 const delayHelp = "bounded delay: the receiver may tick this many times before a message arrives";
 
-const ticksOrAsync =
-  (least: number) =>
+const createTicksOrAsyncParser =
+  (minimum: number) =>
   (text: string): number | "async" =>
-    text === "async" ? "async" : integerParser(least)(text);
+    text === "async" ? "async" : createIntegerParser(minimum)(text);
 
 /** Parses a number of ticks or a range such as 3..10. */
-function tickRange(text: string): readonly number[] {
+function parseTickRange(text: string): readonly number[] {
   const [first = "", last = first, ...rest] = text.split("..");
-  const [from, to] = [count(first), count(last)];
+  const [from, to] = [parseCount(first), parseCount(last)];
   if (rest.length > 0 || to < from)
     throw new InvalidArgumentError("Give ticks, or a range such as 3..10.");
   return Array.from({ length: to - from + 1 }, (_, i) => from + i);
 }
 
-function channelOrder(text: string): "fifo" | "any" {
+function parseChannelOrder(text: string): "fifo" | "any" {
   if (text === "fifo" || text === "any") return text;
   throw new InvalidArgumentError("Give fifo or any, or both with a comma.");
 }
 
 /** Creates a parser for comma-separated values, which accumulate if the option is repeated. */
-export const listParser =
-  <Value>(read: (text: string) => Value) =>
-  (text: string, before: readonly Value[] = []): readonly Value[] => [
-    ...before,
-    ...text.split(",").map((one) => read(one)),
+export const createListParser =
+  <Value>(parseItem: (text: string) => Value) =>
+  (text: string, previous: readonly Value[] = []): readonly Value[] => [
+    ...previous,
+    ...text.split(",").map((item) => parseItem(item)),
   ];
 
 /** Accumulates the comma-separated values of a repeatable option. */
 export const collectRepeatedOption = (
   value: string,
-  before: readonly string[],
+  previous: readonly string[],
 ): readonly string[] => {
   const values = value.split(",");
   if (values.includes(""))
     throw new InvalidArgumentError("Expected a comma-separated list without empty items.");
-  return [...before, ...values];
+  return [...previous, ...values];
 };
 
-const count = integerParser(0);
+const parseCount = createIntegerParser(0);
 
 /** Creates `--format`; the first name is the default. */
-export const createFormatOption = (of: string, ...names: readonly [string, ...string[]]): Option =>
-  new Option("--format <format>", `output format of the ${of}`).choices(names).default(names[0]);
+export const createFormatOption = (
+  subject: string,
+  ...names: readonly [string, ...string[]]
+): Option =>
+  new Option("--format <format>", `output format of the ${subject}`)
+    .choices(names)
+    .default(names[0]);
 
 /** How a command prints its output and reports its exit code. */
 export interface CommandContext {
@@ -134,7 +139,7 @@ export interface CommandContext {
 
 export const createJobsOption = (): Option =>
   new Option("--jobs <n>", "number of searches to run in parallel")
-    .argParser(integerParser(1))
+    .argParser(createIntegerParser(1))
     .default(availableParallelism());
 
 export const createExpectOption = (): Option =>
@@ -149,40 +154,44 @@ export const addQuietOption = (command: Command): Command =>
   command.option("--quiet", "no progress on standard error", false);
 
 /** Adds the options of a setup: start, network, faults, reductions. */
-export const addSetupOptions = (command: Command): Command =>
-  withFaultOptions(
+export const addModelOptions = (command: Command): Command =>
+  addFaultOptions(
     addInitialStateOptions(command)
-      .option("--election-tick <ticks>", "election timeout in ticks", count)
-      .optionsGroup(network)
-      .option("--network <kind>", `${networkHelp}; default: sync`, networkKind)
-      .option("--delay <ticks>", delayHelp, delayTicks)
+      .option("--election-tick <ticks>", "election timeout in ticks", parseCount)
+      .optionsGroup(networkGroup)
+      .option("--network <kind>", `${networkHelp}; default: sync`, parseNetworkKind)
+      .option("--delay <ticks>", delayHelp, parseDelay)
       .addOption(
         new Option("--order <order>", searchOptionDescriptions.order).choices(["fifo", "any"]),
       )
-      .option("--loss <n>", searchOptionDescriptions.loss, count),
+      .option("--loss <n>", searchOptionDescriptions.loss, parseCount),
   );
 
 /** Adds the same options, with lists allowed for those that a comparison can vary. */
-export const addMultiValueSetupOptions = (command: Command): Command =>
-  withFaultOptions(
+export const addMultiValueModelOptions = (command: Command): Command =>
+  addFaultOptions(
     addInitialStateOptions(command)
       .option(
         "--election-tick <range>",
         "election timeout in ticks; or a range such as 3..10",
-        tickRange,
+        parseTickRange,
       )
-      .optionsGroup(network)
-      .option("--network <list>", `${networkHelp}; default: sync`, listParser(networkKind))
-      .option("--delay <list>", delayHelp, listParser(delayTicks))
+      .optionsGroup(networkGroup)
+      .option(
+        "--network <list>",
+        `${networkHelp}; default: sync`,
+        createListParser(parseNetworkKind),
+      )
+      .option("--delay <list>", delayHelp, createListParser(parseDelay))
       .option(
         "--order <list>",
         `${searchOptionDescriptions.order}: fifo or any`,
-        listParser(channelOrder),
+        createListParser(parseChannelOrder),
       )
-      .option("--loss <list>", searchOptionDescriptions.loss, listParser(count)),
+      .option("--loss <list>", searchOptionDescriptions.loss, createListParser(parseCount)),
   );
 
-const network = "Network and clocks:";
+const networkGroup = "Network and clocks:";
 
 /** Adds the options of the initial state, including aliases for etcd's own flags. */
 export const addInitialStateOptions = (command: Command): Command =>
@@ -192,58 +201,62 @@ export const addInitialStateOptions = (command: Command): Command =>
     .option(
       "--nodes, --members <n>",
       "cluster size: 3 or 5; 2 to 7 when a member is replaced",
-      count,
+      parseCount,
     )
-    .option("--term <n>", "initial term", count)
+    .option("--term <n>", "initial term", parseCount)
     .option("--pre-vote", "enable PreVote; default: as in the variant")
     .option("--no-pre-vote", "disable PreVote")
     .option(
       "--heartbeat-interval, --tick-ms <time>",
       "length of a tick, such as 100ms",
-      millisecondsParser(1),
+      createMillisecondsParser(1),
     )
-    .option("--election-timeout <time>", "election timeout, such as 1s", millisecondsParser(1));
+    .option(
+      "--election-timeout <time>",
+      "election timeout, such as 1s",
+      createMillisecondsParser(1),
+    );
 
-const withFaultOptions = (command: Command): Command => {
+const addFaultOptions = (command: Command): Command => {
   command
-    .option("--dup <n>", searchOptionDescriptions.dup, count)
-    .option("--skew <ticks>", searchOptionDescriptions.skew, ticksOrAsync(1))
-    .option("--capacity <n>", searchOptionDescriptions.capacity, integerParser(1))
+    .option("--dup <n>", searchOptionDescriptions.dup, parseCount)
+    .option("--skew <ticks>", searchOptionDescriptions.skew, createTicksOrAsyncParser(1))
+    .option("--capacity <n>", searchOptionDescriptions.capacity, createIntegerParser(1))
     .optionsGroup("Faults and client requests (maximum per execution):")
-    .option("--max-campaigns <n>", "campaigns", count);
-  for (const [name, says] of Object.entries({
+    .option("--max-campaigns <n>", "campaigns", parseCount);
+  for (const [name, description] of Object.entries({
     ...faultBudgetDescriptions,
     ...readBudgetDescriptions,
   })) {
-    command.option(`--${toFlagName(name)} <n>`, says, count);
+    command.option(`--${toFlagName(name)} <n>`, description, parseCount);
   }
   command
     .option(
       "--targets <members>",
       "members that may fail, by name or number; default: all, unless the scenario names some",
-      listParser(String),
+      createListParser(String),
     )
     .option(
       "--pause-ticks <n>",
       "pause a member for this many ticks instead of isolating it",
-      integerParser(1),
+      createIntegerParser(1),
     )
     .option(
       "--broken <links>",
       "links that are broken: 1--2 both ways, '1->2' one way",
-      listParser(String),
+      createListParser(String),
     )
-    .option("--flapping <links>", "links that break and heal repeatedly", listParser(String))
+    .option("--flapping <links>", "links that break and heal repeatedly", createListParser(String))
     .option(
       "--changes <list>",
       `steps that replace a member: ${memberReplacementSteps.join(", ")}`,
-      changes,
+      parseReplacementSteps,
     );
-  return withReductionOptions(command);
+  return addReductionOptions(command);
 };
 
 /** Reductions are on wherever they are sound. Their switches are documented by `list reductions` only. */
-function withReductionOptions(command: Command): Command {
+function addReductionOptions(command: Command): Command {
   command.addOption(new Option("--timeouts <when>").choices(["lazy", "eager"]).hideHelp());
   for (const name of ["term-normalization", "por", "symmetry", "abstraction"]) {
     command
@@ -257,12 +270,12 @@ function withReductionOptions(command: Command): Command {
 }
 
 /** Adds the state and time limits. */
-export const addLimitOptions = (command: Command): Command =>
+export const addSearchLimitOptions = (command: Command): Command =>
   command
     .optionsGroup("Search limits (undecided properties are reported as unknown):")
-    .option("--max-states <n>", "stop each search after this many states", integerParser(1))
+    .option("--max-states <n>", "stop each search after this many states", createIntegerParser(1))
     .option(
       "--max-seconds <time>",
       "stop after this time, such as 90s or 10m (compare: for each row)",
-      parseSeconds,
+      parseDurationSeconds,
     );

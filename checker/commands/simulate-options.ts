@@ -6,13 +6,13 @@ import {
   collectRepeatedOption,
   createFormatOption,
   createExpectOption,
-  parseSeconds,
-  integerParser,
+  parseDurationSeconds,
+  createIntegerParser,
   addQuietOption,
-  addSetupOptions,
+  addModelOptions,
 } from "./options.ts";
 import type { CommandContext } from "./options.ts";
-import type { SimulateOptions } from "./simulate.ts";
+import type { SimulateCommandOptions } from "./simulate.ts";
 
 const simulationHelp = `
 A simulation samples executions and stops at the first violation (exit code 1).
@@ -25,10 +25,19 @@ export function addSimulateCommand(program: Command, { out, setExitCode }: Comma
     .command("simulate")
     .description("test safety on random executions")
     .argument("<variant>", "a name (quorate list variants), a .json file or a .ts/.mjs module")
-    .option("--seed <n>", "seed of the first walk; each further walk adds 1", integerParser(0), 1)
-    .option("--walks <n>", "number of walks", integerParser(1), 200)
-    .option("--steps <n>", "maximum steps per walk", integerParser(1), 400)
-    .option("--max-seconds <time>", "stop after this time, such as 90s or 10m", parseSeconds)
+    .option(
+      "--seed <n>",
+      "seed of the first walk; each further walk adds 1",
+      createIntegerParser(0),
+      1,
+    )
+    .option("--walks <n>", "number of walks", createIntegerParser(1), 200)
+    .option("--steps <n>", "maximum steps per walk", createIntegerParser(1), 400)
+    .option(
+      "--max-seconds <time>",
+      "stop after this time, such as 90s or 10m",
+      parseDurationSeconds,
+    )
     .option(
       "--property <names>",
       "comma-separated invariants; default: safety, and LinearizableReads if clients read",
@@ -36,12 +45,12 @@ export function addSimulateCommand(program: Command, { out, setExitCode }: Comma
       [],
     )
     .addOption(createExpectOption());
-  addQuietOption(addSetupOptions(simulate).optionsGroup("Output:"))
+  addQuietOption(addModelOptions(simulate).optionsGroup("Output:"))
     .option("--out <dir>", "directory for counterexamples; default: traces-out")
     .option("--no-out", "do not save traces")
     .addOption(createFormatOption("answer", "text", "json"))
     .addHelpText("after", simulationHelp)
-    .action(async (name: string, options: SimulateOptions) => {
+    .action(async (name: string, options: SimulateCommandOptions) => {
       const { runSimulateCommand } = await import("./simulate.ts");
       setExitCode(await runSimulateCommand(name, options, out));
     });

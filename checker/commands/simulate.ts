@@ -10,31 +10,39 @@ import type { ModelOptions } from "../../traces/schema/options.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import {
   substituteMemberNames,
-  createStateMachine,
+  createUnreducedStateMachine,
   checkStepViolation,
 } from "../check/concretize.ts";
-import { rejectUndecidableProperties } from "../check/consistency.ts";
+import { rejectUndecidableProperties } from "../check/ineffective-options.ts";
 import { toFlagName } from "../check/flags.ts";
 import { withConcreteStates } from "../check/plan.ts";
 import { resolveProperties } from "../check/user-files.ts";
-import { pickDefined, pickModelOptions, resolveModel } from "../check/resolve.ts";
-import { runWithProgress } from "../check/search-context.ts";
-import { createCluster } from "../check/setup.ts";
+import { pickDefined, pickModelOptions, resolveModelOptions } from "../check/resolve.ts";
+import { runInterruptibleSearch } from "../check/search-context.ts";
+import { createModelCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { linearizableReads } from "../properties/invariants.ts";
 import { safetyProperties } from "../properties/properties.ts";
-import { shrink, simulate } from "../check/simulate.ts";
-import type { ViolatingWalk, ViolationCheck } from "../check/simulate.ts";
+import { shrinkCounterexample, runRandomWalks } from "../check/random-walks.ts";
+import type { ViolatingWalk, ViolationCheck } from "../check/random-walks.ts";
 import { UsageError } from "../usage-error.ts";
 import { pluralize, formatCount } from "../../traces/util/format.ts";
 import { describeAssumptions, formatAssumptions, unlimitedBudget } from "../report/assumptions.ts";
-import { describeStopReason, formatResult, formatSavedFiles } from "../report/check.ts";
+import {
+  describeStopReason,
+  formatPropertyResult,
+  formatSavedTracePaths,
+} from "../report/check.ts";
 import { formatCounterexample } from "../report/counterexample.ts";
-import { applyExpectations, exitCodeOf, parseExpectations } from "../report/expectations.ts";
-import { TraceFiles } from "../report/trace-files.ts";
+import {
+  attachExpectedVerdicts,
+  computeCheckExitCode,
+  parseExpectedVerdicts,
+} from "../report/expectations.ts";
+import { TraceFileSaver } from "../report/trace-files.ts";
 
-export interface SimulateOptions extends ModelOptions {
+export interface SimulateCommandOptions extends ModelOptions {
   readonly seed: number;
   readonly walks: number;
   readonly steps: number;
@@ -53,13 +61,13 @@ export interface SimulateOptions extends ModelOptions {
  */
 export async function runSimulateCommand(
   name: string,
-  options: SimulateOptions,
+  options: SimulateCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const setup = setupBeyondBounds(name, options);
+  const setup = resolveSimulationModel(name, options);
   const { variant, scenario, searchConfig } = setup;
   const properties = resolveSimulatedProperties(options.property, setup);
-  const expectations = parseExpectations(
+  const expectations = parseExpectedVerdicts(
     options.expect,
     properties.map((property) => property.name),
   );
@@ -72,33 +80,39 @@ export async function runSimulateCommand(
   }
   const { seed, walks, steps, maxSeconds = Infinity } = options;
   const startMs = performance.now();
-  const cluster = createCluster(setup);
+  const cluster = createModelCluster(setup);
   const violations = properties.map(
     (property): ViolationCheck =>
       (before, after) =>
         checkStepViolation(cluster, property, before, after),
   );
   const isExpected = properties.map((property) => expectations.get(property.name) === "violated");
-  const files = new TraceFiles(options.out);
+  const files = new TraceFileSaver(options.out);
   const results: SimulatedPropertyResult[] = [];
   const traces: Trace[] = [];
-  const simulated = await runWithProgress(
+  const simulated = await runInterruptibleSearch(
     { quiet: options.quiet },
     async ({ progress, isInterrupted }) => {
-      const outcome = await simulate(() => createStateMachine(createCluster(setup)), violations, {
-        seed,
-        walks,
-        steps,
-        stop: () => {
-          if (isInterrupted()) return "interrupted";
-          return performance.now() - startMs > 1000 * maxSeconds ? "time" : null;
+      const outcome = await runRandomWalks(
+        () => createUnreducedStateMachine(createModelCluster(setup)),
+        violations,
+        {
+          seed,
+          walks,
+          steps,
+          stop: () => {
+            if (isInterrupted()) return "interrupted";
+            return performance.now() - startMs > 1000 * maxSeconds ? "time" : null;
+          },
+          isDone: (found) =>
+            !found.includes(null) ||
+            found.some((violation, i) => violation !== null && !isExpected[i]),
+          onWalk: (walksStarted, stepsTaken) =>
+            progress.note(
+              `${variant.name}: ${walksStarted} of ${walks} walks, ${stepsTaken} steps`,
+            ),
         },
-        isDone: (found) =>
-          !found.includes(null) ||
-          found.some((violation, i) => violation !== null && !isExpected[i]),
-        onWalk: (begun, taken) =>
-          progress.note(`${variant.name}: ${begun} of ${walks} walks, ${taken} steps`),
-      });
+      );
       for (const [i, property] of properties.entries()) {
         const found = outcome.found[i] ?? null;
         const common = {
@@ -111,7 +125,7 @@ export async function runSimulateCommand(
           results.push({ ...common, verdict: "unknown", seed: null, walkSteps: null });
           continue;
         }
-        progress.say(
+        progress.print(
           `${property.name} is violated after ${found.path.length} steps; shrinking the trace.`,
         );
         const trace = shrinkToTrace(setup, property, found);
@@ -144,13 +158,13 @@ export async function runSimulateCommand(
     walks: simulated.walks,
     steps: simulated.steps,
     stopReason: simulated.stopReason,
-    results: applyExpectations(results, expectations),
+    results: attachExpectedVerdicts(results, expectations),
     run: { elapsedMs: Math.round(performance.now() - startMs) },
   };
   if (options.format === "json") out(JSON.stringify(simulation, null, 1));
   else out(formatSimulation(simulation, traces, files.directory).join("\n"));
   files.throwIfFailed();
-  const code = exitCodeOf(simulation.results.filter(isReported));
+  const code = computeCheckExitCode(simulation.results.filter(isReported));
   return code === 0 && simulation.stopReason === "interrupted" ? 3 : code;
 }
 
@@ -168,7 +182,7 @@ const simulationDefaults: ModelOptions = {
   capacity: 64,
 };
 
-function setupBeyondBounds(name: string, options: SimulateOptions): ModelSetup {
+function resolveSimulationModel(name: string, options: SimulateCommandOptions): ModelSetup {
   const [reduction] = Object.keys(
     pickDefined(options, ["termNormalization", "por", "symmetry", "abstraction"]),
   );
@@ -177,7 +191,7 @@ function setupBeyondBounds(name: string, options: SimulateOptions): ModelSetup {
       `--[no-]${toFlagName(reduction)} has no effect: a simulation does not use this reduction.`,
     );
   }
-  const setup = resolveModel(name, pickModelOptions(options), simulationDefaults);
+  const setup = resolveModelOptions(name, pickModelOptions(options), simulationDefaults);
   return { ...setup, searchConfig: withConcreteStates(setup.searchConfig) };
 }
 
@@ -204,19 +218,19 @@ function resolveSimulatedProperties(
 }
 
 function shrinkToTrace(setup: ModelSetup, property: ClusterInvariant, found: ViolatingWalk): Trace {
-  const cluster = createCluster(setup);
-  const machine = createStateMachine(cluster);
+  const cluster = createModelCluster(setup);
+  const machine = createUnreducedStateMachine(cluster);
   const violation: ViolationCheck = (before, after) =>
     checkStepViolation(cluster, property, before, after);
-  const short = shrink(machine, found.path, violation);
-  const why = violation(
-    short.at(-2)?.after ?? machine.initial,
-    short.at(-1)?.after ?? machine.initial,
+  const shrunk = shrinkCounterexample(machine, found.path, violation);
+  const message = violation(
+    shrunk.at(-2)?.after ?? machine.initial,
+    shrunk.at(-1)?.after ?? machine.initial,
   );
-  if (why === null) throw new Error(`the shrunk walk does not violate ${property.name}`);
-  const reason = substituteMemberNames(why, machine.members);
+  if (message === null) throw new Error(`the shrunk walk does not violate ${property.name}`);
+  const reason = substituteMemberNames(message, machine.members);
   const header = { ...setup, kind: "counterexample", property: property.name, reason } as const;
-  return recordTrace(header, machine, short);
+  return recordTrace(header, machine, shrunk);
 }
 
 function formatSimulation(
@@ -227,7 +241,7 @@ function formatSimulation(
   const { assumptions, seed, walks, steps, maxStepsPerWalk, stopReason, results } = simulation;
   const lines = [...formatAssumptions(assumptions), ""];
   for (const result of results.filter(isReported)) {
-    lines.push(...formatResult(result));
+    lines.push(...formatPropertyResult(result));
     if (result.seed !== null)
       lines.push(`    Reproduce with --seed ${result.seed} --walks 1 --steps ${maxStepsPerWalk}`);
     lines.push("");
@@ -239,7 +253,7 @@ function formatSimulation(
     return [
       ...lines,
       `Found ${pluralize(traces.length, "violation")} ${extent}.`,
-      ...formatSavedFiles(results, directory),
+      ...formatSavedTracePaths(results, directory),
     ];
   return [
     ...lines,

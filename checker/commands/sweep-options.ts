@@ -5,7 +5,7 @@ import { Option } from "commander";
 
 import { createFormatOption, createJobsOption, addQuietOption } from "./options.ts";
 import type { CommandContext } from "./options.ts";
-import type { SweepOptions, WorkerOptions } from "./sweep.ts";
+import type { SweepCommandOptions, WorkerCommandOptions } from "./sweep.ts";
 
 const createQueueOption = (): Option =>
   new Option("--queue <url>", "Redis job queue: redis://HOST:PORT/DB").env("QUORATE_QUEUE");
@@ -18,7 +18,7 @@ export function addSweepCommand(program: Command, { out, setExitCode }: CommandC
     .addOption(createQueueOption())
     .option("--store <dir>", "directory of cached results; default: in the user's cache")
     .addOption(createFormatOption("results", "text", "json", "csv", "md"))
-    .action(async (path: string, options: SweepOptions) => {
+    .action(async (path: string, options: SweepCommandOptions) => {
       const { runSweepCommand } = await import("./sweep.ts");
       setExitCode(await runSweepCommand(path, options, out));
     });
@@ -31,7 +31,7 @@ export function addWorkerCommand(program: Command): void {
     .addOption(createQueueOption().makeOptionMandatory())
     .addOption(createJobsOption())
     .option("--variant <file...>", "variant modules that jobs may use; a job never supplies code")
-    .action(async (options: WorkerOptions) => {
+    .action(async (options: WorkerCommandOptions) => {
       const { runWorkerCommand } = await import("./sweep.ts");
       await runWorkerCommand(options);
     });

@@ -8,7 +8,7 @@ import { createProgressReporter } from "../check/search-context.ts";
 import { hasInconclusiveCell } from "../check/comparison.ts";
 import { areOddsExact } from "../check/odds.ts";
 import { describeBoundsAndFaults, formatTableAssumptions } from "../report/assumptions.ts";
-import { combineVerdicts, exitCodeOf, isSafetyResult } from "../report/expectations.ts";
+import { combineVerdicts, computeCheckExitCode, isSafetyResult } from "../report/expectations.ts";
 import { readSweepPlan } from "../sweep/jobs.ts";
 import { createRedisQueueExecutor, runRedisQueueWorker } from "../sweep/queue.ts";
 import { jobStopReasonOf, getSourceVersion, openResultCache } from "../sweep/store.ts";
@@ -22,11 +22,11 @@ import {
   formatTerminalTable,
 } from "../report/table.ts";
 import { formatMarkdownTable } from "../../traces/util/format.ts";
-import type { Table } from "../report/table.ts";
+import type { TextTable } from "../report/table.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { UsageError } from "../usage-error.ts";
 
-export interface SweepOptions {
+export interface SweepCommandOptions {
   readonly jobs: number;
   /** The Redis URL. If it is absent, jobs run on local threads. */
   readonly queue?: string;
@@ -35,9 +35,9 @@ export interface SweepOptions {
   readonly quiet: boolean;
 }
 
-const say = (text: string): void => void process.stderr.write(`quorate: ${text}\n`);
+const logToStderr = (text: string): void => void process.stderr.write(`quorate: ${text}\n`);
 
-export interface WorkerOptions {
+export interface WorkerCommandOptions {
   readonly queue: string;
   readonly jobs: number;
   /** The variant modules to load. A job that needs any other module fails. */
@@ -49,7 +49,7 @@ export async function runWorkerCommand({
   queue: url,
   jobs,
   variant = [],
-}: WorkerOptions): Promise<void> {
+}: WorkerCommandOptions): Promise<void> {
   for (const name of variant) {
     if (resolveVariant(name).rules.module === undefined) {
       throw new UsageError(
@@ -58,7 +58,7 @@ export async function runWorkerCommand({
     }
   }
   await runRedisQueueWorker(
-    { url, sourceVersion: getSourceVersion(), log: say },
+    { url, sourceVersion: getSourceVersion(), log: logToStderr },
     jobs,
     createShutdownSignal(),
   );
@@ -74,66 +74,73 @@ function createShutdownSignal(): AbortSignal {
 /** Runs `sweep`. Returns 1 for a violation, 3 for an unknown result, and 0 otherwise. */
 export async function runSweepCommand(
   path: string,
-  options: SweepOptions,
+  options: SweepCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const { found, hasUsageError } = await runSweepJobs(path, options);
-  const table = buildSweepTable(found);
-  const texts = {
-    json: () => JSON.stringify(found, null, 1),
+  const { found: report, hasUsageError } = await runSweepJobs(path, options);
+  const table = buildSweepTable(report);
+  const formatters = {
+    json: () => JSON.stringify(report, null, 1),
     csv: () => formatCsvTable(table),
     md: () =>
-      [formatMarkdownTable(table), "", "```", ...formatSweepBounds(found), "```"].join("\n"),
+      [formatMarkdownTable(table), "", "```", ...formatSweepBounds(report), "```"].join("\n"),
     text: () =>
-      [formatTerminalTable(table), "", ...formatSweepBounds(found), "", ...remarksOn(found)].join(
-        "\n",
-      ),
+      [
+        formatTerminalTable(table),
+        "",
+        ...formatSweepBounds(report),
+        "",
+        ...formatFooter(report),
+      ].join("\n"),
   };
-  out(texts[options.format]());
+  out(formatters[options.format]());
   if (hasUsageError) return 2;
-  const answers = found.cells.map(({ result: answer }) => answer);
-  if (answers.some((answer) => answer !== null && isViolated(answer))) return 1;
-  return answers.some((answer) => answer === null || isUndecided(answer)) ? 3 : 0;
+  const results = report.cells.map(({ result }) => result);
+  if (results.some((result) => result !== null && isViolated(result))) return 1;
+  return results.some((result) => result === null || isUndecided(result)) ? 3 : 0;
 }
 
 async function runSweepJobs(
   path: string,
-  { jobs, queue, store: folder, quiet }: SweepOptions,
+  { jobs, queue, store: folder, quiet }: SweepCommandOptions,
 ): Promise<{ found: SweepReport; hasUsageError: boolean }> {
   const { plan, cells } = readSweepPlan(path);
-  const rules = getSourceVersion();
-  const store = openResultCache(folder, rules);
+  const sourceVersion = getSourceVersion();
+  const store = openResultCache(folder, sourceVersion);
   const startMs = performance.now();
   const outcomes = new Map<string, JobOutcome>();
   for (const { id } of cells) {
-    const answer = store.get(id);
-    if (answer !== null) outcomes.set(id, { result: answer });
+    const result = store.get(id);
+    if (result !== null) outcomes.set(id, { result });
   }
   const missing = cells.filter(({ id }) => !outcomes.has(id));
   const progress = createProgressReporter(quiet);
-  const ask =
+  const execute =
     queue === undefined
       ? createThreadPoolExecutor(jobs)
       : createRedisQueueExecutor({
           url: queue,
-          sourceVersion: rules,
-          log: quiet ? () => undefined : say,
+          sourceVersion,
+          log: quiet ? () => undefined : logToStderr,
         });
   let hasUsageError = false;
-  const onOutcome: Parameters<typeof ask>[1] = ({ id }, { isUsageError = false, ...outcome }) => {
+  const onOutcome: Parameters<typeof execute>[1] = (
+    { id },
+    { isUsageError = false, ...outcome },
+  ) => {
     hasUsageError ||= isUsageError;
     outcomes.set(id, outcome);
     if (outcome.result !== null) store.put(id, outcome.result);
     progress.note(`${outcomes.size} of ${cells.length} questions answered`);
   };
-  if (missing.length > 0) await ask(missing, onOutcome, createShutdownSignal());
+  if (missing.length > 0) await execute(missing, onOutcome, createShutdownSignal());
   progress.done();
-  const found: SweepReport = {
+  const report: SweepReport = {
     format: "quorate-sweep",
     version: 2,
     name: plan.name,
     ...(plan.description === undefined ? {} : { description: plan.description }),
-    sourceVersion: rules,
+    sourceVersion,
     cells: cells.map(({ id, parameters, command }) => ({
       id,
       parameters,
@@ -141,35 +148,35 @@ async function runSweepJobs(
       result: null,
       ...outcomes.get(id),
     })),
-    run: { asked: missing.length, elapsedMs: Math.round(performance.now() - startMs) },
+    run: { uncachedJobs: missing.length, elapsedMs: Math.round(performance.now() - startMs) },
   };
-  return { found, hasUsageError };
+  return { found: report, hasUsageError };
 }
 
-function remarksOn({ cells, run = {} }: SweepReport): readonly string[] {
-  const failures = new Set(cells.flatMap(({ error: failed = [] }) => failed));
+function formatFooter({ cells, run = {} }: SweepReport): readonly string[] {
+  const failures = new Set(cells.flatMap(({ error = [] }) => error));
   const seconds = (Number(run["elapsedMs"]) / 1000).toFixed(1);
   return [
-    ...[...failures].map((why) => `failed: ${why}`),
-    `${cells.length} jobs, ${run["asked"]} not cached, ${seconds} s`,
+    ...[...failures].map((message) => `failed: ${message}`),
+    `${cells.length} jobs, ${run["uncachedJobs"]} not cached, ${seconds} s`,
   ];
 }
 
-const isViolated = (answer: SweepJobResult): boolean =>
-  answer.format === "quorate-comparison"
-    ? answer.rows.some(({ safety }) => safety === "violated")
-    : answer.format === "quorate-report" &&
-      answer.results.some(({ verdict }) => verdict === "violated");
+const isViolated = (result: SweepJobResult): boolean =>
+  result.format === "quorate-comparison"
+    ? result.rows.some(({ safety }) => safety === "violated")
+    : result.format === "quorate-report" &&
+      result.results.some(({ verdict }) => verdict === "violated");
 
 /** Tests whether the job's own command would exit with 3. */
-function isUndecided(answer: SweepJobResult): boolean {
-  switch (answer.format) {
+function isUndecided(result: SweepJobResult): boolean {
+  switch (result.format) {
     case "quorate-comparison":
-      return answer.rows.some(hasInconclusiveCell);
+      return result.rows.some(hasInconclusiveCell);
     case "quorate-report":
-      return exitCodeOf(answer.results) === 3;
+      return computeCheckExitCode(result.results) === 3;
     case "quorate-odds":
-      return !areOddsExact(answer);
+      return !areOddsExact(result);
   }
 }
 
@@ -184,10 +191,10 @@ function listVariedParameters({ cells }: SweepReport): (keyof SweepCell["paramet
 /** Formats the networks, bounds and faults of the cells. A cell is named by its varied parameters. */
 function formatSweepBounds(report: SweepReport): string[] {
   const varied = listVariedParameters(report);
-  const entries = report.cells.flatMap(({ parameters: fields, result: answer }) => {
-    if (answer === null || answer.format === "quorate-odds") return [];
-    const label = varied.flatMap((name) => fields[name] ?? []).join("/");
-    const models = answer.format === "quorate-report" ? (answer.checks ?? []) : answer.rows;
+  const entries = report.cells.flatMap(({ parameters, result }) => {
+    if (result === null || result.format === "quorate-odds") return [];
+    const label = varied.flatMap((name) => parameters[name] ?? []).join("/");
+    const models = result.format === "quorate-report" ? (result.checks ?? []) : result.rows;
     return models.map(({ scenario, assumptions }) => ({
       label: models.length > 1 ? `${label} (${scenario})`.trim() : label,
       fields: {
@@ -200,60 +207,61 @@ function formatSweepBounds(report: SweepReport): string[] {
   return formatTableAssumptions(entries);
 }
 
-type Found = Readonly<Record<string, string>>;
+type Measurements = Readonly<Record<string, string>>;
 
 /** Builds a table with the parameters and the result of each job. */
-export function buildSweepTable(report: SweepReport): Table {
+export function buildSweepTable(report: SweepReport): TextTable {
   const { cells } = report;
-  const found = cells.map(({ result: answer, error: failed }): Found =>
-    answer === null
-      ? { states: failed === undefined ? "not asked" : "failed" }
-      : measuresOf(answer),
+  const measurements = cells.map(({ result, error }): Measurements =>
+    result === null
+      ? { states: error === undefined ? "not asked" : "failed" }
+      : listMeasurements(result),
   );
   const varied = listVariedParameters(report);
-  const measures = [...new Set(found.flatMap(Object.keys))];
+  const measures = [...new Set(measurements.flatMap(Object.keys))];
   return {
     head: [...varied, ...measures],
-    rows: cells.map(({ parameters: fields }, i) => [
-      ...varied.map((name) => String(fields[name] ?? "")),
-      ...measures.map((name) => found[i]?.[name] ?? ""),
+    rows: cells.map(({ parameters }, i) => [
+      ...varied.map((name) => String(parameters[name] ?? "")),
+      ...measures.map((name) => measurements[i]?.[name] ?? ""),
     ]),
   };
 }
 
-function measuresOf(answer: SweepJobResult): Found {
-  switch (answer.format) {
+function listMeasurements(result: SweepJobResult): Measurements {
+  switch (result.format) {
     case "quorate-comparison": {
-      const [row] = answer.rows;
-      const shown = [...comparisonColumns, ...oddsColumns].filter(
+      const [row] = result.rows;
+      const columns = [...comparisonColumns, ...oddsColumns].filter(
         ({ title }) => title !== "variant",
       );
       return row === undefined
         ? {}
-        : Object.fromEntries(shown.map(({ title, cell }) => [title, cell(row)]));
+        : Object.fromEntries(columns.map(({ title, cell }) => [title, cell(row)]));
     }
     case "quorate-report": {
-      const [safety, others] = partition(answer.results, isSafetyResult);
-      const states = answer.explorations.reduce((sum, exploration) => sum + exploration.states, 0);
+      const [safety, others] = partition(result.results, isSafetyResult);
+      const states = result.explorations.reduce((sum, exploration) => sum + exploration.states, 0);
 
       return {
         ...(safety.length === 0 ? {} : { safety: combineVerdicts(safety) }),
-        ...Object.fromEntries(others.map((result) => [result.property, worstCase(result)])),
-        states: `${states.toLocaleString("en")}${jobStopReasonOf(answer) === null ? "" : " (incomplete)"}`,
+        ...Object.fromEntries(others.map((result) => [result.property, formatResultCell(result)])),
+        states: `${states.toLocaleString("en")}${jobStopReasonOf(result) === null ? "" : " (incomplete)"}`,
       };
     }
     case "quorate-odds": {
-      const about = jobStopReasonOf(answer) === null ? "" : "~";
+      const approximationMark = jobStopReasonOf(result) === null ? "" : "~";
       const seconds = (ticks: number | null): string =>
-        ticks === null ? "–" : about + ((ticks * answer.tickMs) / 1000).toFixed(2);
+        ticks === null ? "–" : approximationMark + ((ticks * result.tickMs) / 1000).toFixed(2);
       return {
-        "mean s": seconds(answer.meanTicks),
-        "p99 s": seconds(answer.p99Ticks),
-        "P(≥ 13 s)": about + formatProbability(answer.atLeast?.[0]?.probability ?? null),
+        "mean s": seconds(result.meanTicks),
+        "p99 s": seconds(result.p99Ticks),
+        "P(≥ 13 s)":
+          approximationMark + formatProbability(result.atLeast?.[0]?.probability ?? null),
       };
     }
   }
 }
 
-const worstCase = ({ verdict, worst }: PropertyResult): string =>
+const formatResultCell = ({ verdict, worst }: PropertyResult): string =>
   verdict === "unknown" || worst === undefined ? verdict : String(worst);

@@ -5,9 +5,9 @@ import type { Command } from "commander";
 import {
   collectRepeatedOption,
   createFormatOption,
-  millisecondsParser,
-  parseSeconds,
-  integerParser,
+  createMillisecondsParser,
+  parseDurationSeconds,
+  createIntegerParser,
   addQuietOption,
 } from "./options.ts";
 import type { CommandContext } from "./options.ts";
@@ -27,23 +27,23 @@ export function addValidateCommand(program: Command, { out, setExitCode }: Comma
     .option(
       "--election-tick <ticks>",
       "election timeout in ticks, if the logs do not have it",
-      integerParser(2),
+      createIntegerParser(2),
     )
     .option("--out <dir>", "search for the executions that produce the logs, and write them here")
     .option(
       "--heartbeat-interval <time>",
       "with --out: such as 100ms, if the logs do not have it",
-      millisecondsParser(1),
+      createMillisecondsParser(1),
     )
     .option(
       "--max-states <n>",
       "with --out: state limit for each episode (default: 50000)",
-      integerParser(1),
+      createIntegerParser(1),
     )
     .option(
       "--max-seconds <time>",
       "stop after this time (verdict unknown), such as 90s",
-      parseSeconds,
+      parseDurationSeconds,
       60,
     )
     .addOption(createFormatOption("answer", "text", "json"))

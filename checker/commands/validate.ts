@@ -58,8 +58,8 @@ export async function runValidateCommand(
   }
   const members = options.member.map((text) => unwrap(parseMemberAlias(text)));
   const history = unwrap(await readHistoryFromFiles(paths, { members }));
-  const beganMs = Date.now();
-  const isTimeUp = (): boolean => Date.now() - beganMs > options.maxSeconds * 1000;
+  const startMs = Date.now();
+  const isTimeUp = (): boolean => Date.now() - startMs > options.maxSeconds * 1000;
 
   const print = options.format === "text" ? out : () => undefined;
   let validation = validateAgainstVariants(history, options, isTimeUp);
@@ -90,7 +90,7 @@ export async function runValidateCommand(
     out(
       serializeDocument({
         ...validation,
-        run: { seconds: (Date.now() - beganMs) / 1000 },
+        run: { seconds: (Date.now() - startMs) / 1000 },
       }).trimEnd(),
     );
   }
@@ -208,14 +208,16 @@ export function validateAgainstVariants(
     );
   }
   const ticks = electionTick ?? inferElectionTick(history);
-  const ask = (name: string): Answer =>
+  const validateAs = (name: string): VariantValidation =>
     validateHistory(
       history,
       { variant: assertNotVariantModule(resolveVariant(name), "validate"), electionTick: ticks },
       isTimeUp,
     );
-  const asked = (variant === "auto" ? rankLikelyVariants(history) : [variant]).map(ask);
-  const [found] = asked.toSorted((a, b) => scoreValidation(b) - scoreValidation(a));
+  const validations = (variant === "auto" ? rankLikelyVariants(history) : [variant]).map(
+    validateAs,
+  );
+  const [found] = validations.toSorted((a, b) => scoreValidation(b) - scoreValidation(a));
   if (found === undefined) throw new Error("no variant was asked");
   if (found.lines.raft === 0) {
     throw new UsageError(
@@ -224,17 +226,19 @@ export function validateAgainstVariants(
     );
   }
   const others = etcdVariants.filter(({ name }) => name !== found.variant && !isTimeUp());
-  const otherConformingVariants = others.filter(({ name }) => explainsAsWell(ask(name), found));
+  const otherConformingVariants = others.filter(({ name }) =>
+    explainsAsWell(validateAs(name), found),
+  );
   return { ...found, otherConformingVariants: otherConformingVariants.map(({ name }) => name) };
 }
 
-type Answer = Omit<LogValidationReport, "otherConformingVariants">;
+type VariantValidation = Omit<LogValidationReport, "otherConformingVariants">;
 
 /** Scores a validation. The best score, 0, means that all lines match and none is missing. */
-const scoreValidation = ({ verdict, lines }: Answer): number =>
+const scoreValidation = ({ verdict, lines }: VariantValidation): number =>
   verdict === "conforming" ? -lines.missing : lines.matched - 2 * lines.raft;
 
 /** Tests whether another variant matches without assuming more missing lines. */
-const explainsAsWell = (other: Answer, found: Answer): boolean =>
+const explainsAsWell = (other: VariantValidation, found: VariantValidation): boolean =>
   other.verdict === "conforming" &&
   (found.verdict !== "conforming" || scoreValidation(other) >= scoreValidation(found));

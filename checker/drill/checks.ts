@@ -17,11 +17,11 @@ import { canKeepInitialLeader, analyzeProgressProperties } from "../analysis/pro
 import type { ClusterSearchResult } from "../analysis/progress.ts";
 import { evaluateInvariants } from "../check/evaluate.ts";
 import { computeOdds } from "../check/odds.ts";
-import { resolveLimits } from "../check/search-context.ts";
+import { resolveSearchLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import { withProgressReductions } from "../check/plan.ts";
-import { resolveSetup, resolveVariant } from "../check/setup.ts";
-import type { ModelSetup, SetupOptions } from "../check/setup.ts";
+import { buildModelSetup, resolveVariant } from "../check/setup.ts";
+import type { ModelSetup, ModelSetupOptions } from "../check/setup.ts";
 import type { WorstCaseMetric } from "../properties/properties.ts";
 import { unwrap } from "../usage-error.ts";
 import {
@@ -58,12 +58,12 @@ export async function predictDrillOutcome(
 ): Promise<DrillPrediction> {
   const { variant, preVote, heartbeatMs } = settings;
   const scenario = fault.scenario(preVote, electionTickOf(settings));
-  const createSetup = (searchConfig: SetupOptions["searchConfig"] & object): ModelSetup => {
+  const createSetup = (searchConfig: ModelSetupOptions["searchConfig"] & object): ModelSetup => {
     const timing = { electionTick: electionTickOf(settings), tickMs: heartbeatMs };
-    return resolveSetup(variant, { scenario, ...timing, searchConfig });
+    return buildModelSetup(variant, { scenario, ...timing, searchConfig });
   };
   const isPartition = scenario === "partition";
-  const limits = resolveLimits({
+  const limits = resolveSearchLimits({
     maxStates: isPartition ? maxStates.bounded : maxStates.unbounded,
     maxSeconds,
   });

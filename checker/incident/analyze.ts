@@ -8,7 +8,7 @@ import { evaluateAbsentMember } from "../check/evaluate-absent-member.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
 import { computeOdds } from "../check/odds.ts";
 import type { SearchContext } from "../check/search-context.ts";
-import { resolveSetup } from "../check/setup.ts";
+import { buildModelSetup } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { resolveProperties } from "../check/user-files.ts";
 import { createAnalysisJob } from "../sweep/jobs.ts";
@@ -18,13 +18,13 @@ import type { LogEpisode } from "../validate/episodes.ts";
 import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../validate/reproduce.ts";
 import type { EpisodeReproduction } from "../validate/reproduce.ts";
 
-export interface CheckedSetup extends Pick<CheckReport, "results" | "explorations"> {
+export interface IncidentCheckResult extends Pick<CheckReport, "results" | "explorations"> {
   readonly setup: ModelSetup;
   /** Counterexamples and worst cases, by property. */
   readonly traces: ReadonlyMap<string, Trace>;
 }
 
-export interface CheckedRejoin extends CheckedSetup {
+export interface RejoinCheckResult extends IncidentCheckResult {
   /** Null if the command was interrupted first. */
   readonly odds: RecoveryTimeOdds | null;
 }
@@ -33,11 +33,11 @@ export interface IncidentAnalysis {
   readonly episode: LogEpisode;
   readonly reproduction: EpisodeReproduction;
   /** The incident's version from the post-reboot state. */
-  readonly withoutPreVote: CheckedRejoin;
+  readonly withoutPreVote: RejoinCheckResult;
   /** The same, with PreVote as the only change. */
-  readonly withPreVote: CheckedRejoin;
+  readonly withPreVote: RejoinCheckResult;
   /** The first release with a --pre-vote flag, from before the partition. */
-  readonly prevention: CheckedSetup;
+  readonly prevention: IncidentCheckResult;
 }
 
 const progressProperties = [
@@ -50,12 +50,12 @@ const progressProperties = [
 /** Reproduces the incident's log, and checks its rejoin without and with PreVote. */
 export async function analyzeIncident(
   history: History,
-  run: SearchContext,
+  context: SearchContext,
   signal: AbortSignal,
 ): Promise<IncidentAnalysis> {
   const searchConfig = { delay: "sync" } as const;
   // The timer settings of the scenario are those in the members' startup lines (etcd#9464).
-  const original = resolveSetup("etcd-3.1.4", { searchConfig });
+  const original = buildModelSetup("etcd-3.1.4", { searchConfig });
   const [episode] = splitIntoEpisodes(history);
   if (episode === undefined) throw new Error("the incident's log contains no rejoin");
 
@@ -66,16 +66,16 @@ export async function analyzeIncident(
     const safety = thread.run(
       createAnalysisJob("safety", original.variant.name, { scenario: "rejoin", network: "sync" }),
     );
-    run.progress.note("Reproducing the log");
-    const limits = { maxStates: defaultMaxStatesPerEpisode, isTimeUp: run.isInterrupted };
+    context.progress.note("Reproducing the log");
+    const limits = { maxStates: defaultMaxStatesPerEpisode, isTimeUp: context.isInterrupted };
     const { match, trace } = reproduceEpisode(episode, original.variant, original.scenario, limits);
-    const progress = await checkRejoin(original, progressProperties, run);
+    const progress = await checkRejoin(original, progressProperties, context);
     const withPreVote = await checkRejoin(
-      resolveSetup("etcd-3.1.4+prevote", { searchConfig }),
+      buildModelSetup("etcd-3.1.4+prevote", { searchConfig }),
       ["safety", ...progressProperties],
-      run,
+      context,
     );
-    const prevention = await checkPrevention(run);
+    const prevention = await checkPrevention(context);
     const { result: answer, error: failed } = await safety;
     if (answer?.format !== "quorate-report") throw new Error(`the safety search failed: ${failed}`);
     const withoutPreVote = {
@@ -96,37 +96,42 @@ export async function analyzeIncident(
 }
 
 /** Checks PreVote from before the partition, with delayed messages and a write that mn-1 may miss. */
-async function checkPrevention(run: SearchContext): Promise<CheckedSetup> {
-  const setup = resolveSetup("etcd-3.4+prevote", {
+async function checkPrevention(context: SearchContext): Promise<IncidentCheckResult> {
+  const setup = buildModelSetup("etcd-3.4+prevote", {
     scenario: "partition",
     budgets: { proposals: 1 },
     searchConfig: { delay: 1 },
   });
   const properties = ["EventuallyStableLeader", "ElectionRounds", "StepDowns"];
-  const section = await evaluateAbsentMember(setup, resolveProperties(properties), run);
-  if (section === null) return await checkSetup(setup, properties, run);
+  const section = await evaluateAbsentMember(setup, resolveProperties(properties), context);
+  if (section === null) return await checkSetup(setup, properties, context);
   return { setup, results: section.results, explorations: section.explorations, traces: new Map() };
 }
 
 async function checkRejoin(
   setup: ModelSetup,
   properties: readonly string[],
-  run: SearchContext,
-): Promise<CheckedRejoin> {
-  const checked = await checkSetup(setup, properties, run);
-  return { ...checked, odds: run.isInterrupted() ? null : computeOdds(setup) };
+  context: SearchContext,
+): Promise<RejoinCheckResult> {
+  const checked = await checkSetup(setup, properties, context);
+  return { ...checked, odds: context.isInterrupted() ? null : computeOdds(setup) };
 }
 
 async function checkSetup(
   setup: ModelSetup,
   properties: readonly string[],
-  run: SearchContext,
-): Promise<CheckedSetup> {
+  context: SearchContext,
+): Promise<IncidentCheckResult> {
   const traces = new Map<string, Trace>();
-  const report = await evaluateProperties(setup, resolveProperties(properties), run, (trace) => {
-    traces.set(trace.property, trace);
-    return null;
-  });
+  const report = await evaluateProperties(
+    setup,
+    resolveProperties(properties),
+    context,
+    (trace) => {
+      traces.set(trace.property, trace);
+      return null;
+    },
+  );
   return { ...report, setup, traces };
 }
 

@@ -16,7 +16,7 @@ import { formatCommandHint } from "../usage-error.ts";
 import { listEpisodeLines, findRestartedMember } from "../validate/episodes.ts";
 import type { LogEpisode } from "../validate/episodes.ts";
 import type { EpisodeReproduction } from "../validate/reproduce.ts";
-import type { CheckedRejoin, CheckedSetup, IncidentAnalysis } from "./analyze.ts";
+import type { RejoinCheckResult, IncidentCheckResult, IncidentAnalysis } from "./analyze.ts";
 
 export type IncidentSummary = Omit<IncidentReport, "history" | "explanation">;
 
@@ -63,7 +63,7 @@ export function summarizeIncident(analysis: IncidentAnalysis): IncidentSummary {
 }
 
 /** Tests whether the searches were complete and found neither an election nor a step-down. */
-export const isPrevented = ({ results }: CheckedSetup): boolean =>
+export const isDisruptionPrevented = ({ results }: IncidentCheckResult): boolean =>
   results.every(({ verdict, worst = 0 }) => verdict === "holds" && worst === 0);
 
 /** Formats a probability as "1 in 900". */
@@ -74,7 +74,7 @@ const formatChance = (probability: number): string =>
 
 const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
-const formatStates = ({ explorations }: CheckedSetup): string =>
+const formatStates = ({ explorations }: IncidentCheckResult): string =>
   explorations.reduce((sum, { states }) => sum + states, 0).toLocaleString("en");
 
 /** Describes the root cause, using the names, terms, counts and times in the log. */
@@ -138,13 +138,13 @@ function describeReproduction({ match, trace }: EpisodeReproduction): string {
 
 const unknown: VerdictCell = { text: "unknown", status: "unknown" };
 
-function tabulateVerdicts(columns: readonly CheckedRejoin[]): VerdictTable {
-  const row = (label: string, cell: (column: CheckedRejoin) => VerdictCell) => ({
+function tabulateVerdicts(columns: readonly RejoinCheckResult[]): VerdictTable {
+  const row = (label: string, cell: (column: RejoinCheckResult) => VerdictCell) => ({
     label,
     cells: columns.map(cell),
   });
   const safetyNames = safetyProperties.map(({ name }) => name);
-  const inSeconds = ({ setup }: CheckedRejoin, ticks: number): string =>
+  const inSeconds = ({ setup }: RejoinCheckResult, ticks: number): string =>
     formatSeconds(ticks * setup.scenario.tickMs);
   return {
     caption: "From the post-reboot state",
@@ -180,13 +180,13 @@ function tabulateVerdicts(columns: readonly CheckedRejoin[]): VerdictTable {
   };
 }
 
-function findResult({ results }: CheckedSetup, property: string): PropertyResult {
+function findResult({ results }: IncidentCheckResult, property: string): PropertyResult {
   const result = results.find((candidate) => candidate.property === property);
   if (result === undefined) throw new Error(`${property} was not checked`);
   return result;
 }
 
-function verdictCell(checked: CheckedSetup, properties: readonly string[]): VerdictCell {
+function verdictCell(checked: IncidentCheckResult, properties: readonly string[]): VerdictCell {
   const results = properties.map((property) => findResult(checked, property));
   const violation = results.find(({ verdict }) => verdict === "violated");
   if (violation !== undefined) {
@@ -199,7 +199,7 @@ function verdictCell(checked: CheckedSetup, properties: readonly string[]): Verd
 }
 
 function worstCaseCell(
-  checked: CheckedSetup,
+  checked: IncidentCheckResult,
   property: string,
   format: (worst: number) => string,
 ): VerdictCell {
@@ -210,14 +210,14 @@ function worstCaseCell(
     : { text: format(worst), status: "pass" };
 }
 
-function describePrevention(prevention: CheckedSetup): string {
+function describePrevention(prevention: IncidentCheckResult): string {
   const { partitions, restarts, proposals } = prevention.setup.scenario.budgets;
   const faults = prevention.results.every(({ method }) => method === "absent-member")
     ? "any number of partitions and reboots of that member"
     : `${partitions} partition, ${restarts} reboot`;
   const { delay } = prevention.setup.searchConfig.network;
   const bounds = `${faults}, ${proposals} write, delays up to ${delay} tick; ${formatStates(prevention)} states`;
-  if (isPrevented(prevention)) {
+  if (isDisruptionPrevented(prevention)) {
     return (
       "Run etcd 3.4 or later with --pre-vote. If it is on before the partition, the rejoin causes no election " +
       `and no step-down (${bounds}).`

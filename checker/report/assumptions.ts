@@ -11,10 +11,10 @@ import type {
   SearchStatistics,
 } from "../../traces/schema/documents.ts";
 import { searchBoundNames } from "../analysis/progress.ts";
-import { findUnusableBudgets } from "../check/consistency.ts";
+import { findUnusableBudgets } from "../check/ineffective-options.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
-import { createStateMachine } from "../check/concretize.ts";
-import { createCluster } from "../check/setup.ts";
+import { createUnreducedStateMachine } from "../check/concretize.ts";
+import { createModelCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 
 /** A budget of this size is never exhausted by a simulation, and is printed as unlimited. */
@@ -41,7 +41,7 @@ const fairness = "every running member ticks; every message that is not lost arr
 /** Records what was checked, and whether its searches visited every state within the bounds. */
 export function buildCheckSummary(
   setup: ModelSetup,
-  asked: RequestedProperties,
+  requested: RequestedProperties,
   explorations: readonly SearchStatistics[],
 ): CheckConfigurationSummary {
   const isComplete = ({ stopReason, endedEarly, boundHits }: SearchStatistics): boolean =>
@@ -56,7 +56,7 @@ export function buildCheckSummary(
     scenarioSettings: setup.scenario,
     network: setup.searchConfig.network,
     bounds: setup.searchConfig.bounds,
-    assumptions: describeAssumptions(setup, asked.progress.length > 0),
+    assumptions: describeAssumptions(setup, requested.progress.length > 0),
     complete,
     ...(unspent.length > 0 && {
       notes: [
@@ -94,7 +94,9 @@ function listUnspentBudgets(
 /** @param checksProgress - Whether a liveness property or a worst case is checked; these assume fairness. */
 export function describeAssumptions(setup: ModelSetup, checksProgress: boolean): CheckAssumptions {
   const { scenario } = setup;
-  const names = createStateMachine(createCluster(setup)).members.map(({ name }) => name);
+  const names = createUnreducedStateMachine(createModelCluster(setup)).members.map(
+    ({ name }) => name,
+  );
   return {
     model: describeModel(setup, names),
     scenario: `${scenario.name}: ${scenario.description}`,
@@ -304,7 +306,7 @@ export function formatTableAssumptions(entries: readonly LabeledAssumptions[]): 
 }
 
 /** Returns the header and the completeness of a check as one text, for CI formats. */
-export const summarizeCheck = ({
+export const formatCheckSummary = ({
   assumptions,
   complete,
   notes = [],

@@ -9,14 +9,19 @@ import type {
   PropertyResult,
   Trace,
 } from "../../traces/schema/documents.ts";
-import { colours } from "./terminal.ts";
+import { terminalColors } from "./terminal.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { formatAssumptions } from "./assumptions.ts";
 import { formatCounterexample } from "./counterexample.ts";
-import { isAsExpected, summarizeVerdicts, isInconclusive, isSafetyResult } from "./expectations.ts";
+import {
+  hasExpectedVerdict,
+  summarizeVerdicts,
+  isInconclusiveVerdict,
+  isSafetyResult,
+} from "./expectations.ts";
 
 /** Results that share one variant, scenario and network model. */
-export interface CheckSection {
+export interface CheckReportSection {
   readonly summary: CheckConfigurationSummary;
   readonly results: readonly PropertyResult[];
   readonly explorations: readonly SearchStatistics[];
@@ -24,7 +29,7 @@ export interface CheckSection {
   readonly counterexamples: readonly Trace[];
 }
 
-export interface TextOptions {
+export interface CheckReportTextOptions {
   /** The directory that the results' file names are relative to; null if nothing was saved. */
   readonly directory: string | null;
   /** Lists every invariant, every counterexample and each search's statistics. */
@@ -35,8 +40,8 @@ const pageWidth = 80;
 
 /** Returns the lines of the report. */
 export function formatCheckReport(
-  sections: readonly CheckSection[],
-  options: TextOptions,
+  sections: readonly CheckReportSection[],
+  options: CheckReportTextOptions,
 ): string[] {
   const results = sections.flatMap((section) => section.results);
   const paragraphs = [
@@ -44,19 +49,19 @@ export function formatCheckReport(
     [
       formatConclusion(results),
       ...formatUnverified(sections),
-      ...formatSavedFiles(results, options.directory),
+      ...formatSavedTracePaths(results, options.directory),
     ],
   ];
   return paragraphs.flatMap((lines) => ["", ...lines]).slice(1);
 }
 
-function formatSection(section: CheckSection, verbose: boolean): (readonly string[])[] {
+function formatSection(section: CheckReportSection, verbose: boolean): (readonly string[])[] {
   const { summary, results, counterexamples } = section;
   const notes = (summary.notes ?? []).flatMap((note) => wrapText(note, "", "  ", pageWidth));
   if (results.length === 0) return [notes];
   return [
     formatAssumptions(summary.assumptions),
-    (verbose ? results : collapseSafety(results)).flatMap(formatResult),
+    (verbose ? results : collapseSafety(results)).flatMap(formatPropertyResult),
     ...(verbose ? counterexamples : selectCounterexamples(counterexamples)).map(
       formatCounterexample,
     ),
@@ -100,13 +105,13 @@ function collapseSafety(results: readonly PropertyResult[]): readonly PropertyRe
 }
 
 /** Formats one row of the verdict table, followed by its notes. */
-export function formatResult(result: PropertyResult): string[] {
+export function formatPropertyResult(result: PropertyResult): string[] {
   const { property, verdict, reason, expected, notes = [] } = result;
-  let paint = isInconclusive(verdict) ? colours.yellow : colours.red;
-  if (isAsExpected(result) && verdict !== "vacuous") paint = colours.green;
+  let paint = isInconclusiveVerdict(verdict) ? terminalColors.yellow : terminalColors.red;
+  if (hasExpectedVerdict(result) && verdict !== "vacuous") paint = terminalColors.green;
   const details = reason === undefined ? [] : [reason];
   if (expected !== undefined)
-    details.push(isAsExpected(result) ? "(as expected)" : `(expected: ${expected})`);
+    details.push(hasExpectedVerdict(result) ? "(as expected)" : `(expected: ${expected})`);
   const name = `  ${property.padEnd(24)} `;
   const indent = " ".repeat(name.length + 10);
   const [first = "", ...rest] = wrapText(details.join(" "), indent, indent, pageWidth);
@@ -129,7 +134,7 @@ const stopReasons: Readonly<Record<string, string>> = {
 /** Turns a `stopReason` into a phrase such as "reached --max-states" or "interrupted". */
 export const describeStopReason = (reason: string): string => stopReasons[reason] ?? reason;
 
-function formatSearch({ summary, explorations }: CheckSection): readonly string[] {
+function formatSearch({ summary, explorations }: CheckReportSection): readonly string[] {
   const sum = (field: "states" | "transitions" | "frontier"): string =>
     formatCount(explorations.reduce((total, exploration) => total + (exploration[field] ?? 0), 0));
   const depth = Math.max(0, ...explorations.map((exploration) => exploration.depth));
@@ -153,7 +158,7 @@ function formatSearch({ summary, explorations }: CheckSection): readonly string[
   return wrapText(text, "", "  ", pageWidth);
 }
 
-function formatReductions({ explorations }: CheckSection): readonly string[] {
+function formatReductions({ explorations }: CheckReportSection): readonly string[] {
   if (explorations.every(({ reductions }) => reductions === undefined)) return [];
   const names = new Set(explorations.flatMap(({ reductions = [] }) => reductions));
   return wrapText(`Reductions: ${[...names].join(", ") || "none"}.`, "", "  ", pageWidth);
@@ -184,7 +189,11 @@ function formatStatistics(
 }
 
 /** Explains how far a liveness verdict depends on the network model, without claiming a result for another one. */
-function formatNetworkNote({ summary, results, counterexamples }: CheckSection): readonly string[] {
+function formatNetworkNote({
+  summary,
+  results,
+  counterexamples,
+}: CheckReportSection): readonly string[] {
   if (summary.assumptions.fairness === null) return [];
   const adversary =
     "Raft relies on random timeouts, so a scheduler that controls both timeouts and delays can prevent an " +
@@ -212,7 +221,7 @@ function formatNetworkNote({ summary, results, counterexamples }: CheckSection):
 }
 
 /** Repeats beside the result that safety was left to the exact search, which covers far less. */
-function formatUnverified(sections: readonly CheckSection[]): string[] {
+function formatUnverified(sections: readonly CheckReportSection[]): string[] {
   return sections
     .filter(({ summary, results }) => summary.method === "term-by-term" && results.length === 0)
     .map(({ summary }) => `Not verified: safety of ${summary.variant} on any network (see above).`);
@@ -221,13 +230,13 @@ function formatUnverified(sections: readonly CheckSection[]): string[] {
 function formatConclusion(results: readonly PropertyResult[]): string {
   const totals = `Result: ${summarizeVerdicts(results)}`;
   if (results.every(({ verdict }) => verdict === "holds" || verdict === "vacuous"))
-    return colours.bold(`${totals} within the bounds above.`);
+    return terminalColors.bold(`${totals} within the bounds above.`);
   const isViolated = results.some(({ verdict }) => verdict === "violated");
-  return colours.bold(isViolated ? `${totals}.` : `${totals}. No violation found so far.`);
+  return terminalColors.bold(isViolated ? `${totals}.` : `${totals}. No violation found so far.`);
 }
 
 /** Lists the saved traces, one unwrapped path per line so that a terminal can open it. */
-export function formatSavedFiles(
+export function formatSavedTracePaths(
   results: readonly PropertyResult[],
   directory: string | null,
 ): string[] {

@@ -64,14 +64,16 @@ function listEvents(timeline: ExecutionTimeline, isTimed: boolean, includesLogs:
     rows.push({ step: first.index, time, text, members: last.after });
   };
   for (const passage of summarizeTimeline({ ...timeline, loop: null })) {
-    const moments = timeline.steps.slice(passage.firstStep, passage.lastStep + 1);
-    const [first, last] = [moments[0], moments.at(-1)];
+    const steps = timeline.steps.slice(passage.firstStep, passage.lastStep + 1);
+    const [first, last] = [steps[0], steps.at(-1)];
     if (first === undefined || last === undefined) continue;
     if (passage.kind === "event") {
-      const details = moments.flatMap((moment) => describeSilentEffects(moment, includesLogs));
-      const facts = moments.flatMap((moment) => moment.events);
+      const details = steps.flatMap((timelineStep) =>
+        describeSilentEffects(timelineStep, includesLogs),
+      );
+      const passageEvents = steps.flatMap((timelineStep) => timelineStep.events);
       const clauses = [
-        ...new Set(facts.flatMap((fact) => abbreviateFact(fact, facts) ?? [])),
+        ...new Set(passageEvents.flatMap((fact) => abbreviateEvent(fact, passageEvents) ?? [])),
         ...details,
       ];
       addRow(
@@ -81,9 +83,9 @@ function listEvents(timeline: ExecutionTimeline, isTimed: boolean, includesLogs:
       );
       continue;
     }
-    for (const moment of moments) {
-      const details = describeSilentEffects(moment, includesLogs);
-      if (details.length > 0) addRow(moment, moment, details.join("; "));
+    for (const timelineStep of steps) {
+      const details = describeSilentEffects(timelineStep, includesLogs);
+      if (details.length > 0) addRow(timelineStep, timelineStep, details.join("; "));
     }
   }
   return rows;
@@ -93,21 +95,24 @@ function listEvents(timeline: ExecutionTimeline, isTimed: boolean, includesLogs:
  * Describes a fact briefly, leaving terms to the table's columns. Equal responses of several members yield the
  * same text. Returns null if the other facts of the event make this one redundant.
  */
-function abbreviateFact(fact: TimelineEvent, event: readonly TimelineEvent[]): string | null {
+function abbreviateEvent(
+  fact: TimelineEvent,
+  groupEvents: readonly TimelineEvent[],
+): string | null {
   const { member } = fact;
   const has = (name: string, ...kinds: readonly TimelineEvent["kind"][]): boolean =>
-    event.some((other) => other.member === name && kinds.includes(other.kind));
+    groupEvents.some((other) => other.member === name && kinds.includes(other.kind));
   if ("candidate" in fact) {
     const { kind, candidate, isBehind } = fact;
     if (has(candidate, "elected")) return null;
-    const alike = event.filter(
+    const sameResponses = groupEvents.filter(
       (other) =>
         "candidate" in other &&
         other.kind === kind &&
         other.candidate === candidate &&
         other.isBehind === isBehind,
     );
-    const voters = [...new Set(alike.map((other) => other.member))].join(", ");
+    const voters = [...new Set(sameResponses.map((other) => other.member))].join(", ");
     const subject = has(candidate, "campaign", "preCampaign") ? "" : `${candidate}'s request `;
     const responses = {
       granted: `granted by ${voters}`,
@@ -131,14 +136,14 @@ function abbreviateFact(fact: TimelineEvent, event: readonly TimelineEvent[]): s
 }
 
 /** Describes the effects of a step that can matter although etcd logs nothing about them. */
-function describeSilentEffects(moment: TimelineStep, includesLogs: boolean): string[] {
-  const { member, traceStep, events } = moment;
+function describeSilentEffects(timelineStep: TimelineStep, includesLogs: boolean): string[] {
+  const { member, traceStep, events } = timelineStep;
   const details: string[] = [];
   const kind = traceStep?.action.kind;
   if (events.length === 0 && (kind === "lose" || kind === "duplicate" || kind === "propose")) {
-    details.push(withoutPeriod(moment.description));
+    details.push(withoutPeriod(timelineStep.description));
   }
-  const [before, after] = [moment.before.get(member), moment.after.get(member)];
+  const [before, after] = [timelineStep.before.get(member), timelineStep.after.get(member)];
   if (!includesLogs || before === undefined || after === undefined) return details;
   if (before.log !== after.log && !events.some((fact) => fact.kind === "elected")) {
     details.push(`${member}'s log now ends at index ${after.index}, term ${after.logTerm}`);

@@ -18,7 +18,7 @@ import type { KsTestResult } from "../drill/ks-test.ts";
 import { pluralize } from "../../traces/util/format.ts";
 import { isStaleReadCheckInconclusive } from "../drill/clients.ts";
 import { formatTerminalTable } from "./table.ts";
-import type { Table } from "./table.ts";
+import type { TextTable } from "./table.ts";
 
 /** Returns a line for each failed check. */
 export const listFailedDrillChecks = ({ rows }: Pick<DrillReport, "rows">): readonly string[] =>
@@ -30,33 +30,33 @@ export const listFailedDrillChecks = ({ rows }: Pick<DrillReport, "rows">): read
 
 export function formatDrillReport(document: DrillReport): string {
   const { etcd, heartbeatMs, electionMs, relayReason, rows } = document;
-  const many = rows.filter(
+  const sampledRows = rows.filter(
     (row) => row.model.odds !== null && selectComparableDrillRuns(row).isRepresentative,
   );
-  const few = rows.filter((row) => !many.includes(row));
+  const otherRows = rows.filter((row) => !sampledRows.includes(row));
   const network =
     relayReason === null
       ? "Each member ran in its own network namespace."
       : `There are no network namespaces here (${relayReason}): partitions used TCP proxies, and reboots kept TCP state.`;
   return [
-    ...verdictOf(rows),
+    ...formatVerdict(rows),
     `etcd ${etcd}, heartbeat ${heartbeatMs} ms, election timeout ${electionMs} ms.`,
     network,
-    ...many.flatMap(measuredLines),
-    ...(few.length === 0
+    ...sampledRows.flatMap(formatDistributionComparison),
+    ...(otherRows.length === 0
       ? []
       : [
           "",
           "Measured means, with the model's predictions in parentheses:",
-          formatTerminalTable(buildDrillTable(few)),
+          formatTerminalTable(buildDrillTable(otherRows)),
           "",
-          ...few.flatMap(leftOut),
+          ...otherRows.flatMap(describeExcludedRuns),
         ]),
-    ...rows.flatMap(readLines),
+    ...rows.flatMap(formatClientResults),
   ].join("\n");
 }
 
-function verdictOf(rows: readonly DrillConfigurationResult[]): readonly string[] {
+function formatVerdict(rows: readonly DrillConfigurationResult[]): readonly string[] {
   const failed = listFailedDrillChecks({ rows });
   if (failed.length > 0) return ["Servers and model differ:", ...failed];
   if (rows.some(isStaleReadCheckInconclusive))
@@ -68,33 +68,37 @@ function verdictOf(rows: readonly DrillConfigurationResult[]): readonly string[]
   return [`Servers and model agree, as far as ${runs} can show.`];
 }
 
-function leftOut(row: DrillConfigurationResult): readonly string[] {
+function describeExcludedRuns(row: DrillConfigurationResult): readonly string[] {
   const { runs, overloaded: busy } = selectComparableDrillRuns(row);
-  const what = `${row.fault}, ${row.variant}`;
+  const label = `${row.fault}, ${row.variant}`;
   const different = row.runs.length - runs.length - busy;
   const lines: string[] = [];
   if (busy > 0)
     lines.push(
-      `${what}: ${pluralize(busy, "run")} not compared, because the machine was busy. ${whileIdle}`,
+      `${label}: ${pluralize(busy, "run")} not compared, because the machine was busy. ${idleAdvice}`,
     );
   if (different > 0) {
     lines.push(
-      `${what}: ${pluralize(different, "run")} not compared, because the member returned with a different term or log than in the model.`,
+      `${label}: ${pluralize(different, "run")} not compared, because the member returned with a different term or log than in the model.`,
     );
   }
-  if (runs.length === 0) lines.push(`${what}: no run could be compared with the model.`);
+  if (runs.length === 0) lines.push(`${label}: no run could be compared with the model.`);
   else if (row.model.odds !== null && runs.length + busy >= minRunsForKsTest) {
     lines.push(
-      `${what}: times are not compared with the odds, as the machine was busy in ${busy} runs.`,
+      `${label}: times are not compared with the odds, as the machine was busy in ${busy} runs.`,
     );
   }
   return lines;
 }
 
-const whileIdle = "Run it again while the machine is idle.";
+const idleAdvice = "Run it again while the machine is idle.";
 
 /** Summarizes each kind of client read. */
-function readLines({ fault, variant, clients }: DrillConfigurationResult): readonly string[] {
+function formatClientResults({
+  fault,
+  variant,
+  clients,
+}: DrillConfigurationResult): readonly string[] {
   if (clients === undefined) return [];
   const { writes, failedWrites, failedReads } = clients;
   const lines = [
@@ -111,42 +115,46 @@ function readLines({ fault, variant, clients }: DrillConfigurationResult): reado
 
 /* Compares the times of many runs with the model's distribution. */
 
-function measuredLines(row: DrillConfigurationResult): readonly string[] {
+function formatDistributionComparison(row: DrillConfigurationResult): readonly string[] {
   const { fault, variant, model } = row;
   const { runs } = selectComparableDrillRuns(row);
   if (model.odds === null) return [];
   const agreement = runKsTest(runs, model.odds);
   const points = (share: number): string => (100 * share).toFixed(1);
   const others = row.runs.length - runs.length;
-  const left = others === 0 ? "" : `; ${others} more began otherwise, or the machine was busy`;
-  const then = passesKsTest(agreement)
+  const excluded = others === 0 ? "" : `; ${others} more began otherwise, or the machine was busy`;
+  const conclusion = passesKsTest(agreement)
     ? "so a smaller difference would not show"
     : "so this is a real difference";
   return [
     "",
-    `${fault}, ${variant}: ${pluralize(runs.length, "run")}${left}`,
+    `${fault}, ${variant}: ${pluralize(runs.length, "run")}${excluded}`,
     "",
     formatTerminalTable(buildMeasurementTable(runs, agreement, model.odds)),
     "",
     `The shares differ by up to ${points(agreement.difference)} percentage points. ` +
       `Chance alone gives up to ${points(agreement.criticalValue)},`,
-    `${then} (Kolmogorov-Smirnov test, level ${100 * ksTestSignificanceLevel} %).`,
+    `${conclusion} (Kolmogorov-Smirnov test, level ${100 * ksTestSignificanceLevel} %).`,
   ];
 }
 
 /** The quantiles of the model's distribution that get a row. */
-const sharesShown = [0.25, 0.5, 0.75, 0.9, 0.99];
+const tabulatedQuantiles = [0.25, 0.5, 0.75, 0.9, 0.99];
 
 function buildMeasurementTable(
   runs: readonly DrillRunMeasurements[],
   { ticks }: KsTestResult,
   odds: RecoveryTimeOdds,
-): Table {
+): TextTable {
   const { distribution, tickMs, meanTicks, expectedCampaigns, expectedStepDowns } = odds;
-  const within = (most: number): number =>
-    distribution.reduce((sum, [at, part]) => (at <= most ? sum + part : sum), 0);
-  const edgeLabels = sharesShown.flatMap(
-    (share) => distribution.find(([at]) => within(at) >= share)?.[0] ?? [],
+  const cumulativeProbability = (limit: number): number =>
+    distribution.reduce(
+      (sum, [tickCount, probability]) => (tickCount <= limit ? sum + probability : sum),
+      0,
+    );
+  const quantileTicks = tabulatedQuantiles.flatMap(
+    (share) =>
+      distribution.find(([tickCount]) => cumulativeProbability(tickCount) >= share)?.[0] ?? [],
   );
   const seconds = (count: number): string => `${((count * tickMs) / 1000).toFixed(1)} s`;
   const percent = (share: number): string =>
@@ -155,10 +163,10 @@ function buildMeasurementTable(
   return {
     head: ["a stable leader", "servers", "model"],
     rows: [
-      ...[...new Set(edgeLabels)].map((most) => [
-        `within ${seconds(most)}`,
-        percent(ticks.filter((tick) => tick <= most).length / ticks.length),
-        percent(within(most)),
+      ...[...new Set(quantileTicks)].map((limit) => [
+        `within ${seconds(limit)}`,
+        percent(ticks.filter((tick) => tick <= limit).length / ticks.length),
+        percent(cumulativeProbability(limit)),
       ]),
       ["mean time", seconds(average(ticks)), meanTicks === null ? "-" : seconds(meanTicks)],
       ["the longest", seconds(ticks.at(-1) ?? 0), describeLongestRun(odds, ticks)],
@@ -182,7 +190,7 @@ const average = (numbers: readonly number[]): number =>
 /** Describes how likely the longest measured time is in this many runs. */
 function describeLongestRun({ distribution }: RecoveryTimeOdds, ticks: readonly number[]): string {
   const tail = distribution.reduce(
-    (sum, [at, part]) => (at >= (ticks.at(-1) ?? 0) ? sum + part : sum),
+    (sum, [tickCount, probability]) => (tickCount >= (ticks.at(-1) ?? 0) ? sum + probability : sum),
     0,
   );
   return tail === 0 ? "never" : `1 in ${Math.round(1 / tail)} takes so long`;
@@ -190,16 +198,17 @@ function describeLongestRun({ distribution }: RecoveryTimeOdds, ticks: readonly 
 
 /* Few runs, or no odds: what happened, and in brackets what the model says. */
 
-function bound(most: number | "unbounded" | null): string {
-  if (most === null) return "unknown";
-  return most === "unbounded" ? "unbounded" : most === 0 ? "none" : `at most ${most}`;
+function formatBound(limit: number | "unbounded" | null): string {
+  if (limit === null) return "unknown";
+  return limit === "unbounded" ? "unbounded" : limit === 0 ? "none" : `at most ${limit}`;
 }
 
-export function buildDrillTable(rows: readonly DrillConfigurationResult[]): Table {
+export function buildDrillTable(rows: readonly DrillConfigurationResult[]): TextTable {
   const cells = rows.map((row): Readonly<Record<string, string>> => {
     const { fault, variant, runs, model } = row;
     const { odds } = model;
-    const mean = (of: (run: DrillRunMeasurements) => number): number => average(runs.map(of));
+    const mean = (select: (run: DrillRunMeasurements) => number): number =>
+      average(runs.map(select));
     const seconds = mean((run) => run.timeToStableMs) / 1000;
     const expected = odds?.meanTicks == null ? null : (odds.meanTicks * odds.tickMs) / 1000;
     return {
@@ -207,8 +216,8 @@ export function buildDrillTable(rows: readonly DrillConfigurationResult[]): Tabl
       variant,
       compared: `${selectComparableDrillRuns(row).runs.length} of ${runs.length}`,
       "leader replaced": `${runs.filter(({ elections }) => elections > 0).length} of ${runs.length} (${describeLeaderOutcome(model)})`,
-      campaigns: `${mean((run) => run.campaigns).toFixed(1)} (${odds?.expectedCampaigns?.toFixed(1) ?? bound(model.maxCampaigns)})`,
-      "step-downs": `${mean((run) => run.stepDowns).toFixed(1)} (${bound(model.maxStepDowns)})`,
+      campaigns: `${mean((run) => run.campaigns).toFixed(1)} (${odds?.expectedCampaigns?.toFixed(1) ?? formatBound(model.maxCampaigns)})`,
+      "step-downs": `${mean((run) => run.stepDowns).toFixed(1)} (${formatBound(model.maxStepDowns)})`,
       seconds: `${seconds.toFixed(1)}${expected === null ? "" : ` (${expected.toFixed(1)})`}`,
     };
   });

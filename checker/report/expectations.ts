@@ -4,7 +4,7 @@ import type { PropertyResult, Verdict } from "../../traces/schema/documents.ts";
 import { findInvariant } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
 
-export type Expectations = ReadonlyMap<string, Verdict>;
+export type ExpectedVerdicts = ReadonlyMap<string, Verdict>;
 
 const verdicts: readonly Verdict[] = ["holds", "violated", "unknown", "vacuous"];
 
@@ -13,10 +13,10 @@ const verdicts: readonly Verdict[] = ["holds", "violated", "unknown", "vacuous"]
  *
  * @throws UsageError if a value is malformed or names a property that is not being checked.
  */
-export function parseExpectations(
+export function parseExpectedVerdicts(
   values: readonly string[],
   properties: readonly string[],
-): Expectations {
+): ExpectedVerdicts {
   const expectations = new Map<string, Verdict>();
   for (const text of values) {
     const separator = text.lastIndexOf("=");
@@ -42,9 +42,9 @@ export function parseExpectations(
 }
 
 /** Adds `expected` to each result that has an expectation. */
-export function applyExpectations<T extends PropertyResult>(
+export function attachExpectedVerdicts<T extends PropertyResult>(
   results: readonly T[],
-  expectations: Expectations,
+  expectations: ExpectedVerdicts,
 ): T[] {
   return results.map((result) => {
     const expected = expectations.get(result.property);
@@ -56,7 +56,7 @@ export function applyExpectations<T extends PropertyResult>(
  * A property without an explicit expectation is expected to hold. Few scenarios exercise all safety
  * invariants, so one of those may also be vacuous.
  */
-export function isAsExpected(result: PropertyResult): boolean {
+export function hasExpectedVerdict(result: PropertyResult): boolean {
   const { verdict, expected } = result;
   if (expected !== undefined) return verdict === expected;
   return verdict === "holds" || (verdict === "vacuous" && isSafetyResult(result));
@@ -73,14 +73,14 @@ export const combineVerdicts = (results: readonly Pick<PropertyResult, "verdict"
   ) ?? "vacuous";
 
 /** Tests whether a verdict neither verifies nor refutes its property. */
-export const isInconclusive = (verdict: Verdict): boolean =>
+export const isInconclusiveVerdict = (verdict: Verdict): boolean =>
   verdict === "unknown" || verdict === "vacuous";
 
 /** Returns 0 if all results are as expected, 3 if the unexpected ones are inconclusive or all are vacuous, else 1. */
-export function exitCodeOf(results: readonly PropertyResult[]): 0 | 1 | 3 {
-  const unexpected = results.filter((result) => !isAsExpected(result));
+export function computeCheckExitCode(results: readonly PropertyResult[]): 0 | 1 | 3 {
+  const unexpected = results.filter((result) => !hasExpectedVerdict(result));
   if (unexpected.length > 0)
-    return unexpected.every(({ verdict }) => isInconclusive(verdict)) ? 3 : 1;
+    return unexpected.every(({ verdict }) => isInconclusiveVerdict(verdict)) ? 3 : 1;
   const isAllVacuous = results.every(
     ({ verdict, expected }) => verdict === "vacuous" && expected === undefined,
   );

@@ -1,14 +1,14 @@
 /** Formats a report as GitHub Actions annotations. */
 
 import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
-import { summarizeCheck } from "./assumptions.ts";
-import { isAsExpected, summarizeVerdicts, isInconclusive } from "./expectations.ts";
+import { formatCheckSummary } from "./assumptions.ts";
+import { hasExpectedVerdict, summarizeVerdicts, isInconclusiveVerdict } from "./expectations.ts";
 
 /** Emits an error per unexpected verdict (a warning if it is unknown), then a notice with totals and bounds. */
-export function formatGithub({ results, checks = [] }: CheckReport): string {
-  const unexpected = results.filter((result) => !isAsExpected(result));
+export function formatGithubAnnotations({ results, checks = [] }: CheckReport): string {
+  const unexpected = results.filter((result) => !hasExpectedVerdict(result));
   const totals = `${summarizeVerdicts(results)}; ${unexpected.length} not as expected`;
-  const notice = [totals, ...checks.map(summarizeCheck)].join("\n\n");
+  const notice = [totals, ...checks.map(formatCheckSummary)].join("\n\n");
   return [
     ...unexpected.map(formatAnnotation),
     `::notice title=quorate::${escapeData(notice)}`,
@@ -32,7 +32,7 @@ function formatAnnotation({
   const title = escapeData(`quorate: ${property} ${verdict} (${variant}, ${scenario})`)
     .replaceAll(":", "%3A")
     .replaceAll(",", "%2C");
-  return `::${isInconclusive(verdict) ? "warning" : "error"} title=${title}::${escapeData(lines.join("\n"))}`;
+  return `::${isInconclusiveVerdict(verdict) ? "warning" : "error"} title=${title}::${escapeData(lines.join("\n"))}`;
 }
 
 const escapeData = (text: string): string =>

@@ -1,17 +1,17 @@
 /** Formats a report as JUnit XML, with one test case per property. */
 
 import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
-import { summarizeCheck } from "./assumptions.ts";
-import { isAsExpected } from "./expectations.ts";
+import { formatCheckSummary } from "./assumptions.ts";
+import { hasExpectedVerdict } from "./expectations.ts";
 
-export function formatJunit({ results, checks = [] }: CheckReport): string {
-  const failures = results.filter((result) => !isAsExpected(result)).length;
+export function formatJunitReport({ results, checks = [] }: CheckReport): string {
+  const failures = results.filter((result) => !hasExpectedVerdict(result)).length;
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
     `<testsuites tests="${results.length}" failures="${failures}">`,
     `  <testsuite name="quorate" tests="${results.length}" failures="${failures}">`,
     ...results.flatMap(formatTestCase),
-    `    <system-out>${escapeXml(checks.map(summarizeCheck).join("\n\n"))}</system-out>`,
+    `    <system-out>${escapeXml(checks.map(formatCheckSummary).join("\n\n"))}</system-out>`,
     "  </testsuite>",
     "</testsuites>",
   ].join("\n");
@@ -20,9 +20,9 @@ export function formatJunit({ results, checks = [] }: CheckReport): string {
 function formatTestCase(result: PropertyResult): readonly string[] {
   const { variant, scenario, property, verdict, reason } = result;
   const start = `    <testcase classname="${escapeXml(`${variant}.${scenario}`)}" name="${escapeXml(property)}"`;
-  if (verdict === "vacuous" && isAsExpected(result))
+  if (verdict === "vacuous" && hasExpectedVerdict(result))
     return [`${start}>`, '      <skipped message="vacuous"/>', "    </testcase>"];
-  if (isAsExpected(result)) return [`${start}/>`];
+  if (hasExpectedVerdict(result)) return [`${start}/>`];
   const message = escapeXml(reason === undefined ? verdict : `${verdict}: ${reason}`);
   return [`${start}>`, `      <failure message="${message}"/>`, "    </testcase>"];
 }

@@ -1,74 +1,80 @@
 /** Tables as text, for terminals, in Markdown and as CSV; and the table of a comparison. */
 
 import type { VariantComparisonRow, WorstCaseValue } from "../../traces/schema/documents.ts";
-import { describeNetwork, describeTiming } from "../check/network.ts";
+import { describeNetworkModel, describeTimerSettings } from "../check/describe-network.ts";
 import { describeBoundsAndFaults } from "./assumptions.ts";
-import { colours } from "./terminal.ts";
+import { terminalColors } from "./terminal.ts";
 
-export interface Table {
+export interface TextTable {
   readonly head: readonly string[];
   readonly rows: readonly (readonly string[])[];
   /** The number of leading columns that identify a row. Defaults to 1. */
-  readonly naming?: number;
+  readonly keyColumns?: number;
 }
 
-const gap = "  ";
+const columnGap = "  ";
 
 /** Formats a table with aligned columns, and coloured verdicts on a terminal. */
-export function formatTerminalTable({ head, rows }: Table): string {
+export function formatTerminalTable({ head, rows }: TextTable): string {
   const widths = head.map((title, i) =>
     Math.max(title.length, ...rows.map((row) => row[i]?.length ?? 0)),
   );
   const line = (cells: readonly string[], paint: (cell: string) => string): string =>
     cells
       .map((cell, i) => paint(cell) + " ".repeat((widths[i] ?? 0) - cell.length))
-      .join(gap)
+      .join(columnGap)
       .trimEnd();
-  return [line(head, colours.bold), ...rows.map((row) => line(row, colourVerdict))].join("\n");
+  return [line(head, terminalColors.bold), ...rows.map((row) => line(row, colorVerdict))].join(
+    "\n",
+  );
 }
 
-function colourVerdict(cell: string): string {
-  if (cell === "unbounded" || cell === "violated" || cell === "failed") return colours.red(cell);
-  if (cell === "holds") return colours.green(cell);
-  return cell === "vacuous" || cell.includes("unknown") ? colours.yellow(cell) : cell;
+function colorVerdict(cell: string): string {
+  if (cell === "unbounded" || cell === "violated" || cell === "failed")
+    return terminalColors.red(cell);
+  if (cell === "holds") return terminalColors.green(cell);
+  return cell === "vacuous" || cell.includes("unknown") ? terminalColors.yellow(cell) : cell;
 }
 
 /** Fits a wide table to a terminal by transposing or splitting it. */
-export function fitTableToWidth(table: Table, width: number): readonly Table[] {
-  const sideBySide = cutAt(width, tableWith([table.head, ...table.rows]));
-  return sideBySide.length === 1 ? sideBySide : cutAt(width, table);
+export function fitTableToWidth(table: TextTable, width: number): readonly TextTable[] {
+  const transposed = splitColumns(width, tableFromColumns([table.head, ...table.rows]));
+  return transposed.length === 1 ? transposed : splitColumns(width, table);
 }
 
 type Cells = readonly string[];
 
-function cutAt(width: number, { head, rows, naming = 1 }: Table): readonly Table[] {
+function splitColumns(
+  width: number,
+  { head, rows, keyColumns = 1 }: TextTable,
+): readonly TextTable[] {
   const all = transpose([head, ...rows]);
-  const names = all.slice(0, naming);
+  const names = all.slice(0, keyColumns);
   const tables: Cells[][] = [];
-  for (const column of all.slice(naming)) {
+  for (const column of all.slice(keyColumns)) {
     const last = tables.at(-1);
     if (last !== undefined && widthOf([...last, column]) <= width) last.push(column);
     else tables.push([...names, column]);
   }
-  return tables.map(tableWith);
+  return tables.map(tableFromColumns);
 }
 
-const widthOf = (some: readonly Cells[]): number =>
-  some.reduce(
-    (sum, cells) => sum + gap.length + Math.max(...cells.map(({ length }) => length)),
-    -gap.length,
+const widthOf = (columns: readonly Cells[]): number =>
+  columns.reduce(
+    (sum, cells) => sum + columnGap.length + Math.max(...cells.map(({ length }) => length)),
+    -columnGap.length,
   );
 
 const transpose = (lines: readonly Cells[]): readonly Cells[] =>
   (lines[0] ?? []).map((_, i) => lines.map((cells) => cells[i] ?? ""));
 
 /** Builds a table from its columns. */
-function tableWith(some: readonly Cells[]): Table {
-  const [head = [], ...rows] = transpose(some);
+function tableFromColumns(columns: readonly Cells[]): TextTable {
+  const [head = [], ...rows] = transpose(columns);
   return { head, rows };
 }
 
-export const formatCsvTable = ({ head, rows }: Table): string =>
+export const formatCsvTable = ({ head, rows }: TextTable): string =>
   [head, ...rows]
     .map((row) =>
       row.map((cell) => (/[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join(","),
@@ -83,9 +89,9 @@ export interface ComparisonColumn {
 }
 
 const worstCell =
-  (name: string, of: (row: VariantComparisonRow) => WorstCaseValue) =>
+  (name: string, select: (row: VariantComparisonRow) => WorstCaseValue) =>
   (row: VariantComparisonRow): string => {
-    const worst = of(row);
+    const worst = select(row);
     if (worst === "unbounded") return "unbounded";
     if (worst !== null) return String(worst);
     if (row.vacuous.includes(name)) return "vacuous";
@@ -102,7 +108,7 @@ function secondsCell(row: VariantComparisonRow): string {
   return row.ticks === null ? `≥ ${seconds} (incomplete)` : seconds;
 }
 
-const amount = (value: number | null): string => (value === null ? "–" : value.toFixed(2));
+const formatDecimal = (value: number | null): string => (value === null ? "–" : value.toFixed(2));
 
 /** Formats with two significant digits, so that a small probability is not shown as 0. */
 export function formatProbability(value: number | null): string {
@@ -131,8 +137,8 @@ export const comparisonColumns: readonly ComparisonColumn[] = [
 
 /** These columns apply only to a synchronous network. */
 export const oddsColumns: readonly ComparisonColumn[] = [
-  { title: "recovery, mean (s)", cell: ({ meanSeconds }) => amount(meanSeconds) },
-  { title: "recovery, p99 (s)", cell: ({ p99Seconds }) => amount(p99Seconds) },
+  { title: "recovery, mean (s)", cell: ({ meanSeconds }) => formatDecimal(meanSeconds) },
+  { title: "recovery, p99 (s)", cell: ({ p99Seconds }) => formatDecimal(p99Seconds) },
   {
     title: "P(≥ 13 s)",
     cell: ({ probabilityAtLeast13s }) => formatProbability(probabilityAtLeast13s),
@@ -140,7 +146,7 @@ export const oddsColumns: readonly ComparisonColumn[] = [
 ];
 
 /** The columns for member replacement. */
-const columnsOfSteps: readonly ComparisonColumn[] = [
+const replacementColumns: readonly ComparisonColumn[] = [
   { title: "steps", cell: ({ steps = "" }) => steps },
   { title: "the cluster's leader", cell: leaderCell },
 ];
@@ -158,20 +164,20 @@ function leaderCell({
   return ticks === 0 ? "stays" : `is replaced within ${((ticks * tickMs) / 1000).toFixed(1)} s`;
 }
 
-export interface NetworkRowGroup {
+export interface ComparisonRowGroup {
   readonly title: string;
   readonly rows: readonly VariantComparisonRow[];
 }
 
 export function groupRowsByNetwork(
   rows: readonly VariantComparisonRow[],
-): readonly NetworkRowGroup[] {
-  const isSwept = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
+): readonly ComparisonRowGroup[] {
+  const variesTimeout = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
   const titleOf = ({ scenario, ...timing }: VariantComparisonRow): string =>
     [
       `From ${scenario}`,
-      describeNetwork(timing),
-      ...(isSwept ? [] : [describeTiming(timing)]),
+      describeNetworkModel(timing),
+      ...(variesTimeout ? [] : [describeTimerSettings(timing)]),
     ].join(", ");
   return [...new Set(rows.map(titleOf))].map((title) => ({
     title,
@@ -180,14 +186,14 @@ export function groupRowsByNetwork(
 }
 
 /** Builds the table for one network. The election timeout gets a column if it varies. */
-export function buildComparisonTable(rows: readonly VariantComparisonRow[]): Table {
+export function buildComparisonTable(rows: readonly VariantComparisonRow[]): TextTable {
   const hasOdds = rows.some(({ meanSeconds }) => meanSeconds !== null);
-  const isSwept = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
-  const isReplaced = rows.some(({ steps }) => steps !== undefined);
+  const variesTimeout = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
+  const replacesMember = rows.some(({ steps }) => steps !== undefined);
   const [variant, ...others] = comparisonColumns;
-  const shown = [
+  const columns = [
     ...(variant === undefined ? [] : [variant]),
-    ...(isSwept
+    ...(variesTimeout
       ? [
           {
             title: "election tick",
@@ -195,14 +201,14 @@ export function buildComparisonTable(rows: readonly VariantComparisonRow[]): Tab
           },
         ]
       : []),
-    ...(isReplaced ? columnsOfSteps : []),
+    ...(replacesMember ? replacementColumns : []),
     ...others,
     ...(hasOdds ? oddsColumns : []),
   ];
   return {
-    head: shown.map(({ title }) => title),
-    rows: rows.map((row) => shown.map(({ cell }) => cell(row))),
-    naming: 1 + Number(isSwept) + Number(isReplaced),
+    head: columns.map(({ title }) => title),
+    rows: rows.map((row) => columns.map(({ cell }) => cell(row))),
+    keyColumns: 1 + Number(variesTimeout) + Number(replacesMember),
   };
 }
 

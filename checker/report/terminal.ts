@@ -7,7 +7,7 @@ const { stdout } = process;
 /**
  * Colours are enabled only on a terminal. By default, picocolors also enables them if `CI` is set.
  */
-export const colours = pc.createColors(stdout.isTTY === true && !process.env["NO_COLOR"]);
+export const terminalColors = pc.createColors(stdout.isTTY === true && !process.env["NO_COLOR"]);
 
 /** Returns the terminal's width in columns, or 80 if it is unknown. */
 export const getTerminalWidth = (): number => (stdout.isTTY === true && stdout.columns) || 80;
@@ -20,8 +20,8 @@ export const escapeControlCharacters = (text: string): string =>
   text.replaceAll(
     // eslint-disable-next-line no-control-regex -- these are the characters that are meant
     /\u001b\[[0-9;]*m|[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
-    (found) => (found.length > 1 ? found : codeOf(found)),
+    (found) => (found.length > 1 ? found : toUnicodeEscape(found)),
   );
 
-const codeOf = (character: string): string =>
+const toUnicodeEscape = (character: string): string =>
   `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;

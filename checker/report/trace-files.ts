@@ -11,7 +11,7 @@ import {
 import { UsageError } from "../usage-error.ts";
 
 /** A failed write does not throw, so that the command can print its results before it reports the error. */
-export class TraceFiles {
+export class TraceFileSaver {
   /** The output directory, or null if nothing is saved. */
   readonly directory: string | null;
   #error: string | null = null;

@@ -18,13 +18,13 @@ import { sanitizeFileName } from "../../traces/schema/write.ts";
 import { planCheck, runCheck } from "../check/run-check.ts";
 import type { PlannedCheck } from "../check/run-check.ts";
 import { computeOdds, resolveOddsModel } from "../check/odds.ts";
-import { pickDefined, pickModelOptions, resolveModel } from "../check/resolve.ts";
+import { pickDefined, pickModelOptions, resolveModelOptions } from "../check/resolve.ts";
 import { resolveProperties, readTextFile } from "../check/user-files.ts";
 import { computeProgressRow, computeComparisonRow } from "../check/comparison.ts";
-import { resolveLimits, createTraceWriter } from "../check/search-context.ts";
-import type { LimitOptions, SearchContext } from "../check/search-context.ts";
+import { resolveSearchLimits, createTraceWriter } from "../check/search-context.ts";
+import type { SearchLimitOptions, SearchContext } from "../check/search-context.ts";
 import { toCliArguments } from "../check/flags.ts";
-import { summarizeNetwork } from "../check/setup.ts";
+import { formatNetworkLabel } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import { toCanonicalJson, computeContentHash } from "./store.ts";
@@ -38,7 +38,7 @@ export interface AnalysisJob {
   readonly analysis: string;
   readonly setup: ModelSetup;
   readonly asyncSafety?: PlannedCheck["asyncSafety"];
-  readonly limits: LimitOptions;
+  readonly limits: SearchLimitOptions;
   /** The equivalent command line. */
   readonly command: string;
 }
@@ -53,10 +53,10 @@ const limitNames = ["maxStates", "maxSeconds"];
 export function createAnalysisJob(
   analysis: string,
   variant: string,
-  options: ModelOptions & LimitOptions,
+  options: ModelOptions & SearchLimitOptions,
 ): AnalysisJob {
   const model = pickModelOptions(options);
-  const limits: LimitOptions = pickDefined(options, limitNames);
+  const limits: SearchLimitOptions = pickDefined(options, limitNames);
   const models = resolveJobModels(analysis, variant, model);
   if (analysis === "odds" && limits.maxSeconds !== undefined) {
     throw new UsageError(
@@ -92,7 +92,7 @@ function resolveJobModels(
   if (analysis === "odds") {
     const initialState = pickDefined(options, Object.keys(oddsOptionSchemas));
     const setup = resolveOddsModel(variant, initialState);
-    if (isJsonEqual(setup, resolveModel(variant, options))) return { setup };
+    if (isJsonEqual(setup, resolveModelOptions(variant, options))) return { setup };
     throw new UsageError(
       `the odds analysis accepts no network or search options; exclude the cell with ${toCliArguments(options).join(" ")}.`,
     );
@@ -125,7 +125,7 @@ export async function runAnalysisJob(
 ): Promise<SweepJobResult> {
   ensureVariantModuleLoaded(setup.variant);
   if (analysis === "odds") return computeOdds(setup, { maxStates: limits.maxStates });
-  const { maxBytes, ...others } = resolveLimits(limits);
+  const { maxBytes, ...others } = resolveSearchLimits(limits);
   const limitedContext = { ...context, limits: { ...others, maxBytes: maxBytes * memoryFraction } };
   const writeTrace = out === undefined ? null : createTraceWriter(out, traceFolderName(setup));
   if (analysis === "compare" || analysis === "progress") {
@@ -138,7 +138,7 @@ export async function runAnalysisJob(
   }
   const check = {
     setup,
-    asked: resolveProperties(analysis.split(",")),
+    requested: resolveProperties(analysis.split(",")),
     ...(asyncSafety && { asyncSafety }),
   };
   const sections = await runCheck(check, limitedContext, writeTrace ?? (() => null));
@@ -154,7 +154,7 @@ export async function runAnalysisJob(
 /** Names a folder after the network settings, which a trace's file name does not include. */
 const traceFolderName = ({ searchConfig, scenario }: ModelSetup): string =>
   sanitizeFileName(
-    `${summarizeNetwork(searchConfig)}, election tick ${scenario.electionTick}`.replaceAll(
+    `${formatNetworkLabel(searchConfig)}, election tick ${scenario.electionTick}`.replaceAll(
       ", ",
       "-",
     ),

@@ -3,7 +3,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 
 import { noSearchLimits } from "../explore/explore.ts";
-import { formatProgress, createSilentContext } from "../check/search-context.ts";
+import { formatSearchProgress, createSilentSearchContext } from "../check/search-context.ts";
 import { runAnalysisJob } from "./jobs.ts";
 import type { AnalysisJob } from "./jobs.ts";
 import type { JobThreadData } from "./threads.ts";
@@ -11,13 +11,13 @@ import type { JobThreadData } from "./threads.ts";
 const { interrupted, ...options } = workerData as JobThreadData;
 const note = (text: string): void => parentPort?.postMessage(text);
 const context = {
-  ...createSilentContext(noSearchLimits),
+  ...createSilentSearchContext(noSearchLimits),
   progress: {
     note,
-    say: () => undefined,
+    print: () => undefined,
     done: () => undefined,
-    show: (label: string, progress: Parameters<typeof formatProgress>[0]) =>
-      note(`${label}: ${formatProgress(progress)}`),
+    show: (label: string, progress: Parameters<typeof formatSearchProgress>[0]) =>
+      note(`${label}: ${formatSearchProgress(progress)}`),
   },
   isInterrupted: () => Atomics.load(interrupted, 0) === 1,
 };

@@ -6,7 +6,7 @@ import type {
   Trace,
   LogValidationReport,
 } from "../../traces/schema/documents.ts";
-import { describeNetwork } from "../check/network.ts";
+import { describeNetworkModel } from "../check/describe-network.ts";
 import type { EpisodeReproduction } from "./reproduce.ts";
 
 const formatQuantity = (count: number, noun: string): string =>
@@ -107,7 +107,7 @@ export function formatEpisodeReproduction(
     const { member, file, line, text } = blockingLine;
     output.push(`  Blocked   ${member}, ${file}:${line}`, `${indent}${text}`);
   }
-  add("Network", describeNetwork(trace));
+  add("Network", describeNetworkModel(trace));
   add("Assumed", describeAssumptions(trace));
   if (match.membersWithoutLog.length > 0) {
     const names = match.membersWithoutLog.join(", ");

@@ -9,8 +9,8 @@ import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
 import type { ExpectedLogLine } from "./expected-lines.ts";
-import { createStateMachine, checkStepViolation } from "../check/concretize.ts";
-import { createCluster } from "../check/setup.ts";
+import { createUnreducedStateMachine, checkStepViolation } from "../check/concretize.ts";
+import { createModelCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { findInvariant } from "../properties/properties.ts";
 import { listEpisodeLines, findRestartedMember } from "./episodes.ts";
@@ -67,7 +67,7 @@ export function reproduceEpisode(
       ? recordRoundsCounterexample(setup, actions, electionRounds)
       : recordTrace(
           { ...setup, kind: "walk", property: "MatchesLogs", reason: summary },
-          createStateMachine(createCluster(setup)),
+          createUnreducedStateMachine(createModelCluster(setup)),
           path,
         );
 
@@ -175,7 +175,7 @@ function findStrictestSetup(
           loss: count("lose"),
         });
         const setup = { variant, scenario, searchConfig };
-        const path = takeActions(createStateMachine(createCluster(setup)), actions);
+        const path = takeActions(createUnreducedStateMachine(createModelCluster(setup)), actions);
         if (path !== null) return { setup, path };
       }
     }
@@ -212,8 +212,8 @@ function recordRoundsCounterexample(
     searchConfig: overrideSearchConfig(baseSetup.searchConfig, { maxCampaigns: rounds }),
   };
   const property = findInvariant(`ElectionRounds:${rounds - 1}`)!;
-  const cluster = createCluster(setup);
-  const machine = createStateMachine(cluster);
+  const cluster = createModelCluster(setup);
+  const machine = createUnreducedStateMachine(cluster);
   const path = takeActions(machine, actions) ?? [];
   for (const [violatedAt, { after }] of path.entries()) {
     const reason = checkStepViolation(cluster, property, after, after);

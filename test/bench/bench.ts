@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 
 import { program } from "commander";
 
-import { integerParser } from "../../checker/commands/options.ts";
+import { createIntegerParser } from "../../checker/commands/options.ts";
 
 interface Benchmark {
   readonly name: string;
@@ -155,8 +155,13 @@ const {
     'run the benchmarks whose name contains this text; the comparison with Spin is named "Spin"',
   )
   .option("--baseline <dir>", "also measure another checkout")
-  .option("--limit <seconds>", "CPU limit per run", integerParser(1), 180)
-  .option("--baseline-limit <seconds>", "CPU limit per run of the baseline", integerParser(1), 90)
+  .option("--limit <seconds>", "CPU limit per run", createIntegerParser(1), 180)
+  .option(
+    "--baseline-limit <seconds>",
+    "CPU limit per run of the baseline",
+    createIntegerParser(1),
+    90,
+  )
   .parse()
   .opts<{ baseline?: string; only?: string; limit: number; baselineLimit: number }>();
 

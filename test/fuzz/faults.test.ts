@@ -19,7 +19,7 @@ import type { TestContext } from "node:test";
 import { ensureDirectory, writeFileAtomic } from "../../traces/schema/write.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { repositoryRoot } from "../support/figures.ts";
-import { quorate } from "../checker/commands/in-process.ts";
+import { runQuorate } from "../checker/commands/in-process.ts";
 import {
   bundledCliCommand,
   spawnQuorate,
@@ -137,7 +137,7 @@ test("reports an unwritable output path once", async (context) => {
   const path = join(createTempFolder(context), "taken");
   writeFileSync(path, "kept");
   for (const out of [path, join(path, "below")]) {
-    const { code, err } = await quorate(...failingCheck, out);
+    const { code, err } = await runQuorate(...failingCheck, out);
     assert.match(err, writeErrorPattern);
     assert.equal(code, 2);
   }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import test from "node:test";
 
-import { formatGithub } from "../../checker/report/github.ts";
+import { formatGithubAnnotations } from "../../checker/report/github.ts";
 import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { findUnsafeJson } from "../../traces/schema/parse-json.ts";
@@ -89,9 +89,9 @@ test("escapes workflow commands in GitHub annotations", () => {
     network: {},
   };
   const report = { results: [result], explorations: [] } as unknown as Parameters<
-    typeof formatGithub
+    typeof formatGithubAnnotations
   >[0];
-  const lines = formatGithub(report).split("\n");
+  const lines = formatGithubAnnotations(report).split("\n");
   assert.equal(lines.length, 2);
   assert.match(lines[0] ?? "", /^::error title=quorate%3A p%2Ca%3Ab violated \(v%0A%3A%3Aerror/);
 });

@@ -3,9 +3,9 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-import { createStateMachine } from "../../checker/check/concretize.ts";
-import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
-import { randomWalk } from "../../checker/check/simulate.ts";
+import { createUnreducedStateMachine } from "../../checker/check/concretize.ts";
+import { createModelCluster, buildModelSetup } from "../../checker/check/setup.ts";
+import { generateRandomWalk } from "../../checker/check/random-walks.ts";
 import { formatTraceAsLogLines } from "../../traces/timeline/text-export.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
@@ -75,13 +75,13 @@ const budgets = {
   proposals: 99,
   transfers: 9,
 };
-const setup = resolveSetup("etcd-3.1.4", {
+const setup = buildModelSetup("etcd-3.1.4", {
   scenario: "bootstrap",
   budgets,
   searchConfig: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 });
-const machine = createStateMachine(createCluster(setup));
-const steps = randomWalk(machine, 5);
+const machine = createUnreducedStateMachine(createModelCluster(setup));
+const steps = generateRandomWalk(machine, 5);
 const path = Array.from({ length: 40 }, () => steps.next().value ?? []).flat();
 const header = { ...setup, kind: "walk", property: "none", reason: "A random walk." } as const;
 const walk = recordTrace(header, machine, path);

@@ -11,15 +11,19 @@ import fc from "fast-check";
 import { runConformCommand } from "../../checker/commands/conform.ts";
 import { runExplainCommand } from "../../checker/commands/explain.ts";
 import { traceExporters } from "../../checker/commands/exporters.ts";
-import { exportTrace, runReplayCommand, readTraceFile } from "../../checker/commands/export.ts";
+import {
+  verifyAndExportTrace,
+  runReplayCommand,
+  readTraceFile,
+} from "../../checker/commands/export.ts";
 import { runValidateCommand } from "../../checker/commands/validate.ts";
 import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { readScenarioFile, readVariantFile } from "../../checker/check/user-files.ts";
-import type { SeededRandom } from "../../checker/check/simulate.ts";
+import type { SeededRandom } from "../../checker/check/random-walks.ts";
 import { readSweepPlan } from "../../checker/sweep/jobs.ts";
-import { formatResult, formatSavedFiles } from "../../checker/report/check.ts";
-import { formatGithub } from "../../checker/report/github.ts";
-import { formatJunit } from "../../checker/report/junit.ts";
+import { formatPropertyResult, formatSavedTracePaths } from "../../checker/report/check.ts";
+import { formatGithubAnnotations } from "../../checker/report/github.ts";
+import { formatJunitReport } from "../../checker/report/junit.ts";
 import type { CheckReport } from "../../traces/schema/documents.ts";
 import { findOutputViolation, captureCommandOutcome } from "./oracle.ts";
 import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
@@ -194,7 +198,7 @@ async function fuzzTrace(path: string, random: SeededRandom): Promise<string | n
   const format = to === "html" ? "html" : "file";
   return findOutputViolation(
     await captureCommandOutcome(async (out) =>
-      out(await exportTrace(readTraceFile(path), to, path)),
+      out(await verifyAndExportTrace(readTraceFile(path), to, path)),
     ),
     [0],
     format,
@@ -251,22 +255,23 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
     explorations: [],
     results: [result],
   } as unknown as CheckReport;
-  const github = formatGithub(report);
+  const github = formatGithubAnnotations(report);
   const rows = github.split(/[\r\n]/);
   const commands = rows.filter((row) => !/^::(?:error|warning|notice) title=[^,:]*::/.test(row));
   if (commands.length > 0)
     return `the report contains an injected workflow command: ${JSON.stringify(commands)}`;
   const xml = findOutputViolation(
-    { exit: 0, out: escapeControlCharacters(formatJunit(report)), error: "" },
+    { exit: 0, out: escapeControlCharacters(formatJunitReport(report)), error: "" },
     [0],
     "xml",
   );
   const plain = {
     exit: 0,
     out: escapeControlCharacters(
-      [...report.results.flatMap(formatResult), ...formatSavedFiles(report.results, text())].join(
-        "\n",
-      ),
+      [
+        ...report.results.flatMap(formatPropertyResult),
+        ...formatSavedTracePaths(report.results, text()),
+      ].join("\n"),
     ),
     error: "",
   };

@@ -3,7 +3,7 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { check, odds } from "../../checker/api.ts";
-import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../checker/check/setup.ts";
 import { createRejoinScenario } from "../integration/hashicorp-raft/scenario.ts";
 import { slowTest } from "../support/suite.ts";
 
@@ -61,8 +61,8 @@ test("a member that autopilot adds again may depose three leaders", async () => 
 });
 
 test("a scenario's leader does not track a member that its log has removed", () => {
-  const [{ localStates }] = createCluster(
-    resolveSetup("hashicorp-raft-1.3", { scenario: autopilot }),
+  const [{ localStates }] = createModelCluster(
+    buildModelSetup("hashicorp-raft-1.3", { scenario: autopilot }),
   ).initial;
   assert.deepEqual(
     localStates[1]?.node.progress.map(({ id }) => id),

@@ -8,7 +8,7 @@ import { canonicalizeState, globalStateKey } from "../../checker/explore/success
 import { computeReducedSuccessors } from "../checker/searches/naive-search.ts";
 import type { InvariantProperty } from "../../checker/explore/system.ts";
 import { findInvariant, safetyProperties } from "../../checker/properties/properties.ts";
-import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../checker/check/setup.ts";
 import type { ModelSetup } from "../../checker/check/setup.ts";
 import { mutationNames } from "../../model/raft/rules.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
@@ -30,7 +30,7 @@ function getInvariant(name: string): ObservedInvariant {
 
 /** Resolves a mutant's scenario. The step-down counter is enabled because StepDowns:0 needs it. */
 const resolveMutantSetup = ({ name, scenario }: (typeof mutantVariants)[number]): ModelSetup =>
-  resolveSetup(name, { scenario, searchConfig: { countedStepDowns: 1 } });
+  buildModelSetup(name, { scenario, searchConfig: { countedStepDowns: 1 } });
 
 const withoutBug = (setup: ModelSetup): ModelSetup => ({
   ...setup,
@@ -81,7 +81,7 @@ for (const mutant of mutantVariants) {
     async (context) => {
       const setup = resolveMutantSetup(mutant);
       const property = getInvariant(mutant.caughtBy);
-      const system = createCluster(setup);
+      const system = createModelCluster(setup);
       const limits = limitStates(1_000_000);
       const explored = await exploreWithTestDefaults(system, {
         properties: [property],
@@ -96,7 +96,7 @@ for (const mutant of mutantVariants) {
       assertCounterexample(system, property, path);
       context.diagnostic(`${violation.depth} steps, ${explored.states} states`);
 
-      const baseline = await exploreWithTestDefaults(createCluster(withoutBug(setup)), {
+      const baseline = await exploreWithTestDefaults(createModelCluster(withoutBug(setup)), {
         properties: [property],
         limits: limitStates(
           isSlowSuite
@@ -136,8 +136,8 @@ for (const variant of checkedVariants) {
   test(`${variant.name} satisfies every invariant, none vacuously`, async () => {
     const unexercised = new Set(safetyProperties.map(({ name }) => name));
     for (const scenario of scenarioNames) {
-      const system = createCluster(
-        resolveSetup(variant.name, { scenario, budgets: {}, searchConfig: {} }),
+      const system = createModelCluster(
+        buildModelSetup(variant.name, { scenario, budgets: {}, searchConfig: {} }),
       );
       const limits = limitStates(isSlowSuite ? 8_000 : 1_500);
       const explored = await exploreWithTestDefaults(system, {

@@ -8,7 +8,7 @@ import test from "node:test";
 import { checkStepViolation, listEnabledSteps } from "../../checker/check/concretize.ts";
 import { planSearches } from "../../checker/check/plan.ts";
 import { resolveCheck } from "../../checker/check/resolve.ts";
-import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../checker/check/setup.ts";
 import { resolveProperties } from "../../checker/check/user-files.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
@@ -19,8 +19,8 @@ const [voter, learner, leader] = [1, 2, 3] as [NodeId, NodeId, NodeId];
 
 /** Creates a leader with one other voter and one learner. */
 function createLeader(overrides: Partial<RaftRules> = {}) {
-  const setup = resolveSetup("etcd-3.6", { scenario: "reads" });
-  const cluster = createCluster(setup);
+  const setup = buildModelSetup("etcd-3.6", { scenario: "reads" });
+  const cluster = createModelCluster(setup);
   const rules = { ...cluster.rules, ...overrides };
   const initial = cluster.initial[0].localStates[leader - 1]!.node;
   const base = {
@@ -78,9 +78,13 @@ const describeAction = (action: ClusterAction): string =>
 
 /** Follows the steps in the reduced model that `check` would search. */
 function reachesStaleRead(variant: string): boolean {
-  const { setup, asked } = resolveCheck(variant, {}, resolveProperties(["LinearizableReads"]))[0]!;
+  const { setup, requested: asked } = resolveCheck(
+    variant,
+    {},
+    resolveProperties(["LinearizableReads"]),
+  )[0]!;
   const { searchConfig } = planSearches(asked, setup.searchConfig)[0]!;
-  const cluster = createCluster({ ...setup, searchConfig });
+  const cluster = createModelCluster({ ...setup, searchConfig });
   let states = [...cluster.initial];
   for (const expected of staleReadSteps) {
     states = states

@@ -5,8 +5,8 @@ import test from "node:test";
 
 import { check, replay } from "../../checker/api.ts";
 import type { ModelConfig, CheckResult } from "../../checker/api.ts";
-import { resolveSetup } from "../../checker/check/setup.ts";
-import { compareReads } from "../../checker/commands/compare-reads.ts";
+import { buildModelSetup } from "../../checker/check/setup.ts";
+import { runCompareReadsCommand } from "../../checker/commands/compare-reads.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { isSlowSuite, slowTest } from "../support/suite.ts";
@@ -60,7 +60,7 @@ slowTest(
 slowTest("compares the read modes across networks", async () => {
   const lines: string[] = [];
   const options = { property: "LinearizableReads", format: "md", quiet: true } as const;
-  const exit = await compareReads(["etcd-3.1.1"], options, (text) => lines.push(text));
+  const exit = await runCompareReadsCommand(["etcd-3.1.1"], options, (text) => lines.push(text));
   assert.equal(exit, 1);
   const rows = lines.join("\n").split("\n").slice(2);
   assert.deepEqual(rows, [
@@ -68,11 +68,11 @@ slowTest("compares the read modes across networks", async () => {
     "| etcd-3.1.1 | lease | vacuous | vacuous | stale (11 steps) | stale (4 steps) |",
   ]);
   await assert.rejects(
-    compareReads([], { ...options, property: "TimeToStableLeader" }, () => undefined),
+    runCompareReadsCommand([], { ...options, property: "TimeToStableLeader" }, () => undefined),
     UsageError,
   );
   await assert.rejects(
-    compareReads([], { ...options, ...{ members: 5 } }, () => undefined),
+    runCompareReadsCommand([], { ...options, ...{ members: 5 } }, () => undefined),
     UsageError,
   );
 });
@@ -125,8 +125,8 @@ test("reductions do not change the verdict of LinearizableReads", async () => {
 });
 
 test("a patch release has the rules of its minor version, except for those that patches changed", () => {
-  const rulesOf = (name: string) => resolveSetup(name).variant.rules;
-  assert.equal(resolveSetup("3.5.9").variant.name, "etcd-3.5.9");
+  const rulesOf = (name: string) => buildModelSetup(name).variant.rules;
+  assert.equal(buildModelSetup("3.5.9").variant.name, "etcd-3.5.9");
   assert.deepEqual(rulesOf("etcd-3.4.45"), rulesOf("etcd-3.4"));
   assert.deepEqual(rulesOf("etcd-3.6.9+no-tick-advance"), rulesOf("etcd-3.6+no-tick-advance"));
   const releases = ["3.4.19", "3.4.20", "3.4.41", "3.4.42", "3.5.27", "3.5.28", "3.6.8", "3.6.9"];

@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { etcdVariants } from "../../model/cluster/variants.ts";
 import type { VariantComparison } from "../../traces/schema/documents.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
-import { quorate } from "../checker/commands/in-process.ts";
+import { runQuorate } from "../checker/commands/in-process.ts";
 import { writeGoldenReductionSavings } from "../checker/searches/reduction-savings.ts";
 
 export const repositoryRoot = join(fileURLToPath(new URL(".", import.meta.url)), "../..");
@@ -43,7 +43,7 @@ export const computeGoldenComparison = async ({
 
 /** Returns a command's output. Exit code 3 is allowed, as a table may have unknown cells. */
 async function runCommand(args: readonly string[]): Promise<string> {
-  const { code, out, err } = await quorate(...args);
+  const { code, out, err } = await runQuorate(...args);
   if (code !== 0 && code !== 3) throw new Error(`${args.join(" ")}: exit code ${code}\n${err}`);
   return out;
 }

@@ -8,7 +8,7 @@ import type { TestContext } from "node:test";
 import fc from "fast-check";
 
 import type { ModelConfig, ScenarioFile, VariantFile } from "../../checker/api.ts";
-import { resolveModel } from "../../checker/check/resolve.ts";
+import { resolveModelOptions } from "../../checker/check/resolve.ts";
 import type { ModelSetup } from "../../checker/check/setup.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
@@ -150,7 +150,7 @@ const scenario = fc
 /** Returns null if the resolver rejects the configuration. */
 export function tryResolveModel({ variant, ...options }: RandomModelConfig): ModelSetup | null {
   try {
-    return resolveModel(variant, options);
+    return resolveModelOptions(variant, options);
   } catch (error) {
     if (error instanceof UsageError) return null;
     throw error;
@@ -227,7 +227,10 @@ export const arbitraryModelSetup: fc.Arbitrary<ModelSetup> = fc
     }),
   )
   .map(([{ variant, ...options }, bug, network, bounds]) => {
-    const setup = withSearchOverrides(resolveModel(variant, options), { ...network, ...bounds });
+    const setup = withSearchOverrides(resolveModelOptions(variant, options), {
+      ...network,
+      ...bounds,
+    });
     if (bug === undefined) return setup;
     return { ...setup, variant: { ...setup.variant, rules: { ...setup.variant.rules, bug } } };
   });

@@ -309,7 +309,7 @@ const comparisonRowSchema = strictObject({
   limitingBounds: countsByNameSchema,
   members: countSchema,
   /** The bounds and faults under which the row was computed. */
-  assumptions,
+  assumptions: assumptionsSchema,
   stableStates: countSchema,
   transitions: countSchema,
   depth: countSchema,

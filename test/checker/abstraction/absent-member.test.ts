@@ -7,9 +7,9 @@ import { verifyAbsentMemberCannotDisrupt } from "../../../checker/abstraction/ab
 import { eraseLogAndFlowControl } from "../../../checker/abstraction/timing-automaton.ts";
 import { check } from "../../../checker/api.ts";
 import type { ModelOptions } from "../../../checker/api.ts";
-import { resolveModel } from "../../../checker/check/resolve.ts";
-import { createSilentContext } from "../../../checker/check/search-context.ts";
-import { createCluster } from "../../../checker/check/setup.ts";
+import { resolveModelOptions } from "../../../checker/check/resolve.ts";
+import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { createModelCluster } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { nodeStateKey } from "../../../model/cluster/member.ts";
@@ -20,7 +20,7 @@ import { slowTest } from "../../support/suite.ts";
 import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 
 const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>
-  resolveModel(variant, {
+  resolveModelOptions(variant, {
     scenario: "partition",
     electionTick: 3,
     termNormalization: false,
@@ -28,7 +28,10 @@ const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>
   });
 
 const verify = (setup: ModelSetup, maxStates = Infinity) =>
-  verifyAbsentMemberCannotDisrupt(setup, createSilentContext({ ...noSearchLimits, maxStates }));
+  verifyAbsentMemberCannotDisrupt(
+    setup,
+    createSilentSearchContext({ ...noSearchLimits, maxStates }),
+  );
 
 test("check verifies PreVote with delayed messages", async () => {
   const { results } = await check(
@@ -108,7 +111,7 @@ slowTest("covers every state of an exact search with a write", async () => {
     Array.from({ length: explored.states }, (_, i) => timingKey(explored.stateAt(i).localStates)),
   );
 
-  const exact = await exploreWithTestDefaults(createCluster(setup));
+  const exact = await exploreWithTestDefaults(createModelCluster(setup));
   let hasStaleLog = false;
   for (let i = 0; i < exact.states; i += 1) {
     const { localStates } = exact.stateAt(i);

@@ -10,8 +10,8 @@ import { MemberClosureCache } from "../../../checker/abstraction/local-closure.t
 import { abstractCurrentTerm } from "../../../checker/abstraction/term-model.ts";
 import { TermByTermSearch } from "../../../checker/abstraction/term-search.ts";
 import { check, replay } from "../../../checker/api.ts";
-import { createAsyncSetup } from "../../../checker/check/evaluate-async-safety.ts";
-import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { createAsyncNetworkSetup } from "../../../checker/check/evaluate-async-safety.ts";
+import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
@@ -26,12 +26,12 @@ type StepFunction = AsyncSafetyRequest["step"];
 
 function search(request: Partial<AsyncSafetyRequest>) {
   const defaults = {
-    setup: createAsyncSetup("etcd-3.5"),
+    setup: createAsyncNetworkSetup("etcd-3.5"),
     properties: safetyProperties,
     maxEntries: 1,
     step: stepNodeUnfrozen,
   };
-  return checkAsyncSafety({ ...defaults, ...request }, createSilentContext(noSearchLimits));
+  return checkAsyncSafety({ ...defaults, ...request }, createSilentSearchContext(noSearchLimits));
 }
 
 test("runs alone on the async network, and reports its bound", async () => {
@@ -229,7 +229,7 @@ const hiddenBugs: Record<string, StepFunction> = {
 
 /** Runs the search until it suspects an invariant or finds an assumption broken. */
 function findsProblem(buggyStep: StepFunction, maxEntries: number): boolean {
-  const { variant, scenario } = createAsyncSetup("etcd-3.5");
+  const { variant, scenario } = createAsyncNetworkSetup("etcd-3.5");
   const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
   const local = new MemberClosureCache(
     { rules, isBuiltIn: true, step: (node, input) => buggyStep(node, input, rules) },
@@ -269,7 +269,7 @@ test("invariants about leaders are vacuous if no leader is elected", async () =>
 });
 
 slowTest("every value of every rule is verified, except clearing the vote", async () => {
-  const { variant } = createAsyncSetup("etcd-3.5");
+  const { variant } = createAsyncNetworkSetup("etcd-3.5");
   const unverified: string[] = [];
   for (const [name, { values }] of Object.entries({
     ...requiredRuleDefinitions,
@@ -278,7 +278,10 @@ slowTest("every value of every rule is verified, except clearing the vote", asyn
     const current: unknown = Reflect.get(variant.rules, name) ?? values[0];
     for (const value of values) {
       if (value === current) continue;
-      const setup = createAsyncSetup({ ...variant, rules: { ...variant.rules, [name]: value } });
+      const setup = createAsyncNetworkSetup({
+        ...variant,
+        rules: { ...variant.rules, [name]: value },
+      });
       const { isVerified, counterexamples } = await search({ setup });
       if (!isVerified) unverified.push(`${name}=${value}: ${[...counterexamples.keys()][0]?.name}`);
     }
@@ -288,7 +291,7 @@ slowTest("every value of every rule is verified, except clearing the vote", asyn
 
 slowTest("stepNodeUnfrozen agrees with stepNode, and leaves its argument unchanged", async () => {
   const { isVerified } = await search({
-    setup: createAsyncSetup("etcd-3.6"),
+    setup: createAsyncNetworkSetup("etcd-3.6"),
     step(node, input, rules) {
       const before = JSON.stringify(node);
       const result = stepNodeUnfrozen(node, input, rules);

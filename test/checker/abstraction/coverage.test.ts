@@ -10,8 +10,8 @@ import {
   logEntriesKey,
 } from "../../../checker/abstraction/term-model.ts";
 import { TermByTermSearch } from "../../../checker/abstraction/term-search.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
-import type { SetupOptions } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
@@ -44,7 +44,7 @@ function describeNode(node: NodeState, term: number, order: readonly number[]): 
 }
 
 function computeCoverage(variant: string, maxEntries: number, isSingleLeader = true): Coverage {
-  const { rules } = createCluster(resolveSetup(variant, { scenario: "bootstrap" }));
+  const { rules } = createModelCluster(buildModelSetup(variant, { scenario: "bootstrap" }));
   const local = new MemberClosureCache(
     { rules, isBuiltIn: true, step: (node, input) => stepNodeUnfrozen(node, input, rules) },
     maxEntries,
@@ -92,10 +92,10 @@ function isCovered(coverage: Coverage, nodes: readonly NodeState[]): boolean {
 /** Returns the distinct combinations of nodes in a complete exact search. */
 async function searchExactly(
   variant: string,
-  { budgets, searchConfig }: SetupOptions,
+  { budgets, searchConfig }: ModelSetupOptions,
 ): Promise<NodeState[][]> {
-  const cluster = createCluster(
-    resolveSetup(variant, {
+  const cluster = createModelCluster(
+    buildModelSetup(variant, {
       scenario: "bootstrap",
       budgets: { ...zeroFaultBudgets, ...budgets },
       searchConfig: { termNormalization: false, symmetry: true, ...searchConfig },
@@ -119,7 +119,7 @@ async function searchExactly(
 }
 
 /** Campaigns and proposals add up to at most two, which bounds the logs. */
-const exactSearches: readonly (readonly [string, SetupOptions])[] = [
+const exactSearches: readonly (readonly [string, ModelSetupOptions])[] = [
   [
     "etcd-3.1.4",
     { budgets: { expiries: 2 }, searchConfig: { delay: "async", order: "any", dup: 1 } },

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { formatGithub } from "../../../checker/report/github.ts";
+import { formatGithubAnnotations } from "../../../checker/report/github.ts";
 import { defaultSearchConfig } from "../../../model/cluster/config.ts";
 import type { CheckReport, PropertyResult } from "../../../traces/schema/documents.ts";
 
@@ -23,7 +23,7 @@ interface Annotation {
 }
 
 /** As the runner of GitHub Actions reads a line (actions/toolkit, workflow commands). */
-function annotation(line: string): Annotation {
+function parseAnnotation(line: string): Annotation {
   const found = /^::(\w+)(?: (.*?))?::(.*)$/.exec(line);
   assert.ok(found !== null, line);
   const [, level = "", properties = "", message = ""] = found;
@@ -32,8 +32,8 @@ function annotation(line: string): Annotation {
   const property = (text: string): string =>
     data(text.replaceAll("%3A", ":").replaceAll("%2C", ","));
   const pairs = properties.split(",").map((pair): [string, string] => {
-    const at = pair.indexOf("=");
-    return [pair.slice(0, at), property(pair.slice(at + 1))];
+    const separator = pair.indexOf("=");
+    return [pair.slice(0, separator), property(pair.slice(separator + 1))];
   });
   return { level, properties: new Map(pairs), message: data(message) };
 }
@@ -52,7 +52,7 @@ test("annotates unexpected verdicts and escapes workflow commands", () => {
       result({ property: "TermMonotonic", expected: "violated" }),
     ],
   };
-  const lines = formatGithub(report).split("\n").map(annotation);
+  const lines = formatGithubAnnotations(report).split("\n").map(parseAnnotation);
   assert.deepEqual(
     lines.map(({ level }) => level),
     ["error", "warning", "error", "notice"],

@@ -10,7 +10,7 @@ import { UsageError } from "../../../checker/api.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 
 const incident = join(repositoryRoot, "test", "traces", "logs", "samples", "incident.txt");
-const prompt = {
+const syncRejoin = {
   variant: "etcd-3.4+prevote",
   scenario: "rejoin",
   electionTick: 3,
@@ -18,8 +18,10 @@ const prompt = {
 } as const;
 
 test("check returns results, traces and search statistics", async () => {
-  const asked = ["ElectionSafety", "TimeToStableLeader", "TimeToStableLeader:5"];
-  const { results, traces, explorations } = await quorate.check(prompt, { properties: asked });
+  const requested = ["ElectionSafety", "TimeToStableLeader", "TimeToStableLeader:5"];
+  const { results, traces, explorations } = await quorate.check(syncRejoin, {
+    properties: requested,
+  });
   assert.deepEqual(
     results.map(({ property, verdict, worst }) => [property, verdict, worst]),
     [
@@ -31,51 +33,51 @@ test("check returns results, traces and search statistics", async () => {
   assert.deepEqual(Object.keys(traces), ["TimeToStableLeader", "TimeToStableLeader:5"]);
   assert.equal(explorations[0]?.stopReason, null);
   assert.equal(
-    (await quorate.check(prompt)).results.length,
+    (await quorate.check(syncRejoin)).results.length,
     12,
     "by default safety, liveness and election rounds",
   );
 });
 
 test("check obeys its limits and its signal, and reports progress", async () => {
-  const asking = { variant: "etcd-3.1.4", scenario: "rejoin" };
-  const few = await quorate.check(asking, { maxStates: 5000 });
-  assert.deepEqual(new Set(few.results.map(({ verdict }) => verdict)), new Set(["unknown"]));
-  const aborted = await quorate.check(asking, { signal: AbortSignal.abort() });
+  const config = { variant: "etcd-3.1.4", scenario: "rejoin" };
+  const limited = await quorate.check(config, { maxStates: 5000 });
+  assert.deepEqual(new Set(limited.results.map(({ verdict }) => verdict)), new Set(["unknown"]));
+  const aborted = await quorate.check(config, { signal: AbortSignal.abort() });
   assert.equal(aborted.explorations[0]?.stopReason, "interrupted");
-  let told = 0;
+  let reportedStates = 0;
   const abort = new AbortController();
   const onProgress = ({ states }: quorate.SearchProgress): void => {
-    told = states;
+    reportedStates = states;
     abort.abort();
   };
-  const { explorations } = await quorate.check(asking, { signal: abort.signal, onProgress });
+  const { explorations } = await quorate.check(config, { signal: abort.signal, onProgress });
   assert.equal(explorations[0]?.stopReason, "interrupted");
-  assert.ok(told > 0);
+  assert.ok(reportedStates > 0);
 });
 
 /** The way to a state that a claim denies. */
-async function found(): Promise<quorate.Trace> {
+async function findLeaderTrace(): Promise<quorate.Trace> {
   const claim: quorate.UserProperty = {
     name: "NeverLeads",
     description: "mn-0 never leads.",
     checkState: ({ members }) => (members[0]?.role === "leader" ? "mn-0 leads" : null),
   };
-  const trace = (await quorate.check(prompt, { properties: [claim] })).traces["NeverLeads"];
+  const trace = (await quorate.check(syncRejoin, { properties: [claim] })).traces["NeverLeads"];
   assert.ok(trace !== undefined);
   return trace;
 }
 
 test("replays a trace to the violating state", async () => {
-  const replayed = quorate.replay(quorate.parseTrace(JSON.stringify(await found())));
+  const replayed = quorate.replay(quorate.parseTrace(JSON.stringify(await findLeaderTrace())));
   assert.ok(replayed.ok);
   assert.equal(replayed.states.at(-1)?.members[0]?.role, "leader");
 });
 
 test("rejects an edited trace and names the step", async () => {
-  const trace = await found();
+  const trace = await findLeaderTrace();
   const last = trace.steps.length - 1;
-  const steps = trace.steps.map((step, at) => (at === last ? { ...step, log: ["nothing"] } : step));
+  const steps = trace.steps.map((step, i) => (i === last ? { ...step, log: ["nothing"] } : step));
   const replayed = quorate.replay({ ...trace, steps });
   assert.ok(!replayed.ok);
   assert.equal(replayed.step, last);
@@ -84,9 +86,9 @@ test("rejects an edited trace and names the step", async () => {
 });
 
 test("a trace is exported in each format that the library lists for texts", async () => {
-  const trace = await found();
-  const story = await quorate.exportTrace(trace, "md");
-  assert.match(story, /mn-1/);
+  const trace = await findLeaderTrace();
+  const markdown = await quorate.exportTrace(trace, "md");
+  assert.match(markdown, /mn-1/);
   const log = await quorate.exportTrace(trace, "log");
   assert.match(log, /8296553e8d2c027d/);
   assert.ok(quorate.exportFormats.some(({ name }) => name === "md"));
@@ -136,5 +138,8 @@ test("lists the known names and suggests them for an unknown one", async () => {
     quorate.check({ variant: "etcd-3.4", scenario: "dawn" }),
     /unknown scenario "dawn"/,
   );
-  await assert.rejects(quorate.check(prompt, { properties: ["Luck"] }), /unknown property "Luck"/);
+  await assert.rejects(
+    quorate.check(syncRejoin, { properties: ["Luck"] }),
+    /unknown property "Luck"/,
+  );
 });

@@ -11,12 +11,12 @@ import { formatCounterexample } from "../../../checker/report/counterexample.ts"
 import { unwrap } from "../../../checker/usage-error.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { slowTest } from "../../support/suite.ts";
-import { quorate } from "./in-process.ts";
+import { runQuorate } from "./in-process.ts";
 
 test("finds the livelock by default, prints its cycle and saves JSON and HTML", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
-  const { code, out } = await quorate(
+  const { code, out } = await runQuorate(
     "check",
     "--election-tick",
     "3",
@@ -62,7 +62,7 @@ test("states bounds, faults and incompleteness in every format", async () => {
     "--quiet",
   ];
   for (const format of ["text", "junit", "github"]) {
-    const { code, out } = await quorate(...args, "--format", format);
+    const { code, out } = await runQuorate(...args, "--format", format);
     assert.equal(code, 3);
     assert.match(
       out,
@@ -70,7 +70,7 @@ test("states bounds, faults and incompleteness in every format", async () => {
     );
   }
   const { checks, results } = unwrap(
-    parseDocument("quorate-report", (await quorate(...args, "--json")).out),
+    parseDocument("quorate-report", (await runQuorate(...args, "--json")).out),
   );
   const [summary] = checks ?? [];
   assert.equal(summary?.complete, false);
@@ -90,7 +90,7 @@ test("shows a cycle of failed elections when no stable leader is reachable", asy
 
 test("prints the report even if the traces cannot be saved", async () => {
   const args = ["--property", "ElectionRounds:0", "--out", "package.json/traces", "--quiet"];
-  const { code, out, err } = await quorate("check", ...args);
+  const { code, out, err } = await runQuorate("check", ...args);
   assert.equal(code, 2);
   assert.match(out, /Counterexample for ElectionRounds:0/);
   assert.match(err, /cannot be written/);
@@ -108,9 +108,9 @@ slowTest("worker threads produce the same report as the main thread", async () =
     "--verbose",
     "--quiet",
   ];
-  const parallel = await quorate(...args, "--jobs", "2");
+  const parallel = await runQuorate(...args, "--jobs", "2");
   assert.equal(parallel.code, 1);
-  assert.deepEqual(parallel, await quorate(...args, "--jobs", "1"));
+  assert.deepEqual(parallel, await runQuorate(...args, "--jobs", "1"));
 });
 
 test("replay rejects forged claims about liveness", () => {

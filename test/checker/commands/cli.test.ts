@@ -9,14 +9,14 @@ import type { TestContext } from "node:test";
 
 import type { CheckReport } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
-import { quorate } from "./in-process.ts";
+import { runQuorate } from "./in-process.ts";
 import { spawnQuorate as ofItsOwn } from "../sweep/processes.ts";
 import { slowTest } from "../../support/suite.ts";
 
-function folder(context: TestContext): string {
-  const made = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(made, { recursive: true }));
-  return made;
+function createTempFolder(context: TestContext): string {
+  const path = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(path, { recursive: true }));
+  return path;
 }
 
 test("unknown names are one error that lists the known ones, with exit code 2", async () => {
@@ -45,7 +45,7 @@ test("unknown names are one error that lists the known ones, with exit code 2", 
     ],
   ] as const;
   for (const [args, expected] of cases) {
-    const { code, out, err } = await quorate(...args);
+    const { code, out, err } = await runQuorate(...args);
     assert.equal(code, 2, args.join(" "));
     assert.equal(out, "");
     assert.match(err, expected);
@@ -58,24 +58,24 @@ test("unknown names are one error that lists the known ones, with exit code 2", 
 });
 
 test("times take units, and a version of etcd is a variant", async () => {
-  const asked = ["--heartbeat-interval", "100ms", "--election-timeout", "0.5s", "--at-least"];
-  const [one, other] = [
-    await quorate("odds", "3.5.9", ...asked, "3s"),
-    await quorate("odds", "etcd-3.5", ...asked, "3"),
+  const args = ["--heartbeat-interval", "100ms", "--election-timeout", "0.5s", "--at-least"];
+  const [byRelease, byName] = [
+    await runQuorate("odds", "3.5.9", ...args, "3s"),
+    await runQuorate("odds", "etcd-3.5", ...args, "3"),
   ];
-  assert.equal(one.code, 0, one.err);
-  assert.equal(one.out.replaceAll("etcd-3.5.9", "etcd-3.5"), other.out);
+  assert.equal(byRelease.code, 0, byRelease.err);
+  assert.equal(byRelease.out.replaceAll("etcd-3.5.9", "etcd-3.5"), byName.out);
   assert.match(
-    other.out,
+    byName.out,
     /^etcd-3\.5, rejoin, synchronous network, heartbeat 100 ms, timeout 500 ms\n/,
   );
   for (const name of ["2.3", "etcd-3.7", "3.10.1"])
-    assert.equal((await quorate("odds", name)).code, 2, name);
+    assert.equal((await runQuorate("odds", name)).code, 2, name);
 });
 
 test("an option with several values that is repeated keeps them all", async () => {
   const ask = async (...broken: readonly string[]) => {
-    const { code, out } = await quorate(
+    const { code, out } = await runQuorate(
       "check",
       "etcd-3.4",
       "--scenario",
@@ -102,7 +102,7 @@ test("an option with several values that is repeated keeps them all", async () =
 });
 
 test("help begins with the main commands, lists every command in a group, and says what exit codes mean", async () => {
-  const { code, out } = await quorate("--help");
+  const { code, out } = await runQuorate("--help");
   assert.equal(code, 0);
   assert.match(
     out,
@@ -129,7 +129,7 @@ test("a report is valid and deterministic apart from its timings", async () => {
     "json",
     "--quiet",
   ];
-  const [first, second] = [await quorate(...args), ofItsOwn(args)];
+  const [first, second] = [await runQuorate(...args), ofItsOwn(args)];
   assert.equal(first.code, 0);
   assert.equal(await second.ended, 0);
   const report = parseDocument("quorate-report", first.out);
@@ -146,7 +146,7 @@ test("a report is valid and deterministic apart from its timings", async () => {
 });
 
 test("a violation exits 1, its trace replays and exports, and an edited trace is refused", async (context) => {
-  const out = folder(context);
+  const out = createTempFolder(context);
   const ask = [
     "check",
     "etcd-3.1.4",
@@ -157,21 +157,24 @@ test("a violation exits 1, its trace replays and exports, and an edited trace is
     "--out",
     out,
   ];
-  assert.equal((await quorate(...ask, "--quiet")).code, 1);
-  assert.equal((await quorate(...ask, "--quiet", "--expect", "ElectionRounds:3=violated")).code, 0);
+  assert.equal((await runQuorate(...ask, "--quiet")).code, 1);
+  assert.equal(
+    (await runQuorate(...ask, "--quiet", "--expect", "ElectionRounds:3=violated")).code,
+    0,
+  );
   const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
   assert.deepEqual(others, [], "a trace is written whole, under its name alone");
   const path = join(out, name);
   const trace = parseDocument("quorate-trace", readFileSync(path, "utf8"));
   assert.ok(trace.ok);
-  assert.match((await quorate("replay", path)).out, /every state, message and log line matches/);
+  assert.match((await runQuorate("replay", path)).out, /every state, message and log line matches/);
   assert.match(
-    (await quorate("export", path, "--to", "md")).out,
+    (await runQuorate("export", path, "--to", "md")).out,
     /is starting a new election at term 152/,
   );
-  assert.deepEqual(JSON.parse((await quorate("export", path, "--to", "json")).out), trace.value);
+  assert.deepEqual(JSON.parse((await runQuorate("export", path, "--to", "json")).out), trace.value);
   assert.match(
-    (await quorate("export", path, "--to", "log")).out,
+    (await runQuorate("export", path, "--to", "log")).out,
     /8296553e8d2c027d became candidate at term 153/,
   );
   const edited = {
@@ -179,20 +182,20 @@ test("a violation exits 1, its trace replays and exports, and an edited trace is
     steps: trace.value.steps.map((step) => ({ ...step, hash: "0".repeat(12) })),
   };
   writeFileSync(path, JSON.stringify(edited));
-  const refused = await quorate("replay", path);
-  assert.equal(refused.code, 1);
-  assert.match(refused.out, /steps\[0\]\.hash/);
+  const rejected = await runQuorate("replay", path);
+  assert.equal(rejected.code, 1);
+  assert.match(rejected.out, /steps\[0\]\.hash/);
   writeFileSync(path, JSON.stringify({ ...trace.value, reason: "all is lost" }));
-  const untold = await quorate("export", path, "--to", "md");
-  assert.deepEqual([untold.code, untold.out], [2, ""]);
+  const exported = await runQuorate("export", path, "--to", "md");
+  assert.deepEqual([exported.code, exported.out], [2, ""]);
   assert.match(
-    untold.err,
+    exported.err,
     /: its reason is not that of the model: there have been 4 campaigns\.\n$/,
   );
 });
 
 slowTest("reports worst cases and saves lassos as traces", async (context) => {
-  const out = folder(context);
+  const out = createTempFolder(context);
   const properties = [
     "--property",
     "EventuallyStableLeader,StableLeaderReachable,StepDowns,NoDisruption,TimeToStableLeader:10",
@@ -201,7 +204,7 @@ slowTest("reports worst cases and saves lassos as traces", async (context) => {
   const verdictsOf = async (variant: string): Promise<unknown> => {
     const report = parseDocument(
       "quorate-report",
-      (await quorate(...base, variant, ...properties)).out,
+      (await runQuorate(...base, variant, ...properties)).out,
     );
     assert.ok(report.ok, report.ok ? "" : report.error);
     return report.value.results.map(({ property, verdict, worst }) => [
@@ -228,7 +231,7 @@ slowTest("reports worst cases and saves lassos as traces", async (context) => {
     (name) => name.startsWith("etcd-3.1.4.") && name.endsWith(".json"),
   );
   for (const name of lassos) {
-    const replayed = await quorate("replay", join(out, name));
+    const replayed = await runQuorate("replay", join(out, name));
     assert.equal(replayed.code, 0, replayed.out);
     assert.match(replayed.out, /twice/);
   }
@@ -248,7 +251,7 @@ test("an incomplete search reports unknown and exits with 3", async () => {
     "json",
     "--quiet",
   ];
-  const { code, out } = await quorate(
+  const { code, out } = await runQuorate(
     ...args,
     "--property",
     "safety,EventuallyStableLeader,ElectionRounds",
@@ -263,15 +266,15 @@ test("an incomplete search reports unknown and exits with 3", async () => {
 });
 
 /** It says on standard error that the search has begun, which would take minutes to its end. */
-const telling = `let asked = 0;
+const signalingProperty = `let asked = 0;
 const checkState = () => ((asked += 1) === 500 ? (process.stderr.write("begun"), null) : null);
 export const property = { name: "Telling", description: "Nothing is wrong.", checkState };
 `;
 
 test("Ctrl-C prints a partial report", async (context) => {
-  const path = join(folder(context), "telling.mjs");
-  writeFileSync(path, telling);
-  const asked = [
+  const path = join(createTempFolder(context), "telling.mjs");
+  writeFileSync(path, signalingProperty);
+  const args = [
     "check",
     "etcd-3.1.4+prevote",
     "--delay",
@@ -281,17 +284,17 @@ test("Ctrl-C prints a partial report", async (context) => {
     "--format",
     "json",
   ];
-  const { child, ended, out } = ofItsOwn(asked);
+  const { child, ended, out } = ofItsOwn(args);
   child.stderr?.once("data", () => child.kill("SIGINT"));
   assert.equal(await ended, 3);
   assert.match(out(), /"stopReason": "interrupted"/);
 });
 
 test("a variant's file is checked, and explored like any other", async (context) => {
-  const path = join(folder(context), "mine.json");
+  const path = join(createTempFolder(context), "mine.json");
   const document = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
   writeFileSync(path, JSON.stringify({ ...document, rules: { preVote: true } }));
-  const { code, out } = await quorate(
+  const { code, out } = await runQuorate(
     "check",
     path,
     "--network",
@@ -301,14 +304,14 @@ test("a variant's file is checked, and explored like any other", async (context)
   );
   assert.equal(code, 0, out);
   writeFileSync(path, JSON.stringify({ ...document, rules: { prevote: true } }));
-  const refused = await quorate("check", path);
-  assert.equal(refused.code, 2);
-  assert.match(refused.err, /mine\.json: .*prevote/);
+  const rejected = await runQuorate("check", path);
+  assert.equal(rejected.code, 2);
+  assert.match(rejected.err, /mine\.json: .*prevote/);
 });
 
 test("compare skips a permissive network after a stricter one was incomplete", async () => {
   const limits = ["--max-states", "500", "--jobs", "1"];
-  const { code, out } = await quorate(
+  const { code, out } = await runQuorate(
     "compare",
     "etcd-3.4",
     "--network",

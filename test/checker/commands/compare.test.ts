@@ -6,10 +6,10 @@ import test from "node:test";
 import { formatTableAssumptions } from "../../../checker/report/assumptions.ts";
 import { unwrap } from "../../../checker/usage-error.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
-import { quorate } from "./in-process.ts";
+import { runQuorate } from "./in-process.ts";
 
 const compare = (args: string) =>
-  quorate("compare", ...`--election-tick 2 --jobs 1 --quiet ${args}`.split(" "));
+  runQuorate("compare", ...`--election-tick 2 --jobs 1 --quiet ${args}`.split(" "));
 
 test("reports vacuous cells as check does, and exits with 3", async () => {
   const { code, out } = await compare(
@@ -21,12 +21,14 @@ test("reports vacuous cells as check does, and exits with 3", async () => {
 });
 
 test("exits with 3 for a library that has only lower bounds, and names each column's reductions", async () => {
-  const { code, out } = await compare("etcd-3.5 hashicorp-raft-1.7 --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --election-tick 3");
-assert.equal(code, 3);
-assert.match(out, /^safety +holds +unknown$/m);
-assert.match(out, /^StableLeaderReachable +holds +unknown$/m);
-assert.doesNotMatch(out, /stop reason/);
-assert.match(out, /^Reductions etcd-3\.5: [^:]+\n +hashicorp-raft-1\.7: lazy timeouts/m);
+  const { code, out } = await compare(
+    "etcd-3.5 hashicorp-raft-1.7 --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --election-tick 3",
+  );
+  assert.equal(code, 3);
+  assert.match(out, /^safety +holds +unknown$/m);
+  assert.match(out, /^StableLeaderReachable +holds +unknown$/m);
+  assert.doesNotMatch(out, /stop reason/);
+  assert.match(out, /^Reductions etcd-3\.5: [^:]+\n +hashicorp-raft-1\.7: lazy timeouts/m);
 });
 
 test("JSON names the reductions of each search, and has no odds for a lossy network", async () => {

@@ -1,25 +1,25 @@
 /** The command line in this process: for tests that are not about the process itself. */
 
 process.env["NO_COLOR"] = "1";
-const { main } = await import("../../../checker/cli.ts");
+const { runCli: main } = await import("../../../checker/cli.ts");
 
-export interface Said {
+export interface CommandOutput {
   readonly code: number;
   readonly out: string;
   readonly err: string;
 }
 
 /** Say `--quiet` where there is progress to tell: that goes to the standard error of this process. */
-export async function quorate(...args: readonly string[]): Promise<Said> {
-  const said = { out: "", err: "" };
+export async function runQuorate(...args: readonly string[]): Promise<CommandOutput> {
+  const output = { out: "", err: "" };
   // Tests must not write traces into the working directory.
   const savesByDefault = ["check", "simulate"].includes(args[0] ?? "") && !args.includes("--out");
   const defaults = savesByDefault ? ["--no-out"] : [];
   // Starting a worker takes longer than most searches in tests.
   if (args[0] === "check" && !args.includes("--jobs")) defaults.push("--jobs", "1");
   const code = await main([...args, ...defaults], {
-    out: (line) => (said.out += `${line}\n`),
-    err: (text) => (said.err += text),
+    out: (line) => (output.out += `${line}\n`),
+    err: (text) => (output.err += text),
   });
-  return { code, ...said };
+  return { code, ...output };
 }

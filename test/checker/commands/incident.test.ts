@@ -13,7 +13,7 @@ import { parseDocument } from "../../../traces/schema/read.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 import { loadHistory } from "../validate/helpers.ts";
 import { assertTraceMatchesLogs } from "../validate/matching.ts";
-import { quorate } from "./in-process.ts";
+import { runQuorate } from "./in-process.ts";
 
 const examples = join(repositoryRoot, "traces/examples");
 const exampleFiles = ["incident.trace.json", "livelock.trace.json", "prevote.trace.json"];
@@ -23,7 +23,7 @@ const readExample = (file: string): Trace =>
 test("incident prints the README's results on one screen, and regenerates the example traces", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
-  const { code, out } = await quorate("incident", "--out", directory, "--quiet");
+  const { code, out } = await runQuorate("incident", "--out", directory, "--quiet");
   assert.equal(code, 0);
   const lines = out.trimEnd().split("\n");
   assert.ok(lines.length <= 32, `${lines.length} lines`);

@@ -5,8 +5,8 @@ import { spawnSync } from "node:child_process";
 import test from "node:test";
 
 import { evaluateProperties } from "../../../checker/check/evaluate.ts";
-import { createSilentContext } from "../../../checker/check/search-context.ts";
-import { resolveSetup } from "../../../checker/check/setup.ts";
+import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchProgress } from "../../../checker/explore/explore.ts";
@@ -14,11 +14,11 @@ import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 import { createCountersSystem } from "../searches/toys/closed-form-systems.ts";
 import { slowTest } from "../../support/suite.ts";
 
-const wide = createCountersSystem(3, 40);
+const wideSystem = createCountersSystem(3, 40);
 const states = 41 ** 3;
 
 /** A clock that is `ms` later each time it is read. */
-function clockOf(ms: number): () => number {
+function createSteppingClock(ms: number): () => number {
   let now = 0;
   return () => {
     now += ms;
@@ -28,7 +28,7 @@ function clockOf(ms: number): () => number {
 
 test("a search stops at the number of states asked for", async () => {
   for (const maxStates of [1, 100, 4096, 4097, states - 1]) {
-    const explored = await exploreWithTestDefaults(wide, {
+    const explored = await exploreWithTestDefaults(wideSystem, {
       limits: { ...noSearchLimits, maxStates },
     });
     assert.equal(explored.stopReason, "states");
@@ -47,7 +47,7 @@ test("a search whose levels hold one state each stops at exactly as many as aske
 });
 
 test("a search that fits its state limit exactly is complete", async () => {
-  const explored = await exploreWithTestDefaults(wide, {
+  const explored = await exploreWithTestDefaults(wideSystem, {
     limits: { ...noSearchLimits, maxStates: states + 1 },
   });
   assert.equal(explored.stopReason, null);
@@ -57,19 +57,22 @@ test("a search that fits its state limit exactly is complete", async () => {
 
 test("a search stops when its time is over", async () => {
   const limits = { ...noSearchLimits, maxSeconds: 0.5 };
-  const explored = await exploreWithTestDefaults(wide, { limits, nowMs: clockOf(100) });
+  const explored = await exploreWithTestDefaults(wideSystem, {
+    limits,
+    nowMs: createSteppingClock(100),
+  });
   assert.equal(explored.stopReason, "time");
   assert.ok(explored.states < states && explored.frontier > 0);
 });
 
 test("a search stops when it is interrupted, with what it has", async () => {
-  for (const asks of [1, 2, 4]) {
-    let asked = 0;
+  for (const interruptAt of [1, 2, 4]) {
+    let requested = 0;
     const isInterrupted = (): boolean => {
-      asked += 1;
-      return asked === asks;
+      requested += 1;
+      return requested === interruptAt;
     };
-    const explored = await exploreWithTestDefaults(wide, { isInterrupted, keepsGraph: true });
+    const explored = await exploreWithTestDefaults(wideSystem, { isInterrupted, keepsGraph: true });
     assert.equal(explored.stopReason, "interrupted");
     assert.ok(explored.states < states && explored.frontier > 0);
     const expanded = explored.states - explored.frontier;
@@ -79,43 +82,45 @@ test("a search stops when it is interrupted, with what it has", async () => {
 });
 
 test("reports progress and yields to the event loop", async () => {
-  const told: SearchProgress[] = [];
+  const reports: SearchProgress[] = [];
   let turns = 0;
   const timer = setInterval(() => {
     turns += 1;
   }, 0);
-  await exploreWithTestDefaults(wide, {
-    nowMs: clockOf(40),
-    onProgress: (progress) => told.push(progress),
+  await exploreWithTestDefaults(wideSystem, {
+    nowMs: createSteppingClock(40),
+    onProgress: (progress) => reports.push(progress),
   });
   clearInterval(timer);
-  assert.ok(told.length > 3);
+  assert.ok(reports.length > 3);
   assert.ok(turns > 0);
-  told.slice(1).forEach((progress, at) => assert.ok(progress.states >= (told[at]?.states ?? 0)));
-  assert.ok(told.every(({ depth, frontier, bytes }) => depth > 0 && frontier >= 0 && bytes > 0));
+  reports
+    .slice(1)
+    .forEach((progress, i) => assert.ok(progress.states >= (reports[i]?.states ?? 0)));
+  assert.ok(reports.every(({ depth, frontier, bytes }) => depth > 0 && frontier >= 0 && bytes > 0));
 });
 
 test("the frontier is every state found whose successors were not computed", async () => {
-  const explored = await exploreWithTestDefaults(wide, {
+  const explored = await exploreWithTestDefaults(wideSystem, {
     limits: { ...noSearchLimits, maxStates: 5000 },
     keepsGraph: true,
   });
   const { graph } = explored;
   assert.ok(graph !== null);
-  const farthest = graph.targets.reduce((most, target) => Math.max(most, target), 0);
+  const farthest = graph.targets.reduce((largest, target) => Math.max(largest, target), 0);
   assert.equal(farthest, explored.states - 1);
   assert.equal(graph.states, explored.states - explored.frontier);
 });
 
 test("the searches of one check share its time limit", async () => {
-  const nowMs = clockOf(10);
+  const nowMs = createSteppingClock(10);
   const startMs = nowMs();
-  const run = { ...createSilentContext({ ...noSearchLimits, maxSeconds: 2 }), nowMs };
-  const setup = resolveSetup("etcd-3.4", { searchConfig: { delay: 2, loss: 1 } });
+  const context = { ...createSilentSearchContext({ ...noSearchLimits, maxSeconds: 2 }), nowMs };
+  const setup = buildModelSetup("etcd-3.4", { searchConfig: { delay: 2, loss: 1 } });
   const { explorations } = await evaluateProperties(
     setup,
     resolveProperties(["ElectionRounds", "safety", "StepDowns:9"]),
-    run,
+    context,
   );
   assert.ok(nowMs() - startMs < 3000);
   assert.ok(explorations.length >= 3);
@@ -124,7 +129,15 @@ test("the searches of one check share its time limit", async () => {
 });
 
 slowTest("stops cleanly when the heap is full", () => {
-  const asked = ["check", "etcd-3.4", "--delay", "1", "--no-abstraction", "--no-por", "--quiet"];
+  const requested = [
+    "check",
+    "etcd-3.4",
+    "--delay",
+    "1",
+    "--no-abstraction",
+    "--no-por",
+    "--quiet",
+  ];
   const { status, stdout } = spawnSync(
     process.execPath,
     [
@@ -132,7 +145,7 @@ slowTest("stops cleanly when the heap is full", () => {
       "--import",
       "tsx",
       "checker/cli.ts",
-      ...asked,
+      ...requested,
       "--property",
       "ElectionSafety",
     ],

@@ -12,7 +12,7 @@ import { check, replay } from "../../../checker/api.ts";
 import type { ModelConfig, ScenarioFile } from "../../../checker/api.ts";
 import type { BrokenLinksRow } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
-import { quorate } from "./in-process.ts";
+import { runQuorate } from "./in-process.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
 /** mn-0, mn-1 and the leader sn-2 are well; timeouts are short, and nobody ticks before all is delivered. */
@@ -28,7 +28,7 @@ const healthy: ScenarioFile = {
 /** What is without end shows soon; what holds is seen whole within this. */
 const maxStates = 60_000;
 
-async function judged(
+async function checkChange(
   variant: ModelConfig["variant"],
   change: Partial<ScenarioFile>,
   properties: readonly string[],
@@ -36,12 +36,14 @@ async function judged(
   const scenario = { ...healthy, ...change } as ScenarioFile;
   const found = await check({ variant, scenario, delay: "sync" }, { properties, maxStates });
   for (const trace of Object.values(found.traces)) assert.ok(replay(trace).ok, trace.property);
-  return Object.fromEntries(found.results.map((one) => [one.property, one.worst ?? one.verdict]));
+  return Object.fromEntries(
+    found.results.map((result) => [result.property, result.worst ?? result.verdict]),
+  );
 }
 
 test("a follower that a lease locks out never follows, and deposes nobody", async () => {
   const change = { broken: ["mn-0--sn-2"] };
-  const found = await judged("etcd-3.4", change, [
+  const found = await checkChange("etcd-3.4", change, [
     "StepDowns",
     "EventuallyStableLeader",
     "EventuallyFollowed",
@@ -53,29 +55,37 @@ test("a follower that a lease locks out never follows, and deposes nobody", asyn
     EventuallyFollowed: "violated",
     ElectionRounds: "unbounded",
   });
-  assert.deepEqual(await judged("etcd-3.4", {}, ["EventuallyFollowed"]), {
+  assert.deepEqual(await checkChange("etcd-3.4", {}, ["EventuallyFollowed"]), {
     EventuallyFollowed: "holds",
   });
 });
 
 slowTest("one cut link livelocks basic Raft, but not Raft with PreVote and leases", async () => {
   const change = { broken: ["mn-0--sn-2"] };
-  assert.deepEqual(await judged("raft-basic", change, ["StepDowns"]), { StepDowns: "unbounded" });
-  assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
+  assert.deepEqual(await checkChange("raft-basic", change, ["StepDowns"]), {
+    StepDowns: "unbounded",
+  });
+  assert.deepEqual(await checkChange("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
 });
 
 slowTest("a flapping link deposes the leader only without PreVote", async () => {
   const change = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
-  assert.deepEqual(await judged("etcd-3.4", change, ["StepDowns"]), { StepDowns: "unbounded" });
-  assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
+  assert.deepEqual(await checkChange("etcd-3.4", change, ["StepDowns"]), {
+    StepDowns: "unbounded",
+  });
+  assert.deepEqual(await checkChange("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
 });
 
 test("a link broken one way is not the same as broken the other way", async () => {
   const ask = ["Elections"];
-  const isHeard = await judged("etcd-3.4+prevote", { broken: ["mn-0->sn-2", "mn-1->sn-2"] }, ask);
-  const hears = await judged("etcd-3.4+prevote", { broken: ["sn-2->mn-0"] }, ask);
-  assert.notDeepEqual(isHeard, hears);
-  assert.deepEqual(hears, { Elections: 0 });
+  const inboundBroken = await checkChange(
+    "etcd-3.4+prevote",
+    { broken: ["mn-0->sn-2", "mn-1->sn-2"] },
+    ask,
+  );
+  const outboundBroken = await checkChange("etcd-3.4+prevote", { broken: ["sn-2->mn-0"] }, ask);
+  assert.notDeepEqual(inboundBroken, outboundBroken);
+  assert.deepEqual(outboundBroken, { Elections: 0 });
 });
 
 test("a leader is replaced if its pause outlasts an election timeout", async () => {
@@ -86,7 +96,7 @@ test("a leader is replaced if its pause outlasts an election timeout", async () 
     budgets: { ...healthy.budgets, partitions: 1 },
   });
   const within = async (ticks: number) =>
-    await judged("etcd-3.4+prevote", paused(ticks), ["StepDowns"]);
+    await checkChange("etcd-3.4+prevote", paused(ticks), ["StepDowns"]);
   assert.deepEqual(await within(2), { StepDowns: 0 });
   assert.deepEqual(await within(3), { StepDowns: 1 });
 });
@@ -96,19 +106,23 @@ test("members may have rules and timeouts of their own", async () => {
   const ask = ["StepDowns:0"];
   const without = { ...flapping, memberOverrides: { "mn-0": { preVote: false } } };
   const elsewhere = { ...flapping, memberOverrides: { "mn-1": { preVote: false } } };
-  assert.deepEqual(await judged("etcd-3.4+prevote", without, ask), { [ask[0] ?? ""]: "violated" });
-  assert.deepEqual(await judged("etcd-3.4+prevote", elsewhere, ask), { [ask[0] ?? ""]: "holds" });
+  assert.deepEqual(await checkChange("etcd-3.4+prevote", without, ask), {
+    [ask[0] ?? ""]: "violated",
+  });
+  assert.deepEqual(await checkChange("etcd-3.4+prevote", elsewhere, ask), {
+    [ask[0] ?? ""]: "holds",
+  });
   const slow = {
     broken: ["sn-2--mn-0", "sn-2--mn-1"],
     memberOverrides: { "mn-0": { electionTick: 8 } },
   };
-  const found = await judged("etcd-3.4+prevote", slow, ["Elections", "TimeToStableLeader"]);
+  const found = await checkChange("etcd-3.4+prevote", slow, ["Elections", "TimeToStableLeader"]);
   assert.deepEqual(found["Elections"], 1);
 });
 
 test("what is not a link is refused, with an example", async () => {
   const ask = async (broken: string) =>
-    await judged("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
+    await checkChange("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
   await assert.rejects(ask("mn-0"), /"mn-0" is not a link. Give one as mn-0--mn-1/);
   await assert.rejects(ask("mn-0--mn-7"), /no member "mn-7" is in this cluster/);
   await assert.rejects(ask("mn-0--1"), /links a member with itself/);
@@ -133,11 +147,11 @@ const sampled: Readonly<Record<string, readonly [number, number]>> = {
  * The rows of `quorate links` under an election timeout of 5 ticks. Each must agree with the samples, and
  * settle exactly where somebody is linked both ways with a majority.
  */
-async function linksRows(...args: readonly string[]): Promise<readonly BrokenLinksRow[]> {
-  const { out } = await quorate("links", ...args, "--election-tick", "5", "--format", "json");
-  const read = parseDocument("quorate-links", out);
-  assert.ok(read.ok, read.ok ? "" : read.error);
-  const { rows, names, members } = read.value;
+async function runLinksAndCompare(...args: readonly string[]): Promise<readonly BrokenLinksRow[]> {
+  const { out } = await runQuorate("links", ...args, "--election-tick", "5", "--format", "json");
+  const parsed = parseDocument("quorate-links", out);
+  assert.ok(parsed.ok, parsed.ok ? "" : parsed.error);
+  const { rows, names, members } = parsed.value;
   for (const { variant, broken, meanTicks, outcome, possibleLeaders, stopReason } of rows) {
     assert.equal(outcome === "neverStable", possibleLeaders.length === 0, broken.join());
     assert.equal(stopReason, null);
@@ -154,7 +168,7 @@ async function linksRows(...args: readonly string[]): Promise<readonly BrokenLin
 }
 
 test("every pattern of cut links has the same outcome as in the real library", async () => {
-  const rows = await linksRows("etcd-3.4", "etcd-3.4+prevote", "--one-way");
+  const rows = await runLinksAndCompare("etcd-3.4", "etcd-3.4+prevote", "--one-way");
   assert.equal(rows.length, 2 * 36);
   const exact = rows.find(
     (row) => row.variant === "etcd-3.4+prevote" && row.broken.join() === "mn-0--sn-2,mn-1--sn-2",
@@ -169,25 +183,25 @@ test("every pattern of cut links has the same outcome as in the real library", a
 
 test("marks stabilization as argued when the search was incomplete", async () => {
   const broken = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,3--4"];
-  const read = parseDocument(
+  const parsed = parseDocument(
     "quorate-links",
-    (await quorate("links", "etcd-3.4", ...broken, "--format", "json")).out,
+    (await runQuorate("links", "etcd-3.4", ...broken, "--format", "json")).out,
   );
-  assert.ok(read.ok);
+  assert.ok(parsed.ok);
   assert.deepEqual(
-    read.value.rows.map(({ isAnalytic, stopReason }) => [isAnalytic, stopReason]),
+    parsed.value.rows.map(({ isAnalytic, stopReason }) => [isAnalytic, stopReason]),
     [[true, null]],
   );
 });
 
 test("rejects unsupported rules and suggests the equivalent check", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-links-"));
-  const own = join(folder, "once.json");
+  const variantPath = join(folder, "once.json");
   const variant = { format: "quorate-variant", version: 2, name: "once", extends: "etcd-3.4" };
-  writeFileSync(own, JSON.stringify({ ...variant, rules: { timeoutDrawn: "once" } }));
-  const { code, err } = await quorate(
+  writeFileSync(variantPath, JSON.stringify({ ...variant, rules: { timeoutDrawn: "once" } }));
+  const { code, err } = await runQuorate(
     "links",
-    own,
+    variantPath,
     "--election-tick",
     "4",
     "--broken",
@@ -204,19 +218,25 @@ test("rejects unsupported rules and suggests the equivalent check", async () => 
 slowTest("five members settle around the only one that reaches a majority", async () => {
   const variants = ["etcd-3.4", "etcd-3.4+prevote"];
   if (isSlowSuite) {
-    const rows = await linksRows(...variants, "--members", "5");
+    const rows = await runLinksAndCompare(...variants, "--members", "5");
     assert.equal(rows.length, 2 * 90);
     assert.ok(rows.every(({ variant, worst }) => variant === "etcd-3.4" || worst !== "unbounded"));
   }
-  const [row] = await linksRows("etcd-3.4", "--members", "5", "--broken", "1--3,2--3,3--4");
+  const [row] = await runLinksAndCompare(
+    "etcd-3.4",
+    "--members",
+    "5",
+    "--broken",
+    "1--3,2--3,3--4",
+  );
   assert.deepEqual([row?.outcome, row?.worst], ["recovers", 14]);
   const star = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,2--4,3--4"];
-  const [hub] = await linksRows("etcd-3.4+prevote", ...star);
+  const [hub] = await runLinksAndCompare("etcd-3.4+prevote", ...star);
   assert.deepEqual([hub?.possibleLeaders, hub?.worst], [["sn-4"], 18]);
 });
 
 test("variants without check-quorum are refused", async () => {
-  const { code, err } = await quorate("links", "raft-basic");
+  const { code, err } = await runQuorate("links", "raft-basic");
   assert.equal(code, 2);
   assert.match(err, /raft-basic has no check-quorum/);
 });

@@ -19,16 +19,19 @@ for (const figure of goldenComparisons) {
   slowTest(`recomputes the figure ${figure.name}`, async () => {
     const { rows, ...head } = readGoldenComparison(figure.name);
     const found = await computeGoldenComparison(figure);
-    assert.deepEqual({ ...found, rows: answersIn(found.rows) }, { ...head, rows: answersIn(rows) });
+    assert.deepEqual(
+      { ...found, rows: withoutSearchSizes(found.rows) },
+      { ...head, rows: withoutSearchSizes(rows) },
+    );
   });
 }
 
 /** Long searches may become smaller: their tables hold answers, and sizes as they were. */
-const answersIn = (rows: readonly object[]): readonly object[] =>
+const withoutSearchSizes = (rows: readonly object[]): readonly object[] =>
   rows.map((row) =>
-    Object.fromEntries(Object.entries(row).filter(([name]) => !sizes.includes(name))),
+    Object.fromEntries(Object.entries(row).filter(([name]) => !searchSizeFields.includes(name))),
   );
-const sizes = [
+const searchSizeFields = [
   "states",
   "transitions",
   "depth",
@@ -61,17 +64,18 @@ test("what a README links or names in a table exists", () => {
     const rows = [...text.matchAll(/^\| (`[^|]*`)/gm)].flatMap(([, cell = ""]) => [
       ...cell.matchAll(/`([^`]+)`/g),
     ]);
-    const named = rows
+    const tablePaths = rows
       .map(([, name = ""]) => name)
       .filter((name) => /\/$|\.(tsx?|m[jt]s|json)$/.test(name));
     // In a row the files after the first are its neighbours.
-    const folder = (at: string): string => join(repositoryRoot, dirname(file), at);
+    const folder = (relativePath: string): string =>
+      join(repositoryRoot, dirname(file), relativePath);
     for (const path of links) assert.ok(existsSync(folder(path)), `${file}: ${path}`);
-    let near = ".";
-    for (const name of named) {
-      const isThere = existsSync(folder(name));
-      assert.ok(isThere || existsSync(folder(join(near, name))), `${file}: ${name}`);
-      if (isThere) near = dirname(name);
+    let previousFolder = ".";
+    for (const name of tablePaths) {
+      const exists = existsSync(folder(name));
+      assert.ok(exists || existsSync(folder(join(previousFolder, name))), `${file}: ${name}`);
+      if (exists) previousFolder = dirname(name);
     }
   }
 });

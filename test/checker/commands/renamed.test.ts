@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { parseDocument } from "../../../traces/schema/read.ts";
-import { quorate } from "./in-process.ts";
+import { runQuorate } from "./in-process.ts";
 
 test("a renamed command, flag, variant or property is an error that gives the new name", async () => {
   const cases = {
@@ -15,7 +15,7 @@ test("a renamed command, flag, variant or property is an error that gives the ne
     "check etcd-3.5 --property RoundsBounded:3": "ElectionRounds:3",
   };
   for (const [command, replacement] of Object.entries(cases)) {
-    const { code, err } = await quorate(...command.split(" "));
+    const { code, err } = await runQuorate(...command.split(" "));
     assert.equal(code, 2, command);
     assert.ok(err.includes(replacement), err);
   }

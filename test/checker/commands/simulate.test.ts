@@ -5,14 +5,18 @@ import test from "node:test";
 
 import {
   createClusterForTrace,
-  createStateMachine,
+  createUnreducedStateMachine,
   checkStepViolation,
 } from "../../../checker/check/concretize.ts";
 import { runSimulateCommand } from "../../../checker/commands/simulate.ts";
-import type { SimulateOptions } from "../../../checker/commands/simulate.ts";
+import type { SimulateCommandOptions } from "../../../checker/commands/simulate.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
-import { createSeededRandom, randomWalk, shrink } from "../../../checker/check/simulate.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import {
+  createSeededRandom,
+  generateRandomWalk,
+  shrinkCounterexample,
+} from "../../../checker/check/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { MachineStep } from "../../../traces/trace/record.ts";
 import { recordTrace } from "../../../traces/trace/record.ts";
@@ -24,19 +28,19 @@ import { serializeDocument } from "../../../traces/schema/write.ts";
 test("random numbers are uniform and depend on the seed", () => {
   const { below } = createSeededRandom(7);
   // Each of ten is drawn 1000 times, give or take 5 sigma.
-  const places = Array.from({ length: 10_000 }, () => below(10));
+  const draws = Array.from({ length: 10_000 }, () => below(10));
   for (let value = 0; value < 10; value += 1) {
-    const drawn = places.filter((one) => one === value).length;
+    const drawn = draws.filter((item) => item === value).length;
     assert.ok(Math.abs(drawn - 1000) < 150, `${value} was drawn ${drawn} times`);
   }
   const first = Array.from({ length: 2000 }, (_, seed) => createSeededRandom(seed).below(2 ** 32));
   assert.equal(new Set(first).size, first.length);
 });
 
-const taken = (steps: readonly MachineStep[], action: ClusterAction): MachineStep | undefined =>
+const findStep = (steps: readonly MachineStep[], action: ClusterAction): MachineStep | undefined =>
   steps.find((step) => JSON.stringify(step.action) === JSON.stringify(action));
 
-const anything = {
+const manyFaults = {
   budgets: {
     crashes: 99,
     restarts: 99,
@@ -50,8 +54,10 @@ const anything = {
 } as const;
 
 test("a walk is deterministic and takes every kind of enabled action", () => {
-  const options = { scenario: "bootstrap", electionTick: 4, ...anything };
-  const machine = createStateMachine(createCluster(resolveSetup("etcd-3.4", options)));
+  const options = { scenario: "bootstrap", electionTick: 4, ...manyFaults };
+  const machine = createUnreducedStateMachine(
+    createModelCluster(buildModelSetup("etcd-3.4", options)),
+  );
   const walks = Array.from({ length: 16 }, (_, seed) => listRandomWalkActions(machine, seed, 120));
   assert.deepEqual(walks[3], listRandomWalkActions(machine, 3, 150).slice(0, 120));
   assert.notDeepEqual(walks[3], walks[4]);
@@ -72,13 +78,13 @@ test("a walk is deterministic and takes every kind of enabled action", () => {
   ]);
   let state = machine.initial;
   for (const action of walks[3] ?? []) {
-    const step = taken(machine.successors(state), action);
+    const step = findStep(machine.successors(state), action);
     assert.ok(step !== undefined, `${action.kind} is not enabled`);
     state = step.after;
   }
 });
 
-const usual: SimulateOptions = {
+const defaultOptions: SimulateCommandOptions = {
   seed: 1,
   walks: 60,
   steps: 200,
@@ -89,9 +95,9 @@ const usual: SimulateOptions = {
   out: false,
 };
 
-async function simulated(variant: string, options: Partial<SimulateOptions>) {
+async function runSimulate(variant: string, options: Partial<SimulateCommandOptions>) {
   const printed: string[] = [];
-  const code = await runSimulateCommand(variant, { ...usual, ...options }, (text) =>
+  const code = await runSimulateCommand(variant, { ...defaultOptions, ...options }, (text) =>
     printed.push(text),
   );
   return { code, text: printed.join("\n") };
@@ -105,17 +111,17 @@ for (const [mutant, property, seed] of [
   ["mutant:no-log-comparison-in-votes", "LeaderCompleteness", 8],
 ] as const) {
   test(`walks find ${mutant} by ${property}, the same again from the same seed`, async () => {
-    const asked = { seed, property: [property], expect: [`${property}=violated`] };
-    const { code, text } = await simulated(mutant, asked);
+    const options = { seed, property: [property], expect: [`${property}=violated`] };
+    const { code, text } = await runSimulate(mutant, options);
     assert.equal(code, 0, text);
-    const read = parseDocument("quorate-simulation", text);
-    assert.ok(read.ok, read.ok ? "" : read.error);
-    const [result] = read.value.results;
+    const parsed = parseDocument("quorate-simulation", text);
+    assert.ok(parsed.ok, parsed.ok ? "" : parsed.error);
+    const [result] = parsed.value.results;
     assert.equal(result?.verdict, "violated");
     assert.ok(result.seed !== null && result.walkSteps !== null);
     assert.ok((result.depth ?? Infinity) <= result.walkSteps);
     // Not expected, it is a failure; and the walk alone finds it again.
-    const alone = await simulated(mutant, { property: [property], seed: result.seed, walks: 1 });
+    const alone = await runSimulate(mutant, { property: [property], seed: result.seed, walks: 1 });
     assert.equal(alone.code, 1);
     const again = parseDocument("quorate-simulation", alone.text);
     assert.ok(again.ok);
@@ -127,37 +133,42 @@ test("a violation is shrunk to real steps of which none can be left out, and it 
   const property = findInvariant("VoteOncePerTerm");
   assert.ok(property !== null);
   const mutant = "mutant:vote-not-kept-over-restart";
-  const question = resolveSetup(mutant, { scenario: "bootstrap", ...anything });
-  const cluster = createCluster(question);
-  const machine = createStateMachine(cluster);
-  const breaks = (before: typeof machine.initial, after: typeof machine.initial): string | null =>
-    checkStepViolation(cluster, property, before, after);
+  const setup = buildModelSetup(mutant, { scenario: "bootstrap", ...manyFaults });
+  const cluster = createModelCluster(setup);
+  const machine = createUnreducedStateMachine(cluster);
+  const checkViolation = (
+    before: typeof machine.initial,
+    after: typeof machine.initial,
+  ): string | null => checkStepViolation(cluster, property, before, after);
   const path = [];
   let state = machine.initial;
-  for (const step of randomWalk(machine, 2)) {
+  for (const step of generateRandomWalk(machine, 2)) {
     path.push(step);
-    if (breaks(state, step.after) !== null || path.length > 2000) break;
+    if (checkViolation(state, step.after) !== null || path.length > 2000) break;
     state = step.after;
   }
-  const short = shrink(machine, path, breaks);
-  assert.ok(short.length < path.length / 2, `${path.length} to ${short.length}`);
-  for (const left of short.keys()) {
-    assert.deepEqual(shrunkWithout(left), null, `step ${left} can be left out`);
+  const shrunk = shrinkCounterexample(machine, path, checkViolation);
+  assert.ok(shrunk.length < path.length / 2, `${path.length} to ${shrunk.length}`);
+  for (const omitted of shrunk.keys()) {
+    assert.deepEqual(replayWithout(omitted), null, `step ${omitted} can be left out`);
   }
   const found = { kind: "counterexample", property: property.name, reason: "see" } as const;
-  const trace = recordTrace({ ...question, ...found }, machine, short);
-  const replayed = replayTraceSteps(trace, createStateMachine(createClusterForTrace(trace)));
+  const trace = recordTrace({ ...setup, ...found }, machine, shrunk);
+  const replayed = replayTraceSteps(
+    trace,
+    createUnreducedStateMachine(createClusterForTrace(trace)),
+  );
   assert.ok(replayed.ok, replayed.ok ? "" : replayed.error);
 
   /** The rest of the steps taken exactly; null: they cannot be, or break nothing. */
-  function shrunkWithout(left: number): number | null {
-    let at = machine.initial;
-    for (const [number, { action }] of short.entries()) {
-      if (number === left) continue;
-      const step = taken(machine.successors(at), action);
+  function replayWithout(omitted: number): number | null {
+    let current = machine.initial;
+    for (const [number, { action }] of shrunk.entries()) {
+      if (number === omitted) continue;
+      const step = findStep(machine.successors(current), action);
       if (step === undefined) return null;
-      if (breaks(at, step.after) !== null) return number;
-      at = step.after;
+      if (checkViolation(current, step.after) !== null) return number;
+      current = step.after;
     }
     return null;
   }
@@ -166,8 +177,8 @@ test("a violation is shrunk to real steps of which none can be left out, and it 
 test("a clean simulation exits with 0, is deterministic and never reports holds", async () => {
   const options = { walks: 3, steps: 60, property: ["ElectionSafety", "NoPanic"] };
   const [first, second] = [
-    await simulated("etcd-3.4", options),
-    await simulated("etcd-3.4", options),
+    await runSimulate("etcd-3.4", options),
+    await runSimulate("etcd-3.4", options),
   ];
   const withoutRun = ({ text }: { text: string }): unknown => ({
     ...(JSON.parse(text) as object),
@@ -175,32 +186,35 @@ test("a clean simulation exits with 0, is deterministic and never reports holds"
   });
   assert.equal(first.code, 0);
   assert.deepEqual(withoutRun(first), withoutRun(second));
-  const read = parseDocument("quorate-simulation", first.text);
-  assert.ok(read.ok);
-  assert.deepEqual([read.value.walks, read.value.steps, read.value.stopReason], [3, 180, null]);
+  const parsed = parseDocument("quorate-simulation", first.text);
+  assert.ok(parsed.ok);
   assert.deepEqual(
-    read.value.results.map(({ verdict }) => verdict),
+    [parsed.value.walks, parsed.value.steps, parsed.value.stopReason],
+    [3, 180, null],
+  );
+  assert.deepEqual(
+    parsed.value.results.map(({ verdict }) => verdict),
     ["unknown", "unknown"],
   );
-  const better = read.value.results.map((one) => ({ ...one, verdict: "holds" }));
-  const holds = { ...read.value, results: better };
+  const forgedResults = parsed.value.results.map((item) => ({ ...item, verdict: "holds" }));
+  const holds = { ...parsed.value, results: forgedResults };
   assert.ok(!parseDocument("quorate-simulation", serializeDocument(holds as never)).ok);
   const expected = { ...options, expect: ["ElectionSafety=unknown", "NoPanic=unknown"] };
-  assert.equal((await simulated("etcd-3.4", expected)).code, 0);
-  const { text } = await simulated("etcd-3.4", { ...options, format: "text" });
+  assert.equal((await runSimulate("etcd-3.4", expected)).code, 0);
+  const { text } = await runSimulate("etcd-3.4", { ...options, format: "text" });
   assert.match(text, /No violation in 3 walks \(seed 1, 180 steps\)/);
 });
 
 test("rejects unsupported properties and lists the supported ones", async () => {
-  const refusal = async (property: string, why: RegExp): Promise<void> =>
-    assert.rejects(simulated("etcd-3.4", { property: [property] }), why);
-  await refusal("Luck", /unknown property "Luck"/);
-  await refusal("ElectionRounds:3", /not guaranteed under unlimited faults/);
-  await refusal("LinearizableReads", /no client reads/);
+  const assertRejected = async (property: string, expectedMessage: RegExp): Promise<void> =>
+    assert.rejects(runSimulate("etcd-3.4", { property: [property] }), expectedMessage);
+  await assertRejected("Luck", /unknown property "Luck"/);
+  await assertRejected("ElectionRounds:3", /not guaranteed under unlimited faults/);
+  await assertRejected("LinearizableReads", /no client reads/);
 });
 
 test("checks linearizability whenever clients read", async () => {
-  const { code, text } = await simulated("etcd-3.4+lease-reads", {
+  const { code, text } = await runSimulate("etcd-3.4+lease-reads", {
     scenario: "reads",
     reads: 20,
     walks: 200,
@@ -212,7 +226,7 @@ test("checks linearizability whenever clients read", async () => {
 });
 
 test("stops at the first violation", async () => {
-  const { code, text } = await simulated("mutant:two-votes-in-one-term", {
+  const { code, text } = await runSimulate("mutant:two-votes-in-one-term", {
     seed: 3,
     format: "text",
   });

@@ -20,9 +20,9 @@ test("few rows stand side by side", () => {
 });
 
 test("many rows stay rows, and each part of the table names them", () => {
-  const localStates = fitTableToWidth({ head, rows, naming: 2 }, 34);
+  const parts = fitTableToWidth({ head, rows, keyColumns: 2 }, 34);
   assert.deepEqual(
-    localStates.map((localState) => [localState.head, localState.rows[2]]),
+    parts.map((part) => [part.head, part.rows[2]]),
     [
       [
         ["variant", "ticks", "safety"],
@@ -34,8 +34,6 @@ test("many rows stay rows, and each part of the table names them", () => {
       ],
     ],
   );
-  for (const line of localStates.flatMap((localState) =>
-    formatTerminalTable(localState).split("\n"),
-  ))
+  for (const line of parts.flatMap((part) => formatTerminalTable(part).split("\n")))
     assert.ok(line.length <= 34, line);
 });

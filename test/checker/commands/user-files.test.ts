@@ -17,37 +17,42 @@ import {
   adaptUserProperty,
   withFullStateObservation,
 } from "../../../checker/properties/user-property.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 
-const prompt = {
+const syncRejoin = {
   variant: "etcd-3.4+prevote",
   scenario: "rejoin",
   electionTick: 3,
   delay: "sync",
 } as const;
 
-const own = (
+const createUserProperty = (
   name: string,
-  isBroken: (members: readonly MemberView[]) => boolean,
+  isViolated: (members: readonly MemberView[]) => boolean,
 ): UserProperty => ({
   name,
   description: "A claim.",
-  checkState: ({ members }) => (isBroken(members) ? "it is broken" : null),
+  checkState: ({ members }) => (isViolated(members) ? "it is broken" : null),
 });
 
 /** Terms by their number: a canonical label is not one. */
-const termsBelow153 = own("TermsBelow153", (members) => members.some(({ term }) => term >= 153));
+const termsBelow153 = createUserProperty("TermsBelow153", (members) =>
+  members.some(({ term }) => term >= 153),
+);
 
 /** Two answers under way to one member: with ample deliveries first there is never more than one. */
-const oneAnswer = own("OneAnswerAtATime", (members) =>
+const oneResponse = createUserProperty("OneAnswerAtATime", (members) =>
   members.some(({ inbox }) => inbox.filter(({ type }) => type === "MsgHeartbeatResp").length > 1),
 );
 
 /** Does a search under this regime find what breaks it? It visits every state. */
-async function finds(property: UserProperty, searchConfig: SearchConfig): Promise<boolean> {
-  const question = { ...resolveSetup(prompt.variant, prompt), searchConfig };
-  const explored = await exploreStateSpace(withFullStateObservation(createCluster(question)), {
+async function findsViolation(
+  property: UserProperty,
+  searchConfig: SearchConfig,
+): Promise<boolean> {
+  const setup = { ...buildModelSetup(syncRejoin.variant, syncRejoin), searchConfig };
+  const explored = await exploreStateSpace(withFullStateObservation(createModelCluster(setup)), {
     properties: [adaptUserProperty(property, "test")],
     limits: noSearchLimits,
     keepsGraph: false,
@@ -61,14 +66,18 @@ async function finds(property: UserProperty, searchConfig: SearchConfig): Promis
 }
 
 test("finds a user property's violation that a reduction would hide", async () => {
-  const { searchConfig } = resolveSetup(prompt.variant, { searchConfig: { delay: prompt.delay } });
+  const { searchConfig } = buildModelSetup(syncRejoin.variant, {
+    searchConfig: { delay: syncRejoin.delay },
+  });
   const full = withoutReductions(searchConfig);
   assert.equal(
-    await finds(termsBelow153, overrideSearchConfig(full, { termNormalization: true })),
+    await findsViolation(termsBelow153, overrideSearchConfig(full, { termNormalization: true })),
     false,
   );
-  assert.equal(await finds(oneAnswer, overrideSearchConfig(full, { por: true })), false);
-  const { results, explorations } = await check(prompt, { properties: [termsBelow153, oneAnswer] });
+  assert.equal(await findsViolation(oneResponse, overrideSearchConfig(full, { por: true })), false);
+  const { results, explorations } = await check(syncRejoin, {
+    properties: [termsBelow153, oneResponse],
+  });
   assert.deepEqual(
     results.map(({ property, verdict }) => [property, verdict]),
     [
@@ -83,17 +92,17 @@ test("finds a user property's violation that a reduction would hide", async () =
 test("rejects an explicit reduction with a user property", async () => {
   const reductions = [{ termNormalization: true }, { por: true }, { symmetry: true }] as const;
   for (const reduction of reductions) {
-    const asking = { ...prompt, delay: "sync", ...reduction } as const;
+    const config = { ...syncRejoin, delay: "sync", ...reduction } as const;
     await assert.rejects(
-      check(asking, { properties: [oneAnswer] }),
+      check(config, { properties: [oneResponse] }),
       /not known to be sound for OneAnswerAtATime/,
     );
   }
 });
 
 test("built-in properties keep their reductions beside a user property", async () => {
-  const asked = { properties: ["ElectionSafety", termsBelow153] };
-  const { results, explorations } = await check(prompt, asked);
+  const options = { properties: ["ElectionSafety", termsBelow153] };
+  const { results, explorations } = await check(syncRejoin, options);
   const labels = results.map(({ property, reductions }) => [
     property,
     reductions.termNormalization,
@@ -106,14 +115,16 @@ test("built-in properties keep their reductions beside a user property", async (
 });
 
 test("a verdict that a bound on campaigns limits says so", async () => {
-  const calm = own("NoPanicHere", (members) => members.some(({ panic }) => panic !== null));
-  const asking = {
-    ...prompt,
+  const neverPanics = createUserProperty("NoPanicHere", (members) =>
+    members.some(({ panic }) => panic !== null),
+  );
+  const config = {
+    ...syncRejoin,
     variant: "etcd-3.1.4",
     delay: "sync",
     maxCampaigns: 1,
   } as const;
-  const { results } = await check(asking, { properties: [calm] });
+  const { results } = await check(config, { properties: [neverPanics] });
   assert.equal(results[0]?.verdict, "unknown");
   assert.match(
     results[0].notes?.join() ?? "",
@@ -122,14 +133,14 @@ test("a verdict that a bound on campaigns limits says so", async () => {
 });
 
 test("replays a user property's trace and checks it if the property is given", async () => {
-  const { traces } = await check(prompt, { properties: [termsBelow153] });
+  const { traces } = await check(syncRejoin, { properties: [termsBelow153] });
   const trace = parseTrace(JSON.stringify(traces["TermsBelow153"]));
   assert.equal(trace.propertyFile, "TermsBelow153");
   assert.equal(replay(trace).ok, true);
   assert.equal(replay(trace, termsBelow153).ok, true);
   const other = replay(
     trace,
-    own("TermsBelow153", () => false),
+    createUserProperty("TermsBelow153", () => false),
   );
   assert.deepEqual(other, {
     ok: false,
@@ -156,23 +167,22 @@ test("attributes an exception to the user's property", async () => {
     [/checkState returned a promise/, () => Promise.resolve(null)],
     [/checkState returned an empty string/, () => " "],
   ];
-  for (const [expected, ask] of failing) {
-    const checkState = (({ members }) => (candidate(members) ? ask(members) : null)) as NonNullable<
-      UserProperty["checkState"]
-    >;
+  for (const [expected, callback] of failing) {
+    const checkState = (({ members }) =>
+      candidate(members) ? callback(members) : null) as NonNullable<UserProperty["checkState"]>;
     const property = { name: "Failing", description: "It fails.", checkState };
-    await assert.rejects(check(prompt, { properties: [property] }), expected);
+    await assert.rejects(check(syncRejoin, { properties: [property] }), expected);
   }
 });
 
-function folder(context: TestContext): string {
-  const made = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(made, { recursive: true }));
-  return made;
+function createTempFolder(context: TestContext): string {
+  const path = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(path, { recursive: true }));
+  return path;
 }
 
 test("a property's file is TypeScript or JavaScript, and what is wrong with it is one error", async (context) => {
-  const base = folder(context);
+  const base = createTempFolder(context);
   const sources: readonly (readonly [string, string, RegExp | string])[] = [
     [
       "a.ts",
@@ -274,9 +284,12 @@ const asRejoin: ScenarioFile = {
 };
 
 test("a custom copy of rejoin has the same states and results", async () => {
-  const asked = { properties: ["safety", "TimeToStableLeader", "StepDowns"] };
-  const named = await check(prompt, asked);
-  const { results, explorations, traces } = await check({ ...prompt, scenario: asRejoin }, asked);
+  const options = { properties: ["safety", "TimeToStableLeader", "StepDowns"] };
+  const named = await check(syncRejoin, options);
+  const { results, explorations, traces } = await check(
+    { ...syncRejoin, scenario: asRejoin },
+    options,
+  );
   const verdicts = (found: typeof results): unknown =>
     found.map(({ property, verdict, worst }) => [property, verdict, worst]);
   assert.deepEqual(verdicts(results), verdicts(named.results));
@@ -323,10 +336,10 @@ test("rejects an impossible scenario and names the member", async () => {
   ];
   for (const [change, expected] of cases) {
     const scenario = { ...asRejoin, ...change } as ScenarioFile;
-    await assert.rejects(check({ ...prompt, scenario }), expected, JSON.stringify(change));
+    await assert.rejects(check({ ...syncRejoin, scenario }), expected, JSON.stringify(change));
   }
   await assert.rejects(
-    check({ ...prompt, scenario: asRejoin, members: 5 }),
+    check({ ...syncRejoin, scenario: asRejoin, members: 5 }),
     /gives every member itself/,
   );
 });
@@ -340,19 +353,22 @@ test("a custom variant needs a new name and a known base", async () => {
   } as const;
   const rules = { preVote: true };
   const { traces } = await check(
-    { ...prompt, variant: { ...variant, rules } },
+    { ...syncRejoin, variant: { ...variant, rules } },
     { properties: ["TimeToStableLeader"] },
   );
   const trace = parseTrace(JSON.stringify(traces["TimeToStableLeader"]));
   assert.deepEqual([trace.variant, trace.rules.preVote], ["mine", true]);
   assert.equal(replay(trace).ok, true);
-  const refused: readonly (readonly [object, RegExp])[] = [
+  const rejected: readonly (readonly [object, RegExp])[] = [
     [{ name: "etcd-3.4" }, /"etcd-3\.4" is a variant that is built in/],
     [{ extends: "etcd-3.9" }, /unknown variant "etcd-3\.9"\. Did you mean etcd-3\.4/],
     [{ extends: undefined }, /missing required field "extends"/],
     [{ rules: { prevote: true } }, /unknown field "prevote"; did you mean "preVote"/],
   ];
-  for (const [change, expected] of refused) {
-    await assert.rejects(check({ ...prompt, variant: { ...variant, rules, ...change } }), expected);
+  for (const [change, expected] of rejected) {
+    await assert.rejects(
+      check({ ...syncRejoin, variant: { ...variant, rules, ...change } }),
+      expected,
+    );
   }
 });

@@ -13,17 +13,19 @@ import type {
   RecordedInitialState,
   RecordedMessage,
 } from "../../../checker/conformance/recording.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
-import { createStateMachine } from "../../../checker/check/concretize.ts";
-import { createSeededRandom } from "../../../checker/check/simulate.ts";
+import { createUnreducedStateMachine } from "../../../checker/check/concretize.ts";
+import { createSeededRandom } from "../../../checker/check/random-walks.ts";
 
 test("round-trips the states and messages of random walks", () => {
   let [states, messages] = [0, 0];
   for (let seed = 1; seed <= 6; seed += 1) {
-    const cluster = createCluster(resolveSetup("etcd-3.4+prevote", { scenario: "bootstrap" }));
+    const cluster = createModelCluster(
+      buildModelSetup("etcd-3.4+prevote", { scenario: "bootstrap" }),
+    );
     const { rules } = cluster;
-    const machine = createStateMachine(cluster);
+    const machine = createUnreducedStateMachine(cluster);
     const random = createSeededRandom(seed);
     let state = machine.initial;
     for (let i = 0; i < 120; i++) {

@@ -14,8 +14,8 @@ import { once } from "node:events";
 import fc from "fast-check";
 
 import { computeOdds } from "../../../checker/check/odds.ts";
-import { createSilentContext } from "../../../checker/check/search-context.ts";
-import { resolveSetup } from "../../../checker/check/setup.ts";
+import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
 import { runKsTest, passesKsTest } from "../../../checker/drill/ks-test.ts";
 import { compareDrillWithModel, predictDrillOutcome } from "../../../checker/drill/checks.ts";
 import { drillFaults } from "../../../checker/drill/faults.ts";
@@ -235,7 +235,7 @@ test("rejects a different distribution even if each time is possible", () => {
 test("the recorded rejoins of real servers follow the model's distribution", () => {
   const file = new URL("../../golden/rejoins.json", import.meta.url);
   const { heartbeatMs, rejoins, ticks } = JSON.parse(readFileSync(file, "utf8")) as RecordedRejoins;
-  const odds = computeOdds(resolveSetup("etcd-3.1.4", { electionTick: 5, tickMs: heartbeatMs }));
+  const odds = computeOdds(buildModelSetup("etcd-3.1.4", { electionTick: 5, tickMs: heartbeatMs }));
   const runs = Object.entries(ticks).flatMap(([bucket, count]) =>
     Array.from({ length: count }, () => ({ ...run, timeToStableMs: Number(bucket) * heartbeatMs })),
   );
@@ -269,7 +269,7 @@ test("rarely rejects samples from the model's own distribution", (context) => {
 });
 
 test("predicts the outcome of each fault", async () => {
-  const silent = createSilentContext(noSearchLimits);
+  const silent = createSilentSearchContext(noSearchLimits);
   const predictBounds = async (fault: DrillFaultName, preVote: boolean) => {
     const variant = preVote ? "etcd-3.4+prevote" : "etcd-3.4";
     const result = await predictDrillOutcome(

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import type { VariantComparison } from "../../../traces/schema/documents.ts";
-import { quorate } from "../commands/in-process.ts";
+import { runQuorate } from "../commands/in-process.ts";
 import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
 
 const oneDown = resolveExampleVariantPath("one-down.json");
@@ -22,7 +22,7 @@ async function worstCase(variant: string, scenario: string, options = "--network
 }
 
 test("keep-timer and loser-waits bound the rejoin, but loser-waits livelocks with a member down", async () => {
-  const { out } = await quorate(
+  const { out } = await runQuorate(
     "compare",
     variantPath("keep-timer"),
     variantPath("loser-waits"),

@@ -9,13 +9,17 @@ import test, { after } from "node:test";
 import { check, odds, replay } from "../../../checker/api.ts";
 import type { VariantModule } from "../../../checker/api.ts";
 import { computeComparisonRow } from "../../../checker/check/comparison.ts";
-import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import { createCluster, resolveSetup, resolveVariant } from "../../../checker/check/setup.ts";
+import {
+  createModelCluster,
+  buildModelSetup,
+  resolveVariant,
+} from "../../../checker/check/setup.ts";
 import { createAnalysisJob } from "../../../checker/sweep/jobs.ts";
 import { createJobThread } from "../../../checker/sweep/threads.ts";
 import { slowTest } from "../../support/suite.ts";
-import { quorate } from "../commands/in-process.ts";
+import { runQuorate } from "../commands/in-process.ts";
 import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quorate-"));
@@ -102,7 +106,7 @@ const impurePreamble = `import { randomInt } from "node:crypto";
 for (const [name, body, message] of contractViolations) {
   test(`a module that ${name} causes exit code 2 and an error with its file and the input`, async () => {
     const file = writeModule(body, impurePreamble);
-    const { code, err } = await quorate(
+    const { code, err } = await runQuorate(
       "check",
       file,
       "--quiet",
@@ -135,9 +139,9 @@ test("a file that is not a variant module is a usage error", () => {
 
 test("commands and options that rely on the built-in rules refuse a module", async () => {
   const file = writeModule("");
-  assert.match((await quorate("links", file)).err, /cannot run a variant module/);
+  assert.match((await runQuorate("links", file)).err, /cannot run a variant module/);
   assert.match(
-    (await quorate("check", file, "--property", "LinearizableReads")).err,
+    (await runQuorate("check", file, "--property", "LinearizableReads")).err,
     /abstract from timers/,
   );
 });
@@ -146,7 +150,7 @@ test("check and compare refuse two different variants with the same name", async
   const file = writeFile(readFileSync(writeModule(""), "utf8"), "etcd-3.4.mjs");
   for (const command of ["check", "compare"])
     assert.match(
-      (await quorate(command, file, "etcd-3.4")).err,
+      (await runQuorate(command, file, "etcd-3.4")).err,
       /two different variants are named/,
     );
 });
@@ -161,7 +165,7 @@ test("a suffix, a free-running timer and a wrapped module object are usage error
     extends: "rejoin",
     memberOverrides: { "mn-1": { followerTimer: "freeRunning" } },
   } as const;
-  assert.throws(() => resolveSetup(file, { scenario }), /cannot use followerTimer/);
+  assert.throws(() => buildModelSetup(file, { scenario }), /cannot use followerTimer/);
   assert.throws(
     () => odds({ variant: { variant: unchanged } as never }),
     /variant\.variant: unknown field/,
@@ -187,7 +191,7 @@ test("two draws in one step are independent, and need not give a uniform timeout
   const file = writeModule(
     "if (input.kind === 'propose') return set({ timeout: input.draws[0] + input.draws[1] })",
   );
-  const { steps, initial } = createCluster(resolveSetup(file, { electionTick: 2 }));
+  const { steps, initial } = createModelCluster(buildModelSetup(file, { electionTick: 2 }));
   const outcomes = steps.outcomes(initial[0].localStates[0]!.node, { kind: "propose" });
   assert.deepEqual(
     outcomes.map(({ step, probability }) => [step.node.timeout, probability]),
@@ -201,7 +205,7 @@ test("two draws in one step are independent, and need not give a uniform timeout
 
 test("the post-reboot state comes from the module's restart", () => {
   const file = writeModule("if (input.kind === 'restart') return set({ own: { rebooted: true } })");
-  const { localStates } = createCluster(resolveSetup(file)).initial[0];
+  const { localStates } = createModelCluster(buildModelSetup(file)).initial[0];
   assert.deepEqual(
     localStates.map(({ node }) => node.own),
     [undefined, { rebooted: true }, undefined],
@@ -283,8 +287,8 @@ test("a trace replays only with its own module, and never loads one", async () =
   const trace = traces["NoPanic"]!;
   const path = writeFile(JSON.stringify(trace), "panic.trace.json");
   const copy = writeFile(readFileSync(file, "utf8"));
-  assert.equal((await quorate("replay", path, "--variant", copy)).code, 0);
-  assert.equal((await quorate("export", path, "--to", "md", "--variant", copy)).code, 0);
+  assert.equal((await runQuorate("replay", path, "--variant", copy)).code, 0);
+  assert.equal((await runQuorate("export", path, "--to", "md", "--variant", copy)).code, 0);
   assert.throws(
     () => replay(trace, null, unchanged),
     /expected the module that recorded the trace/,
@@ -296,7 +300,10 @@ test("a trace replays only with its own module, and never loads one", async () =
     variant: tripwire.file,
     rules: { ...trace.rules, module: "0".repeat(24) },
   };
-  const { code, err } = await quorate("replay", writeFile(JSON.stringify(forged), "forged.json"));
+  const { code, err } = await runQuorate(
+    "replay",
+    writeFile(JSON.stringify(forged), "forged.json"),
+  );
   assert.match(err, /not loaded; name it with --variant/);
   assert.deepEqual([code, tripwire.wasLoaded()], [2, false]);
 });
@@ -362,7 +369,7 @@ slowTest("a module that votes twice fails the default check", async () => {
 });
 
 slowTest("simulate finds the bug of a module", async () => {
-  const { code, out } = await quorate(
+  const { code, out } = await runQuorate(
     "simulate",
     resolveExampleVariantPath("eager-commit.variant.ts"),
     "--quiet",
@@ -397,8 +404,8 @@ test("an endless exchange of messages has no odds, and compare leaves them out",
     }`);
   assert.throws(() => odds({ variant }), { name: "UsageError", message: /without end/ });
   const row = await computeComparisonRow(
-    resolveSetup(variant),
-    createSilentContext({ ...noSearchLimits, maxStates: 10 }),
+    buildModelSetup(variant),
+    createSilentSearchContext({ ...noSearchLimits, maxStates: 10 }),
   );
   assert.equal(row.meanSeconds, null);
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 
 import type { CheckReport, PropertyResult } from "../../../traces/schema/documents.ts";
-import { quorate } from "../commands/in-process.ts";
+import { runQuorate } from "../commands/in-process.ts";
 
 /** Returns the path of a file among the example variants. */
 export function resolveExampleVariantPath(name: string): string {
@@ -11,7 +11,7 @@ export function resolveExampleVariantPath(name: string): string {
 
 /** Runs `quorate check`. `options` is split at spaces; `paths` follow it unchanged. */
 export async function runCheckAndParseReport(variant: string, options: string, ...paths: string[]) {
-  const { code, out, err } = await quorate(
+  const { code, out, err } = await runQuorate(
     "check",
     variant,
     "--json",

@@ -6,11 +6,15 @@ import { fileURLToPath } from "node:url";
 
 import { computeFreeRunningExpiryProbability } from "../../../checker/analysis/markov/schedule.ts";
 import { areOddsExact, computeOdds } from "../../../checker/check/odds.ts";
-import { resolveSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { createRejoinScenario } from "../../integration/hashicorp-raft/scenario.ts";
-import { quorate } from "../commands/in-process.ts";
-import { chanceError, differenceOf, simulated } from "../verdicts/simulation.ts";
+import { runQuorate } from "../commands/in-process.ts";
+import {
+  computeMaxSamplingError,
+  computeKsDistance,
+  sampleRecoveryTicks,
+} from "../verdicts/sample-recovery.ts";
 
 test("rejects a scenario with faults instead of ignoring them", async () => {
   for (const [scenario, fault] of [
@@ -18,13 +22,13 @@ test("rejects a scenario with faults instead of ignoring them", async () => {
     ["partition", /partitions/],
     ["replace-dead-member", /membership changes/],
   ] as const) {
-    const { code, err } = await quorate("odds", "etcd-3.5", "--scenario", scenario);
+    const { code, err } = await runQuorate("odds", "etcd-3.5", "--scenario", scenario);
     assert.equal(code, 2);
     assert.match(err, fault);
   }
   assert.equal(
     (
-      await quorate(
+      await runQuorate(
         "odds",
         "etcd-3.5",
         "--scenario",
@@ -43,13 +47,13 @@ test("after the leader's crash, the next election takes at least one timeout", (
   const scenario = fileURLToPath(
     new URL("../../../checker/examples/leader-down.json", import.meta.url),
   );
-  const odds = computeOdds(resolveSetup("etcd-3.5", { scenario, electionTick: 3 }));
+  const odds = computeOdds(buildModelSetup("etcd-3.5", { scenario, electionTick: 3 }));
   assert.ok(areOddsExact(odds));
   assert.equal(odds.distribution[0]?.[0], 3);
 });
 
 test("marks approximate figures and exits with 3", async () => {
-  const { code, out } = await quorate("odds", "etcd-3.5", "--scenario", "figure-8");
+  const { code, out } = await runQuorate("odds", "etcd-3.5", "--scenario", "figure-8");
   assert.equal(code, 3);
   assert.match(out, /approximate probability ~0 %\.\n {2}Not exact: /);
   assert.match(out, /^seconds +~0\.00/m);
@@ -65,7 +69,7 @@ test("models single-entry appends exactly when they affect the result", () => {
       log: [{ term: 7, last: [15, 20, 18][i]! }],
       commit: 15,
     }));
-    return resolveSetup("etcd-3.5", {
+    return buildModelSetup("etcd-3.5", {
       scenario: { ...base, cluster, oneEntryPerAppend },
       electionTick: 3,
     });
@@ -73,9 +77,9 @@ test("models single-entry appends exactly when they affect the result", () => {
   const [single, batched] = [computeOdds(setupWith(true)), computeOdds(setupWith(false))];
   assert.ok(areOddsExact(single));
   const runs = 300;
-  const sample = simulated(setupWith(true), { runs, seed: 1, patience: 1 });
-  assert.ok(differenceOf(sample, single.distribution) < chanceError(runs, 200));
-  assert.ok(differenceOf(sample, batched.distribution) > chanceError(runs, 200));
+  const sample = sampleRecoveryTicks(setupWith(true), { runs, seed: 1, patience: 1 });
+  assert.ok(computeKsDistance(sample, single.distribution) < computeMaxSamplingError(runs, 200));
+  assert.ok(computeKsDistance(sample, batched.distribution) > computeMaxSamplingError(runs, 200));
 });
 
 test("the expiry probabilities of a free-running timer match an enumeration", () => {

@@ -13,10 +13,10 @@ import {
   tickAndDeliverAll,
 } from "../../../checker/analysis/markov/schedule.ts";
 import type { TickOutcome } from "../../../checker/analysis/markov/schedule.ts";
-import { computeOdds, permutations } from "../../../checker/check/odds.ts";
-import { createSeededRandom } from "../../../checker/check/simulate.ts";
-import type { SeededRandom } from "../../../checker/check/simulate.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { computeOdds, listPermutations } from "../../../checker/check/odds.ts";
+import { createSeededRandom } from "../../../checker/check/random-walks.ts";
+import type { SeededRandom } from "../../../checker/check/random-walks.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { noIndex } from "../../../model/raft/ids.ts";
 import { nodeStateKey } from "../../../model/cluster/member.ts";
@@ -38,13 +38,13 @@ function createRejoinCluster(
   overrides: SearchConfigOverrides,
 ): ClusterTransitionSystem {
   const start = { scenario: "rejoin", electionTick, budgets: {}, searchConfig: {} };
-  const setup = resolveSetup(variant, start);
+  const setup = buildModelSetup(variant, start);
   const searchConfig: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
     skew: "async",
     por: false,
     ...overrides,
   });
-  return createCluster({ ...setup, searchConfig });
+  return createModelCluster({ ...setup, searchConfig });
 }
 
 type Probabilities = ReadonlyMap<string, number>;
@@ -162,7 +162,7 @@ for (const [variant, electionTick, rounds, orders] of [
   test(`${variant}: lazy and eager timeouts agree at electionTick ${electionTick}`, () => {
     const cluster = createRejoinCluster(variant, electionTick, { termNormalization: false });
     for (const orderIndex of isSlowSuite ? orders : orders.slice(0, 1)) {
-      const order = permutations([0, 1, 2])[orderIndex] ?? [];
+      const order = listPermutations([0, 1, 2])[orderIndex] ?? [];
       const expected = computeEagerDistributions(cluster, order, rounds);
       for (const [round, actual] of computeLazyDistributions(cluster, order, rounds).entries()) {
         assertSameDistribution(
@@ -218,10 +218,10 @@ interface Sample {
  * Simulates one execution with a random tick order and random timeouts, until the leader is stable.
  */
 function simulateExecution(
-  cluster: ReturnType<typeof createCluster>,
+  cluster: ReturnType<typeof createModelCluster>,
   random: SeededRandom,
 ): Sample {
-  const orders = permutations([0, 1, 2]);
+  const orders = listPermutations([0, 1, 2]);
   const order = orders[random.below(orders.length)]!;
   const draw = (): number => electionTick + random.below(electionTick);
   let { nodes } = startEagerTimeoutCluster(cluster, draw);
@@ -263,9 +263,9 @@ for (const [variant, count] of [
       const seed = 20170416;
       context.diagnostic(`seed ${seed}, ${count} executions`);
       const start = { scenario: "rejoin", electionTick, budgets: {}, searchConfig: {} };
-      const setup = resolveSetup(variant, start);
+      const setup = buildModelSetup(variant, start);
       const odds = computeOdds(setup);
-      const [random, cluster] = [createSeededRandom(seed), createCluster(setup)];
+      const [random, cluster] = [createSeededRandom(seed), createModelCluster(setup)];
       const samples = Array.from({ length: count }, () => simulateExecution(cluster, random));
       const values = (field: keyof Sample): readonly number[] =>
         samples.map((sample) => sample[field]);

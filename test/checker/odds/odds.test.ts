@@ -4,7 +4,7 @@ import test from "node:test";
 import { range, sum, sumBy } from "es-toolkit";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { computeOdds, permutations } from "../../../checker/check/odds.ts";
+import { computeOdds, listPermutations } from "../../../checker/check/odds.ts";
 import type { OddsOptions } from "../../../checker/check/odds.ts";
 import { runOddsCommand } from "../../../checker/commands/odds.ts";
 import type { OddsCommandOptions } from "../../../checker/commands/odds.ts";
@@ -23,7 +23,7 @@ import type {
   MarkovTransition,
 } from "../../../checker/analysis/markov/distribution.ts";
 import { createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { crashMember } from "../../../model/cluster/member-transition.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
@@ -37,7 +37,7 @@ function computeOddsFor(
   electionTick: number,
   options: OddsOptions = {},
 ): RecoveryTimeOdds {
-  const setup = resolveSetup(variant, { scenario, electionTick, budgets: zeroFaultBudgets });
+  const setup = buildModelSetup(variant, { scenario, electionTick, budgets: zeroFaultBudgets });
   return computeOdds(setup, options);
 }
 
@@ -93,13 +93,13 @@ test("a cluster that is stable from the start takes no time", () => {
 });
 
 test("a cluster without a quorum never stabilizes, and nothing is truncated", () => {
-  const setup = resolveSetup("etcd-3.4+prevote", {
+  const setup = buildModelSetup("etcd-3.4+prevote", {
     electionTick: 3,
     budgets: {},
     searchConfig: {},
   });
   const searchConfig = overrideSearchConfig(setup.searchConfig, { skew: "async", por: false });
-  const cluster = createCluster({ ...setup, searchConfig });
+  const cluster = createModelCluster({ ...setup, searchConfig });
   const [{ localStates, shared }] = cluster.initial;
   const crashed = localStates.map((member, processIndex) =>
     processIndex === 0 ? member : crashMember(member),
@@ -391,7 +391,7 @@ test("flags exactly the states from which a target is reachable", () => {
 });
 
 test("lists all n! distinct tick orders", () => {
-  const three = permutations([0, 1, 2]).map((order) => order.join(""));
+  const three = listPermutations([0, 1, 2]).map((order) => order.join(""));
   assert.deepEqual(three, ["012", "021", "102", "120", "201", "210"]);
-  assert.equal(new Set(permutations([0, 1, 2, 3, 4]).map(String)).size, 120);
+  assert.equal(new Set(listPermutations([0, 1, 2, 3, 4]).map(String)).size, 120);
 });

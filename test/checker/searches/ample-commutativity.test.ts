@@ -10,7 +10,7 @@ import fc from "fast-check";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { computeSuccessors, globalStateKey } from "../../../checker/explore/successors.ts";
-import { createCluster } from "../../../checker/check/setup.ts";
+import { createModelCluster } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -127,7 +127,7 @@ function assertCommutesWithAdvance(
 }
 
 function checkRandomWalk(setup: ModelSetup, choices: readonly number[]): number {
-  const system = createCluster(setup);
+  const system = createModelCluster(setup);
   let compared = 0;
   let [state] = system.initial as readonly State[];
   for (const choice of choices) {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { computeSuccessors, globalStateKey } from "../../../checker/explore/successors.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -98,7 +98,7 @@ function findNonCommutingStep(
 test("the chosen ample step commutes with every other step", async (context) => {
   let compared = 0;
   await assertForRandomSetups(context, runs, async (setup, choices) => {
-    const cluster = createCluster(setup);
+    const cluster = createModelCluster(setup);
     let state: State = cluster.initial[0];
     for (const choice of choices) {
       const steps = listSteps(cluster, state);
@@ -116,8 +116,8 @@ test("the chosen ample step commutes with every other step", async (context) => 
   assert.ok(compared > 0, "no step was ample");
 });
 
-const [follower, , leader] = createCluster(
-  resolveSetup("etcd-3.4", { budgets: {}, searchConfig: {} }),
+const [follower, , leader] = createModelCluster(
+  buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: {} }),
 ).initial[0].localStates.map(({ node }) => node) as [NodeState, NodeState, NodeState];
 
 const buildMessage = (
@@ -332,12 +332,12 @@ test("a response is not ample if a partition or tick advance can precede it", ()
   const message = buildMessage("MsgHeartbeatResp", 0);
   const isAmple = (partitions: number, pendingAdvanceTicks: number): boolean => {
     const searchConfig = { delay: 0 } as const;
-    const setup = resolveSetup("etcd-3.4", {
+    const setup = buildModelSetup("etcd-3.4", {
       budgets: { ...zeroFaultBudgets, partitions },
       searchConfig,
     });
     const scenario = { ...setup.scenario, targets: [leader.id] };
-    const { initial, transitions } = createCluster({ ...setup, scenario });
+    const { initial, transitions } = createModelCluster({ ...setup, scenario });
     const processIndex = leader.id - 1;
     const member = {
       ...initial[0].localStates[processIndex],

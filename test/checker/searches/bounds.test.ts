@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
-import { createSilentContext } from "../../../checker/check/search-context.ts";
-import { resolveSetup } from "../../../checker/check/setup.ts";
+import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../model/cluster/variants.ts";
@@ -24,11 +24,11 @@ for (const mutant of mutantVariants) {
     const property = findInvariant(mutant.caughtBy);
     assert.ok(property !== null);
     for (const searchConfig of tightBounds) {
-      const setup = resolveSetup(mutant, {
+      const setup = buildModelSetup(mutant, {
         scenario: mutant.scenario,
         searchConfig: { countedStepDowns: 1, ...searchConfig },
       });
-      const run = createSilentContext({
+      const run = createSilentSearchContext({
         ...noSearchLimits,
         maxStates: isSlowSuite ? 60_000 : 8_000,
       });

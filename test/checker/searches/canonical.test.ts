@@ -13,7 +13,7 @@ import {
   computeSuccessors,
   globalStateKey,
 } from "../../../checker/explore/successors.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { asIndex, asNodeId } from "../../../model/raft/ids.ts";
@@ -69,7 +69,7 @@ function walk(
   choices: readonly number[],
   visit: (system: ClusterTransitionSystem, state: State) => void,
 ): void {
-  const system = createCluster(setup);
+  const system = createModelCluster(setup);
   let [state] = system.initial as readonly State[];
   for (const choice of choices) {
     if (state === undefined || hitsBound(system, state)) return;
@@ -105,11 +105,11 @@ test("a state and its canonical form have the same canonical successors", (conte
 });
 
 test("the canonical order of unordered messages does not depend on the digits of their indexes", () => {
-  const { variant, ...setup } = resolveSetup("etcd-3.4", {
+  const { variant, ...setup } = buildModelSetup("etcd-3.4", {
     budgets: {},
     searchConfig: { order: "any" },
   });
-  const system = createCluster({ variant, ...setup });
+  const system = createModelCluster({ variant, ...setup });
   const [initial] = system.initial;
   const buildResponse = (from: NodeState, index: number): Message =>
     createMessage(asNodeId(3), "MsgAppResp", from, { index: asIndex(index) });

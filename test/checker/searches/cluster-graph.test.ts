@@ -8,14 +8,14 @@ import test from "node:test";
 
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
-import type { SetupOptions } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { assertEdgesMatchNaiveSuccessors } from "./compare-searches.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-type Options = Pick<SetupOptions, "budgets" | "searchConfig">;
+type Options = Pick<ModelSetupOptions, "budgets" | "searchConfig">;
 
 const settings: Readonly<Record<string, Options>> = {
   "by default": { budgets: {}, searchConfig: {} },
@@ -39,7 +39,7 @@ async function assertGraphMatches(
   scenario: string,
   options: Options,
 ): Promise<void> {
-  const system = createCluster(resolveSetup(variant, { scenario, ...options }));
+  const system = createModelCluster(buildModelSetup(variant, { scenario, ...options }));
   const limits = { ...noSearchLimits, maxStates: isSlowSuite ? 250 : 100 };
   const explored = await exploreWithTestDefaults(system, { limits, keepsGraph: true });
   assert.ok(explored.graph !== null && explored.graph.states > 0);

@@ -3,22 +3,22 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { describeNetwork } from "../../../checker/check/network.ts";
+import { describeNetworkModel } from "../../../checker/check/describe-network.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { quorate } from "../commands/in-process.ts";
+import { runQuorate } from "../commands/in-process.ts";
 
 test("check, compare and odds report the same network, timing and results", async () => {
   const variant = "etcd-3.4+prevote";
   const shared = "synchronous network, heartbeat 300 ms, timeout 1500 ms";
-  const checked = await quorate(
+  const checked = await runQuorate(
     "check",
     variant,
     "--property",
     "EventuallyStableLeader,TimeToStableLeader",
     "--quiet",
   );
-  const compared = await quorate("compare", variant, "--quiet");
-  const odds = await quorate("odds", variant);
+  const compared = await runQuorate("compare", variant, "--quiet");
+  const odds = await runQuorate("odds", variant);
   const firstLineOf = ({ out }: typeof odds): string => out.split("\n")[0] ?? "";
   assert.match(checked.out, /^Network +synchronous /m);
   assert.equal(firstLineOf(compared), `From rejoin, ${shared}`);
@@ -33,7 +33,7 @@ test("each network has a distinct description", () => {
   const descriptions = delays.flatMap((delay) =>
     [{}, { order: "any" }, { loss: 1 }, { dup: 1 }, { skew: 2 }, { skew: "async" }].map(
       (overrides) =>
-        describeNetwork(
+        describeNetworkModel(
           overrideSearchConfig(defaultSearchConfig, { ...delay, ...(overrides as object) }),
         ),
     ),

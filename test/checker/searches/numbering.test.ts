@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { canonicalizeState, globalStateKey } from "../../../checker/explore/successors.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { asIndex, noTerm, asTerm } from "../../../model/raft/ids.ts";
 import { enqueueMessage } from "../../../model/cluster/member.ts";
@@ -76,8 +76,8 @@ test("only a far gap that shrank by exactly one entry is ambiguous", () => {
 });
 
 const createAsyncCluster = (): ClusterTransitionSystem =>
-  createCluster(
-    resolveSetup("etcd-3.4", { budgets: {}, searchConfig: { delay: "async", skew: "async" } }),
+  createModelCluster(
+    buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: { delay: "async", skew: "async" } }),
   );
 
 const updateNode = (
@@ -109,7 +109,7 @@ function withStaleRequest(system: ClusterTransitionSystem, term: number, staleTe
     return enqueueMessage(
       localState,
       request,
-      resolveSetup("etcd-3.4", { budgets: {}, searchConfig: {} }).searchConfig,
+      buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: {} }).searchConfig,
     );
   });
   return { ...initial, localStates };

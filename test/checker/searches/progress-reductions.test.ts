@@ -14,10 +14,10 @@ import {
 } from "../../../checker/analysis/scc.ts";
 import { findStableStates } from "../../../checker/analysis/liveness.ts";
 import { evaluateProperties } from "../../../checker/check/evaluate.ts";
-import { createStateMachine } from "../../../checker/check/concretize.ts";
+import { createUnreducedStateMachine } from "../../../checker/check/concretize.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
-import { createSilentContext } from "../../../checker/check/search-context.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -37,10 +37,10 @@ import { exploreWithTestDefaults, pickProgressVerdicts } from "./search-helpers.
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
 const buildSetup = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
-  resolveSetup(variant, { electionTick, budgets: {}, searchConfig });
+  buildModelSetup(variant, { electionTick, budgets: {}, searchConfig });
 
 const exploreGraph = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
-  exploreWithTestDefaults(createCluster(buildSetup(variant, electionTick, searchConfig)), {
+  exploreWithTestDefaults(createModelCluster(buildSetup(variant, electionTick, searchConfig)), {
     keepsGraph: true,
   });
 
@@ -132,7 +132,7 @@ slowTest("no campaign follows a detected stable state, even on slow networks", a
   ] as const) {
     const setup = buildSetup(variant, electionTick, searchConfig);
     const limits = { ...noSearchLimits, maxStates: 600_000 };
-    const { graph, states, stateAt } = await exploreWithTestDefaults(createCluster(setup), {
+    const { graph, states, stateAt } = await exploreWithTestDefaults(createModelCluster(setup), {
       keepsGraph: true,
       limits,
     });
@@ -194,7 +194,7 @@ slowTest(
     ] as const) {
       const views = async (searchConfig: SearchConfigOverrides): Promise<ReadonlySet<string>> => {
         const { states, stateAt } = await exploreWithTestDefaults(
-          createCluster(
+          createModelCluster(
             buildSetup(variant, "loss" in bounds ? 4 : 3, { ...bounds, ...searchConfig }),
           ),
         );
@@ -217,7 +217,7 @@ async function listViolatedProperties(
   variant: string,
   searchConfig: SearchConfigOverrides,
 ): Promise<readonly string[]> {
-  const system = createCluster(buildSetup(variant, 4, { delay: "sync", ...searchConfig }));
+  const system = createModelCluster(buildSetup(variant, 4, { delay: "sync", ...searchConfig }));
   (system.rules as { bug: MutationName | null }).bug = bug;
   const { violations } = await exploreWithTestDefaults(system, { properties: safetyProperties });
   return safetyProperties.flatMap(({ name }, i) => (violations[i] === null ? [] : [name]));
@@ -267,7 +267,7 @@ test("ignoring a permanently crashed member changes no result", async () => {
       scenario: { ...header, electionTick: 3, cluster },
       searchConfig: { delay: "sync", abstraction },
     } as const;
-    return exploreWithTestDefaults(createCluster(resolveSetup("etcd-3.4", options)), {
+    return exploreWithTestDefaults(createModelCluster(buildModelSetup("etcd-3.4", options)), {
       keepsGraph: true,
     });
   };
@@ -290,15 +290,15 @@ slowTest("a lasso on the strictest network replays on a more permissive one", as
   );
   const searchConfig = { delay: 1, order: "any", loss: 1 } as const;
   const traces: Trace[] = [];
-  const run = createSilentContext({ ...noSearchLimits, maxStates: 36_000 });
-  const setup = resolveSetup("etcd-3.4", { searchConfig });
+  const run = createSilentSearchContext({ ...noSearchLimits, maxStates: 36_000 });
+  const setup = buildModelSetup("etcd-3.4", { searchConfig });
   const saveTrace = (trace: Trace): string => String(traces.push(trace));
   const { results } = await evaluateProperties(setup, { properties: [], progress }, run, saveTrace);
   assert.deepEqual(
     results.map(({ verdict }) => verdict),
     progress.map(() => "violated"),
   );
-  const permissive = createStateMachine(createCluster(setup));
+  const permissive = createUnreducedStateMachine(createModelCluster(setup));
   for (const trace of traces) {
     assert.ok(verifyTrace(trace, null).ok);
     const states = [permissive.initial];

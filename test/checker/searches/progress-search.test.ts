@@ -5,8 +5,8 @@ import test from "node:test";
 
 import { check, replay } from "../../../checker/api.ts";
 import { runProgressAnalyses } from "../../../checker/check/progress-search.ts";
-import { createSilentContext } from "../../../checker/check/search-context.ts";
-import { resolveSetup } from "../../../checker/check/setup.ts";
+import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { slowTest } from "../../support/suite.ts";
 
@@ -37,12 +37,12 @@ test("does not report a livelock if one leader lasts throughout the cycle", asyn
 
 for (const reason of ["time", "interrupted"]) {
   test(`reports unknown if the final analysis is stopped (${reason})`, async () => {
-    const setup = resolveSetup("etcd-3.4+prevote", {
+    const setup = buildModelSetup("etcd-3.4+prevote", {
       scenario: "partition",
       electionTick: 4,
       searchConfig: { delay: "sync" },
     });
-    const silent = createSilentContext({ ...noSearchLimits, maxSeconds: 1 });
+    const silent = createSilentSearchContext({ ...noSearchLimits, maxSeconds: 1 });
     let analyses = 0;
     const [{ explored, progress }] = await runProgressAnalyses(setup, {
       ...silent,

@@ -8,7 +8,7 @@ import { canonicalizeState, globalStateKey } from "../../../checker/explore/succ
 import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
@@ -72,7 +72,7 @@ interface SearchSummary {
 async function summarizeSearch(setup: ModelSetup, maxStates: number): Promise<SearchSummary> {
   const limits = { ...noSearchLimits, maxStates };
   const { states, stopReason, depth, violations } = await exploreWithTestDefaults(
-    createCluster(setup),
+    createModelCluster(setup),
     {
       properties,
       limits,
@@ -167,7 +167,7 @@ const comparable = { por: false, capacity: 8 } as const;
 test("term normalization finds the canonical form of every state at its minimum depth", async (context) => {
   await assertForRandomSetups(context, scaleRuns(4), async (randomSetup) => {
     const [reduced, full] = [
-      createCluster(withSearchOverrides(randomSetup, comparable)),
+      createModelCluster(withSearchOverrides(randomSetup, comparable)),
       createUnnormalizedCluster(randomSetup),
     ];
     const actual = [
@@ -179,7 +179,7 @@ test("term normalization finds the canonical form of every state at its minimum 
 });
 
 const createUnnormalizedCluster = (setup: ModelSetup): ClusterTransitionSystem =>
-  createCluster(withSearchOverrides(setup, { ...comparable, termNormalization: false }));
+  createModelCluster(withSearchOverrides(setup, { ...comparable, termNormalization: false }));
 
 /**
  * Makes canonicalization unsound by clearing `lead`, which merges members with and without a lease.
@@ -210,18 +210,18 @@ function withoutLeadField(cluster: ClusterTransitionSystem): ClusterTransitionSy
 }
 
 test("detects a canonical form that drops a field which a step reads", async () => {
-  const setup = resolveSetup("etcd-3.1.4", {
+  const setup = buildModelSetup("etcd-3.1.4", {
     budgets: zeroFaultBudgets,
     searchConfig: comparable,
   });
-  const unsound = withoutLeadField(createCluster(setup));
+  const unsound = withoutLeadField(createModelCluster(setup));
   const actual = await computeCanonicalDepths(unsound, unsound);
   const expected = await computeCanonicalDepths(createUnnormalizedCluster(setup), unsound);
   assert.ok(listDifferences(actual, expected).length > 0, "clearing the lead made no difference");
 });
 
 test("term normalization finds a mutant that reindexes old entries at the same depth", async () => {
-  const setup = resolveSetup("mutant:truncates-committed-entries", {
+  const setup = buildModelSetup("mutant:truncates-committed-entries", {
     scenario: "figure-8",
     budgets: { ...zeroFaultBudgets, transfers: 1 },
     searchConfig: { delay: "sync", maxCampaigns: 1, por: false },
@@ -239,7 +239,7 @@ test("term normalization finds a mutant that reindexes old entries at the same d
 
 async function computeProgressVerdicts(setup: ModelSetup, maxStates: number): Promise<unknown> {
   const limits = { ...noSearchLimits, maxStates };
-  const explored = await exploreWithTestDefaults(createCluster(setup), {
+  const explored = await exploreWithTestDefaults(createModelCluster(setup), {
     limits,
     keepsGraph: true,
   });
@@ -276,7 +276,7 @@ async function comparePartialOrderReduction(setup: ModelSetup): Promise<boolean>
 test("partial-order reduction preserves violations and worst cases, and shortens no counterexample", async (context) => {
   const searchConfig = { maxCampaigns: 1, capacity: 8, skew: 1, loss: 0, dup: 0 };
   const options = { electionTick: 2, budgets: zeroFaultBudgets };
-  const fixed = resolveSetup("etcd-3.1.4", {
+  const fixed = buildModelSetup("etcd-3.1.4", {
     ...options,
     searchConfig: { ...searchConfig, delay: "sync" },
   });

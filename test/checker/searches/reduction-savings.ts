@@ -6,8 +6,12 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-import { createCluster, resolveSetup, summarizeNetwork } from "../../../checker/check/setup.ts";
-import type { SetupOptions } from "../../../checker/check/setup.ts";
+import {
+  createModelCluster,
+  buildModelSetup,
+  formatNetworkLabel,
+} from "../../../checker/check/setup.ts";
+import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
@@ -39,7 +43,7 @@ const settings: Readonly<Record<string, Reductions>> = {
 
 export interface ReductionBenchmark {
   readonly variant: string;
-  readonly options: SetupOptions;
+  readonly options: ModelSetupOptions;
 }
 
 /** Every benchmark must bound campaigns, because terms are unbounded without term normalization. */
@@ -47,7 +51,7 @@ const defineBenchmark = (
   variant: string,
   scenario: string,
   searchConfig: SearchConfigOverrides,
-  extraOptions: Partial<SetupOptions> = {},
+  extraOptions: Partial<ModelSetupOptions> = {},
 ): ReductionBenchmark => ({
   variant,
   options: { scenario, electionTick: 2, budgets: {}, searchConfig, ...extraOptions },
@@ -88,14 +92,14 @@ export async function measureReductionSavings({
   variant,
   options,
 }: ReductionBenchmark): Promise<ReductionSavings> {
-  const { scenario, searchConfig } = resolveSetup(variant, options);
+  const { scenario, searchConfig } = buildModelSetup(variant, options);
   const columns: Record<string, Measurement> = {};
   for (const [name, reductions] of Object.entries(settings)) {
-    const setup = resolveSetup(variant, {
+    const setup = buildModelSetup(variant, {
       ...options,
       searchConfig: { ...options.searchConfig, ...reductions },
     });
-    const result = await exploreWithTestDefaults(createCluster(setup), {
+    const result = await exploreWithTestDefaults(createModelCluster(setup), {
       properties: safetyProperties,
     });
     const isViolated = result.violations.some((violation) => violation !== null);
@@ -107,7 +111,7 @@ export async function measureReductionSavings({
     variant,
     scenario: scenario.name,
     members: scenario.members,
-    network: `${summarizeNetwork(searchConfig)}, ${bound}`,
+    network: `${formatNetworkLabel(searchConfig)}, ${bound}`,
     columns,
   };
 }

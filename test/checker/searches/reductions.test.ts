@@ -7,9 +7,9 @@ import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
 import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import type { ProgressFindings } from "../../../checker/analysis/progress.ts";
-import { resolveSetup } from "../../../checker/check/setup.ts";
-import type { SetupOptions } from "../../../checker/check/setup.ts";
-import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
+import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
+import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { pickProgressVerdicts } from "./search-helpers.ts";
 import {
@@ -19,7 +19,10 @@ import {
 } from "./reduction-savings.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-const buildOptions = (electionTick: number, searchConfig: SearchConfigOverrides): SetupOptions => ({
+const buildOptions = (
+  electionTick: number,
+  searchConfig: SearchConfigOverrides,
+): ModelSetupOptions => ({
   electionTick,
   budgets: {},
   searchConfig,
@@ -27,14 +30,14 @@ const buildOptions = (electionTick: number, searchConfig: SearchConfigOverrides)
 
 async function analyze(
   variant: string,
-  options: SetupOptions,
+  options: ModelSetupOptions,
   maxStates = Infinity,
 ): Promise<{ readonly progress: ProgressFindings; readonly states: number }> {
   const result = await evaluateInvariants(
-    resolveSetup(variant, options),
+    buildModelSetup(variant, options),
     [],
     true,
-    createSilentContext({ ...noSearchLimits, maxStates }),
+    createSilentSearchContext({ ...noSearchLimits, maxStates }),
   );
   return { progress: analyzeProgressProperties(result.explored), states: result.explored.states };
 }

@@ -10,7 +10,7 @@ import fc from "fast-check";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { checkStepViolation } from "../../../checker/check/concretize.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
 import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
@@ -154,7 +154,7 @@ test("both implementations of each invariant agree", (context) => {
       (setup, bug, walkChoices) => {
         const { variant, searchConfig, scenario } = setup;
         const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
-        const system = createCluster({
+        const system = createModelCluster({
           variant: { ...variant, rules: { ...variant.rules, bug } },
           scenario: { ...scenario, budgets },
           searchConfig: overrideSearchConfig(searchConfig, { maxCampaigns: null }),
@@ -194,14 +194,14 @@ const faults = {
 } as const;
 
 test("a crash drops the messages in flight to the member", () => {
-  const system = createCluster(resolveSetup("etcd-3.4", { ...faults, searchConfig: {} }));
+  const system = createModelCluster(buildModelSetup("etcd-3.4", { ...faults, searchConfig: {} }));
   const crashed = runSteps(system, "propose", "crash").localStates.find(({ up }) => !up);
   assert.deepEqual(crashed?.inbox, []);
 });
 
 test("a restarted etcd 3.4 member advances electionTick - 2 ticks once its peers connect", () => {
-  const system = createCluster(
-    resolveSetup("etcd-3.4", { ...faults, electionTick: 10, searchConfig: {} }),
+  const system = createModelCluster(
+    buildModelSetup("etcd-3.4", { ...faults, electionTick: 10, searchConfig: {} }),
   );
   const pendingTicks = runSteps(system, "crash", "restart").localStates.map(
     ({ pendingAdvanceTicks }) => pendingAdvanceTicks,
@@ -211,7 +211,7 @@ test("a restarted etcd 3.4 member advances electionTick - 2 ticks once its peers
 
 test("a channel holds no more messages than its capacity", () => {
   const searchConfig = { capacity: 2, delay: "async", skew: "async" } as const;
-  const system = createCluster(resolveSetup("etcd-3.4", { ...faults, searchConfig }));
+  const system = createModelCluster(buildModelSetup("etcd-3.4", { ...faults, searchConfig }));
   const refusedAfter = (...proposals: readonly string[]): readonly string[] =>
     computeSuccessors(system, runSteps(system, ...proposals)).refused;
   assert.deepEqual(refusedAfter("propose"), []);

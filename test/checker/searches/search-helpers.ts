@@ -7,7 +7,7 @@ import type { StateSpaceSearchOptions, SearchResult } from "../../../checker/exp
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { TransitionSystem } from "../../../checker/explore/system.ts";
-import { randomWalk } from "../../../checker/check/simulate.ts";
+import { generateRandomWalk } from "../../../checker/check/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { StateMachine } from "../../../traces/trace/record.ts";
 
@@ -90,7 +90,7 @@ export function listRandomWalkActions(
   steps: number,
 ): readonly ClusterAction[] {
   const actions: ClusterAction[] = [];
-  for (const { action } of randomWalk(machine, seed)) {
+  for (const { action } of generateRandomWalk(machine, seed)) {
     actions.push(action);
     if (actions.length === steps) break;
   }

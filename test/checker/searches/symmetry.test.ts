@@ -10,7 +10,7 @@ import fc from "fast-check";
 
 import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import { createStateMachine, concretizePath } from "../../../checker/check/concretize.ts";
+import { createUnreducedStateMachine, concretizePath } from "../../../checker/check/concretize.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { adaptUserProperty } from "../../../checker/properties/user-property.ts";
 import {
@@ -24,9 +24,9 @@ import {
   findInvariant,
   safetyProperties,
 } from "../../../checker/properties/properties.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
-import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { rejectUnsoundReductions, planSearches } from "../../../checker/check/plan.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { permuteEnvironment } from "../../../model/cluster/environment.ts";
@@ -51,7 +51,7 @@ type State = ClusterTransitionSystem["initial"][number];
 const scaleRuns = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
 
 const createSymmetricCluster = (setup: ModelSetup): ClusterTransitionSystem =>
-  createCluster(withSearchOverrides(setup, { symmetry: true }));
+  createModelCluster(withSearchOverrides(setup, { symmetry: true }));
 
 /** Describes the steps of a state without member ids, applying `permute` to each target state. */
 function describeSteps(
@@ -160,7 +160,7 @@ test("symmetry reduction finds exactly the orbits of the full search, at the sam
   let [orbitCount, reducedSetups] = [0, 0];
   await assertForRandomSetups(context, scaleRuns(8), async (randomSetup) => {
     const setup = withSearchOverrides(randomSetup, { por: false });
-    const [unreduced, symmetric] = [createCluster(setup), createSymmetricCluster(setup)];
+    const [unreduced, symmetric] = [createModelCluster(setup), createSymmetricCluster(setup)];
     const orbitOf = createOrbitKeyFunction(unreduced, setup);
     const [full, reduced] = [
       await computeOrbitDepths(unreduced, orbitOf),
@@ -310,7 +310,7 @@ test("every property that is checked with symmetry reduction is invariant under 
 });
 
 const bootstrap = (variant: string): ModelSetup =>
-  resolveSetup(variant, {
+  buildModelSetup(variant, {
     scenario: "bootstrap",
     electionTick: 2,
     budgets: { crashes: 0, restarts: 0 },
@@ -327,7 +327,7 @@ const buildNeverLeadsProperty = (processIndex: number): ClusterInvariant => ({
 test("rejects symmetry reduction for a property that names a member, because it would hide violations", async () => {
   const properties = [0, 1, 2].map(buildNeverLeadsProperty);
   const [unreduced, symmetric] = [
-    createCluster(bootstrap("etcd-3.4")),
+    createModelCluster(bootstrap("etcd-3.4")),
     createSymmetricCluster(bootstrap("etcd-3.4")),
   ];
   const listViolated = async (cluster: ClusterTransitionSystem): Promise<readonly boolean[]> =>
@@ -367,7 +367,7 @@ test("rejects symmetry reduction for a property that names a member, because it 
   );
 });
 
-const run = createSilentContext(noSearchLimits);
+const run = createSilentSearchContext(noSearchLimits);
 
 for (const { name, caughtBy } of mutantVariants.filter(
   ({ scenario }) => scenario === "bootstrap",
@@ -378,7 +378,7 @@ for (const { name, caughtBy } of mutantVariants.filter(
     const checkMutant = (symmetry: boolean) =>
       evaluateInvariants(
         withSearchOverrides(
-          resolveSetup(name, { scenario: "bootstrap", searchConfig: { por: false } }),
+          buildModelSetup(name, { scenario: "bootstrap", searchConfig: { por: false } }),
           {
             symmetry,
           },
@@ -391,7 +391,7 @@ for (const { name, caughtBy } of mutantVariants.filter(
     const trace = reduced.evaluated[0]?.trace;
     assert.ok(trace !== undefined && trace !== null, "no counterexample was found");
     assert.equal(trace.steps.length, full.evaluated[0]?.trace?.steps.length);
-    const replayed = replayTraceSteps(trace, createStateMachine(full.cluster));
+    const replayed = replayTraceSteps(trace, createUnreducedStateMachine(full.cluster));
     assert.ok(replayed.ok, replayed.ok ? "" : replayed.error);
   });
 }

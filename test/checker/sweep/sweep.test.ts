@@ -7,7 +7,7 @@ import { join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { buildSweepTable } from "../../../checker/commands/sweep.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { runAnalysisJob, expandSweepPlan, readSweepPlan } from "../../../checker/sweep/jobs.ts";
@@ -16,7 +16,7 @@ import { openResultCache } from "../../../checker/sweep/store.ts";
 import type { SweepReport, SweepPlan } from "../../../traces/schema/sweep.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { repositoryRoot } from "../../support/figures.ts";
-import { quorate } from "../commands/in-process.ts";
+import { runQuorate } from "../commands/in-process.ts";
 
 function createTempFolder(context: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
@@ -38,7 +38,7 @@ test("returns the same results as the equivalent commands, and runs only new job
       path,
       JSON.stringify({ ...head, matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...matrix } }),
     );
-    const { code, out, err } = await quorate(
+    const { code, out, err } = await runQuorate(
       "sweep",
       path,
       "--store",
@@ -57,7 +57,7 @@ test("returns the same results as the equivalent commands, and runs only new job
   const first = await runSweep({ electionTick: [3], analysis: ["compare", "odds", "safety"] });
   assert.equal(first.run?.["asked"], 3);
   for (const { command, result } of first.cells) {
-    const { out } = await quorate(...command.split(" "), "--format", "json");
+    const { out } = await runQuorate(...command.split(" "), "--format", "json");
     const printed = JSON.parse(out) as object;
     assert.deepEqual({ ...result, run: null }, { ...printed, run: null }, command);
   }
@@ -77,7 +77,7 @@ test("does not reuse a corrupt or timed-out result", async (context) => {
   assert.ok(cell !== undefined && other !== undefined);
   const result = await runAnalysisJob(
     { ...cell, analysis: "odds" },
-    createSilentContext(noSearchLimits),
+    createSilentSearchContext(noSearchLimits),
   );
   store.put(cell.id, result);
   assert.deepEqual(store.get(cell.id), JSON.parse(JSON.stringify(result)));
@@ -113,7 +113,7 @@ test("rejects a result from Redis that is invalid or belongs to another variant"
   assert.ok(cell !== undefined);
   const result = await runAnalysisJob(
     { ...cell, analysis: "odds" },
-    createSilentContext(noSearchLimits),
+    createSilentSearchContext(noSearchLimits),
   );
   assert.deepEqual(validateJobOutcome(cell, { result }).result, JSON.parse(JSON.stringify(result)));
   const foreign = { ...result, variant: "raft-basic" };
@@ -155,7 +155,7 @@ test("recomputes two cells of the stored sweep", async () => {
   assert.equal(cheapCells.length, 2);
   for (const cell of cheapCells) {
     const { id, parameters, command } = cell;
-    const result = await runAnalysisJob(cell, createSilentContext(noSearchLimits));
+    const result = await runAnalysisJob(cell, createSilentSearchContext(noSearchLimits));
     const cells = [{ id, parameters, command, result }];
     const report = {
       format: "quorate-sweep",

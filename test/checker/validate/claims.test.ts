@@ -8,7 +8,7 @@ import test from "node:test";
 import type { TestContext } from "node:test";
 
 import type { Trace } from "../../../traces/schema/documents.ts";
-import { quorate } from "../commands/in-process.ts";
+import { runQuorate } from "../commands/in-process.ts";
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
 const incidentLines = read("../../traces/logs/samples/incident.txt").split("\n");
@@ -25,11 +25,11 @@ function writeInput(context: TestContext, text: string): { directory: string; pa
 }
 
 const replay = (context: TestContext, trace: Trace) =>
-  quorate("replay", writeInput(context, JSON.stringify(trace)).path);
+  runQuorate("replay", writeInput(context, JSON.stringify(trace)).path);
 
 test("validate rejects etcd logs without Raft lines", async (context) => {
   const lines = incidentLines.filter((line) => /Version|active|^..-.: /.test(line));
-  const { code, err } = await quorate("validate", writeInput(context, lines.join("\n")).path);
+  const { code, err } = await runQuorate("validate", writeInput(context, lines.join("\n")).path);
   assert.equal(code, 2);
   assert.match(err, /nothing to validate/);
 });
@@ -37,7 +37,7 @@ test("validate rejects etcd logs without Raft lines", async (context) => {
 test("validate reports skipped lines and traces left over from an earlier run", async (context) => {
   const { directory, path } = writeInput(context, incidentLines.slice(0, 82).join("\n"));
   writeFileSync(join(directory, "episode-2.trace.json"), "{}");
-  const { code, out } = await quorate("validate", path, "--out", directory, ...timers);
+  const { code, out } = await runQuorate("validate", path, "--out", directory, ...timers);
   assert.equal(code, 0);
   const text = out.replaceAll(/\s+/g, " ");
   assert.match(text, /no trace covers 6 of the election lines/);
@@ -50,7 +50,7 @@ test("validate rejects a vote for a request that the candidate did not send", as
     .join("\n")
     .replace(/(cast MsgVote.*index: )\d+/, "$12699999");
   const { directory, path } = writeInput(context, text);
-  const { code, out } = await quorate(
+  const { code, out } = await runQuorate(
     "validate",
     path,
     "--out",
@@ -67,7 +67,7 @@ test("validate rejects a vote for a request that the candidate did not send", as
 test("validate reproduces a step-down without the log of the member that caused it", async (context) => {
   const lines = incidentLines.slice(0, 60).filter((line) => !line.includes(" mn-1 etcd"));
   const { directory, path } = writeInput(context, lines.join("\n"));
-  const { code, out } = await quorate(
+  const { code, out } = await runQuorate(
     "validate",
     path,
     "--out",

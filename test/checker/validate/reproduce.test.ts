@@ -11,7 +11,7 @@ import { splitIntoEpisodes } from "../../../checker/validate/episodes.ts";
 import { reproduceEpisode } from "../../../checker/validate/reproduce.ts";
 import type { EpisodeReproduction } from "../../../checker/validate/reproduce.ts";
 import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
-import { quorate } from "../commands/in-process.ts";
+import { runQuorate } from "../commands/in-process.ts";
 import { loadHistory, getVariantByName } from "./helpers.ts";
 import { assertTraceMatchesLogs } from "./matching.ts";
 
@@ -106,7 +106,7 @@ test("reports the longest prefix and the blocking line, and exits 3", async (con
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
   // The kernel delivered a vote request from the killed process after the member had restarted.
-  const { code, out } = await quorate(
+  const { code, out } = await runQuorate(
     "validate",
     recording("killed-without-reboot"),
     "--out",
@@ -127,7 +127,7 @@ test("reports the longest prefix and the blocking line, and exits 3", async (con
 
 test("rejects --max-states without --out", async () => {
   assert.equal(
-    (await quorate("validate", recording("leader-partitioned"), "--max-states", "5")).code,
+    (await runQuorate("validate", recording("leader-partitioned"), "--max-states", "5")).code,
     2,
   );
 });

@@ -6,14 +6,14 @@ import test from "node:test";
 import { UsageError, check, odds } from "../../../checker/api.ts";
 import type { CheckOptions, ModelConfig, ScenarioFile } from "../../../checker/api.ts";
 import { listAppliedReductions, planSearches } from "../../../checker/check/plan.ts";
-import { resolveCheck, resolveModel } from "../../../checker/check/resolve.ts";
+import { resolveCheck, resolveModelOptions } from "../../../checker/check/resolve.ts";
 import { resolveVariant } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
-import { exitCodeOf } from "../../../checker/report/expectations.ts";
-import { createJob } from "../../../checker/sweep/jobs.ts";
+import { computeCheckExitCode } from "../../../checker/report/expectations.ts";
+import { createAnalysisJob } from "../../../checker/sweep/jobs.ts";
 import { reductionRegistry } from "../../../model/reductions/registry.ts";
 import { slowTest } from "../../support/suite.ts";
-import { quorate } from "../commands/in-process.ts";
+import { runQuorate } from "../commands/in-process.ts";
 
 const scenarioFile = (fields: Partial<ScenarioFile>): ScenarioFile => ({
   format: "quorate-scenario",
@@ -90,7 +90,7 @@ test("an option that contradicts another, or cannot take effect, exits with code
     "--expect NoPanic=holds,NoPanic=unknown": /conflicts/,
   };
   for (const [flags, expected] of Object.entries(cases)) {
-    const { code, err } = await quorate(
+    const { code, err } = await runQuorate(
       "check",
       "etcd-3.5",
       "--max-states",
@@ -111,12 +111,12 @@ test("the other commands also reject options that cannot take effect", async () 
     "simulate etcd-3.5 --expect NoPanic=holds": /verifies nothing/,
   };
   for (const [command, expected] of Object.entries(cases)) {
-    const { code, err } = await quorate(...command.split(" "));
+    const { code, err } = await runQuorate(...command.split(" "));
     assert.equal(code, 2, command);
     assert.match(err, expected);
   }
   assert.throws(
-    () => createJob("odds", "etcd-3.5", { maxSeconds: 1 }),
+    () => createAnalysisJob("odds", "etcd-3.5", { maxSeconds: 1 }),
     isUsageError(/maxSeconds has no effect/),
   );
 });
@@ -156,7 +156,7 @@ test("safety on any network is unknown if the rules break an assumption of that 
   );
   assert.match(checks[0]?.notes?.join() ?? "", /break the assumption/);
   assert.equal(results[0]?.verdict, "unknown");
-  assert.equal(exitCodeOf(results), 3);
+  assert.equal(computeCheckExitCode(results), 3);
 });
 
 test("a stale read on the sync network recurs on the async one, given enough timeouts", async () => {
@@ -184,7 +184,7 @@ test("inconsistent scenario files are rejected", () => {
   ];
   for (const [fields, expected] of cases) {
     assert.throws(
-      () => resolveModel("etcd-3.5", { scenario: scenarioFile(fields) }),
+      () => resolveModelOptions("etcd-3.5", { scenario: scenarioFile(fields) }),
       isUsageError(expected),
     );
   }
@@ -198,8 +198,8 @@ test("releases can be extended, but not invented or impersonated", () => {
     extends: "etcd-3.4.41",
     rules: {},
   } as const;
-  assert.equal(resolveModel(file, {}).variant.rules.repeatedRead, "sameId");
-  assert.throws(() => resolveModel({ ...file, name: "etcd-3.4.42" }, {}), UsageError);
+  assert.equal(resolveModelOptions(file, {}).variant.rules.repeatedRead, "sameId");
+  assert.throws(() => resolveModelOptions({ ...file, name: "etcd-3.4.42" }, {}), UsageError);
   assert.throws(() => resolveVariant("etcd-3.5.999"), /latest known release/);
   assert.equal(resolveVariant("etcd-3.3.2").rules.restartTicks, "electionTickLess1AtOnce");
   assert.equal(
@@ -210,9 +210,9 @@ test("releases can be extended, but not invented or impersonated", () => {
 
 test("fault budgets apply to every member unless targets are given", async () => {
   const faults = { scenario: "rejoin", crashes: 1, restarts: 1 };
-  assert.deepEqual(resolveModel("etcd-3.5", faults).scenario.targets, [1, 2, 3]);
+  assert.deepEqual(resolveModelOptions("etcd-3.5", faults).scenario.targets, [1, 2, 3]);
   assert.deepEqual(
-    resolveModel("etcd-3.5", { ...faults, targets: ["1", "sn-2"] }).scenario.targets,
+    resolveModelOptions("etcd-3.5", { ...faults, targets: ["1", "sn-2"] }).scenario.targets,
     [1, 3],
   );
   assert.equal(
@@ -223,7 +223,10 @@ test("fault budgets apply to every member unless targets are given", async () =>
 
 test("client reads add no hidden bound on timeouts", async () => {
   const config = { variant: "mutant:two-votes-in-one-term", scenario: "bootstrap", reads: 1 };
-  const { scenario, searchConfig } = resolveModel(config.variant, { reads: 1, network: "async" });
+  const { scenario, searchConfig } = resolveModelOptions(config.variant, {
+    reads: 1,
+    network: "async",
+  });
   assert.deepEqual(
     [scenario.budgets.expiries, searchConfig.network.timers],
     [undefined, undefined],
@@ -254,7 +257,7 @@ test("a property that nothing exercises is vacuous, has no bound, and exits with
     const { results } = await check(config, { properties: [property] });
     for (const { verdict, worst } of results)
       assert.deepEqual([verdict, worst], ["vacuous", undefined]);
-    assert.equal(exitCodeOf(results), 3);
+    assert.equal(computeCheckExitCode(results), 3);
   }
   assert.equal(
     await verdicts({ network: "sync", reads: 1, readRetries: 0 }, "LinearizableReads"),
@@ -292,8 +295,8 @@ test("every registered reduction is used by some search, and its option disables
         { ...options, scenario: scenarioFile({ cluster: downMembers }) },
         null,
       ),
-    ].flatMap(({ setup, asked }) =>
-      planSearches(asked, setup.searchConfig).flatMap(({ searchConfig }): string[] =>
+    ].flatMap(({ setup, requested }) =>
+      planSearches(requested, setup.searchConfig).flatMap(({ searchConfig }): string[] =>
         listAppliedReductions({ ...setup, searchConfig }),
       ),
     );

@@ -11,22 +11,32 @@ import {
   memberNames,
 } from "../../support/random-config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
-import { kinds, linksJudge, oddsJudge, reductionsJudge } from "./judges.ts";
+import {
+  oraclePropertyGroups,
+  compareLinksWithCheck,
+  createOddsOracle,
+  createReductionOracle,
+} from "./oracles.ts";
 
 const numRuns = isSlowSuite ? 6 : 2;
 
-for (const [name, kind] of Object.entries(kinds)) {
+for (const [name, group] of Object.entries(oraclePropertyGroups)) {
   test(`disabling all reductions changes no ${name} verdict`, (context) =>
     compareOnRandomInputs(
       context,
       arbitraryModelConfig,
       numRuns,
-      reductionsJudge(kind, isSlowSuite ? 600 : 200),
+      createReductionOracle(group, isSlowSuite ? 600 : 200),
     ));
 }
 
 test("odds agree with a simulation", (context) =>
-  compareOnRandomInputs(context, arbitraryModelConfig, numRuns, oddsJudge(isSlowSuite ? 400 : 60)));
+  compareOnRandomInputs(
+    context,
+    arbitraryModelConfig,
+    numRuns,
+    createOddsOracle(isSlowSuite ? 400 : 60),
+  ));
 
 test("links agrees with check, from the end of any round", (context) => {
   const links = memberNames.flatMap((from) =>
@@ -37,5 +47,5 @@ test("links agrees with check, from the end of any round", (context) => {
     electionTick: fc.constant(3),
     broken: fc.subarray(links, { minLength: 1, maxLength: 4 }),
   });
-  return compareOnRandomInputs(context, inputs, numRuns, linksJudge);
+  return compareOnRandomInputs(context, inputs, numRuns, compareLinksWithCheck);
 });

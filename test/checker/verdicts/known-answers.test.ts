@@ -5,37 +5,44 @@ import test from "node:test";
 
 import { check, odds } from "../../../checker/api.ts";
 import type { ModelConfig, ScenarioFile, Trace } from "../../../checker/api.ts";
-import { resolveModel } from "../../../checker/check/resolve.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
-import { createStateMachine } from "../../../checker/check/concretize.ts";
+import { resolveModelOptions } from "../../../checker/check/resolve.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createUnreducedStateMachine } from "../../../checker/check/concretize.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { recordTrace } from "../../../traces/trace/record.ts";
 import type { MachineState, MachineStep } from "../../../traces/trace/record.ts";
-import { chanceError, differenceOf, simulated } from "./simulation.ts";
+import {
+  computeMaxSamplingError,
+  computeKsDistance,
+  sampleRecoveryTicks,
+} from "./sample-recovery.ts";
 
 type Cluster = NonNullable<ScenarioFile["cluster"]>;
 
-const scenario = (own: Partial<ScenarioFile>): ScenarioFile => ({
+const scenario = (custom: Partial<ScenarioFile>): ScenarioFile => ({
   format: "quorate-scenario",
   version: 2,
   name: "own",
   extends: "rejoin",
-  ...own,
+  ...custom,
 });
 
 const log = [{ term: 4, last: 9 }];
-const member = (name: string, own: Partial<Cluster[number]> = {}): Cluster[number] => ({
+const member = (name: string, custom: Partial<Cluster[number]> = {}): Cluster[number] => ({
   name,
   term: 4,
   log,
   commit: 9,
-  ...own,
+  ...custom,
 });
 const leader = member("sn-2", { role: "leader" });
 
-async function answers(asked: ModelConfig, ...properties: readonly string[]): Promise<object> {
-  const { results, traces } = await check(asked, { properties, maxStates: 10_000 });
+async function checkAndReplay(
+  config: ModelConfig,
+  ...properties: readonly string[]
+): Promise<object> {
+  const { results, traces } = await check(config, { properties, maxStates: 10_000 });
   for (const trace of Object.values(traces)) {
     const found = verifyTrace(trace, findInvariant(trace.property));
     assert.ok(found.ok, found.ok ? "" : found.error);
@@ -49,8 +56,8 @@ test("a follower that restarts in a healthy cluster may depose the leader once",
     member("mn-1", { condition: "restarted" }),
     leader,
   ];
-  const asked = { variant: "etcd-3.4", scenario: scenario({ cluster }) };
-  assert.deepEqual(await answers(asked, "StepDowns", "TimeToStableLeader"), {
+  const config = { variant: "etcd-3.4", scenario: scenario({ cluster }) };
+  assert.deepEqual(await checkAndReplay(config, "StepDowns", "TimeToStableLeader"), {
     StepDowns: 1,
     TimeToStableLeader: 10,
   });
@@ -66,106 +73,112 @@ test("a rule that a reduction does not know switches it off", async () => {
   } as const;
   const others = [member("mn-0", { term: 5, vote: "sn-2" }), member("mn-1", { term: 5 })];
   const cluster = [...others, { ...leader, term: 5 }];
-  const asked = { variant, scenario: scenario({ cluster, electionTick: 3 }) };
-  assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: "unbounded" });
+  const config = { variant, scenario: scenario({ cluster, electionTick: 3 }) };
+  assert.deepEqual(await checkAndReplay(config, "TimeToStableLeader"), {
+    TimeToStableLeader: "unbounded",
+  });
 });
 
 test("with a member that is down for good an endless election closes its cycle", async () => {
   const cluster = [member("mn-0"), member("mn-1", { condition: "down" }), leader];
-  const asked = { variant: "etcd-3.4", scenario: scenario({ cluster, electionTick: 2 }) };
-  assert.deepEqual(await answers(asked, "ElectionRounds"), { ElectionRounds: "unbounded" });
+  const config = { variant: "etcd-3.4", scenario: scenario({ cluster, electionTick: 2 }) };
+  assert.deepEqual(await checkAndReplay(config, "ElectionRounds"), { ElectionRounds: "unbounded" });
 });
 
 test("a voter and a learner are not exchanged", async () => {
   const cluster = [member("mn-0", { condition: "restarted" }), member("mn-1"), leader];
   const voters = ["mn-0", "sn-2"];
-  const own = scenario({ cluster, voters, electionTick: 3 });
-  const asked = { variant: "etcd-3.4", scenario: own, maxCampaigns: 2 };
-  assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "violated" });
+  const custom = scenario({ cluster, voters, electionTick: 3 });
+  const config = { variant: "etcd-3.4", scenario: custom, maxCampaigns: 2 };
+  assert.deepEqual(await checkAndReplay(config, "StepDowns:0"), { "StepDowns:0": "violated" });
 });
 
 test("members are not exchanged if a flapping link ends at only one of them", async () => {
   const cluster = [member("mn-0", { role: "leader" }), member("mn-1"), member("sn-2")];
   const budgets = { partitions: 1, heals: 1 };
-  const own = scenario({
+  const custom = scenario({
     cluster,
     electionTick: 3,
     targets: [],
     flappingLinks: ["mn-1--sn-2"],
     budgets,
   });
-  const asked = { variant: "etcd-3.4", scenario: own };
-  assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "holds" });
+  const config = { variant: "etcd-3.4", scenario: custom };
+  assert.deepEqual(await checkAndReplay(config, "StepDowns:0"), { "StepDowns:0": "holds" });
 });
 
 test("falls back to concrete terms when a normalized path is spurious", async () => {
   const cluster = [member("mn-0"), member("mn-1", { term: 6 }), leader];
-  const own = scenario({
+  const custom = scenario({
     extends: "leader-crash",
     electionTick: 2,
     cluster,
     broken: ["mn-1--mn-0"],
     budgets: { restarts: 1 },
   });
-  const asked = { variant: "etcd-3.4", scenario: own, maxCampaigns: 2 };
-  assert.deepEqual(await answers(asked, "ElectionRounds:1"), { "ElectionRounds:1": "violated" });
+  const config = { variant: "etcd-3.4", scenario: custom, maxCampaigns: 2 };
+  assert.deepEqual(await checkAndReplay(config, "ElectionRounds:1"), {
+    "ElectionRounds:1": "violated",
+  });
 });
 
 test("unlimited pauses make the recovery time unbounded", async () => {
   const targets = ["mn-0", "mn-1", "sn-2"];
-  const own = scenario({ electionTick: 2, targets, pauseTicks: 1, unlimitedFaults: true });
-  const asked = { variant: "etcd-3.5", scenario: own, skew: 2 };
-  assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: "unbounded" });
+  const custom = scenario({ electionTick: 2, targets, pauseTicks: 1, unlimitedFaults: true });
+  const config = { variant: "etcd-3.5", scenario: custom, skew: 2 };
+  assert.deepEqual(await checkAndReplay(config, "TimeToStableLeader"), {
+    TimeToStableLeader: "unbounded",
+  });
 });
 
 test("neither search nor replay counts ticks under a stable leader", async () => {
   const others = [member("mn-0"), member("mn-1", { condition: "down" })];
-  const own = scenario({ cluster: [...others, leader], electionTick: 3 });
-  const asked = { variant: "mutant:minority-quorum", scenario: own, loss: 1 };
-  assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: 1 });
+  const custom = scenario({ cluster: [...others, leader], electionTick: 3 });
+  const config = { variant: "mutant:minority-quorum", scenario: custom, loss: 1 };
+  assert.deepEqual(await checkAndReplay(config, "TimeToStableLeader"), { TimeToStableLeader: 1 });
 });
 
 test("where only a network that has no losses left is reduced, a trace shows members as they are", async () => {
   const behind = member("mn-0", { log: [{ term: 4, last: 7 }], commit: 7 });
-  const own = scenario({
+  const custom = scenario({
     cluster: [behind, member("mn-1", { condition: "restarted" }), leader],
     electionTick: 2,
   });
-  const asked = {
+  const config = {
     variant: "etcd-3.1.4+lead-fix",
-    scenario: own,
+    scenario: custom,
     loss: 1,
     order: "any",
   } as const;
-  assert.deepEqual(await answers(asked, "ElectionRounds"), { ElectionRounds: "unbounded" });
+  assert.deepEqual(await checkAndReplay(config, "ElectionRounds"), { ElectionRounds: "unbounded" });
 });
 
 test("a custom scenario with changes derives its membership from the logs", () => {
   const cluster = [member("mn-0"), member("mn-1"), leader];
-  const setup = resolveSetup("etcd-3.4", {
+  const setup = buildModelSetup("etcd-3.4", {
     scenario: scenario({ extends: "replace-member", cluster }),
   });
-  const [{ localStates }] = createCluster(setup).initial;
+  const [{ localStates }] = createModelCluster(setup).initial;
   const membership = { voters: [1, 2, 3], learners: [] };
   for (const { node } of localStates) assert.deepEqual(node.log.base.membership, membership);
 });
 
 test("odds draw each member's timeout from its own range", () => {
   const slow = { electionTick: 6 };
-  const own = scenario({ electionTick: 2, memberOverrides: { "mn-0": slow, "sn-2": slow } });
-  const { distribution } = odds({ variant: "etcd-3.5", scenario: own });
-  const ticks = simulated(resolveSetup("etcd-3.5", { scenario: own }), {
+  const custom = scenario({ electionTick: 2, memberOverrides: { "mn-0": slow, "sn-2": slow } });
+  const { distribution } = odds({ variant: "etcd-3.5", scenario: custom });
+  const ticks = sampleRecoveryTicks(buildModelSetup("etcd-3.5", { scenario: custom }), {
     runs: 60,
     seed: 1,
     patience: 2,
   });
-  assert.ok(differenceOf(ticks, distribution) < chanceError(60, 1e6));
+  assert.ok(computeKsDistance(ticks, distribution) < computeMaxSamplingError(60, 1e6));
 });
 
 test("a member that cannot reach the leader may campaign in vain forever: the leader is stable", () => {
-  const own = scenario({ extends: "leader-crash", electionTick: 3, broken: ["mn-0--sn-2"] });
+  const custom = scenario({ extends: "leader-crash", electionTick: 3, broken: ["mn-0--sn-2"] });
   assert.deepEqual(
-    odds({ variant: "etcd-3.4", scenario: own, crashes: 0, restarts: 0 }).distribution,
+    odds({ variant: "etcd-3.4", scenario: custom, crashes: 0, restarts: 0 }).distribution,
     [[0, 1]],
   );
 });
@@ -179,13 +192,13 @@ test("odds say that they are not exact where many entries would be sent one by o
 });
 
 test("a timeout of thousands of ticks is searched as any other", async () => {
-  const asked = {
+  const config = {
     variant: "etcd-3.4",
     scenario: "rejoin",
     electionTick: 20_000,
     delay: "sync",
   } as const;
-  const { results } = await check(asked, { properties: ["ElectionSafety"], maxStates: 1000 });
+  const { results } = await check(config, { properties: ["ElectionSafety"], maxStates: 1000 });
   assert.deepEqual(
     results.map(({ verdict }) => verdict),
     ["unknown"],
@@ -193,27 +206,27 @@ test("a timeout of thousands of ticks is searched as any other", async () => {
 });
 
 /** A healthy cluster of which one lap of heartbeats claims to break something for ever. */
-function forged(property: string, reason: string): Trace {
+function forgeLasso(property: string, reason: string): Trace {
   const healthy = { scenario: "leader-crash", electionTick: 3, delay: "sync" } as const;
-  const setup = resolveModel("etcd-3.5", {
+  const setup = resolveModelOptions("etcd-3.5", {
     ...healthy,
     crashes: 0,
     restarts: 0,
     proposals: 0,
   });
-  const machine = createStateMachine(createCluster(setup));
-  const isCalm = ({ events }: MachineStep): boolean =>
+  const machine = createUnreducedStateMachine(createModelCluster(setup));
+  const startsNoElection = ({ events }: MachineStep): boolean =>
     !events.some(({ kind }) => kind === "startingElection");
   const path: MachineStep[] = [];
   const state = (): MachineState => path.at(-1)?.after ?? machine.initial;
   const keys: string[] = [];
   while (!keys.includes(machine.canonicalKey(state()))) {
     keys.push(machine.canonicalKey(state()));
-    path.push(machine.successors(state()).find(isCalm) ?? assert.fail("nothing happens"));
+    path.push(machine.successors(state()).find(startsNoElection) ?? assert.fail("nothing happens"));
   }
   const loop = keys.indexOf(machine.canonicalKey(state()));
-  for (let lap = path.length; lap > loop; lap -= 1) {
-    path.push(machine.successors(state()).find(isCalm) ?? assert.fail("nothing happens"));
+  for (let remaining = path.length; remaining > loop; remaining -= 1) {
+    path.push(machine.successors(state()).find(startsNoElection) ?? assert.fail("nothing happens"));
   }
   return recordTrace({ ...setup, kind: "lasso", property, reason }, machine, path, loop);
 }
@@ -227,7 +240,7 @@ test("rejects a lasso whose cycle has only heartbeats", () => {
     "EventuallyStableLeader",
     "EventuallyFollowed",
   ]) {
-    const found = verifyTrace(forged(property, "there is no bound"), null);
+    const found = verifyTrace(forgeLasso(property, "there is no bound"), null);
     assert.ok(
       !found.ok && found.error.includes(`nothing in its cycle breaks ${property}`),
       property,

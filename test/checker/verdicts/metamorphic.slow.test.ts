@@ -30,7 +30,7 @@ import {
   tryResolveModel,
 } from "../../support/random-config.ts";
 import type { RandomModelConfig } from "../../support/random-config.ts";
-import { quorate } from "../commands/in-process.ts";
+import { runQuorate } from "../commands/in-process.ts";
 
 const numRuns = 6;
 const maxStates = 2000;
@@ -391,7 +391,7 @@ relation(
         scenario: save("scenario.json", file),
         property: properties,
       };
-      const { out, err } = await quorate(
+      const { out, err } = await runQuorate(
         "check",
         save("variant.json", variant),
         ...toCliArguments(flags),

@@ -8,7 +8,7 @@ import test from "node:test";
 import type { TestContext } from "node:test";
 
 import { debianEtcdRaftFolder } from "../../../checker/modules/etcd-library/build.ts";
-import { quorate } from "../../checker/commands/in-process.ts";
+import { runQuorate } from "../../checker/commands/in-process.ts";
 import {
   runCheckAndParseReport,
   resolveExampleVariantPath,
@@ -43,7 +43,7 @@ test("the library livelocks after the reboot without PreVote, and the trace repl
   assert.equal(result("ElectionSafety").verdict, "holds");
   assert.equal(result("ElectionRounds").worst, "unbounded");
   const trace = join(folder, result("EventuallyStableLeader").trace!);
-  assert.equal((await quorate("replay", trace, "--variant", "etcd-library")).code, 0);
+  assert.equal((await runQuorate("replay", trace, "--variant", "etcd-library")).code, 0);
 });
 
 for (const [scenario, rounds] of [
@@ -143,7 +143,7 @@ test("a patch that adds a counter has the same odds as the equivalent module", a
   );
   const summaries: string[][] = [];
   for (const variant of [library, resolveExampleVariantPath("backoff.variant.ts")]) {
-    const { out } = await quorate("odds", variant, "--election-tick", "3", "--format", "json");
+    const { out } = await runQuorate("odds", variant, "--election-tick", "3", "--format", "json");
     const { meanTicks, expectedCampaigns } = JSON.parse(out) as Record<string, number>;
     summaries.push([meanTicks!.toFixed(9), expectedCampaigns!.toFixed(9)]);
   }
@@ -186,7 +186,7 @@ const refusals: readonly (readonly [name: string, message: RegExp, ...edits: Edi
 
 for (const [name, message, ...edits] of refusals) {
   test(`refuses a library with ${name}`, async (context) => {
-    const { code, err } = await quorate("check", patchLibrary(context, ...edits), "--quiet");
+    const { code, err } = await runQuorate("check", patchLibrary(context, ...edits), "--quiet");
     assert.match(err, message);
     assert.equal(code, 2);
   });

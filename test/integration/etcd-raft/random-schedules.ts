@@ -1,7 +1,7 @@
 /** Random schedules with membership changes, compaction and delayed application of entries. */
 
-import { createSeededRandom } from "../../../checker/check/simulate.ts";
-import type { SeededRandom } from "../../../checker/check/simulate.ts";
+import { createSeededRandom } from "../../../checker/check/random-walks.ts";
+import type { SeededRandom } from "../../../checker/check/random-walks.ts";
 import { etcd34Rules } from "../../../model/cluster/variants.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { votersOf } from "../../../model/raft/membership.ts";

@@ -1,6 +1,6 @@
 /** Turns a seed into an incident: a server version, its settings, and up to three faults. */
 
-import { createSeededRandom } from "../../../checker/check/simulate.ts";
+import { createSeededRandom } from "../../../checker/check/random-walks.ts";
 
 export type ProductName = "etcd" | "consul" | "nomad" | "vault";
 

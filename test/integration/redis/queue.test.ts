@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
 
-import { quorate as inProcess } from "../../checker/commands/in-process.ts";
+import { runQuorate as inProcess } from "../../checker/commands/in-process.ts";
 import {
   findFreePort,
   spawnQuorate,

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
 import { createMessage } from "../../../model/raft/message.ts";
@@ -12,8 +12,11 @@ import { nextIndex } from "../../../model/raft/ids.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 
-const setup = resolveSetup("etcd-3.4", { budgets: {}, searchConfig: {} });
-const [{ node }] = createCluster(setup).initial[0].localStates as readonly [Member, ...Member[]];
+const setup = buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: {} });
+const [{ node }] = createModelCluster(setup).initial[0].localStates as readonly [
+  Member,
+  ...Member[],
+];
 const rules = { ...setup.variant.rules, ...clusterSettingsOf(setup.scenario) };
 
 test("a panic leaves the member unchanged and sends no messages", () => {

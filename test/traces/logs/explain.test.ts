@@ -11,7 +11,7 @@ import { runExplainCommand } from "../../../checker/commands/explain.ts";
 import type { ExplainCommandOptions } from "../../../checker/commands/explain.ts";
 import type { Explanation } from "../../../traces/schema/explanation.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
-import { quorate } from "../../checker/commands/in-process.ts";
+import { runQuorate } from "../../checker/commands/in-process.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "samples/incident.txt");
 
@@ -263,7 +263,7 @@ test("estimates the effect of PreVote with the cluster's own timing, unless --no
     ...options: readonly string[]
   ): Promise<string | undefined> =>
     /recovery takes .*?worst case/.exec(
-      (await quorate("explain", path, "--quiet", ...options)).out.replaceAll(/\s+/g, " "),
+      (await runQuorate("explain", path, "--quiet", ...options)).out.replaceAll(/\s+/g, " "),
     )?.[0];
   const message = (mean: string, worst: string): string =>
     `recovery takes ${mean} s (mean), ${worst} s (worst case`;
@@ -277,7 +277,7 @@ test("estimates the effect of PreVote with the cluster's own timing, unless --no
 });
 
 test("does not describe a rejected campaign as unanswered", async () => {
-  const { out } = await quorate("explain", incident, "--quiet", "--full", "--no-model");
+  const { out } = await runQuorate("explain", incident, "--quiet", "--full", "--no-model");
   assert.match(out, /rejects mn-1's vote request for term 156/);
   assert.doesNotMatch(out, /got no answer/);
 });
@@ -290,7 +290,7 @@ test("the summary mentions that the lines of another product were ignored", asyn
     '2021-03-04T10:00:03.000Z [ERROR] agent.server: failed to sync: error="No cluster leader"',
   ];
   writeFileSync(join(folder, "journal.log"), lines.join("\n"));
-  assert.match((await quorate("explain", folder, "--quiet")).out, /^Scope: The logs of Consul/m);
+  assert.match((await runQuorate("explain", folder, "--quiet")).out, /^Scope: The logs of Consul/m);
 });
 
 test("explain omits etcd's estimates for Nomad logs, and validate rejects them", async () => {
@@ -303,10 +303,10 @@ test("explain omits etcd's estimates for Nomad logs, and validate rejects them",
   ];
   writeFileSync(log, lines.map((line) => `2016/08/03 ${line}\n`).join(""));
   try {
-    const { out } = await quorate("explain", log, "--full", "--quiet");
+    const { out } = await runQuorate("explain", log, "--full", "--quiet");
     assert.match(out, /Upgrade to Nomad 1\.9/);
     assert.doesNotMatch(out, /etcd|odds/);
-    assert.match((await quorate("validate", log)).err, /logs of Nomad/);
+    assert.match((await runQuorate("validate", log)).err, /logs of Nomad/);
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -3,8 +3,11 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { listNextSteps } from "../../../checker/browser/live.ts";
-import { createClusterForTrace, createStateMachine } from "../../../checker/check/concretize.ts";
+import { listNextTraceSteps } from "../../../checker/browser/live.ts";
+import {
+  createClusterForTrace,
+  createUnreducedStateMachine,
+} from "../../../checker/check/concretize.ts";
 import { replayTraceSteps } from "../../../traces/trace/replay.ts";
 import { buildBranchedTrace } from "../../../traces/viewer/exploration-panel.tsx";
 import { findCounterexample } from "./traces.ts";
@@ -14,7 +17,7 @@ const stepDownTrace = findCounterexample("etcd-3.1.4", "StepDowns:1");
 test("the trace's next step is always among the choices", async () => {
   const trace = await stepDownTrace;
   for (const [after, { hash }] of trace.steps.entries()) {
-    const { choices } = listNextSteps({ trace, after, allowFaults: false, chosen: [] });
+    const { choices } = listNextTraceSteps({ trace, after, allowFaults: false, chosen: [] });
     assert.ok(
       choices.some((choice) => choice.hash === hash),
       `after ${after} steps`,
@@ -25,16 +28,18 @@ test("the trace's next step is always among the choices", async () => {
 test("a branch off a trace can be replayed", async () => {
   const trace = await stepDownTrace;
   const request = { trace, after: 5, allowFaults: false, chosen: [0, 0, 0] };
-  const response = listNextSteps(request);
+  const response = listNextTraceSteps(request);
   assert.equal(response.taken.length, 3);
   const branch = buildBranchedTrace(trace, { ...response, request });
-  assert.ok(replayTraceSteps(branch, createStateMachine(createClusterForTrace(branch))).ok);
+  assert.ok(
+    replayTraceSteps(branch, createUnreducedStateMachine(createClusterForTrace(branch))).ok,
+  );
 });
 
 test("offers faults and client writes only when they are enabled", async () => {
   const trace = await stepDownTrace;
   const kinds = (allowFaults: boolean): ReadonlySet<string> => {
-    const { choices } = listNextSteps({ trace, after: 2, allowFaults, chosen: [] });
+    const { choices } = listNextTraceSteps({ trace, after: 2, allowFaults, chosen: [] });
     return new Set(choices.map(({ action }) => action.kind));
   };
   for (const kind of ["crash", "isolate", "lose", "propose"]) {

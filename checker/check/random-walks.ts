@@ -42,44 +42,44 @@ export interface RandomWalkOptions {
 /**
  * Runs random walks. Each gets a new machine, because a machine's step cache grows without bound.
  */
-export async function simulate(
-  machineOf: () => StateMachine,
+export async function runRandomWalks(
+  createMachine: () => StateMachine,
   violations: readonly ViolationCheck[],
   { seed, walks, steps, stop, isDone, onWalk }: RandomWalkOptions,
 ): Promise<RandomWalkResults> {
   const found = new Array<ViolatingWalk | null>(violations.length).fill(null);
-  let [begun, taken] = [0, 0];
+  let [walksStarted, takenSteps] = [0, 0];
   let stopReason: RandomWalkResults["stopReason"] = null;
-  while (begun < walks && stopReason === null && !isDone(found)) {
-    const own = seed + begun;
-    const machine = machineOf();
+  while (walksStarted < walks && stopReason === null && !isDone(found)) {
+    const walkSeed = seed + walksStarted;
+    const machine = createMachine();
     const path: MachineStep[] = [];
-    for (const step of randomWalk(machine, own)) {
+    for (const step of generateRandomWalk(machine, walkSeed)) {
       const before = path.at(-1)?.after ?? machine.initial;
       path.push(step);
       violations.forEach((violation, i) => {
         if (found[i] === null && violation(before, step.after) !== null)
-          found[i] = { seed: own, path: [...path] };
+          found[i] = { seed: walkSeed, path: [...path] };
       });
       stopReason = stop();
       if (path.length >= steps || stopReason !== null || isDone(found)) break;
     }
-    begun += 1;
-    taken += path.length;
-    onWalk(begun, taken);
+    walksStarted += 1;
+    takenSteps += path.length;
+    onWalk(walksStarted, takenSteps);
     // Signals arrive only between turns of the event loop.
     await new Promise((resolve) => setImmediate(resolve));
   }
-  return { walks: begun, steps: taken, found, stopReason };
+  return { walks: walksStarted, steps: takenSteps, found, stopReason };
 }
 
-type Kind = ClusterAction["kind"];
+type ActionKind = ClusterAction["kind"];
 
 /**
  * How often each kind of action is chosen among those that are enabled. Ticks and messages come before
  * faults: if all were equally likely, no leader would last long enough to do anything wrong.
  */
-const weights: Readonly<Record<Exclude<Kind, "read" | "retryRead">, number>> = {
+const actionWeights: Readonly<Record<Exclude<ActionKind, "read" | "retryRead">, number>> = {
   tick: 8,
   deliver: 24,
   peersConnect: 8,
@@ -98,28 +98,35 @@ const weights: Readonly<Record<Exclude<Kind, "read" | "retryRead">, number>> = {
   change: 3,
 };
 
-const weightOfReads = 3;
+const readWeight = 3;
 
-const factors = [0.05, 0.3, 1, 1, 3] as const;
+const biasFactors = [0.05, 0.3, 1, 1, 3] as const;
 
 /**
  * Yields random enabled steps until none is left. The seed determines the walk and its bias towards
  * certain kinds of action.
  */
-export function* randomWalk(machine: StateMachine, seed: number): Generator<MachineStep, void> {
+export function* generateRandomWalk(
+  machine: StateMachine,
+  seed: number,
+): Generator<MachineStep, void> {
   const random = createSeededRandom(seed);
-  const leanings = Object.fromEntries(
-    Object.entries(weights).map(([kind, weight]) => [kind, weight * pick(factors, random)]),
+  const biasedWeights = Object.fromEntries(
+    Object.entries(actionWeights).map(([kind, weight]) => [
+      kind,
+      weight * pick(biasFactors, random),
+    ]),
   );
   let state = machine.initial;
   for (;;) {
     const steps = machine.successors(state);
     if (steps.length === 0) return;
     const kinds = [...new Set(steps.map(({ action }) => action.kind))];
-    const total = kinds.reduce((sum, kind) => sum + (leanings[kind] ?? weightOfReads), 0);
-    let left = (random.below(2 ** 20) / 2 ** 20) * total;
+    const total = kinds.reduce((sum, kind) => sum + (biasedWeights[kind] ?? readWeight), 0);
+    let remainingWeight = (random.below(2 ** 20) / 2 ** 20) * total;
     const kind =
-      kinds.find((kind) => (left -= leanings[kind] ?? weightOfReads) < 0) ?? kinds.at(-1);
+      kinds.find((kind) => (remainingWeight -= biasedWeights[kind] ?? readWeight) < 0) ??
+      kinds.at(-1);
     const step = pick(
       steps.filter(({ action }) => action.kind === kind),
       random,
@@ -157,15 +164,15 @@ export function createSeededRandom(seed: number): SeededRandom {
  * is replayed from the initial state, and ends with the first step that violates the property. No single
  * action can be left out of the result; nor can any two, unless there are too many pairs to try.
  */
-export function shrink(
+export function shrinkCounterexample(
   machine: StateMachine,
   path: readonly MachineStep[],
   violation: ViolationCheck,
 ): readonly MachineStep[] {
   let best = path;
   /** Tests whether omitting some actions leaves a shorter counterexample. */
-  const goesWithout = (isLeftOut: (at: number) => boolean): boolean => {
-    const actions = best.flatMap(({ action }, i) => (isLeftOut(i) ? [] : [action]));
+  const tryOmitting = (isOmitted: (position: number) => boolean): boolean => {
+    const actions = best.flatMap(({ action }, i) => (isOmitted(i) ? [] : [action]));
     const found = replayActions(machine, actions, violation);
     if (found === null || found.length >= best.length) return false;
     best = found;
@@ -174,19 +181,19 @@ export function shrink(
   do {
     for (let size = Math.ceil(best.length / 2); size >= 1; size = Math.floor(size / 2)) {
       for (let end = best.length; end > 0; end = Math.min(end - size, best.length)) {
-        goesWithout((at) => at >= end - size && at < end);
+        tryOmitting((position) => position >= end - size && position < end);
       }
     }
   } while (
     best.length <= maxLengthForPairs &&
-    pairs(best.length).some((pair) => goesWithout((at) => pair.includes(at)))
+    listIndexPairs(best.length).some((pair) => tryOmitting((position) => pair.includes(position)))
   );
   return best;
 }
 
-const pairs = (count: number): readonly (readonly number[])[] =>
-  Array.from({ length: count }, (_, one) =>
-    Array.from({ length: one }, (_other, two) => [two, one]),
+const listIndexPairs = (count: number): readonly (readonly number[])[] =>
+  Array.from({ length: count }, (_, second) =>
+    Array.from({ length: second }, (_unused, first) => [first, second]),
   ).flat();
 
 /** Pairs are tried up to this length; the effort grows with its square. */
@@ -201,24 +208,24 @@ function replayActions(
   actions: readonly ClusterAction[],
   violation: ViolationCheck,
 ): readonly MachineStep[] | null {
-  const taken: MachineStep[] = [];
+  const takenSteps: MachineStep[] = [];
   let state = machine.initial;
   for (const action of actions) {
-    const alike = machine
+    const similar = machine
       .successors(state)
-      .filter((step) => kindOf(step.action) === kindOf(action));
+      .filter((step) => actionSignature(step.action) === actionSignature(action));
     const text = JSON.stringify(action);
-    const step = alike.find((step) => JSON.stringify(step.action) === text) ?? alike[0];
+    const step = similar.find((step) => JSON.stringify(step.action) === text) ?? similar[0];
     if (step === undefined) continue;
-    taken.push(step);
-    if (violation(state, step.after) !== null) return taken;
+    takenSteps.push(step);
+    if (violation(state, step.after) !== null) return takenSteps;
     state = step.after;
   }
   return null;
 }
 
 /** Returns an action without its terms, positions and draws. */
-function kindOf(action: ClusterAction): string {
+function actionSignature(action: ClusterAction): string {
   const start = `${action.kind} ${action.member}`;
   if ("message" in action) return `${start} ${action.message.type} ${action.message.from}`;
   return "to" in action ? `${start} ${action.to}` : start;

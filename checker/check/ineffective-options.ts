@@ -177,16 +177,16 @@ function canAnyMemberKnowLeader(
 /** Throws `UsageError` if the model lacks what a property is about: client reads, or the passing of time. */
 export function rejectUndecidableProperties(
   { scenario, searchConfig }: ModelSetup,
-  asked: RequestedProperties,
+  requested: RequestedProperties,
 ): void {
-  const aboutReads = asked.properties.find(({ kind }) => kind === "reads");
-  if (aboutReads !== undefined && (scenario.budgets.reads ?? 0) === 0) {
-    throw new UsageError(`${aboutReads.name}: no client reads in this scenario. Add --reads 2.`);
+  const readProperty = requested.properties.find(({ kind }) => kind === "reads");
+  if (readProperty !== undefined && (scenario.budgets.reads ?? 0) === 0) {
+    throw new UsageError(`${readProperty.name}: no client reads in this scenario. Add --reads 2.`);
   }
-  const [aboutProgress] = asked.progress;
-  if (aboutProgress !== undefined && searchConfig.network.skew === "async") {
+  const [progressProperty] = requested.progress;
+  if (progressProperty !== undefined && searchConfig.network.skew === "async") {
     throw new UsageError(
-      `${aboutProgress.name} cannot be checked with unbounded clock skew, because time is not counted. ` +
+      `${progressProperty.name} cannot be checked with unbounded clock skew, because time is not counted. ` +
         "Use --network sync or --delay N, without --skew async.",
     );
   }

@@ -4,7 +4,7 @@ import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 
 /** The default network of `check`, `compare`, `odds` and `links`. */
-export const syncNetwork = { delay: "sync" } as const;
+export const syncNetworkOverrides = { delay: "sync" } as const;
 
 const networkNames = {
   sync: "synchronous network",
@@ -13,7 +13,7 @@ const networkNames = {
 };
 
 /** Names the network model, followed by whatever differs from its defaults. */
-export function describeNetwork({
+export function describeNetworkModel({
   network: { delay, order, loss, dup, skew },
 }: SearchConfig): string {
   const parts = [typeof delay === "number" ? `bounded delay ${delay}` : networkNames[delay]];
@@ -26,7 +26,7 @@ export function describeNetwork({
 }
 
 /** Describes the heartbeat interval and the election timeout. */
-export const describeTiming = ({
+export const describeTimerSettings = ({
   tickMs,
   electionTick,
 }: Pick<Scenario, "tickMs" | "electionTick">): string =>

@@ -17,9 +17,9 @@ import type { RaftRules } from "../../../model/raft/rules.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 
 /** Of each run the tick of the last election; 0: there was none; Infinity: the leader never stayed. */
-export type Sampled = readonly number[];
+export type SampledRecoveryTicks = readonly number[];
 
-export interface Sampling {
+export interface RecoverySamplingOptions {
   readonly runs: number;
   readonly seed: number;
   /** A leader stays if nobody is elected or deposed for so many of the longest timeouts. */
@@ -37,15 +37,15 @@ function randomFrom(seed: number): () => number {
   };
 }
 
-type Undrawn =
+type InputWithoutDraws =
   | { readonly kind: "tick"; readonly fires: false }
   | { readonly kind: "deliver"; readonly message: Message };
 
 /** In a run all members tick in one order, and every message arrives before the next one ticks. */
-export function simulated(
+export function sampleRecoveryTicks(
   { variant, scenario }: ModelSetup,
-  { runs, seed, patience }: Sampling,
-): Sampled {
+  { runs, seed, patience }: RecoverySamplingOptions,
+): SampledRecoveryTicks {
   const random = randomFrom(seed);
   const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
   const memberRules = resolveMemberRules(rules, scenario);
@@ -54,18 +54,21 @@ export function simulated(
     { ...scenario, budgets: zeroFaultBudgets },
     defaultSearchConfig,
   ).localStates;
-  const quiet = patience * 2 * Math.max(...memberRules.map(({ electionTick }) => electionTick));
-  return Array.from({ length: runs }, () => lastElection(start, memberRules, random, quiet));
+  const quietTicks =
+    patience * 2 * Math.max(...memberRules.map(({ electionTick }) => electionTick));
+  return Array.from({ length: runs }, () =>
+    simulateLastElection(start, memberRules, random, quietTicks),
+  );
 }
 
 /** After so many quiet times without a stable leader there will be none. */
-const patiencesMax = 12;
+const maxQuietPeriods = 12;
 
-function lastElection(
+function simulateLastElection(
   start: readonly Member[],
   memberRules: readonly RaftRules[],
   random: () => number,
-  quiet: number,
+  quietTicks: number,
 ): number {
   const drawFor = (processIndex: number): number => {
     const { electionTick = 0 } = memberRules[processIndex] ?? {};
@@ -77,41 +80,46 @@ function lastElection(
   }));
   const order = members
     .map((_, processIndex) => [random(), processIndex] as const)
-    .sort(([one], [other]) => one - other);
-  let [now, last, disturbed] = [1, 0, 0];
+    .sort(([a], [b]) => a - b);
+  let [now, last, lastChange] = [1, 0, 0];
   const sent: Message[] = [];
-  const take = (processIndex: number, input: Undrawn): void => {
+  const applyInput = (processIndex: number, input: InputWithoutDraws): void => {
     const member = members[processIndex];
     const rules = memberRules[processIndex];
     if (member === undefined || rules === undefined || !member.up) return;
     const draws = Array.from({ length: 4 }, () => drawFor(processIndex));
-    const { node, events, sent: own, panic } = stepNode(member.node, { ...input, draws }, rules);
+    const {
+      node,
+      events,
+      sent: outgoing,
+      panic,
+    } = stepNode(member.node, { ...input, draws }, rules);
     members[processIndex] = panic === null ? { ...member, node } : { ...member, up: false };
-    if (events.some(({ kind }) => kind === "becameLeader")) last = disturbed = now;
-    if (member.node.role === "leader" && node.role !== "leader") disturbed = now;
-    if (panic === null) sent.push(...own.filter(({ from, to }) => isLinkUp(member, from, to)));
+    if (events.some(({ kind }) => kind === "becameLeader")) last = lastChange = now;
+    if (member.node.role === "leader" && node.role !== "leader") lastChange = now;
+    if (panic === null) sent.push(...outgoing.filter(({ from, to }) => isLinkUp(member, from, to)));
   };
   const deliverAll = (): void => {
     for (let message = sent.shift(); message !== undefined; message = sent.shift()) {
       const { from, to } = message;
       const receiver = members[to - 1];
       if (receiver !== undefined && isLinkUp(receiver, from, to))
-        take(to - 1, { kind: "deliver", message });
+        applyInput(to - 1, { kind: "deliver", message });
     }
   };
   for (const [processIndex, { pendingAdvanceTicks, isolated }] of members.entries()) {
     if (isolated) continue;
     for (let tick = 0; tick < pendingAdvanceTicks; tick += 1)
-      take(processIndex, { kind: "tick", fires: false });
+      applyInput(processIndex, { kind: "tick", fires: false });
     members[processIndex] = { ...(members[processIndex] as Member), pendingAdvanceTicks: 0 };
     deliverAll();
   }
-  for (; now <= patiencesMax * quiet; now += 1) {
+  for (; now <= maxQuietPeriods * quietTicks; now += 1) {
     for (const [, processIndex] of order) {
-      take(processIndex, { kind: "tick", fires: false });
+      applyInput(processIndex, { kind: "tick", fires: false });
       deliverAll();
     }
-    if (now - disturbed > quiet && hasLeaderWithQuorum(members)) return last;
+    if (now - lastChange > quietTicks && hasLeaderWithQuorum(members)) return last;
   }
   return Infinity;
 }
@@ -120,12 +128,12 @@ function lastElection(
  * The most by which the share of runs that ended within some ticks may differ from its probability, but in
  * one of `rarity` samples (Dvoretzky, Kiefer and Wolfowitz; Massart's constant).
  */
-export const chanceError = (runs: number, rarity: number): number =>
+export const computeMaxSamplingError = (runs: number, rarity: number): number =>
   Math.sqrt(Math.log(2 * rarity) / (2 * runs));
 
 /** The greatest such difference. `pairs`: the probability of each last election's tick, ascending. */
-export function differenceOf(
-  ticks: Sampled,
+export function computeKsDistance(
+  ticks: SampledRecoveryTicks,
   pairs: readonly (readonly [tick: number, probability: number])[],
 ): number {
   const shares = new Map<number, number>();
@@ -133,10 +141,10 @@ export function differenceOf(
   const solved = new Map(pairs);
   const all = [...new Set([...shares.keys(), ...solved.keys()])].filter(Number.isFinite);
   all.sort((a, b) => a - b);
-  let [sum, most] = [0, 0];
+  let [sum, distance] = [0, 0];
   for (const tick of all) {
     sum += (shares.get(tick) ?? 0) - (solved.get(tick) ?? 0);
-    most = Math.max(most, Math.abs(sum));
+    distance = Math.max(distance, Math.abs(sum));
   }
-  return most;
+  return distance;
 }

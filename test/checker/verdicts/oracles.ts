@@ -9,9 +9,9 @@ import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts
 import { evaluateProperties } from "../../../checker/check/evaluate.ts";
 import { areOddsExact, computeOdds, listUnscheduledFaults } from "../../../checker/check/odds.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
-import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { withProgressReductions } from "../../../checker/check/plan.ts";
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
@@ -27,18 +27,22 @@ import type { BrokenLinksReport, VariantFile } from "../../../traces/schema/docu
 import type { RandomModelConfig } from "../../support/random-config.ts";
 import { tryResolveModel, withSearchOverrides } from "../../support/random-config.ts";
 import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
-import { quorate } from "../commands/in-process.ts";
-import { chanceError, differenceOf, simulated } from "./simulation.ts";
+import { runQuorate } from "../commands/in-process.ts";
+import {
+  computeMaxSamplingError,
+  computeKsDistance,
+  sampleRecoveryTicks,
+} from "./sample-recovery.ts";
 
-interface LinksQuestion {
+interface LinksCase {
   readonly variant: VariantFile;
   readonly electionTick: number;
   readonly broken: readonly string[];
 }
 
-export type Judge = (question: RandomModelConfig) => Promise<number>;
+export type DifferentialOracle = (config: RandomModelConfig) => Promise<number>;
 
-interface Kind {
+interface PropertyGroup {
   readonly properties: readonly string[];
   readonly bounds: SearchConfigOverrides;
   /** Every reduction off. */
@@ -47,7 +51,7 @@ interface Kind {
 
 const off = { por: false, symmetry: false, abstraction: "none", timeouts: "eager" } as const;
 
-export const kinds: Readonly<Record<"safety" | "progress", Kind>> = {
+export const oraclePropertyGroups: Readonly<Record<"safety" | "progress", PropertyGroup>> = {
   safety: {
     properties: ["safety", "StepDowns:0", "ElectionRounds:1"],
     bounds: { maxCampaigns: 2 },
@@ -71,31 +75,31 @@ export const kinds: Readonly<Record<"safety" | "progress", Kind>> = {
   },
 };
 
-interface Answer {
+interface DecidedResult {
   readonly verdict: string;
   /** null: unknown, or there is none. */
   readonly worst: number | string | null;
 }
 
 /** By property, without open ones; every trace must replay. */
-async function answersTo(
-  question: RandomModelConfig,
-  { properties, bounds }: Kind,
+async function decideProperties(
+  config: RandomModelConfig,
+  { properties, bounds }: PropertyGroup,
   reductions: SearchConfigOverrides,
   maxStates: number,
-): Promise<ReadonlyMap<string, Answer>> {
+): Promise<ReadonlyMap<string, DecidedResult>> {
   const setup = withSearchOverrides(
-    tryResolveModel(question) ?? assert.fail("invalid configuration"),
+    tryResolveModel(config) ?? assert.fail("invalid configuration"),
     {
       ...bounds,
       ...reductions,
     },
   );
-  const run = createSilentContext({ ...noSearchLimits, maxStates });
+  const context = createSilentSearchContext({ ...noSearchLimits, maxStates });
   const { results } = await evaluateProperties(
     setup,
     resolveProperties(properties),
-    run,
+    context,
     (trace) => {
       const found = verifyTrace(trace, findInvariant(trace.property));
       assert.ok(
@@ -105,39 +109,48 @@ async function answersTo(
       return "";
     },
   );
-  const closed = results.filter(({ verdict }) => verdict !== "unknown");
+  const decided = results.filter(({ verdict }) => verdict !== "unknown");
   return new Map(
-    closed.map(({ property, verdict, worst = null }) => [property, { verdict, worst }]),
+    decided.map(({ property, verdict, worst = null }) => [property, { verdict, worst }]),
   );
 }
 
 /** Answers with every reduction, and with none. */
-export const reductionsJudge =
-  (kind: Kind, maxStates: number): Judge =>
-  async (question) => {
-    const reduced = await answersTo(question, kind, {}, maxStates);
+export const createReductionOracle =
+  (group: PropertyGroup, maxStates: number): DifferentialOracle =>
+  async (config) => {
+    const reduced = await decideProperties(config, group, {}, maxStates);
     if (reduced.size === 0) return 0;
-    const whole = await answersTo(question, kind, kind.off, 8 * maxStates);
-    const both = [...reduced].flatMap(([property, one]) => {
-      const other = whole.get(property);
-      return other === undefined ? [] : [{ property, one, other }];
+    const unreduced = await decideProperties(config, group, group.off, 8 * maxStates);
+    const both = [...reduced].flatMap(([property, withReductions]) => {
+      const withoutReductions = unreduced.get(property);
+      return withoutReductions === undefined
+        ? []
+        : [{ property, one: withReductions, other: withoutReductions }];
     });
-    for (const { property, one, other } of both) {
+    for (const { property, one: withReductions, other: withoutReductions } of both) {
       // A violation may be seen before the worst case is.
-      const worst = one.worst === null || other.worst === null ? other.worst : one.worst;
-      assert.deepEqual({ ...one, worst }, other, `${property}, with every reduction and with none`);
+      const worst =
+        withReductions.worst === null || withoutReductions.worst === null
+          ? withoutReductions.worst
+          : withReductions.worst;
+      assert.deepEqual(
+        { ...withReductions, worst },
+        withoutReductions,
+        `${property}, with every reduction and with none`,
+      );
     }
     return both.length;
   };
 
 /** What `odds` solves, and a simulation; its samples grow until one agrees, or differs beyond chance. */
-export const oddsJudge =
-  (runs: number): Judge =>
-  async (question) => {
-    const asked = tryResolveModel(question);
-    if (asked === null) return 0;
+export const createOddsOracle =
+  (runs: number): DifferentialOracle =>
+  async (config) => {
+    const resolved = tryResolveModel(config);
+    if (resolved === null) return 0;
     // Odds refuse faults, so both sides start from the scenario's initial state without them.
-    const setup = { ...asked, scenario: { ...asked.scenario, budgets: zeroFaultBudgets } };
+    const setup = { ...resolved, scenario: { ...resolved.scenario, budgets: zeroFaultBudgets } };
     if (listUnscheduledFaults(setup.scenario).length > 0) return 0;
     const odds = computeOdds(setup, { maxStates: 2000 });
     if (!areOddsExact(odds)) return 0;
@@ -145,22 +158,22 @@ export const oddsJudge =
     for (let [sample, size] = [1, runs]; size <= 6400; [sample, size] = [sample + 1, 4 * size]) {
       // A run that ends too early may make a first sample differ, but no later one.
       const patience = sample === 1 ? 1 : 5;
-      const difference = differenceOf(
-        simulated(setup, { runs: size, seed: sample, patience }),
+      const difference = computeKsDistance(
+        sampleRecoveryTicks(setup, { runs: size, seed: sample, patience }),
         distribution,
       );
-      if (difference <= chanceError(size, 200)) return 1;
-      if (patience > 1 && difference > chanceError(size, 1e9)) break;
+      if (difference <= computeMaxSamplingError(size, 200)) return 1;
+      if (patience > 1 && difference > computeMaxSamplingError(size, 1e9)) break;
     }
     assert.fail("the odds are not those of a simulation");
   };
 
 /** `links` starts at the end of any round of a healthy cluster, so `check` answers for each. */
-export async function linksJudge({
+export async function compareLinksWithCheck({
   variant,
   electionTick,
   broken,
-}: LinksQuestion): Promise<number> {
+}: LinksCase): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-verdicts-"));
   const file = join(folder, "own.json");
   writeFileSync(file, JSON.stringify(variant));
@@ -172,7 +185,7 @@ export async function linksJudge({
     "--format",
     "json",
   ];
-  const { code, out } = await quorate("links", file, ...options);
+  const { code, out } = await runQuorate("links", file, ...options);
   rmSync(folder, { recursive: true });
   if (code === 2) return 0;
   const row = (JSON.parse(out) as BrokenLinksReport).rows[0] ?? assert.fail("no row");
@@ -185,11 +198,11 @@ export async function linksJudge({
     electionTick,
     broken,
   } as const;
-  const setup = { ...resolveSetup(variant, start), searchConfig };
-  const cluster = createCluster(setup);
+  const setup = { ...buildModelSetup(variant, start), searchConfig };
+  const cluster = createModelCluster(setup);
   const limits = { ...noSearchLimits, maxStates: 5000 };
   const found = [];
-  for (const localStates of endsOfRounds(cluster.initial[0].localStates, electionTick)) {
+  for (const localStates of listEndOfRoundStates(cluster.initial[0].localStates, electionTick)) {
     const initial: ClusterTransitionSystem["initial"] = [{ ...cluster.initial[0], localStates }];
     const explored = await exploreWithTestDefaults(
       { ...cluster, initial },
@@ -201,35 +214,35 @@ export async function linksJudge({
   const verdicts = found.map(
     ({ liveness }) => liveness.find(({ name }) => name === "StableLeaderReachable")?.verdict,
   );
-  const isLasting = !verdicts.includes("violated");
-  if (isLasting && verdicts.includes("unknown")) return 0;
+  const stabilizes = !verdicts.includes("violated");
+  if (stabilizes && verdicts.includes("unknown")) return 0;
   assert.equal(
     row.outcome !== "neverStable",
-    isLasting,
-    `links: ${row.outcome}; check: StableLeaderReachable is ${isLasting}`,
+    stabilizes,
+    `links: ${row.outcome}; check: StableLeaderReachable is ${stabilizes}`,
   );
-  if (!isLasting) return 1;
+  if (!stabilizes) return 1;
   const ticks = found.map(
     ({ worst }) => worst.find(({ name }) => name === "TimeToStableLeader")?.worst,
   );
-  const most = ticks.includes("unbounded") ? "unbounded" : Math.max(...ticks.map(Number));
-  assert.equal(row.worst, most, "ticks until the last election, by links and by check");
+  const worstTicks = ticks.includes("unbounded") ? "unbounded" : Math.max(...ticks.map(Number));
+  assert.equal(row.worst, worstTicks, "ticks until the last election, by links and by check");
   return 2;
 }
 
 /** The leader has ticked several times since it counted its quorum, and some followers after it. */
-function endsOfRounds(
+function listEndOfRoundStates(
   members: readonly Member[],
   electionTick: number,
 ): readonly (readonly Member[])[] {
-  const elapsedIn = (at: number): readonly Member[] =>
+  const elapsedIn = (encoded: number): readonly Member[] =>
     members.map((member, processIndex) => {
       const isLeader = member.node.role === "leader";
-      const electionElapsed = isLeader ? at >> members.length : (at >> processIndex) & 1;
+      const electionElapsed = isLeader ? encoded >> members.length : (encoded >> processIndex) & 1;
       return { ...member, node: { ...member.node, electionElapsed } };
     });
   const leader = members.findIndex(({ node }) => node.role === "leader");
-  return Array.from({ length: electionTick << members.length }, (_, at) => at)
-    .filter((at) => ((at >> leader) & 1) === 0)
+  return Array.from({ length: electionTick << members.length }, (_, encoded) => encoded)
+    .filter((encoded) => ((encoded >> leader) & 1) === 0)
     .map(elapsedIn);
 }
