@@ -1,66 +1,66 @@
 /** Truncates logs as people do. An excerpt may make an answer less certain, but not false. */
 
 import { UsageError } from "../../../checker/usage-error.ts";
-import type { Log, Recording, Truth } from "./recording.ts";
-import { explainLogs, isAllClear, isFalseClaim, resolveMember } from "./score.ts";
+import type { Diagnosis } from "../../../traces/schema/explanation.ts";
+import type { LabeledLogs } from "./collections.ts";
+import { findOutages } from "./recording.ts";
+import type { Interval, Recording, Truth } from "./recording.ts";
+import { explainLogs, findFalseStates, isAllClear, isFalseClaim, resolveMember } from "./score.ts";
+import { joinIntoLog, splitIntoTimedLines } from "./timed-lines.ts";
+import type { TimedLine } from "./timed-lines.ts";
 
-export interface Excerpt {
-  readonly label: string;
-  readonly logs: readonly Log[];
-}
-
-interface Line {
-  readonly text: string;
-  readonly timeMs: number;
-}
-
-/** A line without a timestamp, or with a less precise one, gets the time of the line before it. */
-function splitLines(log: Log): Line[] {
-  let timeMs = 0;
-  return log.text
-    .trimEnd()
-    .split("\n")
-    .map((text) => {
-      const match = /(\d{4})[-/](\d\d)[-/](\d\d)[T ](\d\d:\d\d:\d\d(?:\.\d+)?)/.exec(text);
-      if (match)
-        timeMs = Math.max(timeMs, Date.parse(`${match[1]}-${match[2]}-${match[3]}T${match[4]}Z`));
-      return { text, timeMs };
-    });
-}
-
-/** Yields 8 excerpts of all logs and 3 for each member, or nothing if there was no fault. */
-export function* generateExcerpts({ logs, truth }: Recording): Generator<Excerpt> {
+/** Yields 8 excerpts of all logs and 5 for each member, or nothing if there was no fault. */
+export function* generateExcerpts({ logs, truth }: Recording): Generator<LabeledLogs> {
   if (truth.faults.length === 0) return;
-  const files = logs.map((log) => ({ name: log.name, lines: splitLines(log) }));
-  const toLog = (name: string, lines: Line[]): Log => ({
-    name,
-    text: lines.map(({ text }) => `${text}\n`).join(""),
-  });
-  const filter = (label: string, keep: (line: Line) => boolean): Excerpt => ({
+  const files = logs.map((log) => ({ name: log.name, lines: splitIntoTimedLines(log) }));
+  const filter = (label: string, keep: (line: TimedLine, file: string) => boolean) => ({
     label,
-    logs: files.map(({ name, lines }) => toLog(name, lines.filter(keep))),
+    logs: files.map(({ name, lines }) =>
+      joinIntoLog(
+        name,
+        lines.filter((line) => keep(line, name)),
+      ),
+    ),
   });
   const times = files
     .flatMap(({ lines }) => lines.map(({ timeMs }) => timeMs))
     .filter((timeMs) => timeMs >= truth.startMs)
     .sort((a, b) => a - b);
+  const timeAt = (percent: number): number =>
+    times[Math.floor((times.length * percent) / 100)] ?? truth.startMs;
 
   yield filter("without the bootstrap", ({ timeMs }) => timeMs >= truth.startMs - 1000);
   for (const percent of [25, 50, 75]) {
-    const cutMs = times[Math.floor((times.length * percent) / 100)] ?? truth.startMs;
-    yield filter(`from ${percent}%`, ({ timeMs }) => timeMs >= cutMs);
-    yield filter(`until ${percent}%`, ({ timeMs }) => timeMs <= cutMs);
+    yield filter(`from ${percent}%`, ({ timeMs }) => timeMs >= timeAt(percent));
+    yield filter(`until ${percent}%`, ({ timeMs }) => timeMs <= timeAt(percent));
   }
   yield filter("grep", ({ text }) => /leader|elect|vote|term/i.test(text));
   for (const { name, lines } of files) {
     yield { label: `without ${name}`, logs: logs.filter((log) => log.name !== name) };
-    yield { label: `only ${name}`, logs: [toLog(name, lines)] };
-    yield { label: `tail of ${name}`, logs: [toLog(name, lines.slice(-30))] };
+    yield { label: `only ${name}`, logs: [joinIntoLog(name, lines)] };
+    yield { label: `tail of ${name}`, logs: [joinIntoLog(name, lines.slice(-30))] };
+    // One log was rotated during the incident, or copied before the others.
+    yield filter(`${name} from 50%`, ({ timeMs }, file) => file !== name || timeMs >= timeAt(50));
+    yield filter(`${name} until 50%`, ({ timeMs }, file) => file !== name || timeMs <= timeAt(50));
   }
 }
 
+/** Tells whether the claimed leader, or lack of one, is wrong for the time of the last line. */
+function isFalseLeader({ state, member }: Diagnosis["leader"], lastMs: number, truth: Truth) {
+  if (state === "unknown" || lastMs < truth.startMs) return false;
+  // Followers take up to three timeouts to notice a failure.
+  const slackMs = 3 * truth.schedule.electionMs;
+  const isCurrent = ({ startMs, endMs }: Interval): boolean =>
+    startMs - slackMs <= lastMs && lastMs <= endMs + slackMs;
+  if (state === "none") return !findOutages(truth).some(isCurrent);
+  return !truth.service.some(
+    (period) =>
+      isCurrent(period) && (member === null || resolveMember(member, truth) === period.member),
+  );
+}
+
 /** Returns why the answer to an excerpt is false, or null if it is not. Rejecting an excerpt is not false. */
-export async function checkExcerpt({ logs }: Excerpt, truth: Truth): Promise<string | null> {
+export async function checkExcerpt({ logs }: LabeledLogs, truth: Truth): Promise<string | null> {
   let explanation;
   try {
     explanation = await explainLogs(logs);
@@ -68,7 +68,7 @@ export async function checkExcerpt({ logs }: Excerpt, truth: Truth): Promise<str
     if (error instanceof UsageError) return null;
     throw error;
   }
-  const { cause, actions, summary } = explanation.answer;
+  const { cause, findings, leader, actions, summary } = explanation.answer;
   const violated = explanation.checks.find(({ holds }) => !holds);
   if (violated) return `false alarm: ${violated.name}`;
   if (cause.certainty !== "unknown" && isFalseClaim(cause, truth)) {
@@ -78,8 +78,22 @@ export async function checkExcerpt({ logs }: Excerpt, truth: Truth): Promise<str
     );
     return `${blamesHealthy ? "wrong culprit" : "wrong cause"}: ${cause.kind}: ${summary.cause}`;
   }
+  const invented = findings.find(
+    (finding) => finding.certainty !== "unknown" && isFalseClaim(finding, truth),
+  );
+  if (invented !== undefined) return `false finding: ${invented.kind}: ${invented.message}`;
+  const [state] = findFalseStates(explanation.timelines, truth);
+  if (state !== undefined) return `false state: ${state}`;
+  const lines = logs.flatMap(splitIntoTimedLines);
+  const lastMs = lines.reduce((latest, { timeMs }) => Math.max(latest, timeMs), 0);
+  if (isFalseLeader(leader, lastMs, truth)) return `wrong leader: ${summary.status}`;
+  const totalMs = findOutages(truth).reduce((sum, { startMs, endMs }) => sum + endMs - startMs, 0);
+  const overstated = findings.find(
+    ({ outage }) => outage !== null && outage.minMs > totalMs + 2 * truth.schedule.electionMs,
+  );
+  if (overstated !== undefined) return `overstated outage: ${JSON.stringify(overstated.outage)}`;
   if (!isAllClear(cause) || actions[0]?.kind !== "none") return null;
-  const isCampaign = ({ text, timeMs }: Line): boolean =>
+  const isCampaign = ({ text, timeMs }: TimedLine): boolean =>
     timeMs > truth.startMs && /starting (a new )?election/.test(text);
-  return logs.flatMap(splitLines).some(isCampaign) ? "all clear despite an election" : null;
+  return lines.some(isCampaign) ? "all clear despite an election" : null;
 }

@@ -5,6 +5,7 @@ import { join } from "node:path";
 
 import { Command } from "commander";
 
+import { generateLogCollections } from "./collections.ts";
 import { checkExcerpt, generateExcerpts } from "./excerpts.ts";
 import { formatIncidentName, readRecording } from "./recording.ts";
 import { explainLogs, findFalseStatements, scoreExplanation, worstGrade } from "./score.ts";
@@ -12,11 +13,20 @@ import { explainLogs, findFalseStatements, scoreExplanation, worstGrade } from "
 const command = new Command("incidents:score")
   .argument("<folders...>", "one folder per incident")
   .option("--excerpts", "also score truncated logs")
+  .option("--collections", "also score the logs rotated, merged, and with clocks that differ")
   .option("--verbose", "print the answer and the truth for each incident that is not right")
   .parse();
-const options = command.opts<{ excerpts?: true; verbose?: true }>();
+const options = command.opts<{ excerpts?: true; collections?: true; verbose?: true }>();
 
-const createRow = () => ({ right: 0, unknown: 0, false: 0, excerpts: 0, falseExcerpts: 0 });
+const createRow = () => ({
+  right: 0,
+  unknown: 0,
+  false: 0,
+  excerpts: 0,
+  falseExcerpts: 0,
+  collections: 0,
+  falseCollections: 0,
+});
 const table = {
   etcd: createRow(),
   consul: createRow(),
@@ -52,6 +62,13 @@ for (const folder of command.args) {
     ];
     for (const line of details) console.log(`    ${line}`);
   }
+  for (const collection of options.collections ? generateLogCollections(recording) : []) {
+    count("collections");
+    const grades = Object.values(scoreExplanation(await explainLogs(collection.logs), truth));
+    if (worstGrade(grades) !== "false") continue;
+    count("falseCollections");
+    console.log(`${name}, ${collection.label}: false`);
+  }
   if (!options.excerpts) continue;
   for (const excerpt of generateExcerpts(recording)) {
     count("excerpts");
@@ -62,7 +79,11 @@ for (const folder of command.args) {
   }
 }
 
-console.table(table, options.excerpts ? undefined : ["right", "unknown", "false"]);
+console.table(table, [
+  ...["right", "unknown", "false"],
+  ...(options.excerpts ? ["excerpts", "falseExcerpts"] : []),
+  ...(options.collections ? ["collections", "falseCollections"] : []),
+]);
 const { all } = table;
 const hasTooManyFalseExcerpts = all.falseExcerpts > 0 && all.falseExcerpts >= 0.01 * all.excerpts;
 if (all.false > 0 || all.right < 0.9 * command.args.length || hasTooManyFalseExcerpts)

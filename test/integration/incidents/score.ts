@@ -216,14 +216,11 @@ function gradeDuration(outage: Diagnosis["outage"], claim: Claim, truth: Truth):
   );
 }
 
-/** Lists members that appear twice, and states that a member was never in. */
-function findFalseStates(timelines: Explanation["timelines"], truth: Truth): string[] {
+/** Lists the states in the timelines that a member was never in. */
+export function findFalseStates(timelines: Explanation["timelines"], truth: Truth): string[] {
   const statements: string[] = [];
-  const seen = new Set<string>();
   for (const { member, periods } of timelines) {
     const name = resolveMember(member, truth);
-    if (seen.has(name)) statements.push(`two timelines for ${name}`);
-    seen.add(name);
     const faults = truth.faults.filter(({ members }) => members.includes(name));
     const happened = {
       running: true,
@@ -247,6 +244,10 @@ export function findFalseStatements(
 ): string[] {
   const statements = checks.filter(({ holds }) => !holds).map(({ name }) => `violation of ${name}`);
   statements.push(...findFalseStates(timelines, truth));
+  // Complete logs identify their writers. An excerpt may not, and then names a member in two ways.
+  const names = timelines.map(({ member }) => resolveMember(member, truth));
+  for (const name of names.filter((other, i) => names.indexOf(other) < i))
+    statements.push(`two timelines for ${name}`);
   for (const finding of answer.findings.slice(1)) {
     if (isAllClear(finding)) continue;
     const hasFalseOutage =

@@ -5,7 +5,7 @@
  * quorum and discard committed entries, so no list is given unless the logs establish it.
  */
 
-import { isAddress } from "../hashicorp/identity.ts";
+import { isHostAndPort } from "../hashicorp/identity.ts";
 import type { History, MemberHistory, ServerEvent } from "../history/history.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
@@ -62,9 +62,9 @@ export function buildPeersFile(
   if (voters.length - withoutLog.length < quorumSize(voters.length))
     return refuse(`${formatNames(withoutLog)} may have a later configuration`);
 
-  const withoutAddress = listed.filter((id) => !isAddress(stored.get(id)?.own ?? ""));
+  const withoutAddress = listed.filter((id) => !isHostAndPort(stored.get(id)?.own ?? ""));
   // Raft protocol 2 identifies servers by address, and its file is a plain list of addresses.
-  const isProtocol2 = servers.every(({ raftId }) => isAddress(raftId));
+  const isProtocol2 = servers.every(({ raftId }) => isHostAndPort(raftId));
   const entries = servers.map(({ id, raftId, isVoter }) => {
     const address = withoutAddress.includes(id) ? `NEW-ADDRESS-OF-${raftId}` : stored.get(id)?.own;
     return JSON.stringify(isProtocol2 ? address : { id: raftId, address, non_voter: !isVoter });

@@ -3,6 +3,7 @@
 import type { LogAnalysis } from "../history/analysis.ts";
 import { isOngoing } from "../history/intervals.ts";
 import type { Outage } from "../history/leadership.ts";
+import { isNewMember } from "../history/observations.ts";
 import { causePriorities } from "./cause.ts";
 import type { CauseFinding } from "./cause.ts";
 import { electionCauses } from "./causes/election.ts";
@@ -79,7 +80,9 @@ function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] 
       latestStartMs < outage.startMs - 3 * analysis.electionMs;
     return [0, Number(wasSurvived), doubt, priority, -outageMs, -latestStartMs];
   }
-  if (outage !== null && (certainty !== "unknown" || outageMs >= minOutageMs))
+  // The members of a new cluster cannot reach each other until all have started.
+  const isFirstStart = outage?.previous === null && isNewMember(outage.next!.first.member);
+  if (outage !== null && !isFirstStart && (certainty !== "unknown" || outageMs >= minOutageMs))
     return [1, -outageMs, priority, startMs];
   return [2, doubt, priority, startMs - finding.endMs];
 }

@@ -6,6 +6,7 @@ import { findEventAt, formatClock, toSingleLine } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import { isOngoing, overlaps } from "../history/intervals.ts";
 import { findHistoryViolations } from "../history/invariants.ts";
+import { unnamedLeaderId } from "../history/leadership.ts";
 import type { Outage } from "../history/leadership.ts";
 import { ownEventsOf } from "../history/observations.ts";
 import { recommend } from "./advice.ts";
@@ -164,7 +165,7 @@ function listDecisiveLogs(
   )
     return [];
   const isMissing = (id: string): boolean =>
-    (ownEventsOf(analysis, id)[0]?.timeMs ?? Infinity) > startMs;
+    id !== unnamedLeaderId && (ownEventsOf(analysis, id)[0]?.timeMs ?? Infinity) > startMs;
   const suspects =
     members.length > 0 ? members : outages.flatMap(({ previous }) => previous?.leader ?? []);
   if (suspects.some(isMissing)) return suspects.filter(isMissing);

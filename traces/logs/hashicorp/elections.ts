@@ -9,21 +9,19 @@ import type { HashicorpLine, HashicorpLineKind } from "./lines.ts";
 export type HashicorpRecord = LogRecord & { readonly hashicorp: HashicorpLine };
 
 /** A line, with a resolver for the ids, addresses and names in it. */
-export interface MemberLine {
+export interface HashicorpMemberLine {
   readonly record: HashicorpRecord;
-  readonly idOf: (text: string) => string;
+  readonly resolveId: (text: string) => string;
 }
 
 /** The terms of campaign lines. Before 1.0 no line has a term, so campaigns are counted instead. */
-export type TermsByRecord = ReadonlyMap<LogRecord, number>;
+export type TermsByLogRecord = ReadonlyMap<LogRecord, number>;
 
-export function inferTerms(records: readonly HashicorpRecord[]): TermsByRecord {
+export function inferCampaignTerms(records: readonly HashicorpRecord[]): TermsByLogRecord {
   const terms = new Map<LogRecord, number>();
   let highest = 0;
-  const inOrder = records.toSorted(
-    (one, other) => (one.timestamp?.ms ?? 0) - (other.timestamp?.ms ?? 0),
-  );
-  for (const record of inOrder) {
+  const sorted = records.toSorted((a, b) => (a.timestamp?.ms ?? 0) - (b.timestamp?.ms ?? 0));
+  for (const record of sorted) {
     const { kind, values } = record.hashicorp;
     if (kind !== "candidate" && values.term === undefined) continue;
     const term = values.term === undefined ? highest + 1 : Number(values.term);
@@ -33,7 +31,7 @@ export function inferTerms(records: readonly HashicorpRecord[]): TermsByRecord {
   return terms;
 }
 
-export interface Election {
+export interface WonElection {
   readonly lead: string;
   readonly term: number;
   readonly record: HashicorpRecord;
@@ -42,95 +40,99 @@ export interface Election {
   readonly endMs: number;
 }
 
+/** Lists the elections that a server won, according to its own log. */
 export function findWonElections(
   id: string,
-  lines: readonly MemberLine[],
-  terms: TermsByRecord,
-): readonly Election[] {
+  lines: readonly HashicorpMemberLine[],
+  terms: TermsByLogRecord,
+): readonly WonElection[] {
   let term = 0;
-  return lines.flatMap(({ record }, at): readonly Election[] => {
+  return lines.flatMap(({ record }, i): readonly WonElection[] => {
     term = Math.max(
       term,
       lineKindsWithOwnTerm.has(record.hashicorp.kind) ? (terms.get(record) ?? 0) : 0,
     );
     const ms = record.timestamp?.ms;
     if (record.hashicorp.kind !== "leader" || ms === undefined) return [];
-    const end = findNextLine(endsLead, lines, at);
+    const end = findNextLineOfKind(leadershipEndKinds, lines, i);
     return [{ lead: id, term, record, ms, endMs: end?.record.timestamp?.ms ?? Infinity }];
   });
 }
 
-/** Returns the first line of these kinds after line `at`. */
-export function findNextLine(
+/** Returns the first line of these kinds after line `i`. */
+export function findNextLineOfKind(
   kinds: ReadonlySet<HashicorpLineKind>,
-  lines: readonly MemberLine[],
-  at: number,
-): MemberLine | undefined {
-  for (let next = at + 1; ; next += 1) {
+  lines: readonly HashicorpMemberLine[],
+  i: number,
+): HashicorpMemberLine | undefined {
+  for (let next = i + 1; ; next += 1) {
     const line = lines[next];
     if (line === undefined || kinds.has(line.record.hashicorp.kind)) return line;
   }
 }
 
-const endsLead: ReadonlySet<HashicorpLineKind> = new Set([
+const leadershipEndKinds: ReadonlySet<HashicorpLineKind> = new Set([
   "follower",
-  "booted",
+  "processStarted",
   "configuration",
-  "stops",
+  "stopping",
 ]);
 
 /** Lines that name the writer's own term. */
 export const lineKindsWithOwnTerm: ReadonlySet<HashicorpLineKind> = new Set([
   "candidate",
-  "won",
+  "electionWon",
   "preVoteWon",
-  "granted",
+  "voteGranted",
 ]);
 
 /** The times at which leaders failed to contact peers, and the timeouts that they imply. */
-export interface ContactFailures {
+export interface LeaderContactFailures {
   /** The leader lease, or 0 if it is unknown. */
   readonly leaseMs: number;
   /** The election timeout, if the lease or the pace of campaigns shows it. */
   readonly electionMs: number | null;
   /** The failures of each peer, in order. */
-  readonly of: ReadonlyMap<string, readonly ContactFailure[]>;
+  readonly byPeer: ReadonlyMap<string, readonly LeaderContactFailure[]>;
   /** The index of each line in its peer's list. */
-  readonly places: ReadonlyMap<HashicorpRecord, number>;
+  readonly indexes: ReadonlyMap<HashicorpRecord, number>;
 }
 
-export interface ContactFailure {
+export interface LeaderContactFailure {
   readonly record: HashicorpRecord;
   readonly ms: number;
 }
 
-/** The lease is a multiple of half a second. */
+/** The products set the leader lease to 500 ms times a multiplier of at most 10. */
 const leaseStepMs = 500;
-const multiplierMax = 10;
+const maxRaftMultiplier = 10;
 
-export function findContactFailures(records: readonly HashicorpRecord[]): ContactFailures {
-  const all = records.filter(({ hashicorp }) => hashicorp.kind === "uncontacted");
-  const least = all.map(loggedDurationMs).reduce((one, other) => Math.min(one, other), Infinity);
-  const missed = all
-    .flatMap((record): readonly ContactFailure[] =>
+/** Collects the "failed to contact" lines of all servers, and infers the timeouts from them. */
+export function findLeaderContactFailures(
+  records: readonly HashicorpRecord[],
+): LeaderContactFailures {
+  const all = records.filter(({ hashicorp }) => hashicorp.kind === "contactFailed");
+  const shortestMs = all.map(parseSilenceMs).reduce((a, b) => Math.min(a, b), Infinity);
+  const failures = all
+    .flatMap((record): readonly LeaderContactFailure[] =>
       record.timestamp === null ? [] : [{ record, ms: record.timestamp.ms }],
     )
-    .toSorted((one, other) => one.ms - other.ms);
+    .toSorted((a, b) => a.ms - b.ms);
   // Vault logs its timeouts too, but triples them while it starts.
-  const leaseNs = records.findLast(({ hashicorp }) => hashicorp.kind === "timeouts")?.hashicorp
+  const leaseNs = records.findLast(({ hashicorp }) => hashicorp.kind === "raftConfig")?.hashicorp
     .values.lease;
   const steps = Math.max(
     1,
-    Math.floor((leaseNs === undefined ? least : Number(leaseNs) / 1e6) / leaseStepMs),
+    Math.floor((leaseNs === undefined ? shortestMs : Number(leaseNs) / 1e6) / leaseStepMs),
   );
-  const leaseMs = steps <= multiplierMax ? steps * leaseStepMs : 0;
-  const of = groupToMap(missed, ({ record }) => record.hashicorp.values.peer ?? "");
-  const places = new Map(
-    [...of.values()].flatMap((own) => own.map(({ record }, at) => [record, at] as const)),
+  const leaseMs = steps <= maxRaftMultiplier ? steps * leaseStepMs : 0;
+  const byPeer = groupToMap(failures, ({ record }) => record.hashicorp.values.peer ?? "");
+  const indexes = new Map(
+    [...byPeer.values()].flatMap((own) => own.map(({ record }, i) => [record, i] as const)),
   );
   return {
-    of,
-    places,
+    byPeer,
+    indexes,
     leaseMs,
     electionMs: leaseMs > 0 ? 2 * leaseMs : estimateElectionMs(records),
   };
@@ -139,7 +141,7 @@ export function findContactFailures(records: readonly HashicorpRecord[]): Contac
 /** A candidate retries after one to two election timeouts, and the products configure whole seconds. */
 function estimateElectionMs(records: readonly HashicorpRecord[]): number | null {
   const timerLines = records.filter(({ hashicorp }) =>
-    ["configuration", "candidate", "retried", "timedOut"].includes(hashicorp.kind),
+    ["configuration", "candidate", "electionTimeout", "heartbeatTimeout"].includes(hashicorp.kind),
   );
   let shortestMs = Infinity;
   for (const [i, { hashicorp, timestamp, place }] of timerLines.entries()) {
@@ -147,17 +149,17 @@ function estimateElectionMs(records: readonly HashicorpRecord[]): number | null 
     if (previous?.timestamp == null || timestamp === null || previous.place.file !== place.file)
       continue;
     const isFirstTimeout =
-      hashicorp.kind === "timedOut" &&
+      hashicorp.kind === "heartbeatTimeout" &&
       previous.hashicorp.kind === "configuration" &&
       hashicorp.values.leader === undefined;
-    const isRetry = hashicorp.kind === "retried" && previous.hashicorp.kind === "candidate";
+    const isRetry = hashicorp.kind === "electionTimeout" && previous.hashicorp.kind === "candidate";
     if (isFirstTimeout || isRetry)
       shortestMs = Math.min(shortestMs, timestamp.ms - previous.timestamp.ms);
   }
   const multiplier = Math.floor(shortestMs / 1000);
-  return multiplier >= 1 && multiplier <= multiplierMax ? multiplier * 1000 : null;
+  return multiplier >= 1 && multiplier <= maxRaftMultiplier ? multiplier * 1000 : null;
 }
 
-/** JSON logs give durations in nanoseconds. */
-export const loggedDurationMs = ({ hashicorp: { values } }: HashicorpRecord): number =>
+/** Returns how long the peer of a "failed to contact" line was silent. JSON logs give nanoseconds. */
+export const parseSilenceMs = ({ hashicorp: { values } }: HashicorpRecord): number =>
   Number(values.took) / 1e6 || (parseGoDurationMs(values.took ?? "") ?? 0);

@@ -1,117 +1,135 @@
-/** Resolves the ids, addresses and Serf names in log lines to servers. An address can change. */
+/** Resolves the IDs, addresses and Serf names in log lines to servers, whose addresses can change. */
 
 import { groupToMap } from "../../util/group.ts";
 import { parseServerList } from "./lines.ts";
 import type { ConfiguredServer, HashicorpLine } from "./lines.ts";
 
 /** The lines of one server in one file, in order. */
-export type ServerLogLines = readonly HashicorpLine[];
+type ServerLogLines = readonly HashicorpLine[];
 
-export interface ServerIdentities {
+interface ServerIdentities {
   /** Returns the id of the server that wrote a log, or null if it is unknown. */
-  readonly writerOf: (stream: ServerLogLines) => string | null;
+  readonly findWriter: (stream: ServerLogLines) => string | null;
   /** Returns the server that has a host name or file name as its ID or gossip name, or null. */
   readonly findByName: (name: string | null) => string | null;
-  /** Returns the id for an id, address or name in the line `at` of a stream. */
-  readonly idOf: (stream: ServerLogLines, at: number, text: string) => string;
+  /** Returns the id for an id, address or name in the given line of a stream. */
+  readonly resolveId: (stream: ServerLogLines, lineIndex: number, text: string) => string;
   /** Display names by id: the Serf name, or the address of a peer known only by UUID. */
   readonly names: ReadonlyMap<string, string>;
 }
 
-/** From the line `at` on, a server has this address. */
-interface Binding {
-  readonly at: number;
+/** From the given line on, a server has this address. */
+interface AddressBinding {
+  readonly lineIndex: number;
   readonly address: string;
-  readonly who: string;
+  readonly alias: string;
 }
 
+/** Works out from all logs which IDs, names and addresses belong to the same server. */
 export function resolveServerIdentities(streams: readonly ServerLogLines[]): ServerIdentities {
-  const groups = createAliasSets();
+  const aliasSets = createAliasSets();
   const bindings = new Map(streams.map((stream) => [stream, findBindings(stream)]));
   const names = new Set(streams.flatMap((stream) => [...findServerNames(stream)]));
   const writers = new Map(streams.map((stream) => [stream, findWriterAliases(stream)]));
-  for (const own of writers.values()) groups.join(own);
+  for (const own of writers.values()) aliasSets.join(own);
   for (const [stream, own] of bindings) {
     for (const { id, address } of findCurrentServers(stream)) {
-      const name = own.findLast((one) => one.address === address && names.has(one.who))?.who;
-      if (name !== undefined) groups.join([id, name]);
+      const name = own.findLast(
+        (binding) => binding.address === address && names.has(binding.alias),
+      )?.alias;
+      if (name !== undefined) aliasSets.join([id, name]);
     }
   }
   // Without the lines that list the servers, a gossip name is matched to a Raft address by its host.
   for (const stream of streams) {
-    if (stream.some(({ kind }) => kind === "server")) continue;
+    if (stream.some(({ kind }) => kind === "serverAdded")) continue;
     for (const {
       kind,
       values: { name, ip },
     } of stream) {
-      if (kind !== "failed" || name === undefined) continue;
+      if (kind !== "memberFailed" || name === undefined) continue;
       const ids = new Set(
         [...bindings.values()]
           .flat()
-          .filter(({ address }) => address.startsWith(`${ip}:`) && !isLoopback(address))
-          .map(({ who }) => who),
+          .filter(({ address }) => address.startsWith(`${ip}:`) && !isLoopbackAddress(address))
+          .map(({ alias }) => alias),
       );
-      if (ids.size !== 1 || groups.of([...ids][0]!).some((alias) => names.has(alias))) continue;
+      if (ids.size !== 1 || aliasSets.get([...ids][0]!).some((alias) => names.has(alias))) continue;
       names.add(name);
-      groups.join([...ids, name]);
+      aliasSets.join([...ids, name]);
     }
   }
   /** Prefers a server's latest id, then its name, then its address. */
-  const idFor = (who: string): string => {
-    const all = groups.of(who);
-    const id = all.find((one) => !names.has(one) && !isAddress(one));
-    return id ?? all.find((one) => names.has(one)) ?? all[0] ?? who;
+  const canonicalize = (alias: string): string => {
+    const all = aliasSets.get(alias);
+    const id = all.find((other) => !names.has(other) && !isHostAndPort(other));
+    return id ?? all.find((other) => names.has(other)) ?? all[0] ?? alias;
   };
-  const everywhere = [...bindings.values()].flat();
-  const writerOf = (stream: ServerLogLines): string | null => {
+  const allBindings = [...bindings.values()].flat();
+  const findWriter = (stream: ServerLogLines): string | null => {
     const [own] = writers.get(stream) ?? [];
     if (own === undefined) return null;
-    const who = idFor(own);
+    const alias = canonicalize(own);
     // Another log may identify the owner of the address.
-    return isAddress(who)
-      ? idFor(everywhere.findLast(({ address }) => address === who)?.who ?? who)
-      : who;
+    return isHostAndPort(alias)
+      ? canonicalize(allBindings.findLast(({ address }) => address === alias)?.alias ?? alias)
+      : alias;
   };
   const bindingsByAddress = new Map(
     [...bindings].map(([stream, own]) => [stream, groupToMap(own, ({ address }) => address)]),
   );
-  const written = new Set(streams.map(writerOf));
-  const byAddress = everywhere
-    .map(({ who, address }) => [idFor(who), address] as const)
-    .filter(([id]) => isLongId(id) && !written.has(id));
+  const writerIds = new Set(streams.map(findWriter));
+  const byAddress = allBindings
+    .map(({ alias, address }) => [canonicalize(alias), address] as const)
+    .filter(([id]) => isUuid(id) && !writerIds.has(id));
   return {
-    writerOf,
+    findWriter,
     findByName: (name) => {
-      const known = [...names, ...everywhere.map(({ who }) => who)].find(
+      const known = [...names, ...allBindings.map(({ alias }) => alias)].find(
         (alias) => alias === name || alias.split(".")[0] === name,
       );
-      return known === undefined || isAddress(known) ? null : idFor(known);
+      return known === undefined || isHostAndPort(known) ? null : canonicalize(known);
     },
-    idOf: (stream, at, text) => {
-      if (!isAddress(text)) return idFor(text);
-      const isSame = ({ address }: Binding): boolean => address === text;
+    resolveId: (stream, lineIndex, text) => {
+      if (!isHostAndPort(text)) return canonicalize(text);
+      const isSame = ({ address }: AddressBinding): boolean => address === text;
       const own = bindingsByAddress.get(stream)?.get(text) ?? [];
-      const bound = own.findLast((one) => one.at <= at) ?? own[0] ?? everywhere.findLast(isSame);
-      return idFor(bound?.who ?? text);
+      const bound =
+        own.findLast((binding) => binding.lineIndex <= lineIndex) ??
+        own[0] ??
+        allBindings.findLast(isSame);
+      return canonicalize(bound?.alias ?? text);
     },
-    names: new Map([...byAddress, ...[...names].map((name) => [idFor(name), name] as const)]),
+    names: new Map([
+      ...byAddress,
+      ...[...names].map((name) => [canonicalize(name), name] as const),
+    ]),
   };
 }
 
-/** Tests for a UUID, which is not useful as a display name. */
-const isLongId = (id: string): boolean => /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/.test(id);
+/** Tests whether two processes identify themselves, and have no ID, name or address in common. */
+export function areDifferentServers(a: ServerLogLines, b: ServerLogLines): boolean {
+  const [first, second] = [findWriterAliases(a), findWriterAliases(b)];
+  // An address alone may have changed, and a name cannot be compared with an ID.
+  const hasName = (aliases: readonly string[]): boolean =>
+    aliases.some((alias) => !isHostAndPort(alias) && !isUuid(alias));
+  return hasName(first) && hasName(second) && !first.some((alias) => second.includes(alias));
+}
 
-export const isAddress = (text: string): boolean => /:\d+$/.test(text);
+/** Tests for a UUID, which is not useful as a display name. */
+const isUuid = (id: string): boolean => /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/.test(id);
+
+export const isHostAndPort = (text: string): boolean => /:\d+$/.test(text);
 
 /** Creates a disjoint-set structure for aliases. */
 function createAliasSets() {
   const sets = new Map<string, string[]>();
-  const of = (who: string): string[] => sets.get(who) ?? [who];
+  const get = (alias: string): string[] => sets.get(alias) ?? [alias];
   return {
-    of,
+    get,
     join: (all: readonly string[]): void => {
-      const whole = [...new Set(all.flatMap(of))];
-      for (const one of whole) sets.set(one, whole);
+      const union = [...new Set(all.flatMap(get))];
+      for (const alias of union) sets.set(alias, union);
     },
   };
 }
@@ -125,55 +143,61 @@ export function parseServerNameAndAddress({
   return first === "" || found === undefined ? null : { id: first, address: found };
 }
 
-function findBindings(stream: ServerLogLines): readonly Binding[] {
-  const shown = stream.flatMap((line, at): readonly Binding[] => {
+function findBindings(stream: ServerLogLines): readonly AddressBinding[] {
+  const all = stream.flatMap((line, lineIndex): readonly AddressBinding[] => {
     const {
       kind,
       values: { servers = "", peer = "", leader, leaderId },
     } = line;
-    const named = kind === "server" ? [parseServerNameAndAddress(line)] : [];
-    const told =
+    const named = kind === "serverAdded" ? [parseServerNameAndAddress(line)] : [];
+    const leaders =
       leader === undefined || leaderId === undefined ? [] : [{ address: leader, id: leaderId }];
-    return [...parseServerList(servers), ...parseServerList(peer), ...told, ...named].flatMap(
-      (one) =>
-        one === null || one.address === "" ? [] : [{ at, address: one.address, who: one.id }],
+    return [...parseServerList(servers), ...parseServerList(peer), ...leaders, ...named].flatMap(
+      (server) =>
+        server === null || server.address === ""
+          ? []
+          : [{ lineIndex, address: server.address, alias: server.id }],
     );
   });
-  // Most lines repeat the one before them.
+  // Only changes are kept, because most lines repeat the previous binding.
   const latest = new Map<string, string>();
-  const stateDelta = shown.filter(({ address, who }) => {
+  const changes = all.filter(({ address, alias }) => {
     const before = latest.get(address);
-    latest.set(address, who);
-    return before !== who;
+    latest.set(address, alias);
+    return before !== alias;
   });
-  return stateDelta.length > 0 ? stateDelta : onlyMissed(stream);
+  return changes.length > 0 ? changes : bindOnlyUnreachablePeer(stream);
 }
 
 /** If exactly one id and one address are unreachable, they belong to the same peer. */
-function onlyMissed(stream: ServerLogLines): readonly Binding[] {
+function bindOnlyUnreachablePeer(stream: ServerLogLines): readonly AddressBinding[] {
   const peersOf = (wanted: HashicorpLine["kind"]): readonly string[] => [
     ...new Set(stream.flatMap(({ kind, values }) => (kind === wanted ? (values.peer ?? []) : []))),
   ];
-  const [[who, ...ids], [address, ...addresses]] = [peersOf("uncontacted"), peersOf("unreached")];
-  if (who === undefined || address === undefined || ids.length + addresses.length > 0) return [];
-  return isAddress(who) ? [] : [{ at: 0, address, who }];
+  const [[alias, ...ids], [address, ...addresses]] = [
+    peersOf("contactFailed"),
+    peersOf("replicationFailed"),
+  ];
+  if (alias === undefined || address === undefined || ids.length + addresses.length > 0) return [];
+  return isHostAndPort(alias) ? [] : [{ lineIndex: 0, address, alias }];
 }
 
 /** Consul's leader announces itself as soon as it leads. */
-const announcedName = (stream: ServerLogLines): string | undefined =>
-  stream.find(({ kind }, at) => kind === "follows" && stream[at - 1]?.kind === "acquired")?.values
-    .name;
+const findAnnouncedName = (stream: ServerLogLines): string | undefined =>
+  stream.find(
+    ({ kind }, at) => kind === "leaderAnnounced" && stream[at - 1]?.kind === "leadershipAcquired",
+  )?.values.name;
 
 /** Lists the names of servers, excluding client agents. */
 function findServerNames(stream: ServerLogLines): ReadonlySet<string> {
   const named = stream.map((line) =>
-    line.kind === "ownName"
+    line.kind === "nodeName"
       ? line.values.name
-      : line.kind === "server"
+      : line.kind === "serverAdded"
         ? parseServerNameAndAddress(line)?.id
         : undefined,
   );
-  return new Set([...named, announcedName(stream)].filter((name) => name !== undefined));
+  return new Set([...named, findAnnouncedName(stream)].filter((name) => name !== undefined));
 }
 
 /**
@@ -182,15 +206,15 @@ function findServerNames(stream: ServerLogLines): ReadonlySet<string> {
  */
 function findCurrentServers(stream: ServerLogLines): readonly Omit<ConfiguredServer, "isVoter">[] {
   const own = new Set(stream.flatMap(({ values }) => values.own ?? []));
-  const isSettled = stream
+  const isUpToDate = stream
     .filter(({ kind }) => kind === "configuration")
     .map(({ values }) => parseServerList(values.servers ?? ""))
     .every(
       (all) => all.length === 0 || all.some(({ id, address }) => own.has(address) || own.has(id)),
     );
   return stream.flatMap(({ kind, values: { servers = "", peer = "", leader, leaderId } }) => [
-    ...(kind === "changed" || isSettled ? parseServerList(servers) : []),
-    ...(kind === "replicates" || isSettled ? parseServerList(peer) : []),
+    ...(kind === "configurationChanged" || isUpToDate ? parseServerList(servers) : []),
+    ...(kind === "pipelining" || isUpToDate ? parseServerList(peer) : []),
     ...(leader === undefined || leaderId === undefined ? [] : [{ id: leaderId, address: leader }]),
   ]);
 }
@@ -200,26 +224,28 @@ function findWriterAliases(stream: ServerLogLines): readonly string[] {
   const own = new Set(stream.flatMap(({ values }) => values.own ?? []));
   const peers = findPeers(stream);
   const ids = stream.flatMap(({ kind, values: { id, peer, servers = "" } }, i) => [
-    // A leader that removes itself says so right after the configuration change.
-    ...(kind === "changed" &&
+    // A leader that removes itself logs that directly after the configuration change.
+    ...(kind === "configurationChanged" &&
     peer !== undefined &&
-    stream.slice(i + 1, i + 10).find((next) => next.kind === "changed" || next.kind === "leftRaft")
-      ?.kind === "leftRaft"
+    stream
+      .slice(i + 1, i + 10)
+      .find((next) => next.kind === "configurationChanged" || next.kind === "removedSelf")?.kind ===
+      "removedSelf"
       ? [peer]
       : []),
-    ...((kind === "ownId" || kind === "timeouts" || kind === "votedForItself") && id !== undefined
+    ...((kind === "nodeId" || kind === "raftConfig" || kind === "votedForSelf") && id !== undefined
       ? [id]
       : []),
     // The address may have belonged to another server earlier.
-    ...parseServerList(servers).flatMap((one) =>
-      (own.has(one.address) || own.has(one.id)) && !peers.has(one.id) ? [one.id] : [],
+    ...parseServerList(servers).flatMap((server) =>
+      (own.has(server.address) || own.has(server.id)) && !peers.has(server.id) ? [server.id] : [],
     ),
   ]);
-  const known = ids.length > 0 ? ids : neverNamed(stream, peers);
+  const known = ids.length > 0 ? ids : findUncontactedServer(stream, peers);
   const name =
-    stream.find(({ kind }) => kind === "ownName")?.values.name ??
-    firstJoined(stream, own) ??
-    announcedName(stream);
+    stream.find(({ kind }) => kind === "nodeName")?.values.name ??
+    findOwnSerfName(stream, own) ??
+    findAnnouncedName(stream);
   return [...new Set([...known.toReversed(), ...(name === undefined ? [] : [name]), ...own])];
 }
 
@@ -232,29 +258,36 @@ const findPeers = (stream: ServerLogLines): ReadonlySet<string> =>
   );
 
 /** Identifies the writer as the configured server that it never contacts. */
-function neverNamed(stream: ServerLogLines, peers: ReadonlySet<string>): readonly string[] {
+function findUncontactedServer(
+  stream: ServerLogLines,
+  peers: ReadonlySet<string>,
+): readonly string[] {
   const lists = stream.flatMap(({ kind, values }) =>
     kind === "configuration" ? [parseServerList(values.servers ?? "")] : [],
   );
   const servers = lists.findLast((all) => all.length > 0) ?? [];
-  const left = servers.filter(({ id }) => !peers.has(id));
-  return left.length === 1 ? left.map(({ id }) => id) : [];
+  const uncontacted = servers.filter(({ id }) => !peers.has(id));
+  return uncontacted.length === 1 ? uncontacted.map(({ id }) => id) : [];
 }
 
-/** Returns the first member that Serf reports, which is the writer itself. */
-function firstJoined(stream: ServerLogLines, own: ReadonlySet<string>): string | null {
-  const named = stream.flatMap((line) =>
-    line.kind === "server" ? (parseServerNameAndAddress(line) ?? []) : [],
+/**
+ * Returns the writer's Serf name. Without its address, that is the first member that Serf reports
+ * after a start, unless a peer joined at the same moment.
+ */
+function findOwnSerfName(stream: ServerLogLines, own: ReadonlySet<string>): string | null {
+  const servers = stream.flatMap((line) =>
+    line.kind === "serverAdded" ? (parseServerNameAndAddress(line) ?? []) : [],
   );
-  const byAddress = named.findLast(({ address }) => own.has(address))?.id;
+  if (own.size > 0) return servers.findLast(({ address }) => own.has(address))?.id ?? null;
   const start = stream.findIndex(({ kind }) => kind === "configuration");
+  if (start === -1) return null;
   // Consul joins its WAN pool first, under a name with the datacenter appended.
-  const first = stream.find(
-    ({ kind, values }, i) =>
-      start !== -1 && i > start && kind === "joined" && named.some(({ id }) => id === values.name),
-  )?.values.name;
-  return own.size > 0 ? (byAddress ?? null) : (named.find(({ id }) => id === first)?.id ?? null);
+  const isJoin = ({ kind, values }: HashicorpLine): boolean =>
+    kind === "memberJoined" && servers.some(({ id }) => id === values.name);
+  const first = stream.findIndex((line, i) => i > start && isJoin(line));
+  const next = stream[first + 1];
+  return next !== undefined && isJoin(next) ? null : (stream[first]?.values.name ?? null);
 }
 
-export const isLoopback = (address: string): boolean =>
+export const isLoopbackAddress = (address: string): boolean =>
   /^(?:127\.|\[::1\]|localhost:)/.test(address);

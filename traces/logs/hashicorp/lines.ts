@@ -1,4 +1,4 @@
-/** Every line of hashicorp/raft and of Consul, Nomad and Vault that matters to elections, in all wordings. */
+/** Parses the log lines of hashicorp/raft, Consul, Nomad and Vault that are relevant to elections. */
 
 import { logFieldAsText } from "../record.ts";
 import type { Product } from "../products.ts";
@@ -7,16 +7,16 @@ export interface HashicorpLine {
   readonly kind: HashicorpLineKind;
   readonly values: HashicorpLineFields;
   /** Whether the line comes from the library rather than the product. */
-  readonly isOfRaft: boolean;
+  readonly isFromLibrary: boolean;
   /** Null if the line does not identify the product. */
   readonly product: Product | null;
 }
 
 /** The fields of a line, as strings. */
-export type HashicorpLineFields = Readonly<Partial<Record<keyof typeof keysOf, string>>>;
+export type HashicorpLineFields = Readonly<Partial<Record<keyof typeof logKeysByField, string>>>;
 
-/** The keys under which lines have each value, from 1.1.2 on. Older lines have it in their text. */
-const keysOf = {
+/** The log keys that hold each field, since hashicorp/raft 1.1.2. Older lines embed the value in the message. */
+const logKeysByField = {
   leader: ["leader-address", "last-leader-addr", "last-leader", "leader"],
   leaderId: ["leader-id", "last-leader-id"],
   peer: ["peer", "target", "server-id"],
@@ -30,6 +30,7 @@ const keysOf = {
   index: ["index"],
   servers: ["servers"],
   command: ["command"],
+  /** The last log term or index of the voter, and of the candidate. */
   ours: ["last-term", "last-index"],
   theirs: ["last-candidate-term", "last-candidate-index"],
   /** The writer's own address, or in Vault its name. */
@@ -45,10 +46,10 @@ const keysOf = {
 } as const satisfies Readonly<Record<string, readonly string[]>>;
 
 /**
- * A text is the message from 1.1.2 on, before its keys. A pattern is for an older wording, or for a line that
- * has no keys.
+ * The wordings of each kind of line. A string is the fixed message of a structured line (since
+ * hashicorp/raft 1.1.2). A pattern matches an older wording or an unstructured line.
  */
-const table = {
+const wordingsByKind = {
   /* Roles and elections. */
   configuration: [
     "initial configuration",
@@ -58,40 +59,43 @@ const table = {
     "entering follower state",
     /^Node at .* entering Follower state(?: \(Leader: "(?<leader>[^"]*)"\))?/,
   ],
-  timedOut: [
+  heartbeatTimeout: [
     "heartbeat timeout reached, starting election",
     /^Heartbeat timeout (?:from "(?<leader>[^"]*)" )?reached, starting election/,
   ],
-  retried: ["Election timeout reached, restarting election"],
+  electionTimeout: ["Election timeout reached, restarting election"],
   candidate: [
     "entering candidate state",
     /^Node at .* entering Candidate state(?: in term (?<term>\d+))?/,
   ],
   preVoteWon: ["pre-vote successful, starting election"],
   preVoteLost: ["pre-vote campaign failed, waiting for election timeout"],
-  votedForItself: ["voting for self", "pre-voting for self"],
-  needed: ["calculated votes needed", "votes", /^Votes needed: (?<needed>\d+)/],
-  asked: ["asking for vote", "asking for pre-vote"],
-  granted: ["vote granted", /^Vote granted from (?<from>\S+?)(?: in term (?<term>\d+))?\. Tally/],
-  won: ["election won", /^Election won\. Tally/],
+  votedForSelf: ["voting for self", "pre-voting for self"],
+  votesNeeded: ["calculated votes needed", "votes", /^Votes needed: (?<needed>\d+)/],
+  voteRequested: ["asking for vote", "asking for pre-vote"],
+  voteGranted: [
+    "vote granted",
+    /^Vote granted from (?<from>\S+?)(?: in term (?<term>\d+))?\. Tally/,
+  ],
+  electionWon: ["election won", /^Election won\. Tally/],
   leader: ["entering leader state", /^Node at .* entering Leader state/],
   noPeers: ["no known peers, aborting election", /^EnableSingleNode disabled, and no known peers/],
   notVoter: [
     "not part of stable configuration, aborting election",
     /^heartbeat timeout reached, not part of (?:a )?stable configuration/,
   ],
-  /* Why a vote was refused. */
-  hasLeader: [
+  /* Rejected vote requests. */
+  rejectedHasLeader: [
     "rejecting vote request since we have a leader",
     "rejecting pre-vote request since we have a leader",
     /^Rejecting vote (?:request )?from (?<from>\S+) since we have a leader: (?<leader>\S+)/,
   ],
-  olderTerm: [
+  rejectedStaleTerm: [
     "rejecting vote request since our last term is greater",
     "rejecting pre-vote request since our last term is greater",
     /^Rejecting vote (?:request )?from (?<from>\S+) since our last term is .*\((?<ours>\d+), (?<theirs>\d+)/,
   ],
-  olderIndex: [
+  rejectedStaleIndex: [
     "rejecting vote request since our last index is greater",
     "rejecting pre-vote request since our last index is greater",
     /^Rejecting vote (?:request )?from (?<from>\S+) since our last index is .*\((?<ours>\d+), (?<theirs>\d+)/,
@@ -100,35 +104,35 @@ const table = {
     "rejecting vote request since node is not in configuration",
     "rejecting pre-vote request since node is not in configuration",
   ],
-  hasVoted: [
+  duplicateVoteRequest: [
     "duplicate requestVote for same term",
     /^Duplicate RequestVote for same term: (?<term>\d+)/,
   ],
-  /* Why a leader stopped. */
+  /* Step-downs. */
   newerTerm: [
     "peer has newer term, stopping replication",
     /^peer (?<peer>\{[^}]*\}|\S+) has newer term, stopping replication/,
   ],
   lostQuorum: ["failed to contact quorum of nodes, stepping down"],
-  uncontacted: ["failed to contact", /^Failed to contact (?<peer>\S+) in (?<took>\S+)/],
-  leftRaft: ["removed ourself, transitioning to follower", "removed ourself, shutting down"],
+  contactFailed: ["failed to contact", /^Failed to contact (?<peer>\S+) in (?<took>\S+)/],
+  removedSelf: ["removed ourself, transitioning to follower", "removed ourself, shutting down"],
   commitFailed: ["failed to commit logs", /^Failed to commit logs: (?<error>.*)/],
   transferring: ["starting leadership transfer"],
   /* Peers and connections. */
-  changed: [
+  configurationChanged: [
     "updating configuration",
     /^Updating configuration with (?<command>\w+) \((?<peer>[^,]*), (?<address>[^)]*)\) to (?<servers>.*)/,
   ],
-  added: [
+  peerAdded: [
     "added peer, starting replication",
     /^Added peer (?<peer>\{[^}]*\}|[^\s,]+), starting replication/,
   ],
-  replicates: ["pipelining replication", /^pipelining replication to peer (?<peer>\{[^}]*\}|\S+)/],
-  unanswered: [
+  pipelining: ["pipelining replication", /^pipelining replication to peer (?<peer>\{[^}]*\}|\S+)/],
+  voteRequestFailed: [
     "failed to make requestVote RPC",
     /^Failed to make RequestVote RPC to (?<peer>\{[^}]*\}|\S+): (?<error>.*)/,
   ],
-  unreached: [
+  replicationFailed: [
     "failed to heartbeat to",
     "failed to appendEntries to",
     "failed to pipeline appendEntries to",
@@ -138,7 +142,7 @@ const table = {
   replicating: [
     /^(?:[Ff]ailed to get log\b|appendEntries rejected|AppendEntries to .* rejected|installing snapshot on)/,
   ],
-  leadersError: [
+  leaderError: [
     /^failed to (?:(?:send|install) snapshot|reconcile|establish leadership)/i,
     /^installSnapshot .*rejected/i,
   ],
@@ -146,43 +150,44 @@ const table = {
   receiving: [
     /^(?:failed to get previous log|snapshot network transfer|copied .*local snapshot|Installed remote)/i,
   ],
-  /* The products. */
-  booted: [
+  /* Lines of Consul, Nomad and Vault rather than of the library. */
+  processStarted: [
     "Starting Nomad agent...",
     /^==> (?:Starting (?:Consul|Nomad) agent|(?:Vault|OpenBao) server configuration:)/,
   ],
   version: [/^\s*Version: '?(?:(?:Vault|OpenBao) )?v?(?<version>\d+\.\d+\.\d+[\w.+-]*)/],
-  ownId: [/^\s*Node ID: '(?<id>[\w-]+)'/],
-  ownName: [/^\s*Node name: '(?<name>[\w.-]+)'/],
-  timeouts: [
+  nodeId: [/^\s*Node ID: '(?<id>[\w-]+)'/],
+  advertisedAddress: [/^\s*Advertise Addrs: .*\bRPC: (?<own>\S+?:\d+);/],
+  nodeName: [/^\s*Node name: '(?<name>[\w.-]+)'/],
+  raftConfig: [
     /^creating Raft: config="?&raft\.Config\{.*?LeaderLeaseTimeout:(?<lease>\d+)(?:, LocalID:\\?"(?<id>[^\\"]+))?/,
   ],
-  bootstraps: [
+  bootstrapping: [
     "found expected number of peers, attempting to bootstrap cluster...",
     "found expected number of peers, attempting bootstrap",
     /^Found expected number of peers \((?<peers>[^)]+)\), attempting/,
     /^Attempting bootstrap with nodes: \[(?<peers>[^\]]+)/,
   ],
-  isNew: ["security barrier not initialized"],
-  expects: [/^bootstrap_expect > 0: expecting (?<count>\d+) servers/],
-  joined: [/^EventMemberJoin: (?<name>\S+) (?<ip>\S+)/],
-  failed: [/^EventMemberFailed: (?<name>\S+)(?: (?<ip>\S+))?/],
-  left: [/^EventMemberLeave: (?<name>\S+)/],
-  server: [
+  uninitialized: ["security barrier not initialized"],
+  bootstrapExpect: [/^bootstrap_expect > 0: expecting (?<count>\d+) servers/],
+  memberJoined: [/^EventMemberJoin: (?<name>\S+) (?<ip>\S+)/],
+  memberFailed: [/^EventMemberFailed: (?<name>\S+)(?: (?<ip>\S+))?/],
+  memberLeft: [/^EventMemberLeave: (?<name>\S+)/],
+  serverAdded: [
     "adding server",
     "Adding LAN server",
     /^[Aa]dding (?:LAN )?server (?<name>\S+) \(Addr: (?:tcp\/)?(?<address>[^)]+)\)/,
   ],
-  follows: ["New leader elected", /^New leader elected: (?<name>\S+)/],
-  acquired: ["cluster leadership acquired"],
-  lostLead: ["cluster leadership lost"],
-  cleanedUp: [
+  leaderAnnounced: ["New leader elected", /^New leader elected: (?<name>\S+)/],
+  leadershipAcquired: ["cluster leadership acquired"],
+  leadershipLost: ["cluster leadership lost"],
+  failedServerRemoved: [
     "Attempting removal of failed server node",
     /^Attempting removal of failed server(?: node)?:? "?(?<name>[\w.-]+)/,
   ],
   recovered: [/^found peers\.json file, recovering Raft configuration/],
-  leaves: ["server starting leave"],
-  stops: [
+  leaving: ["server starting leave"],
+  stopping: [
     "requesting shutdown",
     "Requesting shutdown",
     "shutting down server",
@@ -193,7 +198,7 @@ const table = {
   unsealed: ["vault is unsealed"],
   active: ["acquired lock, enabling active operation"],
   requestFailed: [/No cluster leader\b|\bactive cluster node not found/],
-  /* Any other line of a server. */
+  /* All other server lines. */
   error: [
     /^(?:join attempt failed|a TLS certificate with a CommonName|[Uu]nable to get address for se)/,
     /failed to get conn: dial tcp /,
@@ -204,42 +209,44 @@ const table = {
   ],
 } as const satisfies Readonly<Record<string, readonly (string | RegExp)[]>>;
 
-export type HashicorpLineKind = keyof typeof table;
+export type HashicorpLineKind = keyof typeof wordingsByKind;
 
-const repeated: ReadonlySet<HashicorpLineKind> = new Set([
-  "uncontacted",
-  "unreached",
-  "unanswered",
+const repetitiveKinds: ReadonlySet<HashicorpLineKind> = new Set([
+  "contactFailed",
+  "replicationFailed",
+  "voteRequestFailed",
   "requestFailed",
-  "joined",
-  "failed",
+  "memberJoined",
+  "memberFailed",
   "unknownPeer",
   "replicating",
-  "leadersError",
+  "leaderError",
   "receiving",
   "error",
   "other",
 ]);
 /** Tests whether a line recurs for as long as a peer is unreachable. */
-export const isRepetitiveLine = ({ kind }: HashicorpLine): boolean => repeated.has(kind);
+export const isRepetitiveLine = ({ kind }: HashicorpLine): boolean => repetitiveKinds.has(kind);
 
-const ofProducts = Object.keys(table).slice(Object.keys(table).indexOf("booted"));
+const productLineKinds = Object.keys(wordingsByKind).slice(
+  Object.keys(wordingsByKind).indexOf("processStarted"),
+);
 
 const messages = new Map<string, HashicorpLineKind>();
 const patterns: (readonly [RegExp, HashicorpLineKind])[] = [];
-for (const [kind, all] of Object.entries(table) as [
+for (const [kind, wordings] of Object.entries(wordingsByKind) as [
   HashicorpLineKind,
   readonly (string | RegExp)[],
 ][]) {
-  for (const words of all) {
-    if (typeof words === "string") messages.set(words.toLowerCase(), kind);
-    else patterns.push([words, kind]);
+  for (const wording of wordings) {
+    if (typeof wording === "string") messages.set(wording.toLowerCase(), kind);
+    else patterns.push([wording, kind]);
   }
 }
 
 export interface HashicorpLineMatch {
-  /** Where the level, the module and the message begin. */
-  readonly at: number;
+  /** The offset in the input at which the level, or else the module, begins. */
+  readonly offset: number;
   readonly text: string;
   readonly line: HashicorpLine;
 }
@@ -247,15 +254,15 @@ export interface HashicorpLineMatch {
 /** A prefilter that rejects most lines of other programs. */
 const prefilter = new RegExp(
   String.raw`\[(?:TRACE|DEBUG|INFO|WARN|ERR|ERROR) *\] |==> |: '?(?:Vault |OpenBao )?v?\d+\.|` +
-    "github.com/hashicorp|failed to get conn|Node (?:ID|name)|bootstrap_expect|(?:raft|serf|consul|nomad|agent|core): ",
+    "github.com/hashicorp|failed to get conn|Node (?:ID|name)|Advertise Addrs|bootstrap_expect|(?:raft|serf|consul|nomad|agent|core): ",
 );
-const level = /\[(?:TRACE|DEBUG|INFO|WARN|ERR|ERROR) *\] +/;
-/** The syslog format has no level. */
-const module =
-  /(?:^|\s)(?===> Error starting agent: |(?:agent|nomad|storage|consul|core|raft|serf|worker)[\w.-]*: )/;
-/** Some logs start with a source location. */
-const modules = /^(?:[\w./-]+\.go:\d+: +)?((?:[a-z][\w.-]*: +){0,2})(.*)$/s;
-const wordsMax = 8000;
+const levelPattern = /\[(?:TRACE|DEBUG|INFO|WARN|ERR|ERROR) *\] +/;
+/** Finds the start of a line in syslog format, which has no level. */
+const modulePattern =
+  /(?:^|\s)(?===> [A-Z]|(?:agent|nomad|storage|consul|core|raft|serf|worker)[\w.-]*: )/;
+/** Separates the module names from the message, and skips a leading source location. */
+const bodyPattern = /^(?:[\w./-]+\.go:\d+: +)?((?:[a-z][\w.-]*: +){0,2})(.*)$/s;
+const maxLineLength = 8000;
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -263,70 +270,79 @@ type Fields = Readonly<Record<string, unknown>>;
  * Parses a message, or returns null if it is not recognized. `fields` is its JSON object, if any.
  */
 export function parseHashicorpLine(text: string, fields: Fields | null): HashicorpLineMatch | null {
-  const isObject = typeof fields?.["@module"] === "string";
-  if (!isObject && (text.length > wordsMax || !prefilter.test(text))) return null;
-  const begin = isObject ? null : (level.exec(text) ?? module.exec(text));
-  const at = begin === null ? 0 : begin.index;
-  const whole = text.slice(at + (begin?.[0].length ?? 0)).trimEnd();
-  const [, named = "", words = ""] = modules.exec(whole) ?? [];
-  const [from, rank] = isObject
+  const isJson = typeof fields?.["@module"] === "string";
+  if (!isJson && (text.length > maxLineLength || !prefilter.test(text))) return null;
+  const begin = isJson ? null : (levelPattern.exec(text) ?? modulePattern.exec(text));
+  const offset = begin === null ? 0 : begin.index;
+  const body = text.slice(offset + (begin?.[0].length ?? 0)).trimEnd();
+  const [, modulePrefix = "", messageText = ""] = bodyPattern.exec(body) ?? [];
+  const [moduleName, levelText] = isJson
     ? [`${logFieldAsText(fields, "@module")}: `, logFieldAsText(fields, "@level")]
-    : [named, begin?.[0] ?? ""];
+    : [modulePrefix, begin?.[0] ?? ""];
   const config = fields?.["config"];
   const found =
-    kindOf(typeof config === "string" ? `${words}: config=${config}` : words) ??
-    otherKind(from, rank);
+    classifyMessage(
+      typeof config === "string" ? `${messageText}: config=${config}` : messageText,
+    ) ?? classifyOtherLine(moduleName, levelText);
   if (found === null) return null;
-  // Any server may listen on all addresses of its host.
-  const own = /\bNode at (?!\[::\]|0\.0\.0\.0)(\S+) \[/.exec(words)?.[1];
-  const told = isObject
-    ? extractValues((key) => asText(fields[key]))
-    : extractValues(parsePairs(words));
-  const message = isObject && told.error !== undefined ? `${words}: ${told.error}` : words;
-  const values = { ...told, ...found.values, message, ...(own === undefined ? {} : { own }) };
+  // A wildcard address does not identify a server.
+  const own = /\bNode at (?!\[::\]|0\.0\.0\.0)(\S+) \[/.exec(messageText)?.[1];
+  const keyed = isJson
+    ? extractValues((key) => formatJsonField(fields[key]))
+    : extractValues(parsePairs(messageText));
+  const message =
+    isJson && keyed.error !== undefined ? `${messageText}: ${keyed.error}` : messageText;
+  const values = { ...keyed, ...found.values, message, ...(own === undefined ? {} : { own }) };
   // A truncated list would look like a smaller cluster.
   if (/^\[(?!\]|.*\}\])/.test(values.servers ?? "")) delete values.servers;
-  const product = productOf(`${asText(fields?.["@module"]) ?? ""}: ${named}${words.slice(0, 40)}`);
-  const isOfRaft = !ofProducts.includes(found.kind);
-  return { at, text: whole, line: { kind: found.kind, values, isOfRaft, product } };
+  const product = identifyProduct(
+    `${formatJsonField(fields?.["@module"]) ?? ""}: ${modulePrefix}${messageText.slice(0, 40)}`,
+  );
+  const isFromLibrary = !productLineKinds.includes(found.kind);
+  return { offset, text: body, line: { kind: found.kind, values, isFromLibrary, product } };
 }
 
-function kindOf(words: string): Pick<HashicorpLine, "kind" | "values"> | null {
-  const end = words.indexOf(": ");
+function classifyMessage(messageText: string): Pick<HashicorpLine, "kind" | "values"> | null {
+  const end = messageText.indexOf(": ");
   const known = messages.get(
-    (end === -1 ? words.replace(/:$/, "") : words.slice(0, end)).toLowerCase(),
+    (end === -1 ? messageText.replace(/:$/, "") : messageText.slice(0, end)).toLowerCase(),
   );
-  const hasKeys = end === -1 || /^[\w -]+=/.test(words.slice(end + 2));
+  const hasKeys = end === -1 || /^[\w -]+=/.test(messageText.slice(end + 2));
   if (known !== undefined && hasKeys) return { kind: known, values: {} };
   for (const [pattern, kind] of patterns) {
-    const found = pattern.exec(words);
+    const found = pattern.exec(messageText);
     if (found !== null) return { kind, values: { ...found.groups } };
   }
   return null;
 }
 
-const ofServers =
+const serverModulePattern =
   /^(?:agent\.server|nomad|consul|\w+\.raft|core|raft|raft-net|snapshot|autopilot|memberlist|serf)[.:]/;
 
-function otherKind(from: string, rank: string): ReturnType<typeof kindOf> {
-  if (rank.trim() === "" || !ofServers.test(from)) return null;
-  if (/err/i.test(rank)) return { kind: "error", values: {} };
-  return /raft|^(?:agent|nomad|consul)/.test(from) ? { kind: "other", values: {} } : null;
+function classifyOtherLine(
+  moduleName: string,
+  levelText: string,
+): ReturnType<typeof classifyMessage> {
+  if (levelText.trim() === "" || !serverModulePattern.test(moduleName)) return null;
+  if (/err/i.test(levelText)) return { kind: "error", values: {} };
+  return /raft|^(?:agent|nomad|consul)/.test(moduleName) ? { kind: "other", values: {} } : null;
 }
 
-function productOf(words: string): Product | null {
-  if (/\bnomad\b|Nomad agent/.test(words)) return "Nomad";
-  if (/\bconsul\b|\bagent\.server\b|Consul (?:agent|server)/.test(words)) return "Consul";
-  return /\b(?:storage|ha)\.raft\b|hashicorp(?:-forge|\/vault)|\bcore: |Vault|OpenBao/.test(words)
+function identifyProduct(messageText: string): Product | null {
+  if (/\bnomad\b|Nomad agent/.test(messageText)) return "Nomad";
+  if (/\bconsul\b|\bagent\.server\b|Consul (?:agent|server)/.test(messageText)) return "Consul";
+  return /\b(?:storage|ha)\.raft\b|hashicorp(?:-forge|\/vault)|\bcore: |Vault|OpenBao/.test(
+    messageText,
+  )
     ? "Vault"
     : null;
 }
 
 const pairs = /(?:^|[ :])([\w-]+)=(?:"((?:[^"\\]|\\.)*)"?|(\S*))/g;
 
-function parsePairs(words: string): (key: string) => string | null {
+function parsePairs(messageText: string): (key: string) => string | null {
   const found = new Map<string, string>();
-  for (const [, key = "", quoted, bare = ""] of words.matchAll(pairs))
+  for (const [, key = "", quoted, bare = ""] of messageText.matchAll(pairs))
     found.set(key, quoted?.replaceAll(/\\(.)/g, "$1") ?? bare);
   return (key) => found.get(key) ?? null;
 }
@@ -342,19 +358,21 @@ function extractValues(get: (key: string) => string | null): HashicorpLineFields
   return values;
 }
 
-const keyEntries = Object.entries(keysOf);
+const keyEntries = Object.entries(logKeysByField);
 
 /** Converts a JSON field to the text that the plain format would have. */
-function asText(value: unknown): string | null {
+function formatJsonField(value: unknown): string | null {
   if (value === undefined || value === null) return null;
-  if (Array.isArray(value)) return value.map(asText).join(" ");
+  if (Array.isArray(value)) return value.map(formatJsonField).join(" ");
   if (typeof value === "string") return value;
   if (typeof value !== "object") return JSON.stringify(value);
   const { Suffrage, ID, Address, IP, Port, Name, Addr } = value as Fields;
-  if (typeof Name === "string" && Addr !== undefined) return `${Name} (Addr: ${asText(Addr)})`;
-  if (typeof IP === "string") return `${IP.includes(":") ? `[${IP}]` : IP}:${asText(Port)}`;
+  if (typeof Name === "string" && Addr !== undefined)
+    return `${Name} (Addr: ${formatJsonField(Addr)})`;
+  if (typeof IP === "string")
+    return `${IP.includes(":") ? `[${IP}]` : IP}:${formatJsonField(Port)}`;
   if (ID === undefined) return null;
-  return `{Suffrage:${Suffrage === 0 ? "Voter" : "Nonvoter"} ID:${asText(ID)} Address:${asText(Address)}}`;
+  return `{Suffrage:${Suffrage === 0 ? "Voter" : "Nonvoter"} ID:${formatJsonField(ID)} Address:${formatJsonField(Address)}}`;
 }
 
 export interface ConfiguredServer {

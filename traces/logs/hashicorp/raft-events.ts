@@ -3,76 +3,79 @@
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import type { ServerEvent } from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
-import { findNextLine, lineKindsWithOwnTerm } from "./elections.ts";
-import type { Election, MemberLine, TermsByRecord } from "./elections.ts";
-import { isAddress, isLoopback, parseServerNameAndAddress } from "./identity.ts";
+import { findNextLineOfKind, lineKindsWithOwnTerm } from "./elections.ts";
+import type { WonElection, HashicorpMemberLine, TermsByLogRecord } from "./elections.ts";
+import { isHostAndPort, isLoopbackAddress, parseServerNameAndAddress } from "./identity.ts";
 import { parseServerList } from "./lines.ts";
 import type { HashicorpLine, HashicorpLineKind } from "./lines.ts";
-import { toServerEvents } from "./server-events.ts";
-import type { TranslationContext, TranslationState } from "./translation-state.ts";
+import { translateHashicorpServerLine } from "./server-events.ts";
+import type { HashicorpClusterFacts, HashicorpTranslationState } from "./translation-state.ts";
 
-type Meaning = ParsedRaftLine | ServerEvent;
+type Translation = ParsedRaftLine | ServerEvent;
 
-export function translateMemberLog(
+/** Returns the records that etcd would have logged in place of one server's lines, in order. */
+export function translateHashicorpServerLog(
   id: string,
-  lines: readonly MemberLine[],
-  context: TranslationContext,
+  lines: readonly HashicorpMemberLine[],
+  facts: HashicorpClusterFacts,
 ): readonly LogRecord[] {
-  const walk: TranslationState = {
-    ...context,
+  const state: HashicorpTranslationState = {
+    ...facts,
     id,
     lines,
-    servers: serversAmong(lines),
-    hasPreVote: hasPreVote(lines, context.terms),
+    servers: collectServerIds(lines),
+    hasPreVote: hasPreVote(lines, facts.terms),
     term: 0,
     role: "follower",
     lead: null,
-    missed: null,
-    before: null,
-    hasRun: false,
-
-    unheard: "",
-    tries: new Map(),
-    address: lines.map(({ record }) => record.hashicorp.values.own ?? "").find(isAddress),
+    lostLeader: null,
+    lastRoleKind: null,
+    hasHadData: false,
+    timedOutLeader: "",
+    failedRequestCounts: new Map(),
+    address: lines.map(({ record }) => record.hashicorp.values.own ?? "").find(isHostAndPort),
   };
-  const isRaftStartProcessStart = beginsProcess(lines);
-  return lines.flatMap((line, at) => {
+  const isRaftStartProcessStart = startsRaftOncePerProcess(lines);
+  return lines.flatMap((line, index) => {
     const { record } = line;
     const { kind } = record.hashicorp;
-    if (lineKindsWithOwnTerm.has(kind)) walk.term = context.terms.get(record) ?? walk.term;
+    if (lineKindsWithOwnTerm.has(kind)) state.term = facts.terms.get(record) ?? state.term;
 
-    const meanings = [...leadAlready(line, walk), ...meaningsOf(line, at, walk)];
-    if (ofRoles.has(kind)) walk.before = kind;
+    const translations = [
+      ...inferInitialLeadership(line, state),
+      ...translateLine(line, index, state),
+    ];
+    if (roleLineKinds.has(kind)) state.lastRoleKind = kind;
     const begins =
       kind === "configuration" && isRaftStartProcessStart && !isVaultJoin(record.hashicorp);
-    const stage = kind === "booted" ? 0 : begins ? startStage : null;
-    const own = meanings.map((meaning, place): LogRecord => ({
+    const stage = kind === "processStarted" ? 0 : begins ? startStage : null;
+    const own = translations.map((translation, i): LogRecord => ({
       ...record,
       owner: id,
-      stage: place === 0 ? stage : null,
-      ...("fields" in meaning
-        ? { parsed: meaning, event: null }
-        : { parsed: null, event: meaning }),
+      stage: i === 0 ? stage : null,
+      ...("fields" in translation
+        ? { parsed: translation, event: null }
+        : { parsed: null, event: translation }),
     }));
-    if (at === 0 && context.misses.electionMs !== null)
+    if (index === 0 && facts.contactFailures.electionMs !== null)
       own.push({
         ...record,
         owner: id,
         stage: null,
-        event: { kind: "setting", settings: { electionMs: context.misses.electionMs } },
+        event: { kind: "setting", settings: { electionMs: facts.contactFailures.electionMs } },
       });
-    return [...own, ...followedAfter(line, at, walk)];
+    return [...own, ...inferFollowedLeaders(line, index, state)];
   });
 }
 
-const serversAmong = (lines: readonly MemberLine[]): ReadonlySet<string> =>
+const collectServerIds = (lines: readonly HashicorpMemberLine[]): ReadonlySet<string> =>
   new Set(
-    lines.flatMap(({ record: { hashicorp }, idOf }) => {
+    lines.flatMap(({ record: { hashicorp }, resolveId }) => {
       const name =
-        hashicorp.kind === "server"
+        hashicorp.kind === "serverAdded"
           ? parseServerNameAndAddress(hashicorp)?.id
           : hashicorp.values.leaderId;
-      return name === undefined ? [] : [idOf(name)];
+      return name === undefined ? [] : [resolveId(name)];
     }),
   );
 
@@ -80,179 +83,203 @@ const serversAmong = (lines: readonly MemberLine[]): ReadonlySet<string> =>
 const startStage = 3;
 
 /** Vault creates a new Raft instance in the same process each time it is unsealed. */
-const beginsProcess = (lines: readonly MemberLine[]): boolean =>
+const startsRaftOncePerProcess = (lines: readonly HashicorpMemberLine[]): boolean =>
   !lines.some(
-    ({ record: { hashicorp } }) => hashicorp.kind === "booted" && hashicorp.product === "Vault",
+    ({ record: { hashicorp } }) =>
+      hashicorp.kind === "processStarted" && hashicorp.product === "Vault",
   );
 
 /** A new Vault server creates its first Raft instance long after it starts. */
 const isVaultJoin = ({ product, values }: HashicorpLine): boolean =>
   product === "Vault" && values.index === "1";
 
-/** Lines of the same kind as the one before would not change what it means. */
-const ofRoles: ReadonlySet<HashicorpLineKind> = new Set([
-  "booted",
+/** The lines that start a process or change a server's role. */
+const roleLineKinds: ReadonlySet<HashicorpLineKind> = new Set([
+  "processStarted",
   "configuration",
   "follower",
-  "timedOut",
-  "retried",
+  "heartbeatTimeout",
+  "electionTimeout",
   "candidate",
   "leader",
   "newerTerm",
   "lostQuorum",
   "noPeers",
   "notVoter",
-  "leftRaft",
+  "removedSelf",
 ]);
 
-const raftLine = (
+const createRaftLine = (
   kind: ParsedRaftLine["kind"],
   fields: Readonly<Record<string, unknown>>,
 ): ParsedRaftLine =>
   ({ kind, wordings: ["3.4"], level: "I", source: "raft", fields }) as unknown as ParsedRaftLine;
 
-/** A log that begins while its writer leads has no line of its election, but some that only leaders write. */
-function leadAlready(
-  { record: { hashicorp }, idOf }: MemberLine,
-  walk: TranslationState,
-): readonly Meaning[] {
-  const { id: node, before, role, tries } = walk;
-  if (before !== null || role === "leader") return [];
-  const peerIn = ({ values: { peer = "" } }: HashicorpLine): string =>
-    idOf(parseServerList(peer)[0]?.id ?? peer);
-  const peer = peerIn(hashicorp);
+/** Recognizes a server that already led when its log begins, by a line that only leaders write. */
+function inferInitialLeadership(
+  { record: { hashicorp }, resolveId }: HashicorpMemberLine,
+  state: HashicorpTranslationState,
+): readonly Translation[] {
+  const { id: node, lastRoleKind, role, failedRequestCounts } = state;
+  if (lastRoleKind !== null || role === "leader") return [];
+  const findPeer = ({ values: { peer = "" } }: HashicorpLine): string =>
+    resolveId(parseServerList(peer)[0]?.id ?? peer);
+  const peer = findPeer(hashicorp);
   // A former leader can still log one failed append and one failed heartbeat.
-  if (hashicorp.kind === "unreached") tries.set(peer, (tries.get(peer) ?? 0) + 1);
-  if (!ofLeaders.has(hashicorp.kind) && (tries.get(peer) ?? 0) < 3) return [];
-  Object.assign(walk, { role: "leader", lead: node, hasRun: true });
-  return [raftLine("decreasedProgress", { node, peer })];
+  if (hashicorp.kind === "replicationFailed")
+    failedRequestCounts.set(peer, (failedRequestCounts.get(peer) ?? 0) + 1);
+  if (!leaderOnlyKinds.has(hashicorp.kind) && (failedRequestCounts.get(peer) ?? 0) < 3) return [];
+  Object.assign(state, { role: "leader", lead: node, hasHadData: true });
+  return [createRaftLine("decreasedProgress", { node, peer })];
 }
 
-const ofLeaders: ReadonlySet<HashicorpLineKind> = new Set([
+const leaderOnlyKinds: ReadonlySet<HashicorpLineKind> = new Set([
   "newerTerm",
   "lostQuorum",
-  "uncontacted",
-  "changed",
-  "added",
-  "replicates",
+  "contactFailed",
+  "configurationChanged",
+  "peerAdded",
+  "pipelining",
 ]);
 
-function meaningsOf(line: MemberLine, at: number, walk: TranslationState): readonly Meaning[] {
-  const { id: node, term } = walk;
+function translateLine(
+  line: HashicorpMemberLine,
+  index: number,
+  state: HashicorpTranslationState,
+): readonly Translation[] {
+  const { id: node, term } = state;
   const { kind, values } = line.record.hashicorp;
   switch (kind) {
     case "configuration":
-      return started(line, at, walk);
+      return translateStart(line, index, state);
     case "follower":
-      return becameFollower(line, walk);
-    case "timedOut":
-    case "retried":
-      walk.unheard = values.leaderId ?? values.leader ?? "";
-      return [raftLine("startingElection", { node, term })];
+      return translateFollowerLine(line, state);
+    case "heartbeatTimeout":
+    case "electionTimeout":
+      state.timedOutLeader = values.leaderId ?? values.leader ?? "";
+      return [createRaftLine("startingElection", { node, term })];
     case "candidate":
-      return becameCandidate(line, walk);
+      return translateCandidateLine(line, state);
     case "preVoteWon":
-      return [...tally(line, walk), raftLine("becameCandidate", { node, term })];
+      return [
+        ...translateQuorumSize(line, state),
+        createRaftLine("becameCandidate", { node, term }),
+      ];
     case "preVoteLost":
-    case "needed":
-      return tally(line, walk);
+    case "votesNeeded":
+      return translateQuorumSize(line, state);
     case "leader":
-      Object.assign(walk, { role: "leader", lead: node, hasRun: true });
-      return [raftLine("becameLeader", { node, term })];
-    case "granted": {
-      const from = line.idOf(values.from ?? "");
-      return [raftLine("receivedVote", { node, type: "MsgVoteResp", from, term })];
+      Object.assign(state, { role: "leader", lead: node, hasHadData: true });
+      return [createRaftLine("becameLeader", { node, term })];
+    case "voteGranted": {
+      const from = line.resolveId(values.from ?? "");
+      return [createRaftLine("receivedVote", { node, type: "MsgVoteResp", from, term })];
     }
     case "lostQuorum":
-      return [raftLine("quorumNotActive", { node })];
+      return [createRaftLine("quorumNotActive", { node })];
     case "newerTerm":
       // This line implies a step-down, even if the log ends here.
       return [
-        higherTerm(line, walk),
-        ...(at === walk.lines.length - 1 ? becameFollower(line, walk) : []),
+        translateNewerTerm(line, state),
+        ...(index === state.lines.length - 1 ? translateFollowerLine(line, state) : []),
       ];
-    case "lostLead":
-      return lostLead(line, walk);
-    case "hasLeader":
-    case "olderTerm":
-    case "olderIndex":
-      return refusedVote(line, walk);
-    case "follows":
-      return follow(walk, line.idOf(values.name ?? ""));
-    case "bootstraps": {
-      const voters = (values.peers ?? "").split(/[\s,]+/).map(line.idOf);
-      return [raftLine("switchedConfiguration", { node, voters, learners: [] })];
+    case "leadershipLost":
+      return translateLeadershipLoss(line, state);
+    case "rejectedHasLeader":
+    case "rejectedStaleTerm":
+    case "rejectedStaleIndex":
+      return translateVoteRejection(line, state);
+    case "leaderAnnounced":
+      return follow(state, line.resolveId(values.name ?? ""));
+    case "bootstrapping": {
+      const voters = (values.peers ?? "").split(/[\s,]+/).map(line.resolveId);
+      return [createRaftLine("switchedConfiguration", { node, voters, learners: [] })];
     }
-    case "changed":
-      return changed(line, node);
+    case "configurationChanged":
+      return translateConfigurationChange(line, node);
     default:
-      return toServerEvents(line, at, walk);
+      return translateHashicorpServerLine(line, index, state);
   }
 }
 
-function changed(line: MemberLine, node: string): readonly Meaning[] {
+function translateConfigurationChange(
+  line: HashicorpMemberLine,
+  node: string,
+): readonly Translation[] {
   const { values } = line.record.hashicorp;
-  const servers = parseServerList(values.servers ?? "").map((one) => ({
-    ...one,
-    id: line.idOf(one.id),
+  const servers = parseServerList(values.servers ?? "").map((server) => ({
+    ...server,
+    id: line.resolveId(server.id),
   }));
-  const of = (isVoter: boolean): readonly string[] =>
-    servers.filter((one) => one.isVoter === isVoter).map(({ id }) => id);
-  const configuration = raftLine("switchedConfiguration", {
+  const selectIds = (isVoter: boolean): readonly string[] =>
+    servers.filter((server) => server.isVoter === isVoter).map(({ id }) => id);
+  const configuration = createRaftLine("switchedConfiguration", {
     node,
-    voters: of(true),
-    learners: of(false),
+    voters: selectIds(true),
+    learners: selectIds(false),
   });
   // JSON logs have the command's number.
   if ((values.command !== "RemoveServer" && values.command !== "3") || values.peer === undefined)
     return [configuration];
   return [
     configuration,
-    { kind: "failure", of: "removed", why: line.record.text, member: line.idOf(values.peer) },
+    { kind: "failure", of: "removed", why: line.record.text, member: line.resolveId(values.peer) },
   ];
 }
 
 /** Translates the quorum size, which is often the only evidence of the cluster size. */
-function tally(
-  { record: { hashicorp } }: MemberLine,
-  { id: node }: TranslationState,
-): readonly Meaning[] {
+function translateQuorumSize(
+  { record: { hashicorp } }: HashicorpMemberLine,
+  { id: node }: HashicorpTranslationState,
+): readonly Translation[] {
   const quorum = Number(hashicorp.values.needed ?? 0);
   const none = { granted: 0, rejected: 0, type: "MsgVoteResp" };
-  return quorum === 0 ? [] : [raftLine("tally", { node, quorum, ...none })];
+  return quorum === 0 ? [] : [createRaftLine("tally", { node, quorum, ...none })];
 }
 
 const maxStartupLines = 200;
 
-function started(line: MemberLine, at: number, walk: TranslationState): readonly Meaning[] {
-  const { index = "0", servers: list = "" } = line.record.hashicorp.values;
-  const servers = parseServerList(list).map((one) => ({
-    ...one,
-    raftId: one.id,
-    id: line.idOf(one.id),
+function translateStart(
+  line: HashicorpMemberLine,
+  index: number,
+  state: HashicorpTranslationState,
+): readonly Translation[] {
+  const { index: configurationIndex = "0", servers: list = "" } = line.record.hashicorp.values;
+  const servers = parseServerList(list).map((server) => ({
+    ...server,
+    raftId: server.id,
+    id: line.resolveId(server.id),
   }));
   const peers = servers.filter(({ isVoter }) => isVoter).map(({ id }) => id);
-  const { id: node, term, hasRun, lines } = walk;
-  const isEmptied = hasRun && peers.length === 0 && index === "0";
+  const { id: node, term, hasHadData, lines } = state;
+  const isEmptied = hasHadData && peers.length === 0 && configurationIndex === "0";
   const isNew =
-    !hasRun && lines.slice(0, at).some(({ record }) => record.hashicorp.kind === "isNew");
+    !hasHadData &&
+    lines.slice(0, index).some(({ record }) => record.hashicorp.kind === "uninitialized");
   const next = lines
-    .slice(at + 1, at + maxStartupLines)
+    .slice(index + 1, index + maxStartupLines)
     .find(({ record }) => record.hashicorp.values.own !== undefined);
   const own = next?.record.hashicorp.values.own ?? null;
-  Object.assign(walk, { role: "follower", lead: null, hasRun: hasRun || peers.length > 0 });
+  Object.assign(state, {
+    role: "follower",
+    lead: null,
+    hasHadData: hasHadData || peers.length > 0,
+  });
 
-  const isOnNetwork = servers.length > 1 && own !== null && isAddress(own) && !isLoopback(own);
-  const misnamed = servers.filter(({ address }) => isOnNetwork && isLoopback(address));
+  const isOnNetwork =
+    servers.length > 1 && own !== null && isHostAndPort(own) && !isLoopbackAddress(own);
+  const loopbackServers = servers.filter(
+    ({ address }) => isOnNetwork && isLoopbackAddress(address),
+  );
   const isUnlisted =
     isOnNetwork && servers.every(({ id, address }) => id !== node && address !== own);
   const why = "starts with an empty data directory";
-  const lastIndex = isNew && !hasRun ? 0 : Number(index);
+  const lastIndex = isNew && !hasHadData ? 0 : Number(configurationIndex);
   return [
-    raftLine("newRaft", { node, peers, term, commit: 0, applied: 0, lastIndex, lastTerm: 0 }),
+    createRaftLine("newRaft", { node, peers, term, commit: 0, applied: 0, lastIndex, lastTerm: 0 }),
 
-    { kind: "configured", index: Number(index), servers, own },
-    ...misnamed.map(
+    { kind: "configured", index: Number(configurationIndex), servers, own },
+    ...loopbackServers.map(
       ({ id, address }) =>
         ({
           kind: "failure",
@@ -268,148 +295,191 @@ function started(line: MemberLine, at: number, walk: TranslationState): readonly
   ];
 }
 
-function becameFollower(line: MemberLine, walk: TranslationState): readonly Meaning[] {
+function translateFollowerLine(
+  line: HashicorpMemberLine,
+  state: HashicorpTranslationState,
+): readonly Translation[] {
   const { leader = "", leaderId = leader } = line.record.hashicorp.values;
-  const { id: node, term, lead, role } = walk;
-  const next = leaderId === "" ? null : line.idOf(leaderId);
-  Object.assign(walk, { role: "follower", lead: null });
+  const { id: node, term, lead, role } = state;
+  const next = leaderId === "" ? null : line.resolveId(leaderId);
+  Object.assign(state, { role: "follower", lead: null });
 
   return [
-    raftLine("becameFollower", { node, term }),
-    ...(role === "leader" && lead !== null ? [raftLine("lostLeader", { node, lead, term })] : []),
-    ...(next === null ? [] : follow(walk, next)),
+    createRaftLine("becameFollower", { node, term }),
+    ...(role === "leader" && lead !== null
+      ? [createRaftLine("lostLeader", { node, lead, term })]
+      : []),
+    ...(next === null ? [] : follow(state, next)),
   ];
 }
 
 /** Translates a product's lost-leadership line if the log has no Raft role lines. */
-function lostLead(line: MemberLine, walk: TranslationState): readonly Meaning[] {
-  if (walk.lines.some(({ record }) => ofRoles.has(record.hashicorp.kind))) return [];
-  Object.assign(walk, { role: "leader", lead: walk.id, before: "follower" });
-  return becameFollower(line, walk);
+function translateLeadershipLoss(
+  line: HashicorpMemberLine,
+  state: HashicorpTranslationState,
+): readonly Translation[] {
+  if (state.lines.some(({ record }) => roleLineKinds.has(record.hashicorp.kind))) return [];
+  Object.assign(state, { role: "leader", lead: state.id, lastRoleKind: "follower" });
+  return translateFollowerLine(line, state);
 }
 
-/** A candidate waits for a timeout, unless its leader told it to campaign. */
-function becameCandidate({ idOf, record }: MemberLine, walk: TranslationState): readonly Meaning[] {
-  const { id: node, term, before, unheard } = walk;
-  const lost = before !== "timedOut" ? null : unheard === "" ? walk.lead : idOf(unheard);
-  const isTold = before !== null && before !== "timedOut" && before !== "retried";
-  const from = isTold ? (walk.lead ?? latestOf(walk, record)?.lead ?? null) : null;
-  Object.assign(walk, { role: "candidate", lead: null, missed: lost ?? walk.missed });
+/** Translates the start of a campaign. One that no timeout precedes is a leadership transfer. */
+function translateCandidateLine(
+  { resolveId, record }: HashicorpMemberLine,
+  state: HashicorpTranslationState,
+): readonly Translation[] {
+  const { id: node, term, lastRoleKind, timedOutLeader } = state;
+  const lost =
+    lastRoleKind !== "heartbeatTimeout"
+      ? null
+      : timedOutLeader === ""
+        ? state.lead
+        : resolveId(timedOutLeader);
+  const isTransfer =
+    lastRoleKind !== null &&
+    lastRoleKind !== "heartbeatTimeout" &&
+    lastRoleKind !== "electionTimeout";
+  const from = isTransfer ? (state.lead ?? findLatestElection(state, record)?.lead ?? null) : null;
+  Object.assign(state, { role: "candidate", lead: null, lostLeader: lost ?? state.lostLeader });
   return [
-    ...(from !== null ? [raftLine("startedElectionForTransfer", { node, term, from })] : []),
-    walk.hasPreVote && !isTold
-      ? raftLine("becamePreCandidate", { node, term: term - 1 })
-      : raftLine("becameCandidate", { node, term }),
-    ...(lost === null ? [] : [raftLine("lostLeader", { node, lead: lost, term })]),
+    ...(from !== null ? [createRaftLine("startedElectionForTransfer", { node, term, from })] : []),
+    state.hasPreVote && !isTransfer
+      ? createRaftLine("becamePreCandidate", { node, term: term - 1 })
+      : createRaftLine("becameCandidate", { node, term }),
+    ...(lost === null ? [] : [createRaftLine("lostLeader", { node, lead: lost, term })]),
   ];
 }
 
 /** Detects PreVote from repeated campaigns for the same term. */
-function hasPreVote(lines: readonly MemberLine[], terms: TermsByRecord): boolean {
-  const asked = lines.flatMap(({ record }) =>
+function hasPreVote(lines: readonly HashicorpMemberLine[], terms: TermsByLogRecord): boolean {
+  const campaignTerms = lines.flatMap(({ record }) =>
     record.hashicorp.kind === "candidate" ? [terms.get(record)] : [],
   );
   return (
-    new Set(asked).size < asked.length ||
+    new Set(campaignTerms).size < campaignTerms.length ||
     lines.some(({ record: { text } }) => text.includes("pre-vot"))
   );
 }
 
-const latestOf = (
-  { elections, id }: TranslationState,
+const findLatestElection = (
+  { elections, id }: HashicorpTranslationState,
   { timestamp }: LogRecord,
-): Election | undefined =>
+): WonElection | undefined =>
   elections
     .filter(({ ms, lead }) => lead !== id && ms <= (timestamp?.ms ?? 0))
-    .toSorted((one, other) => one.ms - other.ms)
+    .toSorted((a, b) => a.ms - b.ms)
     .at(-1);
 
-function follow(walk: TranslationState, lead: string, elected?: Election): readonly Meaning[] {
-  const { id: node, lead: from, elections } = walk;
-  if (lead === node || (lead === from && walk.role === "follower")) return [];
-  const known = elected ?? elections.find((one) => one.lead === lead && one.term >= walk.term);
-  walk.term = Math.max(walk.term, known?.term ?? 0);
-  Object.assign(walk, { lead, role: "follower", missed: null, hasRun: true });
+function follow(
+  state: HashicorpTranslationState,
+  lead: string,
+  elected?: WonElection,
+): readonly Translation[] {
+  const { id: node, lead: from, elections } = state;
+  if (lead === node || (lead === from && state.role === "follower")) return [];
+  const known =
+    elected ?? elections.find((election) => election.lead === lead && election.term >= state.term);
+  state.term = Math.max(state.term, known?.term ?? 0);
+  Object.assign(state, { lead, role: "follower", lostLeader: null, hasHadData: true });
   return [
     from === null || from === node
-      ? raftLine("electedLeader", { node, lead, term: walk.term })
-      : raftLine("changedLeader", { node, from, lead, term: walk.term }),
+      ? createRaftLine("electedLeader", { node, lead, term: state.term })
+      : createRaftLine("changedLeader", { node, from, lead, term: state.term }),
   ];
 }
 
-/** The line lacks the peer's term, so the lowest possible one stands in for it. */
-function higherTerm(line: MemberLine, { id: node, term }: TranslationState): Meaning {
+/** The line lacks the peer's term, so the lowest possible term is used. */
+function translateNewerTerm(
+  line: HashicorpMemberLine,
+  { id: node, term }: HashicorpTranslationState,
+): Translation {
   const { peer = "" } = line.record.hashicorp.values;
-  const from = line.idOf(parseServerList(peer)[0]?.id ?? peer);
+  const from = line.resolveId(parseServerList(peer)[0]?.id ?? peer);
   const messageTerm = term + 1;
-  return raftLine("higherTerm", { node, term, type: "MsgAppResp", from, messageTerm });
+  return createRaftLine("higherTerm", { node, term, type: "MsgAppResp", from, messageTerm });
 }
 
-function refusedVote({ record, idOf }: MemberLine, walk: TranslationState): readonly Meaning[] {
+function translateVoteRejection(
+  { record, resolveId }: HashicorpMemberLine,
+  state: HashicorpTranslationState,
+): readonly Translation[] {
   const { kind, values } = record.hashicorp;
   const { from = "", leader = "", leaderId = leader, ours = "0", theirs = "0" } = values;
-  const { id: node, term } = walk;
+  const { id: node, term } = state;
   const type = record.text.includes("pre-vote") ? "MsgPreVote" : "MsgVote";
-  const about = { node, vote: "0", type, from: idOf(from), term };
-  if (kind === "hasLeader") {
+  const fields = { node, vote: "0", type, from: resolveId(from), term };
+  if (kind === "rejectedHasLeader") {
     const lease = { logTerm: 0, index: 0, messageLogTerm: 0, messageIndex: 0, remaining: 0 };
-    const lead = leaderId === "" || walk.role === "leader" ? [] : follow(walk, idOf(leaderId));
-    return [...lead, raftLine("leaseNotExpired", { ...about, ...lease })];
+    const lead =
+      leaderId === "" || state.role === "leader" ? [] : follow(state, resolveId(leaderId));
+    return [...lead, createRaftLine("leaseNotExpired", { ...fields, ...lease })];
   }
   // A voter adopts the term of a request before it looks at the log.
-  if (type === "MsgVote") walk.term += 1;
-  const [own, asked] = [Number(ours), Number(theirs)];
+  if (type === "MsgVote") state.term += 1;
+  const [voterPosition, candidatePosition] = [Number(ours), Number(theirs)];
   const logs =
-    kind === "olderTerm"
-      ? { logTerm: own, index: 0, messageLogTerm: asked, messageIndex: 0 }
-      : { logTerm: 0, index: own, messageLogTerm: 0, messageIndex: asked };
-  return [raftLine("rejectedVote", { ...about, ...logs, term: walk.term })];
+    kind === "rejectedStaleTerm"
+      ? { logTerm: voterPosition, index: 0, messageLogTerm: candidatePosition, messageIndex: 0 }
+      : { logTerm: 0, index: voterPosition, messageLogTerm: 0, messageIndex: candidatePosition };
+  return [createRaftLine("rejectedVote", { ...fields, ...logs, term: state.term })];
 }
 
 /**
- * A follower that hears its leader logs nothing. So it follows whoever is elected, as long as it does not
- * campaign; and then it names the leader that it has lost.
+ * Infers the leaders that a follower had until its next role change. A follower logs nothing while
+ * it receives heartbeats, so it is assumed to follow each leader that is elected in that time. If it
+ * then times out, it names the leader that it lost.
  */
-function followedAfter(
-  { record }: MemberLine,
-  at: number,
-  walk: TranslationState,
+function inferFollowedLeaders(
+  { record }: HashicorpMemberLine,
+  index: number,
+  state: HashicorpTranslationState,
 ): readonly LogRecord[] {
   if (
-    walk.role !== "follower" ||
-    ["booted", "timedOut", "retried"].includes(record.hashicorp.kind) ||
-    !ofRoles.has(record.hashicorp.kind)
+    state.role !== "follower" ||
+    ["processStarted", "heartbeatTimeout", "electionTimeout"].includes(record.hashicorp.kind) ||
+    !roleLineKinds.has(record.hashicorp.kind)
   )
     return [];
-  const isSettled = record.hashicorp.kind === "follower";
-  const next = findNextLine(ofRoles, walk.lines, at);
+  const isSteppingDown = record.hashicorp.kind === "follower";
+  const next = findNextLineOfKind(roleLineKinds, state.lines, index);
   const [from, to] = [record.timestamp?.ms, next?.record.timestamp?.ms ?? Infinity];
   if (from === undefined) return [];
   const { values = {}, kind } = next?.record.hashicorp ?? {};
-  const named = kind === "timedOut" ? (values.leaderId ?? values.leader ?? "") : null;
-  const lost = named === null || named === "" ? named : (next?.idOf(named) ?? null);
+  const named = kind === "heartbeatTimeout" ? (values.leaderId ?? values.leader ?? "") : null;
+  const lost = named === null || named === "" ? named : (next?.resolveId(named) ?? null);
   // Selects the leaders that were in office at any time in the interval.
-  const isThen = ({ ms, endMs, lead }: Election): boolean =>
-    ms < to && (ms >= from - apartMs || (endMs >= from && lead !== walk.missed && isSettled));
-  return walk.elections
-    .filter((one) => one.lead !== walk.id && isThen(one) && (lost === null || lost === one.lead))
-    .toSorted((one, other) => one.ms - other.ms)
+  const isInOffice = ({ ms, endMs, lead }: WonElection): boolean =>
+    ms < to &&
+    (ms >= from - clockToleranceMs ||
+      (endMs >= from && lead !== state.lostLeader && isSteppingDown));
+  return state.elections
+    .filter(
+      (election) =>
+        election.lead !== state.id &&
+        isInOffice(election) &&
+        (lost === null || lost === election.lead),
+    )
+    .toSorted((a, b) => a.ms - b.ms)
     .flatMap((election): readonly LogRecord[] => {
       const isLater = election.ms > from;
-      const before = isLater ? findLastLineUpTo(election.ms, at, walk) : record;
+      const before = isLater ? findLastLineUpTo(election.ms, index, state) : record;
       const timestamp = isLater ? election.record.timestamp : record.timestamp;
-      const own = { ...before, owner: walk.id, stage: null, timestamp, inferred: true };
-      return follow(walk, election.lead, election).flatMap((meaning) =>
-        "fields" in meaning ? [{ ...own, parsed: meaning, event: null }] : [],
+      const own = { ...before, owner: state.id, stage: null, timestamp, inferred: true };
+      return follow(state, election.lead, election).flatMap((translation) =>
+        "fields" in translation ? [{ ...own, parsed: translation, event: null }] : [],
       );
     });
 }
 
 /** The tolerance for clock offsets and logging delays between hosts. */
-const apartMs = 1000;
+const clockToleranceMs = 1000;
 
 /** Returns the last line, from index `from` on, that was written by `timeMs`. */
-function findLastLineUpTo(timeMs: number, from: number, { lines }: TranslationState): LogRecord {
+function findLastLineUpTo(
+  timeMs: number,
+  from: number,
+  { lines }: HashicorpTranslationState,
+): LogRecord {
   let i = from;
   while ((lines[i + 1]?.record.timestamp?.ms ?? Infinity) <= timeMs) i += 1;
   return lines[i]!.record;

@@ -1,31 +1,32 @@
-/** Lines about connections, serf and the process, as events of a server. */
+/** Translates the lines of Consul, Nomad and Vault about connections, Serf and the process. */
 
 import { classifyFatalError } from "../etcd/fatal-errors.ts";
 import type { ServerEvent } from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
-import { loggedDurationMs } from "./elections.ts";
-import type { ContactFailure, HashicorpRecord, MemberLine } from "./elections.ts";
-import { isLoopback } from "./identity.ts";
+import { parseSilenceMs } from "./elections.ts";
+import type { LeaderContactFailure, HashicorpRecord, HashicorpMemberLine } from "./elections.ts";
+import { isLoopbackAddress } from "./identity.ts";
 import { parseServerList } from "./lines.ts";
-import type { TranslationState } from "./translation-state.ts";
+import type { HashicorpTranslationState } from "./translation-state.ts";
 
-export function toServerEvents(
-  { record, idOf }: MemberLine,
-  at: number,
-  walk: TranslationState,
+/** Returns the server events of the line at `index`, which is not about a Raft role or vote. */
+export function translateHashicorpServerLine(
+  { record, resolveId }: HashicorpMemberLine,
+  index: number,
+  state: HashicorpTranslationState,
 ): readonly ServerEvent[] {
   const { kind, values } = record.hashicorp;
   const { error = null } = values;
-  const peer = idOf(peerIn(record));
-  const isPeer = peer !== walk.id;
-  const misnamed = misnamedPeer(record, walk);
-  if (misnamed !== null)
-    return [{ kind: "failure", of: "loopbackAddress", why: misnamed, member: peer }];
+  const peer = resolveId(findPeerAlias(record));
+  const isPeer = peer !== state.id;
+  const loopbackError = describeLoopbackPeer(record, state);
+  if (loopbackError !== null)
+    return [{ kind: "failure", of: "loopbackAddress", why: loopbackError, member: peer }];
   switch (kind) {
-    case "booted":
-      walk.before = null;
+    case "processStarted":
+      state.lastRoleKind = null;
       return [
-        { kind: "started", how: isNewVault(walk.lines.slice(at + 1)) ? "new" : "began" },
+        { kind: "started", how: isNewVault(state.lines.slice(index + 1)) ? "new" : "began" },
         ...(record.hashicorp.product === "Vault" ? [{ kind: "sealed" } as const] : []),
       ];
     case "sealed":
@@ -34,36 +35,36 @@ export function toServerEvents(
       return [{ kind }];
     case "version":
       return [{ kind: "version", version: values.version ?? "" }];
-    case "unanswered":
-    case "unreached":
+    case "voteRequestFailed":
+    case "replicationFailed":
       return [{ kind: "peerInactive", peer, error }];
-    case "uncontacted":
-      return uncontacted(record, peer, at, walk);
-    case "replicates":
+    case "contactFailed":
+      return translateContactFailure(record, peer, index, state);
+    case "pipelining":
       return [{ kind: "peerActive", peer }];
-    case "failed":
-      return isPeer && walk.servers.has(peer) ? [{ kind: "peerInactive", peer, error: null }] : [];
-    case "joined":
-      return isPeer && walk.servers.has(peer) ? [{ kind: "peerActive", peer }] : [];
-    case "left":
-      return isPeer && walk.servers.has(peer) ? [hasLeft(record, peer)] : [];
-    case "leaves":
-      return [hasLeft(record, null)];
+    case "memberFailed":
+      return isPeer && state.servers.has(peer) ? [{ kind: "peerInactive", peer, error: null }] : [];
+    case "memberJoined":
+      return isPeer && state.servers.has(peer) ? [{ kind: "peerActive", peer }] : [];
+    case "memberLeft":
+      return isPeer && state.servers.has(peer) ? [createRemovalEvent(record, peer)] : [];
+    case "leaving":
+      return [createRemovalEvent(record, null)];
     case "noPeers":
-      return isNeverElected(record, walk) ? [{ kind: "notBootstrapped" }] : [];
-    case "stops":
+      return isNeverElected(record, state) ? [{ kind: "notBootstrapped" }] : [];
+    case "stopping":
       return [{ kind: "stopping" }];
     case "requestFailed":
       return [{ kind: "requestFailed" }];
     default:
-      return ofOtherLines({ record, idOf }, at, walk);
+      return translateOtherLine({ record, resolveId }, index, state);
   }
 }
 
-function ofOtherLines(
-  { record, idOf }: MemberLine,
-  at: number,
-  walk: TranslationState,
+function translateOtherLine(
+  { record, resolveId }: HashicorpMemberLine,
+  index: number,
+  state: HashicorpTranslationState,
 ): readonly ServerEvent[] {
   const {
     kind,
@@ -72,13 +73,13 @@ function ofOtherLines(
   switch (kind) {
     case "unknownPeer":
       // If the leader lost contact, autopilot's removal is a consequence and not the cause.
-      return walk.misses.of.size > 0
+      return state.contactFailures.byPeer.size > 0
         ? []
-        : [{ kind: "failure", of: "unknownPeer", why: message, member: idOf(from) }];
-    case "acquired":
+        : [{ kind: "failure", of: "unknownPeer", why: message, member: resolveId(from) }];
+    case "leadershipAcquired":
     case "replicating":
       return [{ kind: "leading" }];
-    case "leadersError":
+    case "leaderError":
       return [{ kind: "leading" }, { kind: "unclassifiedError", message }];
     case "receiving":
       return [{ kind: "healthy" }];
@@ -89,78 +90,80 @@ function ofOtherLines(
         return [{ kind: "panic", of: of ?? "stopped", why: message.slice(4) }];
       // Followers forward requests to the leader, so they notice its exit before Raft does.
       const refusedBy = /dial tcp (?:\S+->)?(\S+): connect: connection refused/.exec(message)?.[1];
-      if (refusedBy !== undefined && walk.servers.has(idOf(refusedBy)))
-        return [{ kind: "peerUnhealthy", peer: idOf(refusedBy), error: message }];
-      const isOfData = of === "diskFull" || of === "corrupt";
+      if (refusedBy !== undefined && state.servers.has(resolveId(refusedBy)))
+        return [{ kind: "peerUnhealthy", peer: resolveId(refusedBy), error: message }];
+      const isStorageError = of === "diskFull" || of === "corrupt";
       return [
-        isOfData
+        isStorageError
           ? { kind: "failure", of, why: message, member: null }
           : { kind: "unclassifiedError", message },
       ];
     }
     case "notVoter":
       return [{ kind: "unclassifiedError", message }];
-    case "isNew":
+    case "uninitialized":
       // Every new Vault server logs this until it has data.
-      return at === walk.lines.length - 1 && walk.before === null
+      return index === state.lines.length - 1 && state.lastRoleKind === null
         ? [{ kind: "unclassifiedError", message }]
         : [];
     case "other":
       // This line identifies the log as a server's, even if it has no other event.
-      return at === walk.lines.length - 1 ? [{ kind: "running" }] : [];
+      return index === state.lines.length - 1 ? [{ kind: "running" }] : [];
     default:
       return [];
   }
 }
 
 /** Detects a peer that wrongly advertises an address of this host. */
-function misnamedPeer(
+function describeLoopbackPeer(
   { hashicorp: { kind, values } }: HashicorpRecord,
-  { address: own }: TranslationState,
+  { address: own }: HashicorpTranslationState,
 ): string | null {
-  if (kind !== "unanswered" && kind !== "unreached" && kind !== "asked") return null;
+  if (kind !== "voteRequestFailed" && kind !== "replicationFailed" && kind !== "voteRequested")
+    return null;
   const { address = parseServerList(values.peer ?? "")[0]?.address ?? values.peer ?? "" } = values;
-  const isWrong = own !== undefined && isLoopback(address) && !isLoopback(own);
+  const isWrong = own !== undefined && isLoopbackAddress(address) && !isLoopbackAddress(own);
   return isWrong ? `known at ${address}` : null;
 }
 
-function peerIn({ hashicorp: { kind, values } }: HashicorpRecord): string {
-  const named = kind === "asked" ? values.from : values.peer;
-  if (named?.startsWith("{") !== true) return named ?? values.name ?? "";
+function findPeerAlias({ hashicorp: { kind, values } }: HashicorpRecord): string {
+  const alias = kind === "voteRequested" ? values.from : values.peer;
+  if (alias?.startsWith("{") !== true) return alias ?? values.name ?? "";
   // The line may end within the braces.
-  return parseServerList(named)[0]?.id ?? /^\S+ (\S+) /.exec(named)?.[1] ?? "a peer";
+  return parseServerList(alias)[0]?.id ?? /^\S+ (\S+) /.exec(alias)?.[1] ?? "a peer";
 }
 
 /** Tests whether Vault has no data yet, and is about to be initialized or to join. */
-function isNewVault(later: readonly MemberLine[]): boolean {
+function isNewVault(later: readonly HashicorpMemberLine[]): boolean {
   const next = later.find(
     ({
       record: {
         hashicorp: { kind },
       },
-    }) => kind === "isNew" || kind === "booted",
+    }) => kind === "uninitialized" || kind === "processStarted",
   );
-  return next?.record.hashicorp.kind === "isNew";
+  return next?.record.hashicorp.kind === "uninitialized";
 }
 
-const hasLeft = ({ text }: LogRecord, member: string | null): ServerEvent => ({
+const createRemovalEvent = ({ text }: LogRecord, member: string | null): ServerEvent => ({
   kind: "failure",
   of: "removed",
   why: text,
   member,
 });
 
-/** A server logs this only once, so check that no election followed. */
+/** Tests that no election followed a "no known peers" line, which a server logs only once. */
 const isNeverElected = (
   { timestamp }: LogRecord,
-  { elections, lines, hasRun }: TranslationState,
+  { elections, lines, hasHadData }: HashicorpTranslationState,
 ): boolean =>
-  !hasRun &&
+  !hasHadData &&
   !elections.some(({ ms }) => ms >= (timestamp?.ms ?? 0)) &&
   !lines.some(
-    ({ record: one }) =>
-      ["follows", "hasVoted", "receiving", "candidate"].includes(one.hashicorp.kind) &&
-      (one.timestamp?.ms ?? 0) >= (timestamp?.ms ?? 0),
+    ({ record }) =>
+      ["leaderAnnounced", "duplicateVoteRequest", "receiving", "candidate"].includes(
+        record.hashicorp.kind,
+      ) && (record.timestamp?.ms ?? 0) >= (timestamp?.ms ?? 0),
   );
 
 /**
@@ -168,44 +171,48 @@ const isNeverElected = (
  * later, and for several peers, it was paused itself. The line repeats within one lease while the
  * peer is unreachable.
  */
-function uncontacted(
+function translateContactFailure(
   record: HashicorpRecord,
   peer: string,
   index: number,
-  { misses, lines }: TranslationState,
+  { contactFailures, lines }: HashicorpTranslationState,
 ): readonly ServerEvent[] {
-  const { leaseMs, of } = misses;
+  const { leaseMs, byPeer } = contactFailures;
   const unanswered = {
     kind: "heartbeatUnanswered",
     peer,
-    silenceMs: loggedDurationMs(record),
+    silenceMs: parseSilenceMs(record),
   } as const;
   if (leaseMs === 0) return [unanswered];
-  const { peer: named = "" } = record.hashicorp.values;
-  const all = of.get(named) ?? [];
-  const at = misses.places.get(record) ?? -1;
+  const { peer: alias = "" } = record.hashicorp.values;
+  const all = byPeer.get(alias) ?? [];
+  const position = contactFailures.indexes.get(record) ?? -1;
   const ms = record.timestamp?.ms ?? 0;
 
-  const byMs = loggedDurationMs(record) - leaseMs;
-  const isFirst = isNew(all, at, leaseMs);
-  const isThen = (one: ContactFailure): boolean => Math.abs(one.ms - ms) <= leaseMs;
+  const lateMs = parseSilenceMs(record) - leaseMs;
+  const isFirst = startsSeries(all, position, leaseMs);
+  const isSimultaneous = (failure: LeaderContactFailure): boolean =>
+    Math.abs(failure.ms - ms) <= leaseMs;
   const missesOthers = (): boolean =>
-    [...of].some(
-      ([other, more]) =>
-        other !== named && more.some((one, place) => isThen(one) && isNew(more, place, leaseMs)),
+    [...byPeer].some(
+      ([other, failures]) =>
+        other !== alias &&
+        failures.some(
+          (failure, i) => isSimultaneous(failure) && startsSeries(failures, i, leaseMs),
+        ),
     );
-  if (isFirst && byMs > leaseMs / 2 && missesOthers())
+  if (isFirst && lateMs > leaseMs / 2 && missesOthers())
     return [{ kind: "heartbeatLate", byMs: unanswered.silenceMs, to: peer }];
-  const isBack = isFirst && (all[at + 1]?.ms ?? Infinity) >= ms + 2 * leaseMs;
+  const hasRecovered = isFirst && (all[position + 1]?.ms ?? Infinity) >= ms + 2 * leaseMs;
   // A leader that steps down stops checking.
   const stepsDown = lines
     .slice(index, index + maxLinesToStepDown)
     .some((line) => ["lostQuorum", "newerTerm"].includes(line.record.hashicorp.kind));
-  return isBack && !stepsDown ? [] : [unanswered];
+  return hasRecovered && !stepsDown ? [] : [unanswered];
 }
 
 const maxLinesToStepDown = 10;
 
 /** Tests whether a failure starts a new series. */
-const isNew = (all: readonly ContactFailure[], at: number, leaseMs: number): boolean =>
-  (all[at]?.ms ?? 0) - (all[at - 1]?.ms ?? -Infinity) >= 3 * leaseMs;
+const startsSeries = (all: readonly LeaderContactFailure[], i: number, leaseMs: number): boolean =>
+  (all[i]?.ms ?? 0) - (all[i - 1]?.ms ?? -Infinity) >= 3 * leaseMs;

@@ -3,147 +3,248 @@
  * leaders often have to be inferred, because hashicorp/raft rarely logs them.
  */
 
-import type { MemberAlias } from "../history/history.ts";
+import { maxBy } from "es-toolkit";
+
 import { groupToMap } from "../../util/group.ts";
+import { alignMemberClocks } from "../history/clock-alignment.ts";
+import type { MemberAlias } from "../history/history.ts";
 import { inferMemberNameFromPath } from "../ingest/origin.ts";
 import { isLogNewestFirst } from "../ingest/processes.ts";
 import type { Product } from "../products.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
-import { findContactFailures, findWonElections, inferTerms } from "./elections.ts";
-import type { HashicorpRecord, MemberLine } from "./elections.ts";
-import { resolveServerIdentities } from "./identity.ts";
-import { translateMemberLog } from "./raft-events.ts";
+import { findLeaderContactFailures, findWonElections, inferCampaignTerms } from "./elections.ts";
+import type { HashicorpMemberLine, HashicorpRecord } from "./elections.ts";
+import { areDifferentServers, resolveServerIdentities } from "./identity.ts";
+import { translateHashicorpServerLog } from "./raft-events.ts";
+import { listSharedHashicorpEvents } from "./shared-events.ts";
 
-const isOwn = (record: LogRecord): record is HashicorpRecord => record.hashicorp !== null;
+const isHashicorpRecord = (record: LogRecord): record is HashicorpRecord =>
+  record.hashicorp !== null;
 
-/** Returns the product that wrote most lines, or null for etcd. */
-export function detectProduct(logs: readonly ParsedLogFile[]): Product | null {
-  const own = logs.flatMap((log) => log.records).filter(isOwn);
-  const named = groupToMap(
-    own.flatMap(({ hashicorp }) => hashicorp.product ?? []),
-    (product) => product,
-  );
-  const [most] = [...named].toSorted(([, one], [, other]) => other.length - one.length);
-  if (most !== undefined || own.length === 0) return most?.[0] ?? null;
-  const byPort = own.flatMap(
-    ({ text }) => ports.get(/:(8300|4647|8201)\b/.exec(text)?.[1] ?? "") ?? [],
-  );
-  return byPort[0] ?? "hashicorp/raft";
-}
-
-/** The default Raft port of each product. */
-const ports: ReadonlyMap<string, Product> = new Map([
+const productsByRaftPort: ReadonlyMap<string, Product> = new Map([
   ["8300", "Consul"],
   ["4647", "Nomad"],
   ["8201", "Vault"],
 ]);
 
+/** Returns the HashiCorp product that wrote most lines, or null if no line is from hashicorp/raft. */
+export function detectHashicorpProduct(logs: readonly ParsedLogFile[]): Product | null {
+  const records = logs.flatMap((log) => log.records).filter(isHashicorpRecord);
+  if (records.length === 0) return null;
+  const mentions = groupToMap(
+    records.flatMap(({ hashicorp }) => hashicorp.product ?? []),
+    (product) => product,
+  );
+  const mostMentioned = maxBy([...mentions], ([, all]) => all.length)?.[0];
+  if (mostMentioned !== undefined) return mostMentioned;
+  const [byPort] = records.flatMap(
+    ({ text }) => productsByRaftPort.get(/:(8300|4647|8201)\b/.exec(text)?.[1] ?? "") ?? [],
+  );
+  return byPort ?? "hashicorp/raft";
+}
+
+/** Replaces the hashicorp/raft records of each file with the equivalent etcd records. */
 export function normalizeHashicorpLogs(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
-  const records = logs.flatMap((log) => withStamps(oldestFirst(log).filter(isOwn)));
-  if (records.length === 0) return logs;
-  const { members, names } = groupByMember(records);
-  const terms = inferTerms(records);
-  const elections = members.flatMap(({ id, lines }) => findWonElections(id, lines, terms));
-  const context = { terms, elections, misses: findContactFailures(records) };
-  const parsed = members.flatMap(({ id, lines }) => translateMemberLog(id, lines, context));
-  return logs.map((log) => withDrafts(log, parsed, names));
-}
+  const streams = joinRotatedFiles(logs).flatMap(splitIntoStreams);
+  if (streams.length === 0) return logs;
+  const { members: unaligned, names } = groupByServer(streams);
 
-const oldestFirst = ({ records }: ParsedLogFile): readonly LogRecord[] =>
-  isLogNewestFirst(records) ? records.toReversed() : records;
-
-/** Gives start-up lines without a timestamp that of the next line that has one. */
-function withStamps(records: readonly HashicorpRecord[]): readonly HashicorpRecord[] {
-  let next: LogRecord["timestamp"] = null;
-  const stamped = records.toReversed().map((record) => {
-    next = record.timestamp ?? next;
-    return record.timestamp === next ? record : { ...record, timestamp: next };
-  });
-  return stamped.toReversed();
-}
-
-interface MemberLines {
-  readonly id: string;
-  /** The lines from all of the member's files, in order. */
-  readonly lines: readonly MemberLine[];
-}
-
-function groupByMember(records: readonly HashicorpRecord[]): {
-  readonly members: readonly MemberLines[];
-  readonly names: readonly MemberAlias[];
-} {
-  const byOrigin = groupToMap(
-    records,
-    ({ place, origin, pid }) => `${place.file} ${origin} ${pid}`,
+  // The translation compares times across logs, so it runs on a common clock.
+  const offsets = alignMemberClocks(
+    unaligned.flatMap(({ id, lines }) => listSharedHashicorpEvents(id, lines)),
   );
-  const runs = [...byOrigin.values()].flatMap(splitAtOthers).map((own) => ({
-    own,
-    stream: own.map(({ hashicorp }) => hashicorp),
+  const members = unaligned.map(({ id, lines }) => ({
+    id,
+    lines: lines.map((line) => ({ ...line, record: shiftRecord(line.record, offsets.get(id)) })),
   }));
-  const servers = resolveServerIdentities(runs.map(({ stream }) => stream));
-  const byWriter = groupToMap(
-    runs,
-    ({ own: [first], stream }) =>
-      servers.writerOf(stream) ??
-      servers.findByName(first?.origin ?? inferMemberNameFromPath(first?.place.file ?? "")) ??
-      first?.origin ??
-      first?.place.file ??
-      "",
-  );
-  const members = [...byWriter].map(([id, all]) => {
-    const inOrder = all.toSorted((one, other) => startOf(one.own) - startOf(other.own));
-    const lines = inOrder.flatMap(({ own, stream }) =>
-      own.map((record, at): MemberLine => ({
-        record,
-        idOf: (text) => servers.idOf(stream, at, text),
-      })),
+  const records = members.flatMap(({ lines }) => lines.map(({ record }) => record));
+  const terms = inferCampaignTerms(records);
+  const facts = {
+    terms,
+    elections: members.flatMap(({ id, lines }) => findWonElections(id, lines, terms)),
+    contactFailures: findLeaderContactFailures(records),
+  };
+  const translated = members.flatMap(({ id, lines }) => {
+    const offsetMs = offsets.get(id);
+    const own = translateHashicorpServerLog(id, lines, facts);
+    if (offsetMs === undefined || own[0] === undefined) return own;
+    const event = { kind: "clockOffset", offsetMs } as const;
+    return [...own, { ...own[0], stage: null, parsed: null, event }].map((record) =>
+      shiftRecord(record, -offsetMs),
     );
-    return { id, lines };
   });
-  return { members, names: [...servers.names].map(([id, name]) => ({ id, name })) };
+  return logs.map((log) => replaceRecords(log, translated, names));
 }
 
-const startOf = ([first]: readonly LogRecord[]): number => first?.timestamp?.ms ?? 0;
+function shiftRecord<Item extends LogRecord>(record: Item, offsetMs = 0): Item {
+  const { timestamp } = record;
+  if (timestamp === null || offsetMs === 0) return record;
+  return { ...record, timestamp: { ...timestamp, ms: timestamp.ms + offsetMs } };
+}
 
-/** Splits concatenated logs of several servers where time goes backwards. */
-function splitAtOthers(
-  records: readonly HashicorpRecord[],
-): readonly (readonly HashicorpRecord[])[] {
-  const runs: HashicorpRecord[][] = [[]];
-  let lastMs = -Infinity;
+/** Consecutive lines of a log, oldest first. */
+type Stream = readonly HashicorpRecord[];
+
+/** Joins the rotated files of each log, because only the first may identify the server. */
+function joinRotatedFiles(logs: readonly ParsedLogFile[]): Stream[] {
+  const byLog = groupToMap(logs, ({ report: { file } }) => {
+    const name = inferMemberNameFromPath(file);
+    return name === null ? file : `${file.replace(/[^/\\]*$/, "")} ${name}`;
+  });
+  const findStartMs = (records: Stream): number =>
+    records.find(({ timestamp }) => timestamp !== null)?.timestamp?.ms ?? Infinity;
+  return [...byLog.values()].map((files) =>
+    files
+      .map(({ records }) => (isLogNewestFirst(records) ? records.toReversed() : records))
+      .map((records) => records.filter(isHashicorpRecord))
+      .sort((a, b) => findStartMs(a) - findStartMs(b))
+      .flat(),
+  );
+}
+
+function splitIntoStreams(records: Stream): Stream[] {
+  const byOrigin = groupToMap(fillTimestamps(records), ({ origin, pid }) => `${origin} ${pid}`);
+  return [...byOrigin.values()].flatMap(splitAtTimeJumps).flatMap(splitAtOtherServers);
+}
+
+/**
+ * The products print their banner and their signal line without a timestamp. Such a line gets that
+ * of the next line, which is also more precise than the one that a journal adds.
+ */
+function fillTimestamps(records: Stream): Stream {
+  const next = new Map<string | null, LogRecord>();
+  return records
+    .toReversed()
+    .map((record) => {
+      const following = next.get(record.origin);
+      const isBare =
+        record.timestamp === null ||
+        (record.outer === null && record.timestamp.basis === following?.outer?.basis);
+      if (isBare) return { ...record, timestamp: following?.timestamp ?? null };
+      next.set(record.origin, record);
+      return record;
+    })
+    .reverse();
+}
+
+/** Lines that a server buffers while it starts may be out of order by this much. */
+const maxReorderMs = 2000;
+
+/**
+ * Splits concatenated logs where time goes backwards to a start, or by more than half of the
+ * preceding log. A clock adjustment within one log is usually a smaller step.
+ */
+function splitAtTimeJumps(records: Stream): Stream[] {
+  const streams: HashicorpRecord[][] = [[]];
+  let [firstMs, lastMs] = [Infinity, -Infinity];
   for (const record of records) {
     const ms = record.timestamp?.ms ?? lastMs;
-    const begins = record.hashicorp.kind === "booted" || record.hashicorp.values.own !== undefined;
-    if (begins && ms < lastMs - backMs) runs.push([]);
-    runs.at(-1)?.push(record);
+    const isStart = startsServer(record) || record.hashicorp.values.own !== undefined;
+    if (ms < lastMs - maxReorderMs && (isStart || ms < (firstMs + lastMs) / 2)) {
+      streams.push([]);
+      firstMs = ms;
+    }
+    streams.at(-1)!.push(record);
+    firstMs = Math.min(firstMs, ms);
     lastMs = ms;
   }
-  return runs;
+  return streams;
 }
-const backMs = 5000;
 
-/** The events that apply to any product. Other etcd-like lines in such a file are false matches. */
-const anyPrograms: ReadonlySet<string> = new Set(["rebooted", "outOfMemory", "panic"]);
+const startsServer = ({ hashicorp: { kind } }: HashicorpRecord): boolean =>
+  kind === "processStarted" || kind === "bootstrapExpect" || kind === "configuration";
 
-function withDrafts(
+/** Splits concatenated logs where the process that starts is a different server. */
+function splitAtOtherServers(records: Stream): Stream[] {
+  const processes: HashicorpRecord[][] = [[]];
+  let hasRaft = false;
+  for (const record of records) {
+    if (hasRaft && startsServer(record)) {
+      processes.push([]);
+      hasRaft = false;
+    }
+    hasRaft ||= record.hashicorp.isFromLibrary;
+    processes.at(-1)!.push(record);
+  }
+  const toLines = (stream: Stream) => stream.map(({ hashicorp }) => hashicorp);
+  const streams: HashicorpRecord[][][] = [];
+  for (const [i, process] of processes.entries()) {
+    if (i === 0 || areDifferentServers(toLines(processes[i - 1]!), toLines(process)))
+      streams.push([]);
+    streams.at(-1)!.push(process);
+  }
+  return streams.map((stream) => stream.flat());
+}
+
+interface ServerLines {
+  readonly id: string;
+  /** The lines from all of the server's files, in order. */
+  readonly lines: readonly HashicorpMemberLine[];
+}
+
+function groupByServer(streams: readonly Stream[]): {
+  readonly members: readonly ServerLines[];
+  readonly names: readonly MemberAlias[];
+} {
+  const parsed = streams.map((records, i) => ({
+    i,
+    records,
+    first: records[0]!,
+    lines: records.map(({ hashicorp }) => hashicorp),
+  }));
+  const identities = resolveServerIdentities(parsed.map(({ lines }) => lines));
+  const byWriter = groupToMap(parsed, ({ first, lines, i }) => {
+    const { origin, pid, place } = first;
+    // The name of a file cannot stand for each of the servers in it.
+    const isConcatenated = pid === null && parsed[i - 1]?.first.place.file === place.file;
+    return (
+      identities.findWriter(lines) ??
+      identities.findByName(
+        origin ?? (isConcatenated ? null : inferMemberNameFromPath(place.file)),
+      ) ??
+      origin ??
+      (isConcatenated ? `${place.file}:${place.line}` : place.file)
+    );
+  });
+  const members = [...byWriter].map(([id, own]) => ({
+    id,
+    lines: own
+      .toSorted((a, b) => (a.first.timestamp?.ms ?? 0) - (b.first.timestamp?.ms ?? 0))
+      .flatMap(({ records, lines }) =>
+        records.map((record, lineIndex): HashicorpMemberLine => ({
+          record,
+          resolveId: (alias) => identities.resolveId(lines, lineIndex, alias),
+        })),
+      ),
+  }));
+  return { members, names: [...identities.names].map(([id, name]) => ({ id, name })) };
+}
+
+/** The events that apply to any program. Other etcd events in such a file are false matches. */
+const hostEventKinds: ReadonlySet<string> = new Set(["rebooted", "outOfMemory", "panic"]);
+
+function replaceRecords(
   log: ParsedLogFile,
-  all: readonly LogRecord[],
+  translated: readonly LogRecord[],
   names: readonly MemberAlias[],
 ): ParsedLogFile {
-  const own = all.filter(({ place }) => place.file === log.report.file);
+  const own = translated.filter(({ place }) => place.file === log.report.file);
   const [first] = own;
   if (first === undefined) return log;
-  const others = log.records.filter(({ event }) => anyPrograms.has(event?.kind ?? ""));
-  const known: LogRecord = {
+  const hostEvents = log.records
+    .filter(({ event }) => hostEventKinds.has(event?.kind ?? ""))
+    .map((record) => ({ ...record, owner: first.owner }));
+  const memberMap: LogRecord = {
     ...first,
     parsed: null,
     event: { kind: "memberMap", names },
     stage: null,
   };
-  const inOrder = [...own, ...others.map((record) => ({ ...record, owner: first.owner })), known];
-  const way = isLogNewestFirst(log.records) ? -1 : 1;
+  const direction = isLogNewestFirst(log.records) ? -1 : 1;
   return {
     ...log,
-    records: inOrder.toSorted((one, other) => way * (one.place.line - other.place.line)),
+    records: [...own, ...hostEvents, memberMap].sort(
+      (a, b) => direction * (a.place.line - b.place.line),
+    ),
   };
 }

@@ -1,73 +1,125 @@
-/** Estimates the offsets between members' clocks from the bounds that their messages prove. */
+/**
+ * Estimates the offsets between members' clocks. Messages prove bounds, because none arrives before
+ * it is sent. Where those are wide or missing, events that several members log supply the estimate.
+ */
 
+import { clamp, maxBy } from "es-toolkit";
+
+import { groupToMap } from "../../util/group.ts";
+import { alignMemberClocks, sharedEventToleranceMs } from "./clock-alignment.ts";
+import type { SharedLogEvent } from "./clock-alignment.ts";
 import type { History, MemberHistory, Timestamp, TimestampBasis } from "./history.ts";
 import { findMessageEdges } from "./message-edges.ts";
 import type { MessageEdge } from "./message-edges.ts";
 
-/** A member's clock, compared with the reference's. */
+/** The offset of a member's clock from that of the reference member. */
 export interface ClockOffset {
   readonly member: string;
   readonly reference: string;
-  /** To be added to the member's timestamps; null: unknown, and the timestamps are of two kinds. */
+  /** What to add to the member's timestamps. Null if it is unknown and their formats differ. */
   readonly aheadMs: number | null;
   /** Half the width of the possible range, or null if it is unbounded. */
   readonly uncertaintyMs: number | null;
   /** Whether no constant offset fits all messages, as after a clock adjustment. */
   readonly isContradictory: boolean;
-  /** Whether messages rule out an offset of 0. */
+  /** Whether the logs rule out an offset of 0. */
   readonly shown: "apart" | "none shown" | "unknown";
 }
 
 export interface ClockSkewEstimate {
   readonly differences: readonly ClockOffset[];
-  /** Converts a timestamp to the reference clock, using the middle of its range. */
+  /** Converts a timestamp to the reference clock, or returns null if it cannot be compared. */
   readonly msOf: (member: string, timestamp: Timestamp | null) => number | null;
 }
 
+/** Compares each member's clock with that of the member that has the most Raft lines. */
 export function estimateClockSkew(
   history: History,
-  causes: readonly MessageEdge[] = findMessageEdges(history),
+  edges: readonly MessageEdge[] = findMessageEdges(history),
 ): ClockSkewEstimate {
   const { members } = history;
-  const longest = members.toSorted((one, other) => other.raft.length - one.raft.length)[0];
-  const reference = longest?.id ?? "";
-  const bases = new Map(members.map((member) => [member.id, basisOf(member)]));
-  const delays = causes.flatMap((cause) => delayOf(cause, bases));
-  const atMost = boundsOf(reference, delays);
-  const atLeast = boundsOf(
+  const reference = maxBy(members, ({ raft }) => raft.length)?.id ?? "";
+  const bases = new Map(members.map((member) => [member.id, findMainBasis(member)]));
+  const delays = edges.flatMap((edge) => measureDelay(edge, bases));
+  const upperBounds = boundOffsets(reference, delays);
+  const lowerBounds = boundOffsets(
     reference,
     delays.map(({ from, to, ms }) => ({ from: to, to: from, ms })),
   );
+  const aligned = findAlignedOffsets(history);
   const differences = members
     .filter(({ id }) => id !== reference)
     .map(({ id: member }): ClockOffset => {
       const basis = bases.get(member) ?? null;
-      const isSameKind = basis !== null && basis === bases.get(reference);
-      const bounds = [-(atLeast.get(member) ?? Infinity), atMost.get(member) ?? Infinity] as const;
-      return { member, reference, ...differenceWithin(bounds, isSameKind) };
+      const isSameBasis = basis !== null && basis === bases.get(reference);
+      const minMs = -(lowerBounds.get(member) ?? Infinity);
+      const maxMs = upperBounds.get(member) ?? Infinity;
+      const bounded = { member, reference, ...chooseOffset(minMs, maxMs, isSameBasis) };
+      const aheadMs = (aligned.get(member) ?? 0) - (aligned.get(reference) ?? 0);
+      const uncertaintyMs = sharedEventToleranceMs;
+      const isUsable =
+        isSameBasis && minMs - uncertaintyMs < aheadMs && aheadMs < maxMs + uncertaintyMs;
+      if (!isUsable || maxMs - minMs <= 2 * uncertaintyMs) return bounded;
+      if (aheadMs !== 0)
+        return { ...bounded, aheadMs: clamp(aheadMs, minMs, maxMs), uncertaintyMs, shown: "apart" };
+      const isVerified = aligned.has(member) && aligned.has(reference);
+      return isVerified && bounded.shown === "unknown"
+        ? { ...bounded, shown: "none shown" }
+        : bounded;
     });
-  const ahead = new Map(differences.map(({ member, aheadMs }) => [member, aheadMs]));
+  const offsets = new Map(differences.map(({ member, aheadMs }) => [member, aheadMs]));
   return {
     differences,
     msOf: (member, timestamp) => {
       if (timestamp === null || timestamp.basis !== bases.get(member)) return null;
-      const middle = timestamp.ms + timestamp.resolutionMs / 2;
-      const ms = member === reference ? 0 : (ahead.get(member) ?? null);
-      return ms === null ? null : middle + ms;
+      const offsetMs = member === reference ? 0 : (offsets.get(member) ?? null);
+      return offsetMs === null ? null : timestamp.ms + timestamp.resolutionMs / 2 + offsetMs;
     },
   };
 }
 
-/**
- * Returns the kind of timestamp that most of a member's raft lines have; others cannot be compared
- * with it.
- */
-function basisOf({ raft, server }: MemberHistory): TimestampBasis | null {
-  const counts = new Map<TimestampBasis, number>();
-  for (const { timestamp } of raft.length > 0 ? raft : server) {
-    if (timestamp !== null) counts.set(timestamp.basis, (counts.get(timestamp.basis) ?? 0) + 1);
+/** hashicorp/raft logs were already aligned when they were translated. */
+function findAlignedOffsets({ product, members }: History): ReadonlyMap<string, number> {
+  if (product === "etcd") return alignMemberClocks(members.flatMap(listSharedEtcdEvents));
+  return new Map(
+    members.flatMap(({ id, server }) =>
+      server.flatMap(({ event }) => (event.kind === "clockOffset" ? [[id, event.offsetMs]] : [])),
+    ),
+  );
+}
+
+/** Both ends log a new stream, and all connected members log a new term and its leader. */
+function listSharedEtcdEvents({ id: member, raft, server }: MemberHistory): SharedLogEvent[] {
+  const events: SharedLogEvent[] = [];
+  const isNew = server.some(
+    ({ event, process }) => process === 0 && event.kind === "started" && event.how === "new",
+  );
+  const seenPeers = new Set<string>();
+  for (const { event, timestamp, process } of server) {
+    if (event.kind !== "streamUp" || timestamp === null) continue;
+    const isUnique = isNew && process === 0 && !seenPeers.has(event.peer);
+    events.push({
+      member,
+      key: `stream ${[member, event.peer].sort().join(" ")}`,
+      timestamp,
+      isUnique,
+    });
+    seenPeers.add(event.peer);
   }
-  return [...counts].toSorted(([, one], [, other]) => other - one)[0]?.[0] ?? null;
+  for (const { parsed, timestamp } of raft) {
+    if (timestamp === null) continue;
+    if (parsed.kind === "electedLeader" || parsed.kind === "changedLeader")
+      events.push({ member, key: `leader ${parsed.fields.term}`, timestamp, isUnique: false });
+  }
+  return events;
+}
+
+/** Returns the timestamp format of most of a member's lines. Other formats cannot be compared with it. */
+function findMainBasis({ raft, server }: MemberHistory): TimestampBasis | null {
+  const bases = (raft.length > 0 ? raft : server).flatMap(
+    ({ timestamp }) => timestamp?.basis ?? [],
+  );
+  return maxBy([...groupToMap(bases, (basis) => basis)], ([, all]) => all.length)?.[0] ?? null;
 }
 
 /** An upper bound on a message's apparent delay. Its real delay is positive. */
@@ -77,7 +129,7 @@ interface Delay {
   readonly ms: number;
 }
 
-function delayOf(
+function measureDelay(
   { from, to, sent: [first], received, isCertain }: MessageEdge,
   bases: ReadonlyMap<string, TimestampBasis | null>,
 ): readonly Delay[] {
@@ -87,18 +139,15 @@ function delayOf(
   return [{ from, to, ms: arrived.ms + arrived.resolutionMs - sent.ms }];
 }
 
-/**
- * Returns how far each member's clock can be behind the reference's at most, over any chain of
- * messages.
- */
-function boundsOf(reference: string, delays: readonly Delay[]): ReadonlyMap<string, number> {
+/** Returns the most by which each clock can be behind the reference, as a shortest path of delays. */
+function boundOffsets(reference: string, delays: readonly Delay[]): ReadonlyMap<string, number> {
   const shortest = new Map<string, Delay>();
   for (const delay of delays) {
     const pair = `${delay.from} ${delay.to}`;
     if (delay.ms < (shortest.get(pair)?.ms ?? Infinity)) shortest.set(pair, delay);
   }
   const bounds = new Map([[reference, 0]]);
-  // A shortest chain has no member twice, unless clocks contradict each other.
+  // Bellman-Ford: a shortest path visits no member twice, unless the timestamps are contradictory.
   for (let rounds = new Set(delays.map(({ from }) => from)).size; rounds > 0; rounds -= 1) {
     for (const { from, to, ms } of shortest.values()) {
       const bound = (bounds.get(to) ?? Infinity) + ms;
@@ -108,19 +157,19 @@ function boundsOf(reference: string, delays: readonly Delay[]): ReadonlyMap<stri
   return bounds;
 }
 
-function differenceWithin(
-  [atLeast, atMost]: readonly [atLeast: number, atMost: number],
-  isSameKind: boolean,
+/** Chooses an offset within exclusive bounds: 0 if that is possible, and otherwise the middle. */
+function chooseOffset(
+  minMs: number,
+  maxMs: number,
+  isSameBasis: boolean,
 ): Omit<ClockOffset, "member" | "reference"> {
-  // A timestamp is before its end, and a message takes time, so the bounds themselves are impossible.
-  const mayBeZero = atLeast < 0 && atMost > 0;
-  const isBounded = Number.isFinite(atLeast) && Number.isFinite(atMost);
-  const middle = isBounded ? (atLeast + atMost) / 2 : Number.isFinite(atMost) ? atMost : atLeast;
-  const isKnown = Number.isFinite(middle);
-  return {
-    aheadMs: isSameKind && (mayBeZero || !isKnown) ? 0 : isKnown ? middle : null,
-    uncertaintyMs: isBounded ? Math.abs(atMost - atLeast) / 2 : null,
-    isContradictory: atLeast > atMost,
-    shown: !isKnown ? "unknown" : mayBeZero ? "none shown" : "apart",
+  const bounds = [minMs, maxMs].filter(Number.isFinite);
+  const range = {
+    uncertaintyMs: bounds.length === 2 ? Math.abs(maxMs - minMs) / 2 : null,
+    isContradictory: minMs > maxMs,
   };
+  if (bounds.length === 0) return { ...range, aheadMs: isSameBasis ? 0 : null, shown: "unknown" };
+  const middleMs = (bounds[0]! + bounds.at(-1)!) / 2;
+  if (minMs >= 0 || maxMs <= 0) return { ...range, aheadMs: middleMs, shown: "apart" };
+  return { ...range, aheadMs: isSameBasis ? 0 : middleMs, shown: "none shown" };
 }

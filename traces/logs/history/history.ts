@@ -163,6 +163,8 @@ export type ServerEvent =
   | { readonly kind: "stopping" }
   /** A Consul, Nomad or Vault server is waiting for peers or for its unseal keys. */
   | { readonly kind: "notBootstrapped" | "sealed" | "unsealed" }
+  /** Derived from all logs: what to add to the writer's timestamps to put them on the common clock. */
+  | { readonly kind: "clockOffset"; readonly offsetMs: number }
   /** A Vault leader has taken the HA lock. Until then it serves no requests. */
   | { readonly kind: "active" }
   /** The configuration and the local address with which hashicorp/raft started. */

@@ -4,6 +4,7 @@ import { minEventSpacingMs } from "./causal-order.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { FaultPeriod } from "./fault-period.ts";
 import {
+  byStartTime,
   containsTime,
   firstAfter,
   isOngoing,
@@ -12,7 +13,8 @@ import {
   sliceByTime,
 } from "./intervals.ts";
 import type { Interval } from "./intervals.ts";
-import type { LeaderClaim } from "./member-summary.ts";
+import { maxSilentFollowerTimeouts } from "./member-summary.ts";
+import type { LeaderClaim, MemberSummary } from "./member-summary.ts";
 import { filterByKind, isNewMember, ownEventsOf } from "./observations.ts";
 import type { Observations } from "./observations.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
@@ -63,7 +65,7 @@ export function findTenures(observations: Observations, faults: readonly FaultPe
       startMs = starts.length === 0 ? -Infinity : startMs - minEventSpacingMs / 2;
     starts.push({ leader, term, first: event, startMs, endMs: Infinity });
   }
-  return starts.map((tenure, i) => {
+  const tenures = starts.map((tenure, i) => {
     const endMs = findTenureEnd(
       { ...tenure, endMs: starts[i + 1]?.startMs ?? Infinity },
       observations,
@@ -75,7 +77,89 @@ export function findTenures(observations: Observations, faults: readonly FaultPe
       endMs: Math.max(tenure.startMs, endMs),
     };
   });
+  return observations.profile.library === "hashicorp"
+    ? addUnloggedTenures(tenures, observations, faults)
+    : tenures;
 }
+
+/** Stands for a leader whose existence is inferred, but that no line names. */
+export const unnamedLeaderId = "an unnamed server";
+
+/**
+ * A follower of hashicorp/raft that does not campaign has a leader. Where the log that would show that
+ * leader is missing, this adds a tenure for it.
+ */
+function addUnloggedTenures(
+  logged: readonly Tenure[],
+  observations: Observations,
+  faults: readonly FaultPeriod[],
+): Tenure[] {
+  const { summaries, electionMs } = observations;
+  const tenures = [...logged];
+  for (const [member, { leaderless, events }] of summaries) {
+    for (const [i, { endedSilently, endMs: silentMs, first }] of leaderless.entries()) {
+      // A server that has not started Raft is silent too.
+      if (!endedSilently || lastUpTo(events, silentMs)?.line.source !== "raft") continue;
+      const loss = leaderless[i + 1];
+      const lastLineMs = lastUpTo(
+        events,
+        (loss?.startMs ?? Infinity) - minEventSpacingMs / 2,
+      )!.timeMs;
+      const followedUntilMs = Math.min(
+        loss === undefined || loss.isStart ? lastLineMs : loss.startMs,
+        ...faults
+          .filter((fault) => fault.member === member && fault.endMs > silentMs + electionMs)
+          .map((fault) => fault.startMs),
+      );
+      const gapStarts = [
+        silentMs,
+        ...tenures.map(({ endMs }) => endMs).filter((ms) => ms > silentMs),
+      ];
+      for (const startMs of gapStarts) {
+        const nextMs = Math.min(
+          ...tenures.filter(({ endMs }) => endMs > startMs).map((next) => next.startMs),
+        );
+        const isLong =
+          Math.min(nextMs, followedUntilMs) - startMs > maxSilentFollowerTimeouts * electionMs;
+        if (!isLong || !isAnyLogMissing(startMs, observations, faults)) continue;
+        const leader =
+          (nextMs >= followedUntilMs && !loss?.isStart ? loss?.lostLeader : null) ??
+          unnamedLeaderId;
+        const tenure = { leader, term: null, first, startMs, endMs: nextMs };
+        tenures.push({
+          ...tenure,
+          endMs: Math.max(startMs, findTenureEnd(tenure, observations, faults)),
+        });
+      }
+    }
+  }
+  return tenures.sort(byStartTime);
+}
+
+/** Tests whether a member that may have been running has no log for the given time. */
+function isAnyLogMissing(
+  timeMs: number,
+  { history, summaries, electionMs }: Observations,
+  faults: readonly FaultPeriod[],
+): boolean {
+  if (history.absent.length > 0 || summaries.size < (history.clusterSize ?? Infinity)) return true;
+  const isDown = (id: string): boolean =>
+    faults.some(
+      (fault) => fault.member === id && fault.state === "down" && containsTime(fault, timeMs),
+    );
+  return [...summaries].some(
+    ([id, { events }]) =>
+      !isDown(id) &&
+      (events[0]!.timeMs > timeMs + electionMs ||
+        hasLogEndedWithoutLeader(summaries.get(id), timeMs)),
+  );
+}
+
+/** A running member without a leader keeps logging, so such a log was copied before the others. */
+const hasLogEndedWithoutLeader = (summary: MemberSummary | undefined, timeMs: number): boolean =>
+  summary !== undefined &&
+  summary.leaderless.some(isOngoing) &&
+  summary.events.at(-1)!.timeMs < timeMs;
 
 /** A leader serves once its followers have accepted it. Vault must also take its HA lock. */
 function findServiceStart(
@@ -127,6 +211,13 @@ function beginsTenure(
       event.timeMs - current.startMs < observations.electionMs)
   )
     return false;
+  if (
+    hasLogEndedWithoutLeader(
+      observations.summaries.get(leader),
+      event.timeMs - observations.electionMs,
+    )
+  )
+    return leader !== current.leader || current.first.member.id === leader;
   // A leader's own log shows its elections, so this is late news of an earlier one.
   if (earlier.some((tenure) => tenure.leader === leader && tenure.first.member.id === leader))
     return false;
@@ -171,6 +262,8 @@ function findTenureEnd(
   const timeout = losses.find((loss) => {
     if (loss.member === leader || loss.isStart || loss.startMs < lastSignMs - 2 * electionMs)
       return false;
+    // With slightly different clocks, the end of the previous term may appear to follow the election.
+    if (loss.startMs < tenure.startMs + electionMs / 2 && loss.lostLeader !== leader) return false;
     if (loss.endMs === loss.startMs && loss.next !== null) return false;
     if (loss.next?.leader === leader && loss.endMs < tenure.endMs) return false;
     return !faults.some(
@@ -336,25 +429,27 @@ function describeOutage(
     earliestStartMs,
     witnesses,
     faults,
-    isClusterWide: isElectionLogged || leavesNoQuorum(out, observations, allFaults),
+    isClusterWide: isElectionLogged || leavesNoQuorum(out, observations, allFaults, onset.endMs),
   };
 }
 
-/** Returns true if the voters other than `out` are too few to elect a leader. */
+/** Returns true if the voters other than `out` are too few to elect a leader at the given time. */
 function leavesNoQuorum(
   out: readonly string[],
   { history, summaries }: Observations,
   faults: readonly FaultPeriod[],
+  timeMs = Infinity,
 ): boolean {
   if (history.clusterSize === null) return false;
-  const removed = faults
-    .filter((fault) => fault.state === "down" && fault.reason === "removed" && isOngoing(fault))
-    .map(({ member }) => member);
+  const removals = faults.filter(
+    (fault) => fault.state === "down" && fault.reason === "removed" && isOngoing(fault),
+  );
+  const removed = removals.filter(({ startMs }) => startMs <= timeMs).map(({ member }) => member);
   const isVoter = (id: string): boolean =>
     !removed.includes(id) && summaries.get(id)?.isVoter !== false;
   const known = [...history.members, ...history.absent].filter(({ id }) => isVoter(id)).length;
   const size =
-    removed.length > 0
+    removals.length > 0
       ? Math.max(known, history.clusterSize - removed.length)
       : history.clusterSize;
   return size - new Set(out.filter(isVoter)).size < quorumSize(size);
@@ -375,12 +470,16 @@ export function findFinalLeader(
       .filter((fault) => fault.state === "down" && isOngoing(fault) && summaries.has(fault.member))
       .map(({ member }) => member),
   );
-  for (const { member } of observations.leaderless.filter(isOngoing))
+  for (const { member } of observations.leaderless.filter(isOngoing)) {
+    const { events, isSilentFollower, isVoter } = summaries.get(member)!;
+    const mayFollowUnseenLeader =
+      isSilentFollower && isVoter && observations.history.absent.length > 0;
     if (
-      firstAfter(ownEventsOf(observations, member), lastMs - staleLogTimeouts * electionMs) !==
-      undefined
+      !mayFollowUnseenLeader &&
+      firstAfter(events, lastMs - staleLogTimeouts * electionMs) !== undefined
     )
       out.add(member);
+  }
   const unnamed = { member: null, term: null };
   if (last !== undefined && isOngoing(last)) {
     // A leader that was unreachable or stalled when the logs end may have been replaced unnoticed.
@@ -392,6 +491,7 @@ export function findFinalLeader(
         isOngoing(fault),
     );
     const hasFollower = [...summaries.keys()].some((id) => !out.has(id));
+    if (last.leader === unnamedLeaderId) return { state: "unknown", ...unnamed };
     if (!isInDoubt && hasFollower) return { state: "leads", member: last.leader, term: last.term };
   }
   const waiting = new Set(serverEvents("notBootstrapped").map(({ member }) => member.id));

@@ -74,6 +74,8 @@ export interface MemberSummary {
   /** The lines in which it heard from each peer. */
   readonly contacts: ReadonlyMap<string, readonly HistoryEvent[]>;
   readonly isVoter: boolean;
+  /** True if its log ends in the follower state of hashicorp/raft, which does not log finding a leader. */
+  readonly isSilentFollower: boolean;
 }
 
 export interface SummaryContext {
@@ -89,7 +91,9 @@ export interface SummaryContext {
 /** A voter without a leader keeps campaigning. After this many silent timeouts, lines are missing. */
 const maxSilentTimeouts = 30;
 /** A follower of hashicorp/raft logs nothing when it finds a leader. Without one it campaigns sooner than this. */
-const maxSilentFollowerTimeouts = 7;
+export const maxSilentFollowerTimeouts = 4;
+/** Vault triples its timeouts until it first hears a leader. */
+const maxSilentVaultStartTimeouts = 7;
 
 /** Builds a summary by reading one member's events in order. */
 export class MemberSummarizer implements MemberSummary {
@@ -108,6 +112,7 @@ export class MemberSummarizer implements MemberSummary {
   #state: PartialMemberState = {};
   #process = -1;
   #startTerm = -1;
+  #isWaitingForPeers = false;
   #lastRaftEvent: HistoryEvent | null = null;
 
   constructor(member: MemberHistory, context: SummaryContext) {
@@ -124,7 +129,7 @@ export class MemberSummarizer implements MemberSummary {
       else this.#readServerLine(event as ServerHistoryEvent);
     }
     this.#closeIfSilent(
-      this.#isSilentFollower ? this.#context.lastMs : (this.events.at(-1)?.timeMs ?? 0),
+      this.isSilentFollower ? this.#context.lastMs : (this.events.at(-1)?.timeMs ?? 0),
     );
 
     return this;
@@ -135,12 +140,13 @@ export class MemberSummarizer implements MemberSummary {
     return last !== undefined && isOngoing(last) ? last : null;
   }
 
-  get #isSilentFollower(): boolean {
+  get isSilentFollower(): boolean {
     return this.#context.profile.library === "hashicorp" && this.#state.role === "follower";
   }
 
   #beginProcess(event: HistoryEvent): void {
     const wasRunning = this.#process === -1 && !this.member.processes[event.line.process]?.begins;
+    if (this.isSilentFollower) this.#closeIfSilent(this.events.at(-1)?.timeMs ?? -Infinity);
     this.#process = event.line.process;
     this.#lastRaftEvent = null;
     if (wasRunning) {
@@ -163,7 +169,7 @@ export class MemberSummarizer implements MemberSummary {
       this.#hearFrom(String(parsed.fields.from), event);
     if (leaderOnlyLineKinds.has(parsed.kind)) this.#actAsLeader(event);
     if (parsed.kind === "startingElection") this.isVoter = true;
-    if (parsed.kind === "startingElection" || (this.#isSilentFollower && !event.line.inferred))
+    if (parsed.kind === "startingElection" || this.isSilentFollower)
       this.#closeIfSilent(event.timeMs);
 
     const was = this.#state;
@@ -221,8 +227,10 @@ export class MemberSummarizer implements MemberSummary {
         return this.#actAsLeader(event);
       case "notBootstrapped":
         this.isVoter = false;
+        this.#isWaitingForPeers = true;
         return;
       case "configured":
+        this.#isWaitingForPeers = false;
         this.isVoter =
           logged.servers.length === 0 ||
           logged.servers.some(({ id, isVoter }) => isVoter && id === this.member.id);
@@ -293,14 +301,14 @@ export class MemberSummarizer implements MemberSummary {
 
   #closeIfSilent(nowMs: number): void {
     const interval = this.#openInterval;
-    if (interval === null || !this.isVoter) return;
+    // A non-voter of hashicorp/raft may have been promoted, which it does not log.
+    const mayCampaign = this.isVoter || (this.isSilentFollower && !this.#isWaitingForPeers);
+    if (interval === null || !mayCampaign) return;
     const lastMs = this.#lastRaftEvent?.timeMs ?? interval.startMs;
-    if (
-      nowMs - lastMs <=
-      (this.#isSilentFollower ? maxSilentFollowerTimeouts : maxSilentTimeouts) *
-        this.#context.electionMs
-    )
-      return;
+    const isVaultStart = interval.isStart && this.#context.profile.name === "Vault";
+    const followerTimeouts = isVaultStart ? maxSilentVaultStartTimeouts : maxSilentFollowerTimeouts;
+    const timeouts = this.isSilentFollower ? followerTimeouts : maxSilentTimeouts;
+    if (nowMs - lastMs <= timeouts * this.#context.electionMs) return;
     interval.endMs = lastMs;
     interval.endedSilently = true;
   }

@@ -12,6 +12,7 @@
 
 import { groupToMap } from "../../util/group.ts";
 import { pickMostSpecificError } from "../network-errors.ts";
+import { isRaftEvent } from "./causal-order.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { FaultPeriod } from "./fault-period.ts";
 import {
@@ -115,7 +116,10 @@ function dropHarmlessReports({ reports, summaries, profile }: Observations): Pee
     if (error?.reason === "canceled" || peer === reporter) return false;
     if (recoveredMs - timeMs < reconnectMs && error?.reason !== "timeout") return false;
 
-    // New members refuse connections until they have started.
+    // New members are slow to answer, or refuse connections, until they have started.
+    const [firstInterval] = summaries.get(reporter)!.leaderless;
+    const isStarting = newMembers.has(reporter) && timeMs < (firstInterval?.endMs ?? -Infinity);
+    if (isStarting && recoveredMs - timeMs < profile.reportDelayMs) return false;
     if (lastContactMs === -Infinity)
       return recoveredMs === Infinity || !(newMembers.has(reporter) || newMembers.has(peer));
     if (timeMs - lastContactMs > profile.reportDelayMs) return true;
@@ -214,7 +218,7 @@ function inferDown(run: readonly PeerReport[], observations: Observations): Faul
   const own = ownEventsOf(observations, run[0]!.peer);
   // Counter-evidence: a member that logs anything afterwards was running. Restarts are already known.
   const logStartMs = own[0]?.timeMs ?? Infinity;
-  const isBeforeLog = run.at(-1)!.timeMs < logStartMs - observations.profile.reportDelayMs;
+  const isBeforeLog = run[0]!.timeMs < logStartMs - observations.profile.reportDelayMs;
   const lastLineMs = isBeforeLog ? -Infinity : own.at(-1)!.timeMs;
   const first = run.findIndex(({ error, timeMs, event }) => {
     // hashicorp/raft pools connections, and may find one closed long after a restart.
@@ -272,6 +276,14 @@ function inferPause(run: readonly PeerReport[], observations: Observations): Fau
   )
     return [];
   if (period.error !== null && period.error.reason !== "timeout") return [];
+  // Counter-evidence: the member missed its accuser first, so it was running and the accuser was not.
+  const accusers = new Set(run.map(({ reporter }) => reporter));
+  const earlier = sliceByTime(
+    summaries.get(period.member)!.reports,
+    startMs - electionMs,
+    period.startMs - electionMs,
+  );
+  if ([...accusers].every((id) => earlier.some(({ peer }) => peer === id))) return [];
   // The followers of a paused leader time out long before their connections do.
   const loss = observations.leaderless.find(
     (interval) =>
@@ -381,12 +393,22 @@ export function buildMemberTimeline(
       spans.push({ state: "stopping", startMs: period.startMs, endMs: period.exitMs! });
     if (period.state === "down" && period.earliestStartMs !== undefined)
       spans.push({ state: "unknown", startMs: period.earliestStartMs, endMs: period.startMs });
-    spans.push(period);
+    // Autopilot also removes servers that are running but unreachable.
+    const mayBeRunning =
+      period.state === "down" &&
+      period.reason === "removed" &&
+      observations.profile.library === "hashicorp" &&
+      period.evidence.every((event) => event.member.id !== member);
+    spans.push(mayBeRunning ? { ...period, state: "unknown" } : period);
   }
+  const own = ownEventsOf(observations, member);
+  // Silence means that a member runs only if its peers' errors could be attributed to it.
+  const mayBeUnidentified =
+    !own.some(isRaftEvent) && faults.some((fault) => !observations.summaries.has(fault.member));
   spans.push({
     state: "running",
-    startMs: ownEventsOf(observations, member)[0]?.timeMs ?? Infinity,
-    endMs: Infinity,
+    startMs: own[0]?.timeMs ?? Infinity,
+    endMs: mayBeUnidentified ? (own.at(-1)?.timeMs ?? Infinity) : Infinity,
   });
   const timeline: { state: MemberStateName; startMs: number }[] = [];
   for (const startMs of spans

@@ -167,6 +167,15 @@ function findLeaderWitness(
       (interruption) => interruption.startMs < span.endMs && interruption.endMs > span.startMs,
     );
 
+  // A member that was unreachable before its log begins cannot vouch for that time.
+  const wasUnreachable = (report: PeerReport): boolean =>
+    report.peer === other.member.id && report.recoveredMs > startMs;
+  if (
+    other.events[0]!.timeMs > startMs &&
+    sliceByTime(observations.reports, -Infinity, startMs).some(wasUnreachable)
+  )
+    return undefined;
+
   // Either a leader was elected without the member, and did not reach it for a whole timeout.
   for (const { event, leader, kind } of other.claims) {
     const span = { startMs: event.timeMs, endMs: event.timeMs + 1.5 * electionMs };
@@ -205,21 +214,30 @@ function findLeaderWitness(
     other.reports,
     startMs - pauseThresholdTimeouts * electionMs,
     endMs,
-  ).find(
-    ({ peer, error }) =>
-      peer === member && (profile.library === "hashicorp" || blockedReasons.has(error?.reason)),
-  );
+  ).find(({ peer, error, event, recoveredMs }) => {
+    if (peer !== member) return false;
+    if (profile.library === "etcd") return blockedReasons.has(error?.reason);
+    // A server that rejoins spreads its suspicions of healthy servers by gossip, which they soon refute.
+    const isGossip = error === null && event.line.event.kind === "peerInactive";
+    return !isGossip || recoveredMs > startMs;
+  });
   if (
     leader === member ||
+    (leader === other.member.id &&
+      interval.next?.leader === member &&
+      endMs < noticeMs + 2 * electionMs) ||
     (leader === undefined && report === undefined) ||
     (endMs < noticeMs && interval.next !== null && interval.next.leader !== interval.lostLeader)
   )
     return undefined;
   if (profile.library === "hashicorp" && report === undefined) return undefined;
+  // Counter-evidence: the leader had stepped down, so the member's timeout needs no other explanation.
+  const expected = leader ?? interval.lostLeader;
   if (
-    leader !== undefined &&
-    leader !== other.member.id &&
-    summaries.get(leader)?.leaderless.some((loss) => containsTime(loss, startMs))
+    expected !== null &&
+    expected !== other.member.id &&
+    expected !== member &&
+    summaries.get(expected)?.leaderless.some((loss) => containsTime(loss, startMs))
   )
     return undefined;
   const proof =

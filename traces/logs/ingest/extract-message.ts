@@ -148,7 +148,7 @@ function searchPlainText(
       suffix: "",
       hashicorp: hashicorpMatch.line,
     };
-    results.push({ ...content, wrappers: [...wrappers, text.slice(0, hashicorpMatch.at)] });
+    results.push({ ...content, wrappers: [...wrappers, text.slice(0, hashicorpMatch.offset)] });
     return true;
   }
   const addRaftMessage = (): boolean => {

@@ -155,8 +155,8 @@ function processLine(
   for (const message of messages) {
     state.formats[message.wrappers.some((part) => typeof part !== "string") ? "JSON" : "text"] += 1;
     if (isRecognizedLogMessage(message)) {
-      const isOfRaft = message.parsed !== null || (message.hashicorp?.isOfRaft ?? false);
-      count[isOfRaft ? "raft" : "server"] += 1;
+      const isFromLibrary = message.parsed !== null || (message.hashicorp?.isFromLibrary ?? false);
+      count[isFromLibrary ? "raft" : "server"] += 1;
       sampler.add(message, () => createRecords(message, place, state.heading));
       continue;
     }

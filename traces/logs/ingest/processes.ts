@@ -144,11 +144,15 @@ const hasSubsecondTimestamps = (records: readonly LogRecord[]): boolean =>
   );
 
 /** Compares logs by their first timestamps. Logs with incomparable timestamps keep their order. */
-function compareStartTimes(...memberLogs: readonly [MemberLogRecords, MemberLogRecords]): number {
-  const [first, second] = memberLogs.map(
-    ({ records }) => records.find(({ timestamp }) => timestamp !== null)?.timestamp ?? null,
-  );
-  return first == null || second == null || first.basis !== second.basis ? 0 : first.ms - second.ms;
+function compareStartTimes(a: MemberLogRecords, b: MemberLogRecords): number {
+  const hasTimestamp = ({ timestamp }: LogRecord): boolean => timestamp !== null;
+  const [startA, startB] = [a, b].map(({ records }) => records.find(hasTimestamp)?.timestamp);
+  if (startA == null || startB == null || startA.basis !== startB.basis) return 0;
+  if (Math.abs(startA.ms - startB.ms) >= Math.max(startA.resolutionMs, startB.resolutionMs))
+    return startA.ms - startB.ms;
+  // The first timestamps are too coarse to order the files, so the last ones decide.
+  const [endA, endB] = [a, b].map(({ records }) => records.findLast(hasTimestamp)!.timestamp!);
+  return endA!.ms - endB!.ms;
 }
 
 interface OpenProcess {
@@ -223,7 +227,9 @@ function findProcessStarts(records: readonly LogRecord[]): ReadonlySet<number> {
         starts.add(
           includePreamble(
             records,
-            parsed?.kind === "newRaft" ? findFirstStartupRaftLine(records, i) : i,
+            parsed?.kind === "newRaft" && records[i]!.hashicorp === null
+              ? findFirstStartupRaftLine(records, i)
+              : i,
           ),
         );
       lastStage = stage;

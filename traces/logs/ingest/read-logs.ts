@@ -9,7 +9,7 @@ import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
 import { formatValueForError } from "../../schema/read.ts";
 import { isHexMemberId } from "../etcd/server-lines.ts";
-import { detectProduct, normalizeHashicorpLogs } from "../hashicorp/translate.ts";
+import { detectHashicorpProduct, normalizeHashicorpLogs } from "../hashicorp/translate.ts";
 import type {
   FileParseReport,
   History,
@@ -101,7 +101,7 @@ function assembleHistory(
       ({ report, etcdLineCount }) => report.raft + report.server > 0 || etcdLineCount > 0,
     ),
   );
-  const product = detectProduct(selected);
+  const product = detectHashicorpProduct(selected);
   const history = buildHistory(
     selectRaftGroup(normalizeHashicorpLogs(selected)),
     product,
@@ -124,12 +124,16 @@ function selectLibrary(logs: readonly ParsedLogFile[]): {
   ).length;
   if (etcdRecordCount === 0 || allRecords.every(({ hashicorp }) => hashicorp === null))
     return { selected: logs, ignoredProduct: null };
-  const isEtcd = etcdRecordCount > allRecords.filter(({ hashicorp }) => hashicorp?.isOfRaft).length;
+  const isEtcd =
+    etcdRecordCount > allRecords.filter(({ hashicorp }) => hashicorp?.isFromLibrary).length;
   const selected = logs.map((log) => ({
     ...log,
     records: log.records.filter(({ hashicorp }) => (hashicorp === null) === isEtcd),
   }));
-  return { selected, ignoredProduct: isEtcd ? (detectProduct(logs) ?? "hashicorp/raft") : "etcd" };
+  return {
+    selected,
+    ignoredProduct: isEtcd ? (detectHashicorpProduct(logs) ?? "hashicorp/raft") : "etcd",
+  };
 }
 
 /**
@@ -412,7 +416,9 @@ function inferEtcdClusterSize(members: readonly MemberHistory[]): number | null 
 function inferHashicorpClusterSize(members: readonly MemberHistory[]): number | null {
   const sizes = members.flatMap(({ raft }) =>
     raft.map(({ parsed }) => {
-      if (parsed.kind === "newRaft") return parsed.fields.peers.length;
+      // A server that joins as a non-voter is not told of later changes in any line.
+      if (parsed.kind === "newRaft")
+        return parsed.fields.peers.includes(parsed.fields.node) ? parsed.fields.peers.length : 0;
       if (parsed.kind === "switchedConfiguration") return parsed.fields.voters.length;
       return parsed.kind === "tally" && "quorum" in parsed.fields
         ? parsed.fields.quorum * 2 - 1

@@ -2,7 +2,7 @@
 
 import type { CauseKind } from "../../../schema/explanation.ts";
 import { formatDuration } from "../../../util/format.ts";
-import { isLoopback } from "../../hashicorp/identity.ts";
+import { isLoopbackAddress } from "../../hashicorp/identity.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { FaultPeriod } from "../../history/fault-period.ts";
 import { containsTime, isOngoing } from "../../history/intervals.ts";
@@ -173,11 +173,21 @@ const unheardLeader = defineCause({
       ({ candidate, timeMs }) =>
         !summaries.has(candidate) && !outages.some((outage) => containsTime(outage, timeMs)),
     );
-    return [...groupToMap(ignored, ({ candidate }) => candidate)]
-      .flatMap(([candidate, events]) =>
+    const runs: (typeof ignored)[] = [];
+    for (const events of groupToMap(ignored, ({ candidate }) => candidate).values()) {
+      for (const [i, event] of events.entries()) {
+        // A candidate retries within two timeouts, so a longer gap separates two incidents.
+        const previous = events[i - 1];
+        if (previous === undefined || event.timeMs - previous.timeMs > 5 * electionMs)
+          runs.push([]);
+        runs.at(-1)!.push(event);
+      }
+    }
+    return runs
+      .flatMap((run) =>
         detectFromLines(
-          [candidate],
-          events.map(({ event }) => event),
+          [run[0]!.candidate],
+          run.map(({ event }) => event),
           "likely",
         ),
       )
@@ -208,7 +218,7 @@ const rejectedConnections = defineCause({
     const peers = faults
       .filter((fault) => fault.error?.text.includes(` ${from}:`))
       .map(({ member }) => member);
-    const isLocal = isLoopback(from);
+    const isLocal = isLoopbackAddress(from);
     const isPeer =
       peers.length > 0 ||
       error.problem === "wrongPeerName" ||

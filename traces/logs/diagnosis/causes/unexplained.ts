@@ -4,6 +4,7 @@ import { findEventAt } from "../../history/analysis.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { HistoryEvent } from "../../history/causal-order.ts";
 import { isOngoing, overlaps } from "../../history/intervals.ts";
+import { unnamedLeaderId } from "../../history/leadership.ts";
 import { ownEventsOf } from "../../history/observations.ts";
 import { recommend } from "../advice.ts";
 import { defineCause, detectFromLines, detectInOutage } from "../cause.ts";
@@ -33,7 +34,7 @@ const unexplainedOutage = defineCause({
   describe: ({ outage: { previous } }, { formatNames }) =>
     previous === null
       ? "These logs do not show why no leader was known."
-      : `These logs do not show why the leader ${formatNames([previous.leader])} was lost.`,
+      : `These logs do not show why the leader${previous.leader === unnamedLeaderId ? "" : ` ${formatNames([previous.leader])}`} was lost.`,
   advise: (found, { history }) => [
     readMoreLogs,
     isOngoing(found) &&

@@ -1,0 +1,69 @@
+/** Presents complete logs in the other forms in which operators collect them. */
+
+import type { Log, Recording } from "./recording.ts";
+import { joinIntoLog, shiftLogClock, splitIntoTimedLines } from "./timed-lines.ts";
+
+/** The logs of one incident in some form. `label` describes the form. */
+export interface LabeledLogs {
+  readonly label: string;
+  readonly logs: readonly Log[];
+}
+
+/** A clock that drifted, one that was never set, and a wrong time zone. */
+const clockOffsetsSeconds = [3, -3, 45, -45, 3600];
+
+/** The recorded members share a clock. Those of real hosts differ a little even with NTP. */
+const clockStepMs = 30;
+
+/** Yields the logs rotated, concatenated, interleaved, in a journal, and with clocks that differ. */
+export function* generateLogCollections({ logs, truth }: Recording): Generator<LabeledLogs> {
+  const files = logs.map((log) => ({
+    host: log.name.replace(/\.log$/, ""),
+    lines: splitIntoTimedLines(log),
+  }));
+  yield {
+    label: "rotated",
+    logs: files.flatMap(({ host, lines }) => {
+      const split = Math.floor(lines.length * 0.7);
+      return [
+        joinIntoLog(`${host}.log`, lines.slice(split)),
+        joinIntoLog(`${host}.log.1`, lines.slice(0, split)),
+      ];
+    }),
+  };
+  yield {
+    label: "concatenated",
+    logs: [{ name: "all.log", text: logs.map(({ text }) => text).join("") }],
+  };
+  const interleaved = files
+    .flatMap(({ host, lines }) =>
+      lines.map((line) => ({ ...line, text: `${host}  | ${line.text}` })),
+    )
+    .sort((a, b) => a.timeMs - b.timeMs);
+  yield { label: "interleaved", logs: [joinIntoLog("compose.log", interleaved)] };
+  yield {
+    label: "journal",
+    logs: files.map(({ host, lines }) =>
+      joinIntoLog(
+        `${host}.txt`,
+        lines.map(({ text, timeMs }) => {
+          const [, day, month, , time] = new Date(timeMs).toUTCString().split(" ");
+          return { text: `${month} ${day} ${time} ${host} ${truth.schedule.product}: ${text}` };
+        }),
+      ),
+    ),
+  };
+  for (const direction of [1, -1]) {
+    yield {
+      label: `clocks ${direction > 0 ? "ascending" : "descending"} in steps of ${clockStepMs} ms`,
+      logs: logs.map((log, i) => shiftLogClock(log, direction * clockStepMs * i)),
+    };
+  }
+  for (const [i, seconds] of clockOffsetsSeconds.entries()) {
+    const shifted = logs[(truth.schedule.seed + i) % logs.length]!;
+    yield {
+      label: `clock of ${shifted.name} off by ${seconds} s`,
+      logs: logs.map((log) => (log === shifted ? shiftLogClock(log, 1000 * seconds) : log)),
+    };
+  }
+}

@@ -1,0 +1,59 @@
+/** Reads and rewrites the timestamps of recorded logs, independently of the parser under test. */
+
+import type { Log } from "./recording.ts";
+
+export interface TimedLine {
+  readonly text: string;
+  /** Milliseconds since 1970. */
+  readonly timeMs: number;
+}
+
+const timestampPattern = /(\d{4})([-/])(\d\d)\2(\d\d)([T ])(\d\d:\d\d:\d\d)(\.\d+)?/;
+
+const parseWholeSecondsMs = ([, year, , month, day, , time]: RegExpExecArray): number =>
+  Date.parse(`${year}-${month}-${day}T${time}Z`);
+
+/**
+ * Splits a log into lines whose times never decrease. A line without a timestamp, or with a less
+ * precise one, gets the time of the line before it. Leading lines get that of the first timestamp.
+ */
+export function splitIntoTimedLines({ text: content }: Log): TimedLine[] {
+  const parseMs = (text: string): number => {
+    const match = timestampPattern.exec(text);
+    return match === null ? 0 : parseWholeSecondsMs(match) + 1000 * Number(match[7] ?? 0);
+  };
+  let timeMs = parseMs(content);
+  return content
+    .trimEnd()
+    .split("\n")
+    .map((text) => {
+      timeMs = Math.max(timeMs, parseMs(text));
+      return { text, timeMs };
+    });
+}
+
+export const joinIntoLog = (name: string, lines: readonly Pick<TimedLine, "text">[]): Log => ({
+  name,
+  text: lines.map(({ text }) => `${text}\n`).join(""),
+});
+
+/**
+ * Returns the log as it would be if the host's clock were `offsetMs` ahead. A timestamp without a
+ * fraction is shifted by whole seconds.
+ */
+export function shiftLogClock({ name, text: content }: Log, offsetMs: number): Log {
+  const shiftLine = (text: string): string => {
+    const match = timestampPattern.exec(text);
+    if (match === null) return text;
+    const [timestamp, , dateSeparator = "-", , , timeSeparator = "T", , fraction = ""] = match;
+    const shiftMs =
+      fraction === ""
+        ? 1000 * Math.round(offsetMs / 1000)
+        : Number(fraction.slice(1, 4).padEnd(3, "0")) + offsetMs;
+    const iso = new Date(parseWholeSecondsMs(match) + shiftMs).toISOString();
+    const date = iso.slice(0, 10).replaceAll("-", dateSeparator);
+    const time = fraction === "" ? iso.slice(11, 19) : iso.slice(11, 23) + fraction.slice(4);
+    return text.replace(timestamp, date + timeSeparator + time);
+  };
+  return { name, text: content.split("\n").map(shiftLine).join("\n") };
+}

@@ -1,0 +1,65 @@
+/** Selects the lines of Consul, Nomad and Vault by which the servers' clocks can be compared. */
+
+import type { SharedLogEvent } from "../history/clock-alignment.ts";
+import type { HashicorpMemberLine } from "./elections.ts";
+import { parseServerList } from "./lines.ts";
+
+/** Lists the events in one server's log that other servers log at nearly the same time. */
+export function listSharedHashicorpEvents(
+  member: string,
+  lines: readonly HashicorpMemberLine[],
+): SharedLogEvent[] {
+  const events: SharedLogEvent[] = [];
+  let isFirstProcess = false;
+  let wasFollower = true;
+  const seenPeers = new Set([member]);
+  for (const { record, resolveId } of lines) {
+    const { timestamp, hashicorp } = record;
+    const { index, name = "", from = "", peer = "", servers = "" } = hashicorp.values;
+    const add = (key: string, isUnique = false): void => {
+      if (timestamp !== null) events.push({ member, key, timestamp, isUnique });
+    };
+    const isNonVoter = (id: string): boolean =>
+      parseServerList(servers).some((server) => !server.isVoter && resolveId(server.id) === id);
+    switch (hashicorp.kind) {
+      case "configuration":
+        isFirstProcess = index === "0";
+        wasFollower = true;
+        // A Vault server starts Raft at the moment at which the leader adds it.
+        if (index === "1" && isNonVoter(member)) add(`added ${member}`, true);
+        break;
+      case "configurationChanged":
+        if (isNonVoter(resolveId(peer))) add(`added ${resolveId(peer)}`, true);
+        break;
+      case "memberJoined":
+        // Two new servers discover each other once. After a restart, only one of them logs it.
+        if (isFirstProcess && !seenPeers.has(resolveId(name)))
+          add(`met ${[member, resolveId(name)].sort().join(" ")}`, true);
+        seenPeers.add(resolveId(name));
+        break;
+      case "memberFailed":
+      case "memberLeft":
+      case "leaderAnnounced":
+        add(`${hashicorp.kind} ${name}`);
+        break;
+      case "candidate":
+        wasFollower = false;
+        add(`campaign ${member}`);
+        break;
+      case "rejectedHasLeader":
+      case "rejectedStaleTerm":
+      case "rejectedStaleIndex":
+        add(`campaign ${resolveId(from)}`);
+        break;
+      case "leader":
+        add("election");
+        break;
+      case "follower":
+        if (!wasFollower) add("election");
+        wasFollower = true;
+        break;
+      default:
+    }
+  }
+  return events;
+}

@@ -1,0 +1,136 @@
+/**
+ * Detects clock offsets from events that two members log at nearly the same time, such as a vote
+ * request and its rejection.
+ *
+ * Any single pair of such lines can mislead, because a paused or restarted member learns of events
+ * late. An offset is therefore accepted only if separate events agree on it, and hardly any event
+ * suggests that the clocks agree.
+ */
+
+import { groupBy, maxBy, median } from "es-toolkit";
+
+import { groupToMap } from "../../util/group.ts";
+import type { Timestamp } from "./history.ts";
+
+/** A log line whose event other members log too. */
+export interface SharedLogEvent {
+  readonly member: string;
+  /** Lines of different members with the same key may describe the same event. */
+  readonly key: string;
+  readonly timestamp: Timestamp;
+  /** True if the event happens only once, so that one pair of lines establishes an offset. */
+  readonly isUnique: boolean;
+}
+
+/** The most that two members normally differ in logging one event, given precise timestamps. */
+export const sharedEventToleranceMs = 600;
+
+/** Only this many lines per member and key are paired, which bounds the work for a long log. */
+const maxLinesPerKey = 20;
+
+/** The offset that one pair of lines suggests for the member that wrote the line at `ownMs`. */
+interface OffsetSample {
+  readonly offsetMs: number;
+  readonly ownMs: number;
+  readonly toleranceMs: number;
+  readonly isUnique: boolean;
+}
+
+/**
+ * Returns the milliseconds to add to each member's timestamps to put them on the clock of the
+ * majority. Members whose events establish nothing are omitted.
+ */
+export function alignMemberClocks(events: readonly SharedLogEvent[]): Map<string, number> {
+  const logs = new Map(
+    [...groupToMap(events, ({ member }) => member)].map(([member, own]) => [
+      member,
+      groupBy(own, ({ key, timestamp }) => `${timestamp.basis} ${key}`),
+    ]),
+  );
+  const first = maxBy([...logs], ([, byKey]) => Object.keys(byKey).length)?.[0];
+  if (first === undefined) return new Map();
+  const offsets = new Map([[first, 0]]);
+  const samples = new Map([...logs.keys()].map((member) => [member, [] as OffsetSample[]]));
+  // Members are aligned one at a time, the best supported first, against all that are aligned.
+  for (let latest = first; ;) {
+    samples.delete(latest);
+    for (const [member, own] of samples)
+      for (const sample of pairEvents(logs.get(member)!, logs.get(latest)!, offsets.get(latest)!))
+        own.push(sample);
+    const majorityMs = findMajorityOffsetMs(offsets);
+    const estimates = [...samples].flatMap(([member, own]) => {
+      const estimate = estimateOffset(own, majorityMs);
+      return estimate === null ? [] : [{ member, ...estimate }];
+    });
+    const best = maxBy(estimates, ({ support }) => support);
+    if (best === undefined)
+      return new Map([...offsets].map(([member, ms]) => [member, ms - majorityMs]));
+    offsets.set(best.member, best.offsetMs);
+    latest = best.member;
+  }
+}
+
+const findMajorityOffsetMs = (offsets: ReadonlyMap<string, number>): number =>
+  [...offsets.values()].sort((a, b) => a - b)[Math.floor(offsets.size / 2)]!;
+
+type EventsByKey = Readonly<Record<string, readonly SharedLogEvent[]>>;
+
+function* pairEvents(
+  own: EventsByKey,
+  aligned: EventsByKey,
+  alignedOffsetMs: number,
+): Generator<OffsetSample> {
+  const middleMs = ({ ms, resolutionMs }: Timestamp): number => ms + resolutionMs / 2;
+  for (const [key, events] of Object.entries(own)) {
+    for (const a of events.slice(-maxLinesPerKey)) {
+      for (const b of aligned[key]?.slice(-maxLinesPerKey) ?? []) {
+        yield {
+          offsetMs: middleMs(b.timestamp) + alignedOffsetMs - middleMs(a.timestamp),
+          ownMs: a.timestamp.ms,
+          toleranceMs:
+            sharedEventToleranceMs + (a.timestamp.resolutionMs + b.timestamp.resolutionMs) / 2,
+          isUnique: a.isUnique && b.isUnique,
+        };
+      }
+    }
+  }
+}
+
+const uniqueEventBonus = 4;
+
+/** Counts the separate events among samples. A unique event counts as several. */
+function measureSupport(samples: readonly OffsetSample[]): number {
+  let support = samples.some(({ isUnique }) => isUnique) ? uniqueEventBonus : 0;
+  let previousMs = -Infinity;
+  for (const { ownMs, toleranceMs } of samples.toSorted((a, b) => a.ownMs - b.ownMs)) {
+    if (ownMs - previousMs <= toleranceMs) continue;
+    support += 1;
+    previousMs = ownMs;
+  }
+  return support;
+}
+
+/** Only this many of the latest samples are tried as the offset. */
+const maxCandidateOffsets = 200;
+
+/** Returns the best supported offset, preferring `defaultMs`, or null if the samples establish none. */
+function estimateOffset(
+  samples: readonly OffsetSample[],
+  defaultMs: number,
+): { offsetMs: number; support: number } | null {
+  const selectNear = (ms: number): OffsetSample[] =>
+    samples.filter(({ offsetMs, toleranceMs }) => Math.abs(offsetMs - ms) <= toleranceMs);
+  const defaultSupport = measureSupport(selectNear(defaultMs));
+  const candidates = samples
+    .toSorted((a, b) => Number(a.isUnique) - Number(b.isUnique) || a.ownMs - b.ownMs)
+    .slice(-maxCandidateOffsets)
+    .map(({ offsetMs }) => selectNear(offsetMs));
+  const best = maxBy(candidates, measureSupport) ?? [];
+  const support = measureSupport(best);
+  if (support >= 2 && support > 2 * defaultSupport) {
+    const offsetMs = median(best.map((sample) => sample.offsetMs));
+    if (Math.abs(offsetMs - defaultMs) > 2 * sharedEventToleranceMs) return { offsetMs, support };
+    return { offsetMs: defaultMs, support };
+  }
+  return defaultSupport > 0 ? { offsetMs: defaultMs, support: defaultSupport } : null;
+}
