@@ -26,7 +26,7 @@ import {
   nameOrDocumentSchema,
 } from "../traces/schema/options.ts";
 import { parseDocument } from "../traces/schema/read.ts";
-import type { History, MemberAlias } from "../traces/logs/history/history.ts";
+import type { LogHistory, MemberAlias } from "../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../traces/logs/ingest/read-files.ts";
 import type { LogSource } from "../traces/logs/ingest/read-files.ts";
 import type { MachineState } from "../traces/trace/record.ts";
@@ -70,7 +70,7 @@ export type {
   VariantFile,
   Verdict,
 } from "../traces/schema/documents.ts";
-export type { History, MemberAlias } from "../traces/logs/history/history.ts";
+export type { LogHistory, MemberAlias } from "../traces/logs/history/history.ts";
 export type { LogSource } from "../traces/logs/ingest/read-files.ts";
 export type { InitialStateOptions, ModelOptions } from "../traces/schema/options.ts";
 export type { SearchProgress } from "./explore/explore.ts";
@@ -317,14 +317,14 @@ const validateLogOptions = createOptionsValidator("options", {
 export async function parseLogs(
   sources: readonly LogSource[],
   options: ParseLogsOptions = {},
-): Promise<History> {
+): Promise<LogHistory> {
   validateLogSources({ sources });
   const { members = [], etcdVersion } = validateLogOptions(options);
   const version = etcdVersion === undefined ? {} : { version: etcdVersion };
   return unwrap(await readHistoryFromFiles(sources, { members, ...version }));
 }
 
-function requireHistory(history: Partial<History> | undefined): void {
+function requireHistory(history: Partial<LogHistory> | undefined): void {
   if (!Array.isArray(history?.members))
     throw new UsageError("history: expected the awaited result of parseLogs().");
 }
@@ -350,7 +350,7 @@ const validateExplainOptions = createOptionsValidator("options", { model: { type
  * ```
  */
 export async function explain(
-  history: History,
+  history: LogHistory,
   options: ExplainOptions = {},
 ): Promise<Explanation> {
   requireHistory(history);
@@ -389,7 +389,7 @@ const validateValidationOptions = createOptionsValidator("options", {
  * ```
  */
 export function validate(
-  history: History,
+  history: LogHistory,
   options: ValidateOptions = {},
 ): { readonly validation: LogValidationReport } {
   requireHistory(history);

@@ -2,15 +2,15 @@
 
 import { fstatSync } from "node:fs";
 
-import { explain } from "../../traces/logs/diagnosis/explain.ts";
-import type { Explanation, ModelOdds } from "../../traces/schema/explanation.ts";
-import type { RejoinModel, RejoinQuery } from "../../traces/logs/diagnosis/what-if.ts";
+import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
+import type { Explanation, RecoveryTimeEstimate } from "../../traces/schema/explanation.ts";
+import type { RejoinOddsProvider, RejoinOddsQuery } from "../../traces/logs/diagnosis/what-if.ts";
 import {
-  renderAnswer,
-  renderFullReport,
+  renderDiagnosisSummary,
+  renderFullDiagnosis,
   renderExplanationMarkdown,
 } from "../../traces/logs/diagnosis/render.ts";
-import type { History } from "../../traces/logs/history/history.ts";
+import type { LogHistory } from "../../traces/logs/history/history.ts";
 import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
 import { discoverLocalLogs } from "../../traces/logs/ingest/discover.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
@@ -72,7 +72,7 @@ export async function runExplainCommand(
       break;
     case "text":
       out(
-        (options.full === true ? renderFullReport(explanation) : shortLines(explanation)).join(
+        (options.full === true ? renderFullDiagnosis(explanation) : shortLines(explanation)).join(
           "\n",
         ),
       );
@@ -96,7 +96,7 @@ async function historyFrom(
   paths: readonly string[],
   options: ExplainCommandOptions,
   progress: ProgressReporter,
-): Promise<History> {
+): Promise<LogHistory> {
   const members = options.member.map((text) => unwrap(parseMemberAlias(text)));
   const version = options.etcdVersion;
   const reading = {
@@ -131,7 +131,7 @@ function createReadProgress(progress: ProgressReporter): (bytes: number, all: nu
 async function ownHistory(
   reading: LogFileReadOptions,
   progress: ProgressReporter,
-): Promise<History> {
+): Promise<LogHistory> {
   const refusals: string[] = [];
   for (const { place, sources } of discoverLocalLogs()) {
     const read = await readHistoryFromFiles(sources, reading);
@@ -156,7 +156,7 @@ async function ownHistory(
 const widest = 100;
 
 const shortLines = (explanation: Explanation): readonly string[] =>
-  renderAnswer(explanation, Math.min(getTerminalWidth(), widest), terminalColors.bold);
+  renderDiagnosisSummary(explanation, Math.min(getTerminalWidth(), widest), terminalColors.bold);
 
 /** Which predictions to compute: the effect of the advice, and the slower odds of each episode. */
 interface ModelUse {
@@ -166,18 +166,20 @@ interface ModelUse {
 
 /** Explains a history and adds the model's predictions. */
 export const explainHistoryWithOdds = (
-  history: History,
+  history: LogHistory,
   { gain, episodes }: ModelUse,
   progress: ProgressReporter,
 ): Explanation =>
-  explain(history, {
+  explainHistory(history, {
     // Five members take ten times as long.
-    askGain: gain ? (query) => (query.members === 3 ? oddsFor(query, gainStatesMax) : null) : null,
-    ask: episodes ? createRejoinModel(progress) : null,
+    effectModel: gain
+      ? (query) => (query.members === 3 ? oddsFor(query, gainStatesMax) : null)
+      : null,
+    remedyModel: episodes ? createRejoinModel(progress) : null,
   });
 
 /** Renders the HTML report. The renderer is loaded on demand. */
-async function htmlOf(history: History, explanation: Explanation): Promise<string> {
+async function htmlOf(history: LogHistory, explanation: Explanation): Promise<string> {
   const { renderExplanationPage } = await import("../../traces/viewer/page.tsx");
   return (await renderExplanationPage(history, explanation)).trimEnd();
 }
@@ -188,8 +190,8 @@ function exitCodeOf({ checks, complete }: Explanation): number {
 }
 
 /** Creates a memoized model, because episodes repeat the same queries. */
-function createRejoinModel(progress: ProgressReporter): RejoinModel {
-  const known = new Map<string, ModelOdds | null>();
+function createRejoinModel(progress: ProgressReporter): RejoinOddsProvider {
+  const known = new Map<string, RecoveryTimeEstimate | null>();
   return (query) => {
     const key = JSON.stringify(query);
     const before = known.get(key);
@@ -208,13 +210,13 @@ const statesOfFive = 2_000;
 const gainStatesMax = 900;
 
 function oddsFor(
-  query: RejoinQuery,
+  query: RejoinOddsQuery,
   maxStates = query.members === 5 ? statesOfFive : undefined,
-): ModelOdds | null {
-  const { variant, scenario, members, electionTick, tickMs, tookMs } = query;
+): RecoveryTimeEstimate | null {
+  const { variant, scenario, members, electionTick, tickMs, outageMs } = query;
   if (electionTick < 2 || electionTick > electionTickMax) return null;
   const setup = buildModelSetup(variant, { scenario, members, electionTick, tickMs });
-  const atLeast = tookMs === null ? [] : [tookMs / 1000];
+  const atLeast = outageMs === null ? [] : [outageMs / 1000];
   const odds = computeOdds(setup, { atLeast, maxStates });
   const isBounded = odds.truncatedProbability === 0 && odds.neverStableProbability === 0;
   const ms = (ticks: number | null): number | null => (ticks === null ? null : ticks * tickMs);

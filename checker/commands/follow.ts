@@ -2,8 +2,8 @@
 
 import { addAbortSignal } from "node:stream";
 
-import { createStatusTracker } from "../../traces/logs/diagnosis/follow.ts";
-import type { History } from "../../traces/logs/history/history.ts";
+import { createLiveDiagnosisTracker } from "../../traces/logs/diagnosis/follow.ts";
+import type { LogHistory } from "../../traces/logs/history/history.ts";
 import type { LogReadOptions, StreamedLogFile } from "../../traces/logs/ingest/read-logs.ts";
 
 export interface LiveLogSource {
@@ -22,8 +22,8 @@ const backoffFactor = 10;
  * depend neither on the log's timestamps nor on pauses in the input.
  */
 export function followStdinLogs(print: (line: string) => void, signal: AbortSignal): LiveLogSource {
-  const trackStatus = createStatusTracker();
-  let getHistory: () => History;
+  const trackStatus = createLiveDiagnosisTracker();
+  let getHistory: () => LogHistory;
   let timer: NodeJS.Timeout;
   let hasNewInput = true;
 

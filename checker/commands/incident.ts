@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { explain } from "../../traces/logs/diagnosis/explain.ts";
+import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import type { VerdictCell } from "../../traces/viewer/incident-report.tsx";
@@ -48,7 +48,11 @@ export async function runIncidentCommand(
   out(formatSummary(summary));
 
   const { writeIncidentReport } = await import("../../traces/viewer/page.tsx");
-  const report = { ...summary, history, explanation: explain(history, { ask: null }) };
+  const report = {
+    ...summary,
+    history,
+    explanation: explainHistory(history, { remedyModel: null }),
+  };
   out(`\nReport  ${unwrap(await writeIncidentReport(options.out, report))}`);
   if (summary.matching !== null)
     out(`Trace   ${join(options.out, `${summary.matching.name}.trace.json`)}`);

@@ -3,11 +3,11 @@
 import { existsSync, readdirSync } from "node:fs";
 
 import { etcdVariants } from "../../model/cluster/variants.ts";
-import { explain } from "../../traces/logs/diagnosis/explain.ts";
+import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
 import { maxClusterSize } from "../../traces/schema/model-schema.ts";
 import type { EpisodeMatchSummary, LogValidationReport } from "../../traces/schema/documents.ts";
 import { serializeDocument, writeDocument, writeFileAtomic } from "../../traces/schema/write.ts";
-import type { History } from "../../traces/logs/history/history.ts";
+import type { LogHistory } from "../../traces/logs/history/history.ts";
 import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import { inferElectionTick, validateHistory, rankLikelyVariants } from "../validate/validate.ts";
@@ -99,7 +99,7 @@ export async function runValidateCommand(
 
 /** Reproduces each episode, and saves and reports its trace before it starts on the next. */
 async function writeMatchingTraces(
-  history: History,
+  history: LogHistory,
   episodes: readonly LogEpisode[],
   options: ValidateCommandOptions,
   directory: string,
@@ -143,9 +143,9 @@ async function writeMatchingTraces(
 }
 
 /** Names the election lines for which no trace is searched, or returns null if there are none. */
-function describeSkippedLines(history: History, episodes: readonly LogEpisode[]): string | null {
+function describeSkippedLines(history: LogHistory, episodes: readonly LogEpisode[]): string | null {
   const skipped = listLinesOutsideEpisodes(history, episodes);
-  const place = skipped.at(-1)?.line.place;
+  const place = skipped.at(-1)?.line.location;
   if (place === undefined) return null;
   return (
     `no trace covers ${skipped.length} of the election lines, such as ${place.file}:${place.line}; ` +
@@ -170,10 +170,12 @@ function describeStaleTraces(
 
 /** Takes each timer setting from the options, the startup lines, an estimate or etcd's default. */
 function resolveTimers(
-  history: History,
+  history: LogHistory,
   options: ValidateCommandOptions,
 ): TimerSettings & { source: string } {
-  const { heartbeatMs, electionTick, estimated } = explain(history, { ask: null }).settings;
+  const { heartbeatMs, electionTick, estimated } = explainHistory(history, {
+    remedyModel: null,
+  }).settings;
   const tickMs = options.heartbeatInterval ?? heartbeatMs;
   const ticks = options.electionTick ?? electionTick;
   if (tickMs !== null && ticks !== null) {
@@ -198,7 +200,7 @@ function resolveTimers(
  * all lines.
  */
 export function validateAgainstVariants(
-  history: History,
+  history: LogHistory,
   { variant, electionTick }: Pick<ValidateCommandOptions, "variant" | "electionTick">,
   isTimeUp: () => boolean,
 ): LogValidationReport {

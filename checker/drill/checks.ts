@@ -2,7 +2,7 @@
 
 import { sumBy } from "es-toolkit";
 
-import { explain } from "../../traces/logs/diagnosis/explain.ts";
+import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
 import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import type {
   DrillCheckResult,
@@ -232,7 +232,7 @@ export async function analyzeDrillLogs(
     model,
     () => performance.now() > endMs,
   );
-  const explanation = explain(history, { ask: null });
+  const explanation = explainHistory(history, { remedyModel: null });
   return {
     variant,
     inferredVariant: rankLikelyVariants(history)[0] ?? null,

@@ -16,7 +16,7 @@ import type { Writable } from "node:stream";
 
 import { loggingMemberIdOf } from "../../traces/logs/etcd/raft-lines.ts";
 import type { ParsedRaftLine } from "../../traces/logs/etcd/raft-lines.ts";
-import type { ServerEvent } from "../../traces/logs/history/history.ts";
+import type { ServerLogEvent } from "../../traces/logs/history/history.ts";
 import { extractLogMessages } from "../../traces/logs/ingest/extract-message.ts";
 import { parseLogLineOrigin } from "../../traces/logs/ingest/origin.ts";
 import { createNamespaceNetwork } from "./netns.ts";
@@ -59,7 +59,7 @@ export interface ObservedRaftLine {
 
 /** An event that a server logged outside Raft. */
 interface ObservedServerEvent extends Omit<ObservedRaftLine, "line"> {
-  readonly kind: ServerEvent["kind"];
+  readonly kind: ServerLogEvent["kind"];
 }
 
 export interface DrillCluster {

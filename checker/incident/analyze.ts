@@ -3,7 +3,7 @@
 import { basename } from "node:path";
 
 import type { RecoveryTimeOdds, CheckReport, Trace } from "../../traces/schema/documents.ts";
-import type { History } from "../../traces/logs/history/history.ts";
+import type { LogHistory } from "../../traces/logs/history/history.ts";
 import { evaluateAbsentMember } from "../check/evaluate-absent-member.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
 import { computeOdds } from "../check/odds.ts";
@@ -49,7 +49,7 @@ const progressProperties = [
 
 /** Reproduces the incident's log, and checks its rejoin without and with PreVote. */
 export async function analyzeIncident(
-  history: History,
+  history: LogHistory,
   context: SearchContext,
   signal: AbortSignal,
 ): Promise<IncidentAnalysis> {

@@ -103,22 +103,22 @@ function abbreviateEvent(
   const has = (name: string, ...kinds: readonly TimelineEvent["kind"][]): boolean =>
     groupEvents.some((other) => other.member === name && kinds.includes(other.kind));
   if ("candidate" in fact) {
-    const { kind, candidate, isBehind } = fact;
+    const { kind, candidate, hasStaleLog: isBehind } = fact;
     if (has(candidate, "elected")) return null;
     const sameResponses = groupEvents.filter(
       (other) =>
         "candidate" in other &&
         other.kind === kind &&
         other.candidate === candidate &&
-        other.isBehind === isBehind,
+        other.hasStaleLog === isBehind,
     );
     const voters = [...new Set(sameResponses.map((other) => other.member))].join(", ");
     const subject = has(candidate, "campaign", "preCampaign") ? "" : `${candidate}'s request `;
     const responses = {
       granted: `granted by ${voters}`,
       rejected: `rejected by ${voters}${isBehind ? " (stale log)" : ""}`,
-      heldLease: `ignored by ${voters} (lease)`,
-      wasAhead: `ignored by ${voters} (old term)`,
+      ignoredInLease: `ignored by ${voters} (lease)`,
+      ignoredLowerTerm: `ignored by ${voters} (old term)`,
     };
     return subject + responses[kind];
   }

@@ -4,7 +4,7 @@
  */
 
 import { asNodeId } from "../../model/raft/ids.ts";
-import type { History } from "../../traces/logs/history/history.ts";
+import type { LogHistory } from "../../traces/logs/history/history.ts";
 import { computeCausalOrder } from "../../traces/logs/history/causal-order.ts";
 import { getNumericLogField, getStringLogField, listMembersSeenInLogs } from "./expected-lines.ts";
 import type { ExpectedLogLine, MemberSeenInLogs } from "./expected-lines.ts";
@@ -82,7 +82,7 @@ const quietMs = 5000;
  * Returns the episodes in which a member restarts or a leader changes, in order. If there are none,
  * returns those with failed campaigns only. The bootstrap of a new cluster is not an episode.
  */
-export function splitIntoEpisodes(history: History): LogEpisode[] {
+export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
   const { all, clocks } = computeCausalOrder(history);
   const unknownState: LoggedMemberState = {};
   const cursors = listMembersSeenInLogs(history)
@@ -123,7 +123,8 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
     if (sender === undefined || request?.kind !== "startingElection") return false;
     const { timestamp } = request.line;
     return (
-      (clocks.msOf(sender.member.id, timestamp) ?? Infinity) - ms <= (timestamp?.resolutionMs ?? 0)
+      (clocks.toReferenceMs(sender.member.id, timestamp) ?? Infinity) - ms <=
+      (timestamp?.resolutionMs ?? 0)
     );
   };
   const createEmptyEpisode = () =>
@@ -138,7 +139,7 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
   const finishEpisode = (): void => {
     const members = cursors.map((cursor, i): EpisodeMember => {
       const { member } = cursor;
-      const clock = clocks.differences.find((difference) => difference.member === member.id);
+      const clock = clocks.offsets.find((difference) => difference.member === member.id);
       const isReference = clock === undefined && member.lines !== null;
       const errorMs = isReference
         ? 0
@@ -152,8 +153,8 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
         lines: member.lines === null ? null : current[i]!.lines,
         followedBy: classifyNextLine(cursor),
         clockOffset: {
-          estimateMs: Math.round(clock?.aheadMs ?? 0),
-          errorMs: clock?.aheadMs === null ? Infinity : Math.ceil(errorMs),
+          estimateMs: Math.round(clock?.offsetMs ?? 0),
+          errorMs: clock?.offsetMs === null ? Infinity : Math.ceil(errorMs),
         },
       };
     });
@@ -217,7 +218,7 @@ export const listEpisodeLines = ({ members }: LogEpisode): EpisodeLine[] =>
 
 /** Returns the election lines that belong to none of the episodes, member by member. */
 export function listLinesOutsideEpisodes(
-  history: History,
+  history: LogHistory,
   episodes: readonly LogEpisode[],
 ): ExpectedLogLine[] {
   const covered = new Set(
@@ -242,7 +243,7 @@ const isBootstrap = (episode: LogEpisode): boolean =>
  * Returns true if `lines[i]` belongs to a restart. The Raft library prints "became follower" and then
  * "newRaft" when it starts, but an excerpt may omit the second line.
  */
-function isRestartLine(lines: readonly ExpectedLogLine[], i: number, history: History): boolean {
+function isRestartLine(lines: readonly ExpectedLogLine[], i: number, history: LogHistory): boolean {
   const expected = lines[i]!;
   if (expected.kind === "newRaft") return true;
   if (expected.kind !== "becameFollower") return false;

@@ -4,14 +4,14 @@ import type { ConfChange, Membership, NodeState } from "../../model/raft/node.ts
 import type { LogIndex, NodeId } from "../../model/raft/ids.ts";
 import type {
   MemberWithoutLog,
-  History,
+  LogHistory,
   MemberHistory,
-  RaftLine,
+  RaftLogLine,
 } from "../../traces/logs/history/history.ts";
 
 /** A log line that the model must print. */
 export interface ExpectedLogLine {
-  readonly line: RaftLine;
+  readonly line: RaftLogLine;
   readonly kind: string;
   /** The parsed fields, in which members are hexadecimal IDs. */
   readonly fields: Readonly<Record<string, unknown>>;
@@ -66,7 +66,7 @@ export const validatedLineKinds: ReadonlySet<string> = new Set([
 
 /** Lists every member that has a log, is mentioned in a log, or is implied by the cluster size. */
 export function listMembersSeenInLogs(
-  history: Pick<History, "members" | "absent"> & Partial<Pick<History, "clusterSize">>,
+  history: Pick<LogHistory, "members" | "absent"> & Partial<Pick<LogHistory, "clusterSize">>,
 ): readonly MemberSeenInLogs[] {
   // A member without a known ID has no Raft lines.
   const named = [...history.members, ...history.absent].filter(({ id }) =>
@@ -100,7 +100,7 @@ export function listMembersSeenInLogs(
   });
 }
 
-const listConfiguredIds = ({ parsed }: RaftLine): readonly string[] =>
+const listConfiguredIds = ({ parsed }: RaftLogLine): readonly string[] =>
   parsed.kind === "switchedConfiguration"
     ? [...parsed.fields.voters, ...parsed.fields.learners]
     : [];
@@ -118,9 +118,9 @@ const isSoleVoter = ({ raft }: MemberHistory): boolean =>
   );
 
 const toExpectedLine = (
-  line: RaftLine,
+  line: RaftLogLine,
   lineIndex: number,
-  all: readonly RaftLine[],
+  all: readonly RaftLogLine[],
 ): ExpectedLogLine => ({
   line,
   kind: line.parsed.kind,

@@ -213,4 +213,4 @@ function recordFirstLine<Key>(
 const timestampMsOf = ({ line }: ExpectedLogLine): number => line.timestamp?.ms ?? 0;
 
 const formatLocation = ({ line }: ExpectedLogLine): string =>
-  `${line.place.file}:${line.place.line}`;
+  `${line.location.file}:${line.location.line}`;

@@ -73,7 +73,7 @@ export function reproduceEpisode(
 
   const citeLine = ({ fields, line }: ExpectedLogLine): EpisodeMatchSummary["firstLine"] => ({
     member: episode.members.find(({ id }) => id === fields["node"])?.name ?? "unknown",
-    ...line.place,
+    ...line.location,
     text: line.text,
   });
   const pending = episode.members.map((member, i) => member.lines?.[best.cursors[i]!]);
@@ -138,7 +138,7 @@ function locateMatchedLines({ members }: LogEpisode, nodes: readonly GuidedSearc
     .flatMap(({ cursors }, step) =>
       members
         .flatMap(({ lines }, i) => lines?.slice(nodes[step]!.cursors[i], cursors[i]) ?? [])
-        .map(({ line }) => ({ step, ...line.place })),
+        .map(({ line }) => ({ step, ...line.location })),
     );
 }
 

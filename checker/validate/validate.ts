@@ -9,7 +9,7 @@ import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
 import type { LogValidationReport } from "../../traces/schema/documents.ts";
 import { estimateClockSkew } from "../../traces/logs/history/clock-skew.ts";
 import type { ClockSkewEstimate } from "../../traces/logs/history/clock-skew.ts";
-import type { History, MemberHistory } from "../../traces/logs/history/history.ts";
+import type { LogHistory, MemberHistory } from "../../traces/logs/history/history.ts";
 import { findCrossLogContradictions, describeNearMissSteps } from "./near-misses.ts";
 import { listMembersSeenInLogs } from "./expected-lines.ts";
 import type { MemberSeenInLogs } from "./expected-lines.ts";
@@ -46,7 +46,7 @@ interface Mismatch {
  * before it finds an impossible line.
  */
 export function validateHistory(
-  history: History,
+  history: LogHistory,
   { variant, electionTick }: ValidationTarget,
   isTimeUp: () => boolean,
 ): Omit<LogValidationReport, "otherConformingVariants"> {
@@ -131,7 +131,8 @@ function findFirstMismatch(
   clocks: ClockSkewEstimate,
 ): FailedResult | null {
   const msOf = ({ member, mismatch }: FailedResult): number =>
-    clocks.msOf(member.id, member.lines?.[mismatch.lineIndex]?.line.timestamp ?? null) ?? 0;
+    clocks.toReferenceMs(member.id, member.lines?.[mismatch.lineIndex]?.line.timestamp ?? null) ??
+    0;
   const failed = results.filter((result): result is FailedResult => result.mismatch !== null);
   return minBy(failed, msOf) ?? null;
 }
@@ -142,7 +143,7 @@ const matchedLinesOf = ({ match, mismatch }: MemberResult): number =>
 function summarizePrefix(result: MemberResult): LogValidationReport["longestPrefix"][number] {
   const { name, lines } = result.member;
   const matchedLines = matchedLinesOf(result);
-  const lastLine = lines?.[matchedLines - 1]?.line.place.line ?? null;
+  const lastLine = lines?.[matchedLines - 1]?.line.location.line ?? null;
   return { member: name, matchedLines, totalLines: lines?.length ?? 0, lastLine };
 }
 
@@ -151,7 +152,7 @@ function citeLine(
   lineIndex: number,
 ): LogValidationReport["firstImpossibleLine"] {
   const line = lines?.[lineIndex]?.line;
-  return line === undefined ? null : { member: name, ...line.place, text: line.text };
+  return line === undefined ? null : { member: name, ...line.location, text: line.text };
 }
 
 /** Returns a note for each log that lacks lines, with the location of the first gap. */
@@ -161,7 +162,7 @@ function describeMissingLines(results: readonly MemberResult[]): readonly string
     let first = match.lastStep;
     for (let step = first; step !== null; step = step.previous)
       if (step.state.missing > 0) first = step;
-    const place = first === null ? undefined : member.lines?.[first.from]?.line.place;
+    const place = first === null ? undefined : member.lines?.[first.from]?.line.location;
     if (count === 0 || place === undefined) return [];
     const lines = count === 1 ? "a line is" : `${count} lines are`;
     return [
@@ -171,8 +172,8 @@ function describeMissingLines(results: readonly MemberResult[]): readonly string
 }
 
 const describeClockErrors = (
-  { differences }: ClockSkewEstimate,
-  { members }: History,
+  { offsets: differences }: ClockSkewEstimate,
+  { members }: LogHistory,
 ): readonly string[] =>
   differences
     .filter(({ isContradictory }) => isContradictory)
@@ -189,7 +190,7 @@ const defaultTickMs = 100;
  * Returns the election timeout in ticks: the logged setting or etcd's default, raised if a logged
  * lease has more ticks remaining.
  */
-export function inferElectionTick({ members }: Pick<History, "members">): number {
+export function inferElectionTick({ members }: Pick<LogHistory, "members">): number {
   const logged = members.map(({ settings }) => settings);
   const tickMs =
     logged.find(({ heartbeatMs }) => heartbeatMs !== null)?.heartbeatMs ?? defaultTickMs;
@@ -205,7 +206,7 @@ export function inferElectionTick({ members }: Pick<History, "members">): number
  * Lists the variants that may have written these logs, most likely first. If a version is logged,
  * only its variant is listed. Otherwise the wording of the lines determines the order.
  */
-export function rankLikelyVariants({ members }: Pick<History, "members">): readonly string[] {
+export function rankLikelyVariants({ members }: Pick<LogHistory, "members">): readonly string[] {
   const settings = {
     preVote: inferPreVote(members),
     tickAdvance: members.some((member) => member.settings.tickAdvance === false) ? false : null,

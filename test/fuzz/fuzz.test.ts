@@ -8,7 +8,7 @@ import { formatGithubAnnotations } from "../../checker/report/github.ts";
 import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { findUnsafeJson } from "../../traces/schema/parse-json.ts";
-import { explain } from "../../traces/logs/diagnosis/explain.ts";
+import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
 import {
   becameFollowerLine,
   readHistoryFromTexts,
@@ -52,7 +52,7 @@ test("ignores implausible timestamps, pids and timeouts", async () => {
   assert.ok(member.processes.every(({ pid }) => pid === null));
   assert.equal(member.settings.heartbeatMs, null);
   assert.equal(member.settings.electionMs, null);
-  explain(history, { ask: null });
+  explainHistory(history, { remedyModel: null });
 });
 
 test("escapes control characters without changing the meaning of JSON", () => {

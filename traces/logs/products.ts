@@ -1,7 +1,7 @@
 /** What differs between the supported servers: timing, and the commands that advice refers to. */
 
 export interface ProductProfile {
-  readonly name: Product;
+  readonly name: ServerProduct;
   readonly library: "etcd" | "hashicorp";
   /** True if the diagnosis has not met the accuracy bar on real servers (see the README). */
   readonly experimental: boolean;
@@ -29,7 +29,7 @@ const hashicorp = {
   reportDelayMs: 11_000,
 } as const;
 
-export const productProfiles: Readonly<Record<Product, ProductProfile>> = {
+export const productProfiles: Readonly<Record<ServerProduct, ProductProfile>> = {
   etcd: {
     name: "etcd",
     library: "etcd",
@@ -82,4 +82,4 @@ export const productProfiles: Readonly<Record<Product, ProductProfile>> = {
   },
 };
 
-export type Product = "etcd" | "Consul" | "Nomad" | "Vault" | "hashicorp/raft";
+export type ServerProduct = "etcd" | "Consul" | "Nomad" | "Vault" | "hashicorp/raft";

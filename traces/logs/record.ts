@@ -2,16 +2,21 @@
 
 import type { ParsedRaftLine } from "./etcd/raft-lines.ts";
 import type { HashicorpLine } from "./hashicorp/lines.ts";
-import type { FileParseReport, ServerEvent, SourceLocation, Timestamp } from "./history/history.ts";
+import type {
+  FileParseReport,
+  ServerLogEvent,
+  SourceLocation,
+  LogTimestamp,
+} from "./history/history.ts";
 
 export interface LogRecord {
-  readonly place: SourceLocation;
-  readonly timestamp: Timestamp | null;
+  readonly location: SourceLocation;
+  readonly timestamp: LogTimestamp | null;
   /** The outer timestamp, if the line has two. */
-  readonly outer: Timestamp | null;
+  readonly outer: LogTimestamp | null;
   readonly text: string;
   readonly parsed: ParsedRaftLine | null;
-  readonly event: ServerEvent | null;
+  readonly event: ServerLogEvent | null;
   /** Null for a line of etcd. */
   readonly hashicorp: HashicorpLine | null;
   readonly pid: number | null;

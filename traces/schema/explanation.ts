@@ -26,7 +26,7 @@ const locationFields = { file: text, line: number };
 
 /** A log line that supports a finding. */
 const evidence = strictObject({ message: text, member: text, ...locationFields });
-export type Evidence = InferReadonly<typeof evidence>;
+export type LogLineEvidence = InferReadonly<typeof evidence>;
 
 /** Each kind is defined in `traces/logs/diagnosis/causes/`. */
 const kind = oneOf(
@@ -83,7 +83,7 @@ const action = oneOf(
   ...(["fixInitialCluster", "removeAndAddMember", "compactAndDefragment"] as const),
   ...(["recoverPeers", "unseal", "seeOtherLogs", "none"] as const),
 );
-export type ActionKind = Static<typeof action>;
+export type AdviceActionKind = Static<typeof action>;
 
 const answer = strictObject({
   /** The leader at the end of the logs. `member` is its name. */
@@ -159,7 +159,7 @@ const member = strictObject({
 
 /** `atMs` is the skew-corrected time since the episode began, or null without timestamps. */
 const memberEventFields = { member: text, term: number, ...locationFields, atMs: amountOrNull };
-const campaign = strictObject({ ...memberEventFields, why: oneOf("timeout", "transfer") });
+const campaign = strictObject({ ...memberEventFields, trigger: oneOf("timeout", "transfer") });
 
 const timelineEntry = strictObject({
   atMs: amountOrNull,
@@ -168,7 +168,7 @@ const timelineEntry = strictObject({
   message: text,
   ...locationFields,
 });
-export type TimelineEntry = InferReadonly<typeof timelineEntry>;
+export type EpisodeTimelineEntry = InferReadonly<typeof timelineEntry>;
 
 const cause = strictObject({ kind, message: text, evidence: list(evidence) });
 export type ExplainedCause = InferReadonly<typeof cause>;
@@ -191,7 +191,7 @@ const odds = strictObject({
   /** The probability that recovery takes at least as long as this episode did. */
   atLeastAsLong: amountOrNull,
 });
-export type ModelOdds = InferReadonly<typeof odds>;
+export type RecoveryTimeEstimate = InferReadonly<typeof odds>;
 
 /**
  * A period that lasts from the given line to the next period. `leader` is null if there was no
@@ -215,9 +215,9 @@ const remedy = strictObject({
   action,
   message: text,
   /** The causes that the action removes or mitigates. */
-  against: list(kind),
+  addresses: list(kind),
   /** The model's prediction without and with the action, or null if the model does not cover it. */
-  model: Type.Union([strictObject({ now: odds, then: odds }), Type.Null()]),
+  model: Type.Union([strictObject({ before: odds, after: odds }), Type.Null()]),
 });
 export type Remedy = InferReadonly<typeof remedy>;
 
@@ -229,7 +229,7 @@ const episode = strictObject({
   message: text,
   /** The event that began the episode. `timestamp` is not corrected for clock skew. */
   began: strictObject({
-    what: oneOf("start", "return", "leaderLost", "transfer", "isolation", "unknown"),
+    kind: oneOf("start", "return", "leaderLost", "transfer", "isolation", "unknown"),
     member: text,
     message: text,
     ...locationFields,
@@ -265,12 +265,13 @@ export type ExplainedEpisode = InferReadonly<typeof episode>;
 const clockDifference = strictObject({
   member: text,
   reference: text,
-  aheadMs: amountOrNull,
+  /** What to add to the member's timestamps to convert them to the reference member's clock. */
+  offsetMs: amountOrNull,
   uncertaintyMs: amountOrNull,
-  shown: oneOf("apart", "none shown", "unknown"),
+  skew: oneOf("detected", "notDetected", "unknown"),
   message: text,
 });
-export type ExplainedClock = InferReadonly<typeof clockDifference>;
+export type ExplainedClockOffset = InferReadonly<typeof clockDifference>;
 
 /** The result of checking one invariant on the history. */
 const check = strictObject({
@@ -329,7 +330,7 @@ export const explanationSchema = createDocumentSchema(
       }),
     ),
     /** The first lines of each source that appear to be about Raft but could not be parsed. */
-    unparsed: list(strictObject({ ...locationFields, text, why: text })),
+    unparsed: list(strictObject({ ...locationFields, text, message: text })),
     /**
      * True if every episode has a cause. Otherwise `missing` lists the information that is lacking.
      */

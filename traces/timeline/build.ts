@@ -3,7 +3,7 @@
 import { parseRaftLine } from "../logs/etcd/raft-lines.ts";
 import type { Trace, TraceStep } from "../schema/documents.ts";
 import type { TraceMessage } from "../schema/model-schema.ts";
-import { substituteNames, interpretRaftLine } from "../logs/history/raft-events.ts";
+import { replaceMemberIdsDeeply, interpretRaftLine } from "../logs/history/raft-events.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { ExecutionFromLogs } from "./from-logs.ts";
 import { describeTraceAction, summarizeEvents } from "./summarize.ts";
@@ -210,22 +210,22 @@ function deriveEvents(
       return [{ kind: "note", member, text: `is asked to ${verbPhrases[kind]}` }];
     }
     case "transfer":
-      return [{ kind: "asked", member, to: createTraceNameLookup(members)(action.to) }];
+      return [{ kind: "transferRequested", member, to: createTraceNameLookup(members)(action.to) }];
     default: {
       const nameOf = (id: string): string =>
         members.find((identity) => identity.id === id)?.name ?? id;
-      const lines = substituteNames(
+      const lines = replaceMemberIdsDeeply(
         log.flatMap((line) => parseRaftLine(line) ?? []),
         nameOf,
       );
       let before = previous;
       return lines.flatMap((_, i) => {
-        const { fact: event, stateDelta } = interpretRaftLine({
+        const { electionEvent: event, stateDelta } = interpretRaftLine({
           member,
           lines,
-          at: i,
-          was: before,
-          led: knownLeaders,
+          lineIndex: i,
+          stateBefore: before,
+          wonTerms: knownLeaders,
         });
         before = { ...before, ...stateDelta };
         return event ?? [];

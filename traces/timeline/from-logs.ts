@@ -1,12 +1,12 @@
 /** Reconstructs steps from logs by grouping the lines that one Raft step printed. */
 
 import type { ParsedRaftLine } from "../logs/etcd/raft-lines.ts";
-import type { ServerEvent } from "../logs/history/history.ts";
-import { isRaftEvent } from "../logs/history/causal-order.ts";
+import type { ServerLogEvent } from "../logs/history/history.ts";
+import { isRaftHistoryEvent } from "../logs/history/causal-order.ts";
 import type { HistoryEvent } from "../logs/history/causal-order.ts";
 import { formatTimestamp } from "../logs/history/timestamps.ts";
 import type { LogAnalysis } from "../logs/history/analysis.ts";
-import { substituteNames } from "../logs/history/raft-events.ts";
+import { replaceMemberIdsDeeply } from "../logs/history/raft-events.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import { orderStepsCausally } from "./logged-messages.ts";
 import type { StepLogLines, LoggedMessageReceipt } from "./logged-messages.ts";
@@ -49,12 +49,12 @@ export function reconstructExecutionFromLogs(
   const nameOf = (id: string): string => names.get(id) ?? id;
   const ordered = orderStepsCausally(
     groupLines(historyEvents.filter(isShown)),
-    analysis.order.sentBy,
+    analysis.order.senderByLine,
   );
   const ends = findProcessEnds(historyEvents);
   const states = inferInitialStates(historyEvents, analysis);
   const initial = Object.fromEntries(
-    [...states].map(([id, fields]) => [nameOf(id), substituteNames(fields, nameOf)]),
+    [...states].map(([id, fields]) => [nameOf(id), replaceMemberIdsDeeply(fields, nameOf)]),
   );
   let timeMs: number | null = null;
   const steps = ordered.map(({ group, received }): LoggedStep => {
@@ -63,7 +63,9 @@ export function reconstructExecutionFromLogs(
     // Coarse timestamps and residual skew can contradict the causal order, which takes precedence.
     if (ms !== null) timeMs = Math.max(ms, timeMs ?? ms);
     const memberDelta = collectStateDelta(group, analysis, ends);
-    const raftEvents = group.flatMap(({ line }) => analysis.interpretations.get(line)?.fact ?? []);
+    const raftEvents = group.flatMap(
+      ({ line }) => analysis.interpretations.get(line)?.electionEvent ?? [],
+    );
     const stateDeltas = [...inferLeaders(raftEvents, states), [id, memberDelta] as const];
     for (const [memberId, fields] of stateDeltas)
       states.set(memberId, { ...states.get(memberId), ...fields });
@@ -75,14 +77,14 @@ export function reconstructExecutionFromLogs(
       member: nameOf(id),
       timeMs,
       received: received && { ...received, from: nameOf(received.from) },
-      events: substituteNames(events, nameOf),
+      events: replaceMemberIdsDeeply(events, nameOf),
       changes: Object.fromEntries(
         stateDeltas.map(([memberId, fields]) => [
           nameOf(memberId),
-          substituteNames(fields, nameOf),
+          replaceMemberIdsDeeply(fields, nameOf),
         ]),
       ),
-      lines: group.map(({ line: { text, place, timestamp } }) => ({
+      lines: group.map(({ line: { text, location: place, timestamp } }) => ({
         text,
         location: { ...place, timestamp: formatTimestamp(timestamp) },
       })),
@@ -116,7 +118,7 @@ const isStartupConfiguration = ({ kind }: TimelineEvent, group: StepLogLines): b
 
 /** Selects Raft lines, process starts, and the server lines that matter for elections. */
 const isShown = (historyEvent: HistoryEvent): boolean =>
-  isRaftEvent(historyEvent) || isProcessStart([historyEvent]) || hasNote(historyEvent.line);
+  isRaftHistoryEvent(historyEvent) || isProcessStart([historyEvent]) || hasNote(historyEvent.line);
 
 /** Returns the last line of each process that is known to have exited. */
 function findProcessEnds(historyEvents: readonly HistoryEvent[]): ReadonlySet<HistoryLine> {
@@ -176,9 +178,9 @@ function continuesStep(group: StepLogLines, historyEvent: HistoryEvent): boolean
   const [first] = group;
   const last = group.at(-1) ?? first;
   if (first.line.process !== historyEvent.line.process) return false;
-  if (!isRaftEvent(historyEvent))
-    return !isRaftEvent(last) && last.line.text === historyEvent.line.text;
-  if (!isRaftEvent(last))
+  if (!isRaftHistoryEvent(historyEvent))
+    return !isRaftHistoryEvent(last) && last.line.text === historyEvent.line.text;
+  if (!isRaftHistoryEvent(last))
     return (
       isProcessStart(group) &&
       group.length === 1 &&
@@ -214,7 +216,8 @@ const adoptsTermFrom = (group: StepLogLines, id: string): boolean =>
 /** Returns true if these are the first lines of a process. */
 function isProcessStart([{ member, line }]: StepLogLines): boolean {
   const process = member.processes[line.process];
-  const isFirst = process?.first.file === line.place.file && process.first.line === line.place.line;
+  const isFirst =
+    process?.first.file === line.location.file && process.first.line === line.location.line;
   return isFirst && process.begins;
 }
 
@@ -258,7 +261,9 @@ function inferInitialStates(
   for (const historyEvent of historyEvents) {
     const { line } = historyEvent;
     const { id } = historyEvent.member;
-    const stateBefore = isProcessStart([historyEvent]) ? {} : interpretations.get(line)?.was;
+    const stateBefore = isProcessStart([historyEvent])
+      ? {}
+      : interpretations.get(line)?.stateBefore;
     if (stateBefore !== undefined && !initial.has(id)) initial.set(id, stateBefore);
   }
   for (const { lead, term } of [...initial.values()])
@@ -271,7 +276,7 @@ const hasNote = (line: HistoryLine): boolean =>
   (line.event.kind === "peerActive" || describeServerEvent(line.event, (id) => id) !== null);
 
 /** Describes a server event as a verb phrase, or returns null if the event is not shown. */
-function describeServerEvent(event: ServerEvent, nameOf: NameOf): string | null {
+function describeServerEvent(event: ServerLogEvent, nameOf: NameOf): string | null {
   switch (event.kind) {
     case "peerInactive":
     case "heartbeatUnanswered":
@@ -279,15 +284,15 @@ function describeServerEvent(event: ServerEvent, nameOf: NameOf): string | null 
     case "clusterIdMismatch":
       return "reports a cluster ID mismatch";
     case "diskSlow":
-      return `waits ${event.tookMs === null ? "too long" : formatDuration(event.tookMs)} for its disk to sync`;
+      return `waits ${event.durationMs === null ? "too long" : formatDuration(event.durationMs)} for its disk to sync`;
     case "heartbeatLate":
       return "sends its heartbeats too late";
     case "stopping":
       return "begins to shut down";
     case "panic":
-      return `panics: ${event.why.slice(0, 120)}`;
+      return `panics: ${event.message.slice(0, 120)}`;
     case "failure":
-      return `reports a failure: ${event.why.slice(0, 120)}`;
+      return `reports a failure: ${event.message.slice(0, 120)}`;
     default:
       return null;
   }

@@ -8,8 +8,8 @@
  */
 
 import type { ParsedRaftLine } from "../logs/etcd/raft-lines.ts";
-import { isRaftEvent } from "../logs/history/causal-order.ts";
-import type { HistoryEvent, CausalOrder } from "../logs/history/causal-order.ts";
+import { isRaftHistoryEvent } from "../logs/history/causal-order.ts";
+import type { HistoryEvent, CausallyOrderedEvents } from "../logs/history/causal-order.ts";
 
 /** The log lines that one step printed. */
 export type StepLogLines = readonly [HistoryEvent, ...HistoryEvent[]];
@@ -59,7 +59,7 @@ const maxLookahead = 8;
  */
 export function orderStepsCausally(
   groups: readonly StepLogLines[],
-  sentBy: CausalOrder["sentBy"],
+  sentBy: CausallyOrderedEvents["senderByLine"],
 ): readonly OrderedStep[] {
   // Each stack holds a member's remaining steps, with the next one on top.
   const stacks = new Map<string, PendingStep[]>();
@@ -137,7 +137,7 @@ export function orderStepsCausally(
 
 function toPendingStep(group: StepLogLines): PendingStep {
   const member = group[0].member.id;
-  const lines = group.filter(isRaftEvent).map(({ line }) => line);
+  const lines = group.filter(isRaftHistoryEvent).map(({ line }) => line);
   const [receipt = null] = lines.flatMap((line) => {
     const message = parseReceipt(line.parsed);
     return message === null || message.from === member ? [] : [{ ...message, line }];

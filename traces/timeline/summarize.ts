@@ -104,7 +104,7 @@ const triggerKinds: ReadonlySet<TimelineEventKind> = new Set<TimelineEventKind>(
   "lostQuorum",
   "panicked",
   "restarted",
-  "asked",
+  "transferRequested",
   "crash",
   "cut",
   "heal",
@@ -205,7 +205,7 @@ function describeEvent(event: TimelineEvent, members: readonly string[]): string
       return `${subject} requests pre-votes for term ${event.term}`;
     case "elected":
       return `${subject} becomes leader at term ${event.term}${describeVoters(event.voters)}`;
-    case "gaveUp":
+    case "abandonedCampaign":
       return `${subject} loses the election at term ${event.term}`;
     case "deposed":
       return `${subject} steps down as leader of term ${event.term}${describeStepDownCause(event)}`;
@@ -217,7 +217,7 @@ function describeEvent(event: TimelineEvent, members: readonly string[]): string
         : `${subject} follow${s} ${event.lead} at term ${event.term}`;
     case "falseLead":
       return `${subject} wrongly treats ${event.lead} as leader of term ${event.term}`;
-    case "asked":
+    case "transferRequested":
       return `${subject} is asked to transfer its leadership to ${event.to}`;
     case "reconfigured":
       return `${subject} applies a membership change: ${describeMembership(event)}`;
@@ -285,7 +285,7 @@ function describeStepDownCause({
 type VoteResponse = Extract<TimelineEvent, { readonly candidate: string }>;
 
 function describeVoteResponse(
-  { kind, candidate, term, isBehind, isPreVote }: VoteResponse,
+  { kind, candidate, term, hasStaleLog: isBehind, isPreVote }: VoteResponse,
   isSingular: boolean,
 ): string {
   const s = isSingular ? "s" : "";
@@ -295,9 +295,9 @@ function describeVoteResponse(
       return `grant${s} ${request}`;
     case "rejected":
       return `reject${s} ${request}${isBehind ? `, because ${candidate}'s log is behind` : ""}`;
-    case "heldLease":
+    case "ignoredInLease":
       return `ignore${s} ${request}, because ${isSingular ? "its lease has" : "their leases have"} not expired`;
-    case "wasAhead":
+    case "ignoredLowerTerm":
       return `ignore${s} ${request}, because ${isSingular ? "its" : "their"} own term is higher`;
   }
 }

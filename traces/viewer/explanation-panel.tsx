@@ -4,7 +4,7 @@ import type {
   ExplainedCause,
   ExplainedEpisode,
   Explanation,
-  ModelOdds,
+  RecoveryTimeEstimate,
 } from "../schema/explanation.ts";
 import { compareEpisodesBySeverity } from "../logs/diagnosis/render.ts";
 import { pluralize } from "../util/format.ts";
@@ -117,7 +117,7 @@ function Episode({ episode, steps }: EpisodeProps) {
         model === null ? null : (
           <p key={remedy}>
             {escapeInvisibleCharacters(
-              `${remedy} Recovery time in the model: ${formatOdds(model.now)} before, ${formatOdds(model.then)} after.`,
+              `${remedy} Recovery time in the model: ${formatOdds(model.before)} before, ${formatOdds(model.after)} after.`,
             )}
           </p>
         ),
@@ -126,7 +126,7 @@ function Episode({ episode, steps }: EpisodeProps) {
   );
 }
 
-function formatOdds({ meanMs, p99Ms }: ModelOdds): string {
+function formatOdds({ meanMs, p99Ms }: RecoveryTimeEstimate): string {
   const seconds = (ms: number | null): string =>
     ms === null ? "?" : `${(ms / 1000).toFixed(1)} s`;
   return `mean ${seconds(meanMs)} (p99 ${seconds(p99Ms)})`;

@@ -5,7 +5,7 @@
 
 import type { Explanation } from "../schema/explanation.ts";
 import type { Trace } from "../schema/documents.ts";
-import type { History } from "../logs/history/history.ts";
+import type { LogHistory } from "../logs/history/history.ts";
 import { formatDuration, pluralize } from "../util/format.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../timeline/timeline.ts";
 import { buildLogTimeline, buildTraceTimeline } from "../timeline/build.ts";
@@ -19,7 +19,7 @@ import type { TimeAxisLabel } from "./time-scale.ts";
 /** The content of the report. The caller computes every verdict; the page only presents them. */
 export interface IncidentReport {
   readonly title: string;
-  readonly history: History;
+  readonly history: LogHistory;
   readonly explanation: Explanation;
   /** The root cause in one sentence. */
   readonly causeSummary: string;

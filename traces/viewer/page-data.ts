@@ -3,11 +3,11 @@
 import { upperFirst } from "es-toolkit";
 
 import type { Explanation } from "../schema/explanation.ts";
-import { listAnswerParagraphs } from "../logs/diagnosis/render.ts";
+import { listDiagnosisParagraphs } from "../logs/diagnosis/render.ts";
 import type { Trace } from "../schema/documents.ts";
-import type { History } from "../logs/history/history.ts";
+import type { LogHistory } from "../logs/history/history.ts";
 import type { HistoryEvent } from "../logs/history/causal-order.ts";
-import { analyzeHistory } from "../logs/history/analysis.ts";
+import { analyzeLogHistory } from "../logs/history/analysis.ts";
 import type { LogAnalysis } from "../logs/history/analysis.ts";
 import { reconstructExecutionFromLogs } from "../timeline/from-logs.ts";
 import type { ExecutionFromLogs } from "../timeline/from-logs.ts";
@@ -41,10 +41,10 @@ export interface PageLink {
 
 /** Builds the page data for logs: their diagnosis and their steps. */
 export function buildLogPageData(
-  history: History,
+  history: LogHistory,
   explanation: Explanation,
 ): Extract<ExecutionPageData, { kind: "logs" }> {
-  const analysis = analyzeHistory(history);
+  const analysis = analyzeLogHistory(history);
   return {
     kind: "logs",
     explanation,
@@ -102,7 +102,7 @@ export const buildPageHeader = (data: ExecutionPageData): PageHeader =>
 
 function buildLogHeader(explanation: Explanation): PageHeader {
   const { members } = explanation;
-  const [first, ...paragraphs] = listAnswerParagraphs(explanation);
+  const [first, ...paragraphs] = listDiagnosisParagraphs(explanation);
   const names = members.map(({ name, version }) =>
     version === null ? name : `${name} (version ${version})`,
   );

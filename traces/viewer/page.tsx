@@ -14,7 +14,7 @@ import type { Explanation } from "../schema/explanation.ts";
 import type { Trace } from "../schema/documents.ts";
 import type { Result } from "../util/result.ts";
 import { serializeDocument, writeFileAtomic } from "../schema/write.ts";
-import type { History } from "../logs/history/history.ts";
+import type { LogHistory } from "../logs/history/history.ts";
 import type { EmbeddedWorkerName } from "./page-helpers.tsx";
 import { IncidentReportView } from "./incident-report.tsx";
 import type { IncidentReport } from "./incident-report.tsx";
@@ -30,7 +30,7 @@ export const renderTracePage = (trace: Trace, options?: ReportPageOptions): Prom
 
 /** Renders the HTML report of logs and their diagnosis. */
 export const renderExplanationPage = (
-  history: History,
+  history: LogHistory,
   explanation: Explanation,
 ): Promise<string> => renderInteractivePage(buildLogPageData(history, explanation), []);
 

@@ -2,7 +2,7 @@
 
 import { sumBy } from "es-toolkit";
 
-import { explain } from "../logs/diagnosis/explain.ts";
+import { explainHistory } from "../logs/diagnosis/explain.ts";
 import type { Trace } from "../schema/documents.ts";
 import { err } from "../util/result.ts";
 import type { Result } from "../util/result.ts";
@@ -29,7 +29,7 @@ async function read(files: readonly FileWithRelativePath[]): Promise<Result<Exec
   if (!history.ok) return history;
   return {
     ok: true,
-    value: buildLogPageData(history.value, explain(history.value, { ask: null })),
+    value: buildLogPageData(history.value, explainHistory(history.value, { remedyModel: null })),
   };
 }
 

@@ -5,13 +5,17 @@ import test from "node:test";
 
 import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
 import { findHistoryViolations } from "../../../traces/logs/history/invariants.ts";
-import type { History, MemberHistory, RaftLine } from "../../../traces/logs/history/history.ts";
+import type {
+  LogHistory,
+  MemberHistory,
+  RaftLogLine,
+} from "../../../traces/logs/history/history.ts";
 import { validateAgainstVariant, loadHistory } from "./helpers.ts";
 import { generateRandomHistory, createSeededRandom } from "./random-history.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 import { readRecordedClusters } from "../../support/recorded-clusters.ts";
 
-type Transform = (raft: readonly RaftLine[], random: () => number) => readonly RaftLine[];
+type Transform = (raft: readonly RaftLogLine[], random: () => number) => readonly RaftLogLine[];
 
 const transforms: Readonly<Record<string, Transform>> = {
   complete: (raft) => raft,
@@ -22,7 +26,7 @@ const transforms: Readonly<Record<string, Transform>> = {
   "with one line in fifty missing": (raft, random) => raft.filter(() => random() > 0.02),
 };
 
-const transformLogs = (history: History, transform: Transform, seed: number): History => {
+const transformLogs = (history: LogHistory, transform: Transform, seed: number): LogHistory => {
   const random = createSeededRandom(seed);
   const members = history.members.map((member): MemberHistory => ({
     ...member,

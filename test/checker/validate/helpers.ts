@@ -3,7 +3,7 @@
 import { variantsAndMutants } from "../../../checker/check/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import type { LogValidationReport } from "../../../traces/schema/documents.ts";
-import type { History } from "../../../traces/logs/history/history.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { validateHistory } from "../../../checker/validate/validate.ts";
 import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
@@ -14,14 +14,14 @@ export function getVariantByName(name: string): RaftVariant {
   return found;
 }
 
-export async function loadHistory(...paths: readonly LogSource[]): Promise<History> {
+export async function loadHistory(...paths: readonly LogSource[]): Promise<LogHistory> {
   const read = await readHistoryFromFiles(paths);
   if (!read.ok) throw new Error(read.error);
   return read.value;
 }
 
 export const validateAgainstVariant = (
-  history: History,
+  history: LogHistory,
   variant: string,
   electionTick: number,
 ): Omit<LogValidationReport, "otherConformingVariants"> =>

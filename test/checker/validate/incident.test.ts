@@ -6,14 +6,20 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
-import type { History, MemberHistory, RaftLine } from "../../../traces/logs/history/history.ts";
+import type {
+  LogHistory,
+  MemberHistory,
+  RaftLogLine,
+} from "../../../traces/logs/history/history.ts";
 import { parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
 import { readHistoryFromTexts } from "../../traces/logs/fixtures.ts";
 import { validateAgainstVariant, loadHistory } from "./helpers.ts";
 
 const incident = await loadHistory(join(dirname(fileURLToPath(import.meta.url)), "incident.txt"));
 
-const transformLogs = (transform: (member: MemberHistory) => readonly RaftLine[]): History => ({
+const transformLogs = (
+  transform: (member: MemberHistory) => readonly RaftLogLine[],
+): LogHistory => ({
   ...incident,
   members: incident.members.map((member) => ({ ...member, raft: transform(member) })),
 });
@@ -95,7 +101,7 @@ test("accepts the logs with any single line missing", () => {
   }
 });
 
-const replaceInLines = (from: RegExp, to: string): History =>
+const replaceInLines = (from: RegExp, to: string): LogHistory =>
   transformLogs(({ raft }) =>
     raft.map((line) => {
       const text = line.text.replace(from, to);

@@ -6,10 +6,10 @@ import { basename } from "node:path";
 import { replay } from "../../../checker/api.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
-import type { History } from "../../../traces/logs/history/history.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
 
 /** Asserts that a trace replays, ticks regularly, and prints each cited line at its timestamp. */
-export function assertTraceMatchesLogs(trace: Trace, history: History): void {
+export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void {
   assert.ok(parseDocument("quorate-trace", JSON.stringify(trace)).ok);
   assert.ok(replay(trace).ok);
   assert.ok(trace.history !== undefined);
@@ -23,7 +23,9 @@ export function assertTraceMatchesLogs(trace: Trace, history: History): void {
     const { member, log } = trace.steps[step]!;
     const logged = history.members
       .find(({ name }) => name === member)
-      ?.raft.find(({ place }) => basename(place.file) === basename(file) && place.line === line);
+      ?.raft.find(
+        ({ location: place }) => basename(place.file) === basename(file) && place.line === line,
+      );
     assert.ok(
       logged?.timestamp != null && log.includes(logged.text.trim()),
       `${file}:${line} is not printed`,

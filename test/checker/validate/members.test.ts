@@ -10,7 +10,7 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
-import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
+import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
 import { validateAgainstVariant, loadHistory } from "./helpers.ts";
 import { generateMembershipHistory } from "./random-history.ts";
 
@@ -36,12 +36,14 @@ for (const variant of ["etcd-3.4", "etcd-3.5", "etcd-3.6"]) {
   });
 }
 
-const transformLogs = (transform: (raft: readonly RaftLine[]) => readonly RaftLine[]): History => ({
+const transformLogs = (
+  transform: (raft: readonly RaftLogLine[]) => readonly RaftLogLine[],
+): LogHistory => ({
   ...recorded,
   members: recorded.members.map((member) => ({ ...member, raft: transform(member.raft) })),
 });
 
-const summarizeValidation = (history: History): readonly (string | number | undefined)[] => {
+const summarizeValidation = (history: LogHistory): readonly (string | number | undefined)[] => {
   const { verdict, firstImpossibleLine, lines } = validateAgainstVariant(
     history,
     "etcd-3.4+prevote",

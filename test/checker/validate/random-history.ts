@@ -10,7 +10,7 @@ import type { RaftRules } from "../../../model/raft/rules.ts";
 import { compactLog } from "../../../model/raft/membership.ts";
 import { createSnapshotStatusMessage, stepNode } from "../../../model/raft/step.ts";
 import { formatRaftEvent, parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
-import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
+import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
 import { getVariantByName } from "./helpers.ts";
 
 const ids = ["a1", "b2", "c3", "d4", "e5"];
@@ -21,7 +21,7 @@ interface SimulatedCluster {
   readonly nodes: NodeState[];
   readonly inboxes: Message[][];
   readonly isolated: boolean[];
-  readonly lines: RaftLine[][];
+  readonly lines: RaftLogLine[][];
   /** The number of restarts of each member. */
   readonly restarts: number[];
   /** Whether each member's server is currently deferring the application of committed entries. */
@@ -33,7 +33,7 @@ interface SimulatedCluster {
  * Runs a new three-member cluster for `steps` random steps, with message loss, delay and
  * reordering.
  */
-export function generateRandomHistory(variant: string, seed: number, steps: number): History {
+export function generateRandomHistory(variant: string, seed: number, steps: number): LogHistory {
   const random = createSeededRandom(seed);
   const cluster = createCluster(variant, 3);
   for (const [processIndex, id] of ids.slice(0, 3).entries()) {
@@ -48,7 +48,11 @@ export function generateRandomHistory(variant: string, seed: number, steps: numb
 /**
  * Runs five members for `steps` random steps, with restarts, membership changes and log compaction.
  */
-export function generateMembershipHistory(variant: string, seed: number, steps: number): History {
+export function generateMembershipHistory(
+  variant: string,
+  seed: number,
+  steps: number,
+): LogHistory {
   const random = createSeededRandom(seed);
   const cluster = createCluster(variant, 5);
   const restart: NodeInput = { kind: "restart", advance: 0, draws: "open" };
@@ -80,7 +84,7 @@ export function generateMembershipHistory(variant: string, seed: number, steps: 
   });
 }
 
-function runCluster(cluster: SimulatedCluster, steps: number, next: () => void): History {
+function runCluster(cluster: SimulatedCluster, steps: number, next: () => void): LogHistory {
   for (let i = 0; i < steps; i += 1) {
     cluster.now += 1;
     next();
@@ -91,7 +95,10 @@ function runCluster(cluster: SimulatedCluster, steps: number, next: () => void):
   return { product: "etcd", members, absent: [], clusterSize: members.length, sources: [] };
 }
 
-const toMemberHistory = (id: string, raft: readonly RaftLine[]): History["members"][number] => ({
+const toMemberHistory = (
+  id: string,
+  raft: readonly RaftLogLine[],
+): LogHistory["members"][number] => ({
   name: id,
   id,
   version: null,
@@ -163,10 +170,10 @@ function appendLogLine(
   if (parsed === null) throw new Error(`cannot parse the Raft line: ${text}`);
   const memberLines = lines[processIndex] ?? [];
   const place = { file: ids[processIndex] ?? "", line: memberLines.length + 1 };
-  const timestamp = { ms: now, resolutionMs: 1, aheadMs: 0, basis: "instant" } as const;
+  const timestamp = { ms: now, resolutionMs: 1, utcOffsetMs: 0, basis: "instant" } as const;
   memberLines.push({
     source: "raft",
-    place,
+    location: place,
     timestamp,
     process: restarts[processIndex] ?? 0,
     order: memberLines.length,

@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import { splitIntoEpisodes } from "../../../checker/validate/episodes.ts";
 import { reproduceEpisode } from "../../../checker/validate/reproduce.ts";
 import type { EpisodeReproduction } from "../../../checker/validate/reproduce.ts";
-import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
+import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { loadHistory, getVariantByName } from "./helpers.ts";
 import { assertTraceMatchesLogs } from "./matching.ts";
@@ -19,7 +19,7 @@ const recording = (name: string): string =>
   fileURLToPath(new URL(`rejoins/${name}.tar.gz`, import.meta.url));
 
 function reproduce(
-  history: History,
+  history: LogHistory,
   { episode = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
 ): EpisodeReproduction {
   const limits = { maxStates, isTimeUp: () => false };
@@ -34,9 +34,9 @@ function reproduce(
 }
 
 const shiftTimestamps = (
-  history: History,
-  shiftMs: (member: string, line: RaftLine) => number,
-): History => ({
+  history: LogHistory,
+  shiftMs: (member: string, line: RaftLogLine) => number,
+): LogHistory => ({
   ...history,
   members: history.members.map((member) => ({
     ...member,

@@ -1,10 +1,10 @@
 /** A client that writes continuously, and so measures who leads and when the cluster is unavailable. */
 
-import type { Cluster } from "./cluster.ts";
-import type { Driver } from "./products.ts";
+import type { RealServerCluster } from "./cluster.ts";
+import type { ProductDriver } from "./products.ts";
 import type { ServicePeriod } from "./recording.ts";
 
-export interface Client {
+export interface AvailabilityProbe {
   readonly service: readonly ServicePeriod[];
   /** Returns the period that is still running, or null during an outage. */
   readonly getCurrentPeriod: () => ServicePeriod | null;
@@ -17,7 +17,10 @@ export interface Client {
  * Probes the last known leader five times per election timeout, and all members when it does not
  * answer. A measured outage is therefore too long by at most 0.4 election timeouts plus latency.
  */
-export function startClient(cluster: Cluster, driver: Driver): Client {
+export function startAvailabilityProbe(
+  cluster: RealServerCluster,
+  driver: ProductDriver,
+): AvailabilityProbe {
   const { electionMs } = cluster.schedule;
   const intervalMs = electionMs / 5;
   const service: { member: string; startMs: number; endMs: number }[] = [];

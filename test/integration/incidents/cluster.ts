@@ -16,14 +16,14 @@ import {
   spawnServerWithWatchdog,
 } from "../../../checker/drill/servers.ts";
 import type { ServerProcess } from "../../../checker/drill/servers.ts";
-import type { Log } from "./recording.ts";
-import type { Schedule } from "./schedule.ts";
+import type { RecordedLogFile } from "./recording.ts";
+import type { IncidentSchedule } from "./schedule.ts";
 
 /** The servers did not follow the schedule, so the run has no reliable ground truth. */
 export class AmbiguousRunError extends Error {}
 
-export interface Cluster {
-  readonly schedule: Schedule;
+export interface RealServerCluster {
+  readonly schedule: IncidentSchedule;
   readonly network: NamespaceNetwork;
   readonly founders: readonly string[];
   /** Names for the members that the schedule adds. */
@@ -47,7 +47,7 @@ export interface Cluster {
     headers?: Record<string, string>,
   ) => Promise<Reply>;
   /** Returns the logs so far, with the temporary folder replaced by /var/lib/PRODUCT. */
-  readonly collectLogs: () => Log[];
+  readonly collectLogs: () => RecordedLogFile[];
   readonly close: () => void;
 }
 
@@ -71,7 +71,7 @@ for (const host of hosts) {
  *
  * @throws AmbiguousRunError after `timeoutMs`.
  */
-export async function retry<Value>(
+export async function retryUntilTruthy<Value>(
   goal: string,
   attempt: () => Promise<Value | false | null> | Value | false | null,
   timeoutMs = 90_000,
@@ -88,7 +88,7 @@ export async function retry<Value>(
   throw new AmbiguousRunError(`timed out waiting until ${goal}${lastError}`);
 }
 
-function findProgram({ product, version }: Schedule): string {
+function findProgram({ product, version }: IncidentSchedule): string {
   const root = process.env["QUORATE_SERVERS"] ?? join(homedir(), ".cache", "quorate", "servers");
   const path = resolve(root, `${product}-${version}`, "bin", product);
   if (!existsSync(path)) throw new Error(`${path}: not found; run .ci/install-servers`);
@@ -96,7 +96,9 @@ function findProgram({ product, version }: Schedule): string {
 }
 
 /** Creates the network and the data folders. No server runs yet. */
-export async function createCluster(schedule: Schedule): Promise<Cluster> {
+export async function createRealServerCluster(
+  schedule: IncidentSchedule,
+): Promise<RealServerCluster> {
   const { product, size, faults } = schedule;
   const program = findProgram(schedule);
   const length = size + faults.filter(({ kind }) => kind === "addMember").length;
@@ -124,7 +126,7 @@ export async function createCluster(schedule: Schedule): Promise<Cluster> {
   const logs = new Map<string, string[]>();
   const journal: string[] = [];
 
-  const cluster: Cluster = {
+  const cluster: RealServerCluster = {
     schedule,
     network,
     journal,
@@ -159,7 +161,7 @@ export async function createCluster(schedule: Schedule): Promise<Cluster> {
       running.get(member)?.process.kill(signal);
     },
     async waitForExit(member) {
-      await retry(`${member} exits`, () => running.get(member)?.exitStatus() !== null);
+      await retryUntilTruthy(`${member} exits`, () => running.get(member)?.exitStatus() !== null);
       running.delete(member);
     },
     async terminate(member, signal) {

@@ -1,12 +1,12 @@
 /** Presents complete logs in the other forms in which operators collect them. */
 
-import type { Log, Recording } from "./recording.ts";
+import type { RecordedLogFile, IncidentRecording } from "./recording.ts";
 import { joinIntoLog, shiftLogClock, splitIntoTimedLines } from "./timed-lines.ts";
 
 /** The logs of one incident in some form. `label` describes the form. */
 export interface LabeledLogs {
   readonly label: string;
-  readonly logs: readonly Log[];
+  readonly logs: readonly RecordedLogFile[];
 }
 
 /** A clock that drifted, one that was never set, and a wrong time zone. */
@@ -16,7 +16,10 @@ const clockOffsetsSeconds = [3, -3, 45, -45, 3600];
 const clockStepMs = 30;
 
 /** Yields the logs rotated, concatenated, interleaved, in a journal, and with clocks that differ. */
-export function* generateLogCollections({ logs, truth }: Recording): Generator<LabeledLogs> {
+export function* generateLogCollections({
+  logs,
+  truth,
+}: IncidentRecording): Generator<LabeledLogs> {
   const files = logs.map((log) => ({
     host: log.name.replace(/\.log$/, ""),
     lines: splitIntoTimedLines(log),

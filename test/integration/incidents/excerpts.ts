@@ -3,14 +3,20 @@
 import { UsageError } from "../../../checker/usage-error.ts";
 import type { Diagnosis } from "../../../traces/schema/explanation.ts";
 import type { LabeledLogs } from "./collections.ts";
-import { findOutages } from "./recording.ts";
-import type { Interval, Recording, Truth } from "./recording.ts";
-import { explainLogs, findFalseStates, isAllClear, isFalseClaim, resolveMember } from "./score.ts";
+import { listMeasuredOutages } from "./recording.ts";
+import type { WallClockInterval, IncidentRecording, IncidentGroundTruth } from "./recording.ts";
+import {
+  explainLogs,
+  findFalseMemberStates,
+  isAllClear,
+  isFalseCauseClaim,
+  resolveMemberName,
+} from "./score.ts";
 import { joinIntoLog, splitIntoTimedLines } from "./timed-lines.ts";
 import type { TimedLine } from "./timed-lines.ts";
 
 /** Yields 8 excerpts of all logs and 5 for each member, or nothing if there was no fault. */
-export function* generateExcerpts({ logs, truth }: Recording): Generator<LabeledLogs> {
+export function* generateLogExcerpts({ logs, truth }: IncidentRecording): Generator<LabeledLogs> {
   if (truth.faults.length === 0) return;
   const files = logs.map((log) => ({ name: log.name, lines: splitIntoTimedLines(log) }));
   const filter = (label: string, keep: (line: TimedLine, file: string) => boolean) => ({
@@ -46,21 +52,28 @@ export function* generateExcerpts({ logs, truth }: Recording): Generator<Labeled
 }
 
 /** Tells whether the claimed leader, or lack of one, is wrong for the time of the last line. */
-function isFalseLeader({ state, member }: Diagnosis["leader"], lastMs: number, truth: Truth) {
+function isFalseLeader(
+  { state, member }: Diagnosis["leader"],
+  lastMs: number,
+  truth: IncidentGroundTruth,
+) {
   if (state === "unknown" || lastMs < truth.startMs) return false;
   // Followers take up to three timeouts to notice a failure.
   const slackMs = 3 * truth.schedule.electionMs;
-  const isCurrent = ({ startMs, endMs }: Interval): boolean =>
+  const isCurrent = ({ startMs, endMs }: WallClockInterval): boolean =>
     startMs - slackMs <= lastMs && lastMs <= endMs + slackMs;
-  if (state === "none") return !findOutages(truth).some(isCurrent);
+  if (state === "none") return !listMeasuredOutages(truth).some(isCurrent);
   return !truth.service.some(
     (period) =>
-      isCurrent(period) && (member === null || resolveMember(member, truth) === period.member),
+      isCurrent(period) && (member === null || resolveMemberName(member, truth) === period.member),
   );
 }
 
 /** Returns why the answer to an excerpt is false, or null if it is not. Rejecting an excerpt is not false. */
-export async function checkExcerpt({ logs }: LabeledLogs, truth: Truth): Promise<string | null> {
+export async function findFalseAnswerToExcerpt(
+  { logs }: LabeledLogs,
+  truth: IncidentGroundTruth,
+): Promise<string | null> {
   let explanation;
   try {
     explanation = await explainLogs(logs);
@@ -71,23 +84,26 @@ export async function checkExcerpt({ logs }: LabeledLogs, truth: Truth): Promise
   const { cause, findings, leader, actions, summary } = explanation.answer;
   const violated = explanation.checks.find(({ holds }) => !holds);
   if (violated) return `false alarm: ${violated.name}`;
-  if (cause.certainty !== "unknown" && isFalseClaim(cause, truth)) {
+  if (cause.certainty !== "unknown" && isFalseCauseClaim(cause, truth)) {
     const affected = truth.faults.flatMap(({ members }) => members);
     const blamesHealthy = cause.members.some(
-      (label) => !affected.includes(resolveMember(label, truth)),
+      (label) => !affected.includes(resolveMemberName(label, truth)),
     );
     return `${blamesHealthy ? "wrong culprit" : "wrong cause"}: ${cause.kind}: ${summary.cause}`;
   }
   const invented = findings.find(
-    (finding) => finding.certainty !== "unknown" && isFalseClaim(finding, truth),
+    (finding) => finding.certainty !== "unknown" && isFalseCauseClaim(finding, truth),
   );
   if (invented !== undefined) return `false finding: ${invented.kind}: ${invented.message}`;
-  const [state] = findFalseStates(explanation.timelines, truth);
+  const [state] = findFalseMemberStates(explanation.timelines, truth);
   if (state !== undefined) return `false state: ${state}`;
   const lines = logs.flatMap(splitIntoTimedLines);
   const lastMs = lines.reduce((latest, { timeMs }) => Math.max(latest, timeMs), 0);
   if (isFalseLeader(leader, lastMs, truth)) return `wrong leader: ${summary.status}`;
-  const totalMs = findOutages(truth).reduce((sum, { startMs, endMs }) => sum + endMs - startMs, 0);
+  const totalMs = listMeasuredOutages(truth).reduce(
+    (sum, { startMs, endMs }) => sum + endMs - startMs,
+    0,
+  );
   const overstated = findings.find(
     ({ outage }) => outage !== null && outage.minMs > totalMs + 2 * truth.schedule.electionMs,
   );

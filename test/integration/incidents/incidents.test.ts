@@ -6,9 +6,9 @@ import type { TestContext } from "node:test";
 
 import { AmbiguousRunError } from "./cluster.ts";
 import { recordIncident } from "./record.ts";
-import { findOutages } from "./recording.ts";
-import type { Recording } from "./recording.ts";
-import type { Schedule } from "./schedule.ts";
+import { listMeasuredOutages } from "./recording.ts";
+import type { IncidentRecording } from "./recording.ts";
+import type { IncidentSchedule } from "./schedule.ts";
 import { explainLogs, scoreExplanation } from "./score.ts";
 
 const releases = [
@@ -19,7 +19,10 @@ const releases = [
 ] as const;
 
 /** Repeats a discarded run with a longer election timeout, which a busy machine can meet. */
-async function recordPatiently(schedule: Schedule, context: TestContext): Promise<Recording> {
+async function recordPatiently(
+  schedule: IncidentSchedule,
+  context: TestContext,
+): Promise<IncidentRecording> {
   try {
     return await recordIncident(schedule);
   } catch (error) {
@@ -47,7 +50,7 @@ describe("explain on real servers", { concurrency: true }, () => {
       );
       assert.notEqual(truth.leader, null);
       assert.notEqual(truth.leader, truth.faults[0]!.leaderBefore);
-      assert.notDeepEqual(findOutages(truth), []);
+      assert.notDeepEqual(listMeasuredOutages(truth), []);
 
       const explanation = await explainLogs(logs);
       const { leader, cause, culprit } = scoreExplanation(explanation, truth);

@@ -1,5 +1,5 @@
 /** Adds incidents to the corpus that `npm test` scores: `tsx pack-corpus.ts FOLDER…`. */
 
-import { addToCorpus, readRecording } from "./recording.ts";
+import { addToIncidentCorpus, readIncidentRecording } from "./recording.ts";
 
-addToCorpus(process.argv.slice(2).map(readRecording));
+addToIncidentCorpus(process.argv.slice(2).map(readIncidentRecording));

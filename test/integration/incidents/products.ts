@@ -3,8 +3,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { retry } from "./cluster.ts";
-import type { Cluster } from "./cluster.ts";
+import { retryUntilTruthy } from "./cluster.ts";
+import type { RealServerCluster } from "./cluster.ts";
 import type { ProductName } from "./schedule.ts";
 
 export interface Voter {
@@ -13,7 +13,7 @@ export interface Voter {
 }
 
 /** Every operation rejects if the server refuses it or does not answer. */
-export interface Driver {
+export interface ProductDriver {
   readonly start: (member: string) => Promise<void> | void;
   readonly claimsLeadership: (member: string) => Promise<boolean>;
   /** Commits one entry through Raft. */
@@ -26,15 +26,16 @@ export interface Driver {
   readonly remove: (leader: string, member: Voter) => Promise<void>;
 }
 
-export const drivers: Record<ProductName, (cluster: Cluster) => Driver> = {
-  etcd: createEtcdDriver,
-  consul: createConsulDriver,
-  nomad: createNomadDriver,
-  vault: createVaultDriver,
-};
+export const driversByProduct: Record<ProductName, (cluster: RealServerCluster) => ProductDriver> =
+  {
+    etcd: createEtcdDriver,
+    consul: createConsulDriver,
+    nomad: createNomadDriver,
+    vault: createVaultDriver,
+  };
 
 /** Uses the v2 API, which is the same from 3.1 to 3.4. */
-function createEtcdDriver(cluster: Cluster): Driver {
+function createEtcdDriver(cluster: RealServerCluster): ProductDriver {
   const { call, schedule, network, founders } = cluster;
   const members = new Set(founders);
   const peerUrl = (member: string): string => `http://${network.addressOf(member)}:2380`;
@@ -81,14 +82,14 @@ function createEtcdDriver(cluster: Cluster): Driver {
   };
 }
 
-function writeConfig(cluster: Cluster, member: string, config: object): string {
+function writeConfig(cluster: RealServerCluster, member: string, config: object): string {
   const path = join(cluster.dataFolderOf(member), "config.json");
   writeFileSync(path, JSON.stringify(config));
   return path;
 }
 
 /** Returns the operations that Consul and Nomad share. Both are configured to leave on SIGINT. */
-function createAgentOperations(cluster: Cluster): Omit<Driver, "start" | "write"> {
+function createAgentOperations(cluster: RealServerCluster): Omit<ProductDriver, "start" | "write"> {
   const { call, network } = cluster;
   return {
     async claimsLeadership(member) {
@@ -113,7 +114,7 @@ function createAgentOperations(cluster: Cluster): Omit<Driver, "start" | "write"
   };
 }
 
-function createConsulDriver(cluster: Cluster): Driver {
+function createConsulDriver(cluster: RealServerCluster): ProductDriver {
   const { schedule, network, founders } = cluster;
   return {
     ...createAgentOperations(cluster),
@@ -138,7 +139,7 @@ function createConsulDriver(cluster: Cluster): Driver {
   };
 }
 
-function createNomadDriver(cluster: Cluster): Driver {
+function createNomadDriver(cluster: RealServerCluster): ProductDriver {
   const { schedule, network, founders } = cluster;
   return {
     ...createAgentOperations(cluster),
@@ -166,11 +167,11 @@ function createNomadDriver(cluster: Cluster): Driver {
 }
 
 /** A member is unsealed as soon as it has started. */
-function createVaultDriver(cluster: Cluster): Driver {
+function createVaultDriver(cluster: RealServerCluster): ProductDriver {
   const { schedule, network, founders } = cluster;
   let secrets: { keys: string[]; root_token: string } | undefined;
   const apiUrl = (member: string): string => `http://${network.addressOf(member)}:8200`;
-  const call: Cluster["call"] = (member, method, path, body) =>
+  const call: RealServerCluster["call"] = (member, method, path, body) =>
     cluster.call(member, method, path, body, secrets && { "X-Vault-Token": secrets.root_token });
   return {
     async start(member) {
@@ -196,16 +197,23 @@ function createVaultDriver(cluster: Cluster): Driver {
       cluster.spawn(member, ["server", `-config=${config}`]);
       const getStatus = () =>
         call<{ initialized: boolean; sealed: boolean }>(member, "GET", "/v1/sys/seal-status");
-      await retry(`${member} listens`, getStatus);
+      await retryUntilTruthy(`${member} listens`, getStatus);
       if (member === founders[0])
         secrets ??= await call(member, "PUT", "/v1/sys/init", {
           secret_shares: 1,
           secret_threshold: 1,
         });
-      await retry(`${member} is initialized`, async () => (await getStatus()).initialized);
-      await retry(`${member} is unsealed`, async () => {
+      await retryUntilTruthy(
+        `${member} is initialized`,
+        async () => (await getStatus()).initialized,
+      );
+      await retryUntilTruthy(`${member} is unsealed`, async () => {
         await call(member, "PUT", "/v1/sys/unseal", { key: secrets?.keys[0] });
-        return await retry("the key is accepted", async () => !(await getStatus()).sealed, 10_000);
+        return await retryUntilTruthy(
+          "the key is accepted",
+          async () => !(await getStatus()).sealed,
+          10_000,
+        );
       });
     },
     claimsLeadership: async (member) =>

@@ -6,8 +6,8 @@ import { Command, InvalidArgumentError } from "commander";
 
 import { AmbiguousRunError } from "./cluster.ts";
 import { recordIncident } from "./record.ts";
-import { formatIncidentName, writeRecording } from "./recording.ts";
-import { generateSchedule } from "./schedule.ts";
+import { formatIncidentName, writeIncidentRecording } from "./recording.ts";
+import { generateIncidentSchedule } from "./schedule.ts";
 
 function parsePositiveInteger(text: string): number {
   if (!/^[1-9]\d{0,8}$/.test(text))
@@ -33,10 +33,10 @@ let discarded = 0;
 /** A discarded run is replaced by the next seed, up to `count` times. */
 async function work(): Promise<void> {
   while (attempts - discarded < count && attempts < 2 * count) {
-    const schedule = generateSchedule(seed + attempts++);
+    const schedule = generateIncidentSchedule(seed + attempts++);
     const name = formatIncidentName(schedule);
     try {
-      writeRecording(command.args[0]!, await recordIncident(schedule));
+      writeIncidentRecording(command.args[0]!, await recordIncident(schedule));
       console.log(`${name}: recorded`);
     } catch (error) {
       if (!(error instanceof AmbiguousRunError)) throw error;

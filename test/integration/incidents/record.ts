@@ -2,24 +2,24 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { startClient } from "./client.ts";
-import type { Client } from "./client.ts";
-import { AmbiguousRunError, createCluster, retry } from "./cluster.ts";
-import type { Cluster } from "./cluster.ts";
-import { drivers } from "./products.ts";
-import type { Driver } from "./products.ts";
-import type { InjectedFault, Recording } from "./recording.ts";
-import { createPicker } from "./schedule.ts";
-import type { Fault, Schedule } from "./schedule.ts";
+import { startAvailabilityProbe } from "./client.ts";
+import type { AvailabilityProbe } from "./client.ts";
+import { AmbiguousRunError, createRealServerCluster, retryUntilTruthy } from "./cluster.ts";
+import type { RealServerCluster } from "./cluster.ts";
+import { driversByProduct } from "./products.ts";
+import type { ProductDriver } from "./products.ts";
+import type { InjectedFault, IncidentRecording } from "./recording.ts";
+import { createSeededPicker } from "./schedule.ts";
+import type { ScheduledFault, IncidentSchedule } from "./schedule.ts";
 
 /** A cluster has settled when one leader has served for this many election timeouts. */
 const stableTimeouts = 6;
 
 /** @throws AmbiguousRunError if the run must be discarded. That decision never depends on the logs. */
-export async function recordIncident(schedule: Schedule): Promise<Recording> {
-  const cluster = await createCluster(schedule);
-  const driver = drivers[schedule.product](cluster);
-  const client = startClient(cluster, driver);
+export async function recordIncident(schedule: IncidentSchedule): Promise<IncidentRecording> {
+  const cluster = await createRealServerCluster(schedule);
+  const driver = driversByProduct[schedule.product](cluster);
+  const client = startAvailabilityProbe(cluster, driver);
   try {
     return await new IncidentRun(cluster, driver, client).record();
   } catch (error) {
@@ -39,14 +39,14 @@ class IncidentRun {
   private readonly pick;
 
   constructor(
-    private readonly cluster: Cluster,
-    private readonly driver: Driver,
-    private readonly client: Client,
+    private readonly cluster: RealServerCluster,
+    private readonly driver: ProductDriver,
+    private readonly client: AvailabilityProbe,
   ) {
-    this.pick = createPicker(~cluster.schedule.seed);
+    this.pick = createSeededPicker(~cluster.schedule.seed);
   }
 
-  async record(): Promise<Recording> {
+  async record(): Promise<IncidentRecording> {
     const { cluster, client } = this;
     const { schedule } = cluster;
     await this.start(cluster.founders);
@@ -94,7 +94,7 @@ class IncidentRun {
     return this.cluster.listRunning().filter((member) => !this.partitioned.has(member));
   }
 
-  private resolveTarget(fault: Fault, leader: string): string[] {
+  private resolveTarget(fault: ScheduledFault, leader: string): string[] {
     if (fault.kind === "addMember") return this.cluster.spares.splice(0, 1);
     const members = this.listConnected();
     switch (fault.target) {
@@ -133,7 +133,11 @@ class IncidentRun {
   }
 
   /** Injects a fault and, unless it lasts, heals it. */
-  private async inject(fault: Fault, members: readonly string[], leader: string): Promise<void> {
+  private async inject(
+    fault: ScheduledFault,
+    members: readonly string[],
+    leader: string,
+  ): Promise<void> {
     const { cluster, driver } = this;
     const member = members[0]!;
     const toVoter = (name: string) => ({ name, id: this.ids.get(name)! });
@@ -169,7 +173,7 @@ class IncidentRun {
           leader,
           toVoter(this.pick(this.listConnected().filter((name) => name !== leader))),
         );
-        await retry(
+        await retryUntilTruthy(
           "the leader changes",
           () => this.client.service.at(-1)?.member !== leader,
           30_000,
@@ -186,7 +190,7 @@ class IncidentRun {
 
   /** Waits until every connected member is a voter and can write. */
   private async waitUntilHealthy(): Promise<void> {
-    await retry("all connected members vote and write", async () => {
+    await retryUntilTruthy("all connected members vote and write", async () => {
       const period = this.client.getCurrentPeriod();
       if (period === null) return false;
       const voters = await this.driver.listVoters(period.member);
@@ -210,7 +214,7 @@ class IncidentRun {
     }
     await this.waitUntilHealthy();
     await sleep(stableMs + this.pick([0, 2000, 5000]));
-    return await retry("the leader is stable", () => {
+    return await retryUntilTruthy("the leader is stable", () => {
       const period = this.client.getCurrentPeriod();
       return period !== null && period.endMs - period.startMs >= stableMs && period.member;
     });

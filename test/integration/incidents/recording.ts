@@ -4,29 +4,29 @@ import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 
-import type { Fault, Schedule } from "./schedule.ts";
+import type { ScheduledFault, IncidentSchedule } from "./schedule.ts";
 
 /** Times are in milliseconds since 1970, on the clock that also stamps the logs. */
-export interface Interval {
+export interface WallClockInterval {
   readonly startMs: number;
   readonly endMs: number;
 }
 
 /** The interval runs from the injection until the cluster has settled. */
-export interface InjectedFault extends Interval {
-  readonly fault: Fault;
+export interface InjectedFault extends WallClockInterval {
+  readonly fault: ScheduledFault;
   readonly members: readonly string[];
   readonly leaderBefore: string;
 }
 
 /** A period in which `member` reported that it led, and acknowledged writes without a gap. */
-export interface ServicePeriod extends Interval {
+export interface ServicePeriod extends WallClockInterval {
   readonly member: string;
 }
 
 /** The interval runs from the end of the bootstrap to the end of the logs. */
-export interface Truth extends Interval {
-  readonly schedule: Schedule;
+export interface IncidentGroundTruth extends WallClockInterval {
+  readonly schedule: IncidentSchedule;
   /** The address and Raft ID of each member, by name. */
   readonly aliases: Readonly<Record<string, readonly string[]>>;
   /** Shorter than the schedule if the cluster lost its quorum for good. */
@@ -38,21 +38,25 @@ export interface Truth extends Interval {
   readonly journal: readonly string[];
 }
 
-export interface Log {
+export interface RecordedLogFile {
   readonly name: string;
   readonly text: string;
 }
 
-export interface Recording {
-  readonly truth: Truth;
-  readonly logs: readonly Log[];
+export interface IncidentRecording {
+  readonly truth: IncidentGroundTruth;
+  readonly logs: readonly RecordedLogFile[];
 }
 
-export const formatIncidentName = ({ seed, product, version }: Schedule): string =>
+export const formatIncidentName = ({ seed, product, version }: IncidentSchedule): string =>
   `${seed}-${product}-${version}`;
 
 /** Lists the gaps in the service, including one that lasts to the end. */
-export function findOutages({ service, leader, endMs }: Truth): Interval[] {
+export function listMeasuredOutages({
+  service,
+  leader,
+  endMs,
+}: IncidentGroundTruth): WallClockInterval[] {
   const outages = service.map((period, i) => ({
     startMs: period.endMs,
     endMs: service[i + 1]?.startMs ?? endMs,
@@ -61,18 +65,18 @@ export function findOutages({ service, leader, endMs }: Truth): Interval[] {
 }
 
 /** Writes truth.json and one log per member to a subfolder of `batch`. */
-export function writeRecording(batch: string, { truth, logs }: Recording): void {
+export function writeIncidentRecording(batch: string, { truth, logs }: IncidentRecording): void {
   const folder = join(batch, formatIncidentName(truth.schedule));
   mkdirSync(folder, { recursive: true });
   for (const { name, text } of logs) writeFileSync(join(folder, name), text);
   writeFileSync(join(folder, "truth.json"), `${JSON.stringify(truth, null, 2)}\n`);
 }
 
-export function readRecording(folder: string): Recording {
+export function readIncidentRecording(folder: string): IncidentRecording {
   const read = (name: string): string => readFileSync(join(folder, name), "utf8");
   const names = readdirSync(folder).filter((name) => name.endsWith(".log"));
   return {
-    truth: JSON.parse(read("truth.json")) as Truth,
+    truth: JSON.parse(read("truth.json")) as IncidentGroundTruth,
     logs: names.sort().map((name) => ({ name, text: read(name) })),
   };
 }
@@ -80,10 +84,15 @@ export function readRecording(folder: string): Recording {
 const corpusFile = new URL("../../traces/logs/samples/incidents.json.br", import.meta.url);
 
 /** Returns the recordings that are committed as regression tests. */
-export function readCorpus(): Recording[] {
-  return JSON.parse(brotliDecompressSync(readFileSync(corpusFile)).toString()) as Recording[];
+export function readIncidentCorpus(): IncidentRecording[] {
+  return JSON.parse(
+    brotliDecompressSync(readFileSync(corpusFile)).toString(),
+  ) as IncidentRecording[];
 }
 
-export function addToCorpus(recordings: readonly Recording[]): void {
-  writeFileSync(corpusFile, brotliCompressSync(JSON.stringify([...readCorpus(), ...recordings])));
+export function addToIncidentCorpus(recordings: readonly IncidentRecording[]): void {
+  writeFileSync(
+    corpusFile,
+    brotliCompressSync(JSON.stringify([...readIncidentCorpus(), ...recordings])),
+  );
 }

@@ -5,10 +5,10 @@ import { createSeededRandom } from "../../../checker/check/random-walks.ts";
 export type ProductName = "etcd" | "consul" | "nomad" | "vault";
 
 /** A role, which is resolved to members when the fault is injected. */
-export type Target = "leader" | "follower" | "majority" | "all";
+export type FaultTargetRole = "leader" | "follower" | "majority" | "all";
 
 /** `kill` and `stop` last to the end of the recording, as does a `holdMs` of null. */
-export type Fault = { readonly target: Target } & (
+export type ScheduledFault = { readonly target: FaultTargetRole } & (
   | { readonly kind: "kill" | "stop" | "transfer" | "addMember" | "removeMember" }
   | { readonly kind: "restart"; readonly signal: "SIGKILL" | "SIGTERM"; readonly holdMs: number }
   | { readonly kind: "rollingRestart" | "pause"; readonly holdMs: number }
@@ -19,7 +19,7 @@ export type Fault = { readonly target: Target } & (
     }
 );
 
-export interface Schedule {
+export interface IncidentSchedule {
   readonly seed: number;
   readonly product: ProductName;
   readonly version: string;
@@ -28,7 +28,7 @@ export interface Schedule {
   readonly electionMs: number;
   /** etcd's `--pre-vote`. The other products run with the default of their version. */
   readonly preVote: boolean;
-  readonly faults: readonly Fault[];
+  readonly faults: readonly ScheduledFault[];
 }
 
 /** Seeds cycle through this list, so 60 consecutive seeds give 36 etcd incidents and 8 of each other product. */
@@ -61,7 +61,7 @@ const electionTimeoutsMs: Record<ProductName, readonly number[]> = {
 const versionsWithoutTransfer = ["3.1.12", "3.2.21", "1.7.3", "1.3.14"];
 
 /** Returns a function that picks from non-empty lists, in the same way for the same seed. */
-export function createPicker(seed: number): <Item>(items: readonly Item[]) => Item {
+export function createSeededPicker(seed: number): <Item>(items: readonly Item[]) => Item {
   const random = createSeededRandom(seed);
   return (items) => {
     const item = items[random.below(items.length)];
@@ -71,11 +71,11 @@ export function createPicker(seed: number): <Item>(items: readonly Item[]) => It
 }
 
 /** The seed fixes the schedule. The servers' own random timers still differ between runs. */
-export function generateSchedule(seed: number): Schedule {
-  const pick = createPicker(seed);
+export function generateIncidentSchedule(seed: number): IncidentSchedule {
+  const pick = createSeededPicker(seed);
   const [product, version] = releases[seed % releases.length]!;
   const electionMs = pick(electionTimeoutsMs[product]);
-  const kinds: Fault["kind"][] = [
+  const kinds: ScheduledFault["kind"][] = [
     "kill",
     "kill",
     "stop",
@@ -88,18 +88,18 @@ export function generateSchedule(seed: number): Schedule {
   kinds.push("restart", "restart", "restart", "rollingRestart", "addMember", "removeMember");
   if (!versionsWithoutTransfer.includes(version)) kinds.push("transfer", "transfer");
 
-  function generateFault(): Fault {
+  function generateFault(): ScheduledFault {
     const kind = pick(kinds);
-    const target = pick<Target>(["leader", "follower"]);
+    const target = pick<FaultTargetRole>(["leader", "follower"]);
     const holdMs = Math.min(pick([6, 8, 10, 14, 30]) * electionMs, 35_000);
     switch (kind) {
       case "kill":
       case "stop":
-        return { kind, target: pick<Target>([target, target, target, "majority"]) };
+        return { kind, target: pick<FaultTargetRole>([target, target, target, "majority"]) };
       case "restart":
         return {
           kind,
-          target: pick<Target>([target, target, target, target, "majority", "all"]),
+          target: pick<FaultTargetRole>([target, target, target, target, "majority", "all"]),
           signal: pick(["SIGKILL", "SIGTERM"] as const),
           holdMs: pick([1000, 3000, holdMs]),
         };

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { Command } from "commander";
 
 import { generateLogCollections } from "./collections.ts";
-import { checkExcerpt, generateExcerpts } from "./excerpts.ts";
-import { formatIncidentName, readRecording } from "./recording.ts";
-import { explainLogs, findFalseStatements, scoreExplanation, worstGrade } from "./score.ts";
+import { findFalseAnswerToExcerpt, generateLogExcerpts } from "./excerpts.ts";
+import { formatIncidentName, readIncidentRecording } from "./recording.ts";
+import { explainLogs, findFalseStatements, scoreExplanation, pickWorstGrade } from "./score.ts";
 
 const command = new Command("incidents:score")
   .argument("<folders...>", "one folder per incident")
@@ -38,7 +38,7 @@ const table = {
 for (const folder of command.args) {
   if (!existsSync(join(folder, "truth.json")))
     command.error(`${folder}: no truth.json; expected the folder of one incident`, { exitCode: 2 });
-  const recording = readRecording(folder);
+  const recording = readIncidentRecording(folder);
   const { truth, logs } = recording;
   const name = formatIncidentName(truth.schedule);
   const count = (column: keyof typeof table.all): void => {
@@ -47,7 +47,7 @@ for (const folder of command.args) {
   };
   const explanation = await explainLogs(logs);
   const score = scoreExplanation(explanation, truth);
-  count(worstGrade(Object.values(score)));
+  count(pickWorstGrade(Object.values(score)));
   const misses = Object.entries(score).filter(([, grade]) => grade !== "right");
   if (misses.length > 0) console.log(`${name}: ${misses.map((miss) => miss.join(" ")).join(", ")}`);
   if (misses.length > 0 && options.verbose) {
@@ -65,14 +65,14 @@ for (const folder of command.args) {
   for (const collection of options.collections ? generateLogCollections(recording) : []) {
     count("collections");
     const grades = Object.values(scoreExplanation(await explainLogs(collection.logs), truth));
-    if (worstGrade(grades) !== "false") continue;
+    if (pickWorstGrade(grades) !== "false") continue;
     count("falseCollections");
     console.log(`${name}, ${collection.label}: false`);
   }
   if (!options.excerpts) continue;
-  for (const excerpt of generateExcerpts(recording)) {
+  for (const excerpt of generateLogExcerpts(recording)) {
     count("excerpts");
-    const problem = await checkExcerpt(excerpt, truth);
+    const problem = await findFalseAnswerToExcerpt(excerpt, truth);
     if (problem === null) continue;
     count("falseExcerpts");
     console.log(`${name}, ${excerpt.label}: ${problem}`);

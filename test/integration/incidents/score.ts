@@ -2,47 +2,55 @@
 
 import { explain, parseLogs } from "../../../checker/api.ts";
 import type { Diagnosis, Explanation } from "../../../traces/schema/explanation.ts";
-import { findOutages } from "./recording.ts";
-import type { InjectedFault, Interval, Log, Truth } from "./recording.ts";
-import type { Fault } from "./schedule.ts";
+import { listMeasuredOutages } from "./recording.ts";
+import type {
+  InjectedFault,
+  WallClockInterval,
+  RecordedLogFile,
+  IncidentGroundTruth,
+} from "./recording.ts";
+import type { ScheduledFault } from "./schedule.ts";
 
 /** `unknown` covers every answer that is true but incomplete. */
-export type Grade = "right" | "unknown" | "false";
+export type DiagnosisGrade = "right" | "unknown" | "false";
 
 /** `statements` covers the other findings, the timelines, the advice and the invariant checks. */
-export type Score = Record<"leader" | "cause" | "culprit" | "duration" | "statements", Grade>;
+export type DiagnosisScore = Record<
+  "leader" | "cause" | "culprit" | "duration" | "statements",
+  DiagnosisGrade
+>;
 
 type Claim = Diagnosis["cause"];
 
 /** These describe an election, not what started it, so they may name healthy members. */
 const symptomKinds: readonly Claim["kind"][] = ["lostQuorum", "splitVote", "falseLeadLivelock"];
 
-export async function explainLogs(logs: readonly Log[]): Promise<Explanation> {
+export async function explainLogs(logs: readonly RecordedLogFile[]): Promise<Explanation> {
   return explain(await parseLogs(logs), { model: false });
 }
 
-export function worstGrade(grades: readonly Grade[]): Grade {
+export function pickWorstGrade(grades: readonly DiagnosisGrade[]): DiagnosisGrade {
   if (grades.includes("false")) return "false";
   return grades.includes("unknown") ? "unknown" : "right";
 }
 
-function bestGrade(grades: readonly Grade[]): Grade {
+function pickBestGrade(grades: readonly DiagnosisGrade[]): DiagnosisGrade {
   if (grades.includes("right")) return "right";
   return grades.includes("unknown") ? "unknown" : "false";
 }
 
 /** Maps a name, address or Raft ID in an answer to the member's name. */
-export function resolveMember(label: string, { aliases }: Truth): string {
+export function resolveMemberName(label: string, { aliases }: IncidentGroundTruth): string {
   const bare = label.replace(/\.global$|:\d+$/, "");
   return Object.keys(aliases).find((name) => aliases[name]!.includes(bare)) ?? bare;
 }
 
 export const isAllClear = ({ kind }: Claim): boolean => kind === "none" || kind === "bootstrap";
-const toleranceOf = (truth: Truth): number => 2 * truth.schedule.electionMs;
-const lengthOf = ({ startMs, endMs }: Interval): number => endMs - startMs;
+const toleranceOf = (truth: IncidentGroundTruth): number => 2 * truth.schedule.electionMs;
+const lengthOf = ({ startMs, endMs }: WallClockInterval): number => endMs - startMs;
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
 
-function isLasting(fault: Fault): boolean {
+function isLasting(fault: ScheduledFault): boolean {
   return (
     fault.kind === "kill" ||
     fault.kind === "stop" ||
@@ -51,7 +59,7 @@ function isLasting(fault: Fault): boolean {
 }
 
 /** Tells how a fault ends a process, or returns null if it does not. */
-function classifyExit(fault: Fault): "killed" | "stopped" | null {
+function classifyExit(fault: ScheduledFault): "killed" | "stopped" | null {
   if (fault.kind === "kill" || (fault.kind === "restart" && fault.signal === "SIGKILL"))
     return "killed";
   return ["stop", "restart", "rollingRestart", "removeMember"].includes(fault.kind)
@@ -59,7 +67,7 @@ function classifyExit(fault: Fault): "killed" | "stopped" | null {
     : null;
 }
 
-function isPlanned(fault: Fault): boolean {
+function isPlanned(fault: ScheduledFault): boolean {
   return (
     fault.kind === "transfer" ||
     fault.kind === "addMember" ||
@@ -68,9 +76,9 @@ function isPlanned(fault: Fault): boolean {
 }
 
 /** Returns the lengths of the outages between a fault and the next one, in order. */
-function measureOutages(injected: InjectedFault, truth: Truth): number[] {
+function measureOutages(injected: InjectedFault, truth: IncidentGroundTruth): number[] {
   const untilMs = truth.faults[truth.faults.indexOf(injected) + 1]?.startMs ?? Infinity;
-  return findOutages(truth)
+  return listMeasuredOutages(truth)
     .filter(({ endMs }) => endMs > injected.startMs && endMs <= untilMs)
     .map(lengthOf);
 }
@@ -79,24 +87,28 @@ function measureOutages(injected: InjectedFault, truth: Truth): number[] {
  * Returns the faults that an answer should put first: the one that ended the service, or else those
  * that last, or else the one with the longest outage. Outages within the tolerance are tied.
  */
-function findWorstFaults(truth: Truth): InjectedFault[] {
+function findWorstFaults(truth: IncidentGroundTruth): InjectedFault[] {
   if (truth.leader === null) return truth.faults.slice(-1);
   const lasting = truth.faults.filter(({ fault }) => isLasting(fault));
   if (lasting.length > 0) return lasting;
-  const longestMs = Math.max(0, ...findOutages(truth).map(lengthOf));
+  const longestMs = Math.max(0, ...listMeasuredOutages(truth).map(lengthOf));
   return truth.faults.filter(
     (injected) => sum(measureOutages(injected, truth)) >= longestMs - toleranceOf(truth),
   );
 }
 
 /** Grades a kind of cause as a description of one fault. A true consequence of the fault is `unknown`. */
-function gradeKind({ kind, reason }: Claim, injected: InjectedFault, truth: Truth): Grade {
+function gradeKind(
+  { kind, reason }: Claim,
+  injected: InjectedFault,
+  truth: IncidentGroundTruth,
+): DiagnosisGrade {
   const { fault, members, leaderBefore } = injected;
   const { product } = truth.schedule;
   const exit = classifyExit(fault);
   const wasAbsent = exit !== null || fault.kind === "pause" || fault.kind === "partition";
   const hitLeader = members.includes(leaderBefore);
-  const grade = (isRight: boolean, isTrue = false): Grade => {
+  const grade = (isRight: boolean, isTrue = false): DiagnosisGrade => {
     if (isRight) return "right";
     return isTrue ? "unknown" : "false";
   };
@@ -104,7 +116,7 @@ function gradeKind({ kind, reason }: Claim, injected: InjectedFault, truth: Trut
   const hadOutage = measureOutages(injected, truth).length > 0;
   const returned = wasAbsent && !isLasting(fault);
   const hasAutopilotCleanup = product === "consul" || product === "nomad";
-  const grades: Partial<Record<Claim["kind"], Grade>> = {
+  const grades: Partial<Record<Claim["kind"], DiagnosisGrade>> = {
     memberDown: grade(exit !== null && fault.kind !== "removeMember", exit !== null),
     processPaused: grade(fault.kind === "pause"),
     slowLeader: grade(false, fault.kind === "pause" && hitLeader && reason !== "disk"),
@@ -124,8 +136,8 @@ function gradeKind({ kind, reason }: Claim, injected: InjectedFault, truth: Trut
 }
 
 /** Returns the faults that the claim truthfully describes for at least one of its members. */
-function matchFaults(claim: Claim, truth: Truth): InjectedFault[] {
-  const names = claim.members.map((label) => resolveMember(label, truth));
+function matchFaults(claim: Claim, truth: IncidentGroundTruth): InjectedFault[] {
+  const names = claim.members.map((label) => resolveMemberName(label, truth));
   return truth.faults.filter(
     (injected) =>
       gradeKind(claim, injected, truth) !== "false" &&
@@ -134,32 +146,38 @@ function matchFaults(claim: Claim, truth: Truth): InjectedFault[] {
 }
 
 /** Tells whether a claim says that something happened to a member to which it did not happen. */
-export function isFalseClaim(claim: Claim, truth: Truth): boolean {
+export function isFalseCauseClaim(claim: Claim, truth: IncidentGroundTruth): boolean {
   if (claim.kind === "unknown" || isAllClear(claim) || symptomKinds.includes(claim.kind))
     return false;
   const affected = matchFaults(claim, truth).flatMap(({ members }) => members);
   return (
     affected.length === 0 ||
-    claim.members.some((label) => !affected.includes(resolveMember(label, truth)))
+    claim.members.some((label) => !affected.includes(resolveMemberName(label, truth)))
   );
 }
 
-function gradeLeader({ state, member }: Diagnosis["leader"], truth: Truth): Grade {
+function gradeLeader(
+  { state, member }: Diagnosis["leader"],
+  truth: IncidentGroundTruth,
+): DiagnosisGrade {
   if (state === "unknown") return "unknown";
-  const claimed = state === "none" ? null : resolveMember(String(member), truth);
+  const claimed = state === "none" ? null : resolveMemberName(String(member), truth);
   return claimed === truth.leader ? "right" : "false";
 }
 
-function gradeCause(claim: Claim, truth: Truth): Pick<Score, "cause" | "culprit"> {
-  const both = (grade: Grade) => ({ cause: grade, culprit: grade });
+function gradeCause(
+  claim: Claim,
+  truth: IncidentGroundTruth,
+): Pick<DiagnosisScore, "cause" | "culprit"> {
+  const both = (grade: DiagnosisGrade) => ({ cause: grade, culprit: grade });
   if (isAllClear(claim)) {
     if (truth.faults.every(({ fault }) => fault.kind === "addMember")) return both("right");
     return both(truth.faults.every(({ fault }) => isPlanned(fault)) ? "unknown" : "false");
   }
   if (symptomKinds.includes(claim.kind))
-    return both(findOutages(truth).length > 0 ? "unknown" : "false");
-  const names = claim.members.map((label) => resolveMember(label, truth));
-  if (isFalseClaim(claim, truth)) {
+    return both(listMeasuredOutages(truth).length > 0 ? "unknown" : "false");
+  const names = claim.members.map((label) => resolveMemberName(label, truth));
+  if (isFalseCauseClaim(claim, truth)) {
     const affected = truth.faults.flatMap(({ members }) => members);
     return {
       cause: "false",
@@ -187,9 +205,13 @@ function gradeCause(claim: Claim, truth: Truth): Pick<Score, "cause" | "culprit"
  * Compares an outage with those that followed the fault that it is attributed to. Where a fault
  * caused several, the longest and the total are right, and any other one is incomplete.
  */
-function gradeDuration(outage: Diagnosis["outage"], claim: Claim, truth: Truth): Grade {
+function gradeDuration(
+  outage: Diagnosis["outage"],
+  claim: Claim,
+  truth: IncidentGroundTruth,
+): DiagnosisGrade {
   const toleranceMs = toleranceOf(truth);
-  const all = findOutages(truth).map(lengthOf);
+  const all = listMeasuredOutages(truth).map(lengthOf);
   if (outage?.ongoing && truth.leader !== null) return "false";
   const matched = matchFaults(claim, truth);
   const candidates =
@@ -207,7 +229,7 @@ function gradeDuration(outage: Diagnosis["outage"], claim: Claim, truth: Truth):
     // The duration of an outage that has not ended is a lower bound.
     return claimedMs < all.at(-1)! ? "unknown" : "false";
   }
-  return bestGrade(
+  return pickBestGrade(
     candidates.map((lengths) => {
       if (isClose(Math.max(0, ...lengths)) || isClose(sum(lengths)))
         return truth.leader === null ? "unknown" : "right";
@@ -217,10 +239,13 @@ function gradeDuration(outage: Diagnosis["outage"], claim: Claim, truth: Truth):
 }
 
 /** Lists the states in the timelines that a member was never in. */
-export function findFalseStates(timelines: Explanation["timelines"], truth: Truth): string[] {
+export function findFalseMemberStates(
+  timelines: Explanation["timelines"],
+  truth: IncidentGroundTruth,
+): string[] {
   const statements: string[] = [];
   for (const { member, periods } of timelines) {
-    const name = resolveMember(member, truth);
+    const name = resolveMemberName(member, truth);
     const faults = truth.faults.filter(({ members }) => members.includes(name));
     const happened = {
       running: true,
@@ -240,22 +265,22 @@ export function findFalseStates(timelines: Explanation["timelines"], truth: Trut
 /** Lists what is false in an explanation of complete logs, apart from its leader and first finding. */
 export function findFalseStatements(
   { answer, checks, timelines }: Explanation,
-  truth: Truth,
+  truth: IncidentGroundTruth,
 ): string[] {
   const statements = checks.filter(({ holds }) => !holds).map(({ name }) => `violation of ${name}`);
-  statements.push(...findFalseStates(timelines, truth));
+  statements.push(...findFalseMemberStates(timelines, truth));
   // Complete logs identify their writers. An excerpt may not, and then names a member in two ways.
-  const names = timelines.map(({ member }) => resolveMember(member, truth));
+  const names = timelines.map(({ member }) => resolveMemberName(member, truth));
   for (const name of names.filter((other, i) => names.indexOf(other) < i))
     statements.push(`two timelines for ${name}`);
   for (const finding of answer.findings.slice(1)) {
     if (isAllClear(finding)) continue;
     const hasFalseOutage =
       finding.outage !== null && gradeDuration(finding.outage, finding, truth) === "false";
-    if (isFalseClaim(finding, truth) || hasFalseOutage)
+    if (isFalseCauseClaim(finding, truth) || hasFalseOutage)
       statements.push(`finding ${JSON.stringify(finding)}`);
   }
-  const has = (...kinds: Fault["kind"][]): boolean =>
+  const has = (...kinds: ScheduledFault["kind"][]): boolean =>
     truth.faults.some(({ fault }) => kinds.includes(fault.kind));
   const isWarranted: Partial<Record<Diagnosis["actions"][number]["kind"], boolean>> = {
     fixNetwork: has("partition"),
@@ -271,7 +296,10 @@ export function findFalseStatements(
 }
 
 /** Grades the explanation of an incident's complete logs. */
-export function scoreExplanation(explanation: Explanation, truth: Truth): Score {
+export function scoreExplanation(
+  explanation: Explanation,
+  truth: IncidentGroundTruth,
+): DiagnosisScore {
   const { leader, cause, outage } = explanation.answer;
   return {
     leader: gradeLeader(leader, truth),

@@ -1,6 +1,6 @@
 /** Reads and rewrites the timestamps of recorded logs, independently of the parser under test. */
 
-import type { Log } from "./recording.ts";
+import type { RecordedLogFile } from "./recording.ts";
 
 export interface TimedLine {
   readonly text: string;
@@ -17,7 +17,7 @@ const parseWholeSecondsMs = ([, year, , month, day, , time]: RegExpExecArray): n
  * Splits a log into lines whose times never decrease. A line without a timestamp, or with a less
  * precise one, gets the time of the line before it. Leading lines get that of the first timestamp.
  */
-export function splitIntoTimedLines({ text: content }: Log): TimedLine[] {
+export function splitIntoTimedLines({ text: content }: RecordedLogFile): TimedLine[] {
   const parseMs = (text: string): number => {
     const match = timestampPattern.exec(text);
     return match === null ? 0 : parseWholeSecondsMs(match) + 1000 * Number(match[7] ?? 0);
@@ -32,7 +32,10 @@ export function splitIntoTimedLines({ text: content }: Log): TimedLine[] {
     });
 }
 
-export const joinIntoLog = (name: string, lines: readonly Pick<TimedLine, "text">[]): Log => ({
+export const joinIntoLog = (
+  name: string,
+  lines: readonly Pick<TimedLine, "text">[],
+): RecordedLogFile => ({
   name,
   text: lines.map(({ text }) => `${text}\n`).join(""),
 });
@@ -41,7 +44,10 @@ export const joinIntoLog = (name: string, lines: readonly Pick<TimedLine, "text"
  * Returns the log as it would be if the host's clock were `offsetMs` ahead. A timestamp without a
  * fraction is shifted by whole seconds.
  */
-export function shiftLogClock({ name, text: content }: Log, offsetMs: number): Log {
+export function shiftLogClock(
+  { name, text: content }: RecordedLogFile,
+  offsetMs: number,
+): RecordedLogFile {
   const shiftLine = (text: string): string => {
     const match = timestampPattern.exec(text);
     if (match === null) return text;

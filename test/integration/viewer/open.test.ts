@@ -8,7 +8,7 @@ import { gzipSync } from "node:zlib";
 import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
 
-import { explain } from "../../../traces/logs/diagnosis/explain.ts";
+import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { buildLogPageData, buildPageHeader } from "../../../traces/viewer/page-data.ts";
 import { renderFileDropPage } from "../../../traces/viewer/page.tsx";
 import { toyLassoTrace } from "../../traces/toy-traces.ts";
@@ -50,7 +50,9 @@ describe("file drop page", () => {
   test("shows the diagnosis, chart and evidence for a dropped log", async () => {
     const { page } = await getSharedPage();
     const history = await loadIncidentHistory();
-    const { title } = buildPageHeader(buildLogPageData(history, explain(history, { ask: null })));
+    const { title } = buildPageHeader(
+      buildLogPageData(history, explainHistory(history, { remedyModel: null })),
+    );
     await drop(page, encodeFile("incident.txt.gz", gzipSync(text)));
     await page.waitForSelector(".chart");
     assert.equal(await page.textContent("h1"), title);

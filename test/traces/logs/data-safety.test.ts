@@ -8,7 +8,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { explain } from "../../../traces/logs/diagnosis/explain.ts";
+import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 import { seededFastCheckOptions } from "../../support/seeded.ts";
 
@@ -63,7 +63,7 @@ test("destructive advice always starts with a backup and a check of which member
       const files = chosen.map(({ name, text }, i) => ({ name: `${i}-${name}`, chunks: [text] }));
       const read = await readHistoryFromStreams(files);
       if (!read.ok) return;
-      const { answer, episodes } = explain(read.value, { ask: null });
+      const { answer, episodes } = explainHistory(read.value, { remedyModel: null });
       const advice = [...answer.actions, ...episodes.flatMap(({ remedies }) => remedies)];
       for (const { message } of advice)
         if (destructivePattern.test(message)) assert.match(message, safeguardPattern);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { explain } from "../../../traces/logs/diagnosis/explain.ts";
+import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import type { Diagnosis } from "../../../traces/schema/explanation.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 
@@ -560,7 +560,7 @@ async function diagnose(logs: Readonly<Record<string, string>>): Promise<Diagnos
     Object.entries(logs).map(([name, text]) => ({ name, text })),
   );
   assert.ok(read.ok, read.ok ? "" : read.error);
-  return explain(read.value, { ask: null }).answer;
+  return explainHistory(read.value, { remedyModel: null }).answer;
 }
 
 test("separates the logs of two clusters", async () => {

@@ -125,10 +125,10 @@ test("uses the model to estimate the effect of enabling PreVote", async () => {
   const { episodes, settings } = JSON.parse(text) as Explanation;
   assert.deepEqual(settings.estimated, { electionTick: 5, heartbeatMs: 300, electionMs: 1500 });
   const vote = episodes[1]?.remedies.find(({ action }) => action === "enablePreVote");
-  assert.equal(vote?.model?.now.variant, "etcd-3.1.4");
-  assert.equal(vote?.model?.then.variant, "etcd-3.4+prevote");
-  assert.ok((vote?.model?.now.meanMs ?? 0) > (vote?.model?.then.meanMs ?? Infinity));
-  assert.equal(vote?.model?.then.expectedStepDowns?.toFixed(6), "1.000000");
+  assert.equal(vote?.model?.before.variant, "etcd-3.1.4");
+  assert.equal(vote?.model?.after.variant, "etcd-3.4+prevote");
+  assert.ok((vote?.model?.before.meanMs ?? 0) > (vote?.model?.after.meanMs ?? Infinity));
+  assert.equal(vote?.model?.after.expectedStepDowns?.toFixed(6), "1.000000");
 });
 
 test("the output matches its schema, and a schema error names the invalid field", async () => {
@@ -200,8 +200,11 @@ test("orders events by messages despite clock skew, and reports the skew", async
     "b.log": formatCapnslog(late),
   });
   const [difference] = clockDifferences;
-  assert.equal(difference?.shown, "apart");
-  assert.ok(Math.abs(Math.abs(difference?.aheadMs ?? 0) - 39_950) <= 51, `${difference?.aheadMs}`);
+  assert.equal(difference?.skew, "detected");
+  assert.ok(
+    Math.abs(Math.abs(difference?.offsetMs ?? 0) - 39_950) <= 51,
+    `${difference?.offsetMs}`,
+  );
   assert.deepEqual(episodes[0]?.stable, { leader: a, term: 3 });
 });
 
@@ -238,7 +241,7 @@ test("distinguishes a leadership transfer from a lost quorum", async () => {
     episodes.map(({ causes }) => causes.map(({ kind }) => kind)),
     [["plannedTransfer"], ["lostQuorum"]],
   );
-  assert.equal(episodes[0]?.campaigns[0]?.why, "transfer");
+  assert.equal(episodes[0]?.campaigns[0]?.trigger, "transfer");
 });
 
 test("rejects the logs of another Raft implementation, and a malformed --member", async () => {

@@ -6,7 +6,7 @@ import test from "node:test";
 import { zipSync, gzipSync, strToU8 } from "fflate";
 
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
-import type { History } from "../../../traces/logs/history/history.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { slowTest } from "../../support/suite.ts";
 
 const id = "a1b2c3d4e5f60718";
@@ -45,13 +45,13 @@ const quote = (text: string): string => JSON.stringify(text);
 async function readChunks(
   chunks: readonly (string | Uint8Array)[],
   name = "x.txt",
-): Promise<History> {
+): Promise<LogHistory> {
   const read = await readHistoryFromStreams([{ name, chunks }]);
   assert.ok(read.ok, read.ok ? "" : read.error);
   return read.value;
 }
 
-function assertExpectedHistory(history: History, format: string): void {
+function assertExpectedHistory(history: LogHistory, format: string): void {
   const [member, ...others] = history.members;
   assert.equal(others.length, 0, `${format}: ${others.map(({ name }) => name).join()}`);
   assert.equal(member?.id, id, format);

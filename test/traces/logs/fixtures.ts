@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import type { History } from "../../../traces/logs/history/history.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import type { LogReadOptions } from "../../../traces/logs/ingest/read-files.ts";
 
@@ -23,7 +23,7 @@ export const formatZapLine = (ts: string, extra: string, msg: string): string =>
 export async function readHistoryFromTexts(
   files: Readonly<Record<string, string | Buffer>>,
   options: LogReadOptions = {},
-): Promise<History> {
+): Promise<LogHistory> {
   const read = await tryReadHistoryFromTexts(files, options);
   assert.ok(read.ok, read.ok ? "" : read.error);
   return read.value;

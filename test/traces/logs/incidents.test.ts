@@ -4,13 +4,23 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { Diagnosis } from "../../../traces/schema/explanation.ts";
-import { checkExcerpt, generateExcerpts } from "../../integration/incidents/excerpts.ts";
-import { formatIncidentName, readCorpus } from "../../integration/incidents/recording.ts";
-import { generateSchedule } from "../../integration/incidents/schedule.ts";
-import { explainLogs, scoreExplanation, worstGrade } from "../../integration/incidents/score.ts";
+import {
+  findFalseAnswerToExcerpt,
+  generateLogExcerpts,
+} from "../../integration/incidents/excerpts.ts";
+import { formatIncidentName, readIncidentCorpus } from "../../integration/incidents/recording.ts";
+import { generateIncidentSchedule } from "../../integration/incidents/schedule.ts";
+import {
+  explainLogs,
+  scoreExplanation,
+  pickWorstGrade,
+} from "../../integration/incidents/score.ts";
+import { generateLogCollections } from "../../integration/incidents/collections.ts";
+import type { IncidentRecording } from "../../integration/incidents/recording.ts";
+import { shiftLogClock } from "../../integration/incidents/timed-lines.ts";
 import { slowTest } from "../../support/suite.ts";
 
-const corpus = readCorpus();
+const corpus = readIncidentCorpus();
 
 for (const { truth, logs } of corpus) {
   const faults = truth.faults.map(({ fault }) => fault.kind).join(", ") || "no fault";
@@ -18,7 +28,38 @@ for (const { truth, logs } of corpus) {
     const explanation = await explainLogs(logs);
     const score = scoreExplanation(explanation, truth);
     const details = JSON.stringify([score, explanation.answer, truth.journal], null, 2);
-    assert.equal(worstGrade(Object.values(score)), "right", details);
+    assert.equal(pickWorstGrade(Object.values(score)), "right", details);
+  });
+}
+
+const findRecording = (seed: number): IncidentRecording =>
+  corpus.find(({ truth }) => truth.schedule.seed === seed)!;
+
+async function assertRightInEveryCollection(recording: IncidentRecording): Promise<void> {
+  for (const { label, logs } of generateLogCollections(recording)) {
+    const score = scoreExplanation(await explainLogs(logs), recording.truth);
+    const details = `${recording.truth.schedule.seed}, ${label}: ${JSON.stringify(score)}`;
+    assert.equal(pickWorstGrade(Object.values(score)), "right", details);
+  }
+}
+
+test("rotating, merging or skewing the logs of a Nomad incident does not change its diagnosis", () =>
+  assertRightInEveryCollection(findRecording(6018)));
+
+slowTest("rotating, merging or skewing the logs changes no diagnosis", async () => {
+  for (const recording of corpus) await assertRightInEveryCollection(recording);
+});
+
+for (const seed of [1024, 1013, 1040]) {
+  const { logs, truth } = findRecording(seed);
+  test(`detects a clock of ${truth.schedule.product} that is 45 s ahead, and only then`, async () => {
+    const listOffsetsSeconds = async (given: typeof logs): Promise<number[]> =>
+      (await explainLogs(given)).clockDifferences
+        .filter(({ skew }) => skew === "detected")
+        .map(({ offsetMs }) => Math.round(Math.abs(offsetMs!) / 1000));
+    assert.deepEqual(await listOffsetsSeconds(logs), []);
+    const shifted = logs.with(1, shiftLogClock(logs[1]!, 45_000));
+    assert.deepEqual(new Set(await listOffsetsSeconds(shifted)), new Set([45]));
   });
 }
 
@@ -26,9 +67,9 @@ slowTest("under 1% of the answers to truncated logs are false", async () => {
   const problems: string[] = [];
   let count = 0;
   for (const recording of corpus) {
-    for (const excerpt of generateExcerpts(recording)) {
+    for (const excerpt of generateLogExcerpts(recording)) {
       count++;
-      const problem = await checkExcerpt(excerpt, recording.truth);
+      const problem = await findFalseAnswerToExcerpt(excerpt, recording.truth);
       if (problem !== null)
         problems.push(`${recording.truth.schedule.seed}, ${excerpt.label}: ${problem}`);
     }
@@ -38,12 +79,12 @@ slowTest("under 1% of the answers to truncated logs are false", async () => {
 
 test("a seed reproduces its schedule", () => {
   for (const { truth } of corpus)
-    assert.deepEqual(generateSchedule(truth.schedule.seed), truth.schedule);
+    assert.deepEqual(generateIncidentSchedule(truth.schedule.seed), truth.schedule);
 });
 
 test("the scorer detects each kind of wrong or incomplete answer", async () => {
   // kv2, kv3 and kv5 were killed, which left kv1 and kv4 without a quorum for 31 s.
-  const { truth, logs } = corpus.find((recording) => recording.truth.schedule.seed === 1050)!;
+  const { truth, logs } = findRecording(1050);
   const explanation = await explainLogs(logs);
   const { answer } = explanation;
   const score = (change: Partial<Diagnosis>) =>

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { explain } from "../../../traces/logs/diagnosis/explain.ts";
+import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { listDiagnosisMismatches, readLabelledIncidents } from "./labelled-incidents.ts";
 
@@ -16,7 +16,10 @@ for (const { name, why, expect, logs } of readLabelledIncidents(
   test(`explains ${name}`, async () => {
     const read = await readHistoryFromFiles(logs);
     assert.ok(read.ok);
-    const mismatches = listDiagnosisMismatches(explain(read.value, { ask: null }).answer, expect);
+    const mismatches = listDiagnosisMismatches(
+      explainHistory(read.value, { remedyModel: null }).answer,
+      expect,
+    );
     assert.deepEqual(mismatches, [], `${mismatches.join("; ")}\n${why}`);
   });
 }

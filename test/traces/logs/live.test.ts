@@ -16,8 +16,8 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-import { createStatusTracker } from "../../../traces/logs/diagnosis/follow.ts";
-import type { History } from "../../../traces/logs/history/history.ts";
+import { createLiveDiagnosisTracker } from "../../../traces/logs/diagnosis/follow.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 import { discoverLocalLogs } from "../../../traces/logs/ingest/discover.ts";
 import { repositoryRoot } from "../../support/figures.ts";
@@ -77,9 +77,9 @@ test("reports changes in a busy log as they happen, and prints one document on C
 async function assertLiveStatuses(
   steps: readonly (readonly [line: string, status: RegExp])[],
 ): Promise<void> {
-  const trackStatus = createStatusTracker();
+  const trackStatus = createLiveDiagnosisTracker();
   const statuses: string[] = [];
-  let getHistory: () => History;
+  let getHistory: () => LogHistory;
   function* feed(): Generator<string> {
     for (const [text] of steps) {
       yield text;

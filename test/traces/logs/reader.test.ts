@@ -168,7 +168,7 @@ test("ignores the errors of other programs in a host's journal", async () => {
   });
   assert.equal(members.length, 1);
   assert.deepEqual(
-    members[0]?.server.map(({ place }) => place.line),
+    members[0]?.server.map(({ location: place }) => place.line),
     [4],
   );
 });

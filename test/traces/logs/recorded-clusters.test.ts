@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { explain } from "../../../traces/logs/diagnosis/explain.ts";
+import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import type { ExplainedEpisode } from "../../../traces/schema/explanation.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { readRecordedClusters } from "../../support/recorded-clusters.ts";
@@ -28,7 +28,7 @@ async function assertMatchesOutcome(
 ): Promise<void> {
   const read = await readHistoryFromFiles(files);
   assert.ok(read.ok, name);
-  const explanation = explain(read.value, { ask: null });
+  const explanation = explainHistory(read.value, { remedyModel: null });
   const last = explanation.episodes.filter(({ kind }) => kind === "disturbance").at(-1);
   assert.ok(last, name);
   assert.deepEqual(summarizeEpisode(last), summarizeOutcome(outcome), name);

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { explain } from "../../../traces/logs/diagnosis/explain.ts";
+import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 
 /** Explains a sample archive, optionally from the logs of some members only. */
@@ -16,7 +16,7 @@ async function explainSample(name: string, only?: readonly string[]) {
   ]);
   assert.ok(read.ok);
   const members = read.value.members.filter((member) => only?.includes(member.name) ?? true);
-  return explain({ ...read.value, members }, { ask: null }).answer;
+  return explainHistory({ ...read.value, members }, { remedyModel: null }).answer;
 }
 
 test("for every subset of logs, peers.json lists all five servers or is withheld", async () => {

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { explain } from "../../../traces/logs/diagnosis/explain.ts";
-import { analyzeHistory } from "../../../traces/logs/history/analysis.ts";
-import type { History } from "../../../traces/logs/history/history.ts";
+import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { reconstructExecutionFromLogs } from "../../../traces/timeline/from-logs.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../../../traces/timeline/timeline.ts";
@@ -15,8 +15,8 @@ import { buildLogPageData, buildPageHeader } from "../../../traces/viewer/page-d
 import { loadHistory } from "../../checker/validate/helpers.ts";
 import { loadIncidentHistory } from "./incident.ts";
 
-function toTimeline(history: History): ExecutionTimeline {
-  const analysis = analyzeHistory(history);
+function toTimeline(history: LogHistory): ExecutionTimeline {
+  const analysis = analyzeLogHistory(history);
   return buildLogTimeline(reconstructExecutionFromLogs(analysis, analysis.order.all));
 }
 
@@ -61,7 +61,7 @@ test("includes every Raft line once, in the order of its member's log", async ()
     const lines = timeline.steps
       .filter(({ member }) => member === name)
       .flatMap((step) => step.lines.map(({ location }) => location?.line));
-    const raftLineNumbers = new Set(raft.map(({ place }) => place.line));
+    const raftLineNumbers = new Set(raft.map(({ location: place }) => place.line));
     assert.deepEqual(
       lines.filter((line) => raftLineNumbers.has(line ?? 0)),
       [...raftLineNumbers],
@@ -71,7 +71,7 @@ test("includes every Raft line once, in the order of its member's log", async ()
 
 test("the timeline and the diagnosis agree on event counts", async () => {
   const history = await loadIncidentHistory();
-  const { episodes } = explain(history, { ask: null });
+  const { episodes } = explainHistory(history, { remedyModel: null });
   const { steps } = toTimeline(history);
   const countEvents = (kind: TimelineEventKind): number =>
     steps.filter(({ events }) => events.some((event) => event.kind === kind)).length;
@@ -135,7 +135,7 @@ test("the page header does not attribute a Consul version to etcd", async () => 
     '2024-05-01T10:00:00.000Z [INFO]  agent.server.raft: entering candidate state: node="Node at 10.0.0.1:8300 [Candidate]" term=2',
   ].join("\n");
   const history = await loadHistory({ name: "server.log", text });
-  const explanation = explain(history, { ask: null });
+  const explanation = explainHistory(history, { remedyModel: null });
   const { subtitle } = buildPageHeader(buildLogPageData(history, explanation));
   assert.match(subtitle, /\(version 1\.16\.2\)$/);
 });

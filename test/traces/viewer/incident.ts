@@ -3,8 +3,8 @@
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { explain } from "../../../traces/logs/diagnosis/explain.ts";
-import type { History } from "../../../traces/logs/history/history.ts";
+import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { renderExplanationPage } from "../../../traces/viewer/page.tsx";
 import { loadHistory } from "../../checker/validate/helpers.ts";
 
@@ -13,9 +13,9 @@ export const incidentLogPath = join(
   "../logs/samples/incident.txt",
 );
 
-export const loadIncidentHistory = (): Promise<History> => loadHistory(incidentLogPath);
+export const loadIncidentHistory = (): Promise<LogHistory> => loadHistory(incidentLogPath);
 
 export async function renderIncidentLogPage(): Promise<string> {
   const history = await loadIncidentHistory();
-  return await renderExplanationPage(history, explain(history, { ask: null }));
+  return await renderExplanationPage(history, explainHistory(history, { remedyModel: null }));
 }

@@ -3,29 +3,29 @@
 import type { CauseKind } from "../../schema/explanation.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import type { HistoryEvent } from "../history/causal-order.ts";
-import type { Certainty, FaultPeriod } from "../history/fault-period.ts";
-import { isOngoing, overlaps } from "../history/intervals.ts";
-import type { Interval } from "../history/intervals.ts";
-import type { Outage } from "../history/leadership.ts";
-import type { Advice } from "./advice.ts";
+import type { DiagnosisCertainty, MemberFaultPeriod } from "../history/fault-period.ts";
+import { isIntervalOngoing, intervalsOverlap } from "../history/intervals.ts";
+import type { TimeInterval } from "../history/intervals.ts";
+import type { LeaderOutage } from "../history/leadership.ts";
+import type { OperatorAdvice } from "./advice.ts";
 
 /** One occurrence of a cause. Definitions extend it with typed details. */
-export interface Detection extends Interval {
+export interface CauseDetection extends TimeInterval {
   /** The IDs of the members at fault, not of those affected. */
   readonly members: readonly string[];
-  readonly certainty: Certainty;
+  readonly certainty: DiagnosisCertainty;
   readonly evidence: readonly HistoryEvent[];
   /** When the last of several faults began. The default is `startMs`. */
   readonly latestStartMs?: number;
   readonly reason?: string | null;
   /** The outages that it caused or prolonged. */
-  readonly outages?: readonly Outage[];
+  readonly outages?: readonly LeaderOutage[];
   /** The default is `fault`. A `warning` has not affected the cluster; `routine` is normal operation. */
   readonly severity?: "fault" | "planned" | "warning" | "routine";
 }
 
 /** The analysis, with the names of a detection's members. */
-export type CauseContext = LogAnalysis & { readonly who: string };
+export type CauseTextContext = LogAnalysis & { readonly who: string };
 
 /** Of two findings with the same impact, the one with the earlier priority explains the other. */
 export const causePriorities = [
@@ -40,27 +40,27 @@ export const causePriorities = [
   "unexplained",
 ] as const;
 
-interface CauseDefinition<Found extends Detection> {
+interface CauseDefinition<Found extends CauseDetection> {
   readonly kind: CauseKind | ((found: Found) => CauseKind);
   readonly priority: (typeof causePriorities)[number];
   readonly detect: (analysis: LogAnalysis) => readonly Found[];
-  readonly describe: (found: Found, context: CauseContext) => string;
+  readonly describe: (found: Found, context: CauseTextContext) => string;
   /** Returns the most useful action first. Entries that are `false` do not apply. */
-  readonly advise: (found: Found, context: CauseContext) => readonly (Advice | false)[];
+  readonly advise: (found: Found, context: CauseTextContext) => readonly (OperatorAdvice | false)[];
 }
 
 /** A detection with its kind. Texts are produced on demand, as a long log has many findings. */
-export interface CauseFinding extends Required<Detection> {
+export interface CauseFinding extends Required<CauseDetection> {
   readonly kind: CauseKind;
   readonly priority: number;
   readonly describe: () => string;
-  readonly advise: () => Advice[];
+  readonly advise: () => OperatorAdvice[];
 }
 
 export type CauseDetector = (analysis: LogAnalysis) => CauseFinding[];
 
 /** Binds a cause's detector to its texts, which receive the detector's own result type. */
-export function defineCause<Found extends Detection>({
+export function defineCauseDetector<Found extends CauseDetection>({
   kind,
   priority,
   detect,
@@ -69,8 +69,11 @@ export function defineCause<Found extends Detection>({
 }: CauseDefinition<Found>): CauseDetector {
   return (analysis) =>
     detect(analysis).map((found) => {
-      const members = sortByName(found.members, analysis);
-      const getContext = (): CauseContext => ({ ...analysis, who: analysis.formatNames(members) });
+      const members = sortMemberIdsByName(found.members, analysis);
+      const getContext = (): CauseTextContext => ({
+        ...analysis,
+        who: analysis.formatNames(members),
+      });
       return {
         latestStartMs: found.startMs,
         reason: null,
@@ -86,15 +89,17 @@ export function defineCause<Found extends Detection>({
     });
 }
 
-export const sortByName = (ids: readonly string[], { formatNames }: LogAnalysis): string[] =>
-  [...new Set(ids)].sort((a, b) => (formatNames([a]) < formatNames([b]) ? -1 : 1));
+export const sortMemberIdsByName = (
+  ids: readonly string[],
+  { formatNames }: LogAnalysis,
+): string[] => [...new Set(ids)].sort((a, b) => (formatNames([a]) < formatNames([b]) ? -1 : 1));
 
 /** Returns a detection that spans the given lines, or none if there are no lines. */
-export function detectFromLines(
+export function createDetectionFromLines(
   members: readonly string[],
   evidence: readonly HistoryEvent[],
-  certainty: Certainty = "confirmed",
-): Detection[] {
+  certainty: DiagnosisCertainty = "confirmed",
+): CauseDetection[] {
   if (evidence[0] === undefined) return [];
   return [
     {
@@ -108,14 +113,18 @@ export function detectFromLines(
 }
 
 /** Like `detectFromLines`, for a cause that lasts as long as an outage. */
-export const detectInOutage = (
-  outage: Outage,
-  ...lines: Parameters<typeof detectFromLines>
-): Detection[] =>
-  detectFromLines(...lines).map((found) => ({ ...found, endMs: outage.endMs, outages: [outage] }));
+export const createDetectionInOutage = (
+  outage: LeaderOutage,
+  ...lines: Parameters<typeof createDetectionFromLines>
+): CauseDetection[] =>
+  createDetectionFromLines(...lines).map((found) => ({
+    ...found,
+    endMs: outage.endMs,
+    outages: [outage],
+  }));
 
 /** Extends a detection until each of its members has a leader again, and adds the outages of that time. */
-export function extendUntilRecovery<Found extends Detection>(
+export function extendDetectionUntilRecovery<Found extends CauseDetection>(
   found: Found,
   analysis: LogAnalysis,
 ): Found {
@@ -129,18 +138,19 @@ export function extendUntilRecovery<Found extends Detection>(
   const extended = { ...found, endMs: Math.max(...recoveries) };
   const outages = analysis.outages.filter(
     (outage) =>
-      overlaps(outage, extended) &&
-      (isOngoing(outage) || outage.faults.some(({ member }) => found.members.includes(member))),
+      intervalsOverlap(outage, extended) &&
+      (isIntervalOngoing(outage) ||
+        outage.faults.some(({ member }) => found.members.includes(member))),
   );
   return { ...extended, outages };
 }
 
-export interface FaultDetection<Period> extends Detection {
+export interface FaultDetection<Period> extends CauseDetection {
   readonly periods: readonly Period[];
 }
 
 /** Groups faults that began together, or that all last to the end of the logs, into detections. */
-export function detectFromFaults<Period extends FaultPeriod>(
+export function groupFaultsIntoDetections<Period extends MemberFaultPeriod>(
   periods: readonly Period[],
   analysis: LogAnalysis,
 ): FaultDetection<Period>[] {
@@ -149,18 +159,18 @@ export function detectFromFaults<Period extends FaultPeriod>(
   for (const period of periods) {
     const isRelated = (other: Period): boolean =>
       (other.certainty === "unknown") === (period.certainty === "unknown") &&
-      ((isOngoing(other) && isOngoing(period)) ||
-        (overlaps(other, period, analysis.electionMs) &&
+      ((isIntervalOngoing(other) && isIntervalOngoing(period)) ||
+        (intervalsOverlap(other, period, analysis.electionMs) &&
           (period.startMs - other.startMs < slackMs ||
             Math.abs(period.endMs - other.endMs) < slackMs)));
     const group = groups.findLast((candidate) => candidate.some(isRelated));
     if (group === undefined) groups.push([period]);
     else group.push(period);
   }
-  return groups.map((group) => combineFaults(group, analysis));
+  return groups.map((group) => combineFaultsIntoDetection(group, analysis));
 }
 
-export function combineFaults<Period extends FaultPeriod>(
+export function combineFaultsIntoDetection<Period extends MemberFaultPeriod>(
   periods: readonly Period[],
   { outages }: LogAnalysis,
 ): FaultDetection<Period> {
@@ -177,11 +187,14 @@ export function combineFaults<Period extends FaultPeriod>(
 }
 
 /** Chooses the verb form that agrees with a list of members. */
-export const conjugate = (members: readonly unknown[], singular: string, plural: string): string =>
-  members.length > 1 ? plural : singular;
+export const chooseSingularOrPlural = (
+  members: readonly unknown[],
+  singular: string,
+  plural: string,
+): string => (members.length > 1 ? plural : singular);
 
 /** Shortens an error message for use inside a sentence. */
-export const quoteError = (text: string): string =>
+export const shortenErrorMessage = (text: string): string =>
   text
     .replace(/ \{ID:.*/s, "")
     .slice(0, 200)

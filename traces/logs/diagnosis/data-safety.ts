@@ -3,9 +3,9 @@
 import type { CauseKind } from "../../schema/explanation.ts";
 import { isHexMemberId } from "../etcd/server-lines.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
-import { isRaftEvent } from "../history/causal-order.ts";
+import { isRaftHistoryEvent } from "../history/causal-order.ts";
 import type { HistoryEvent } from "../history/causal-order.ts";
-import type { History } from "../history/history.ts";
+import type { LogHistory } from "../history/history.ts";
 import type { HistoryViolation } from "../history/invariants.ts";
 import { formatTimeOfDay } from "../history/timestamps.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
@@ -50,7 +50,7 @@ function findLoggedPositions({
   order,
 }: LogAnalysis): Map<string, { index: number; event: HistoryEvent }> {
   const positions = new Map<string, { index: number; event: HistoryEvent }>();
-  for (const event of order.all.filter(isRaftEvent)) {
+  for (const event of order.all.filter(isRaftHistoryEvent)) {
     const { kind, fields } = event.line.parsed;
     if (kind === "newRaft") positions.set(event.member.id, { index: fields.lastIndex, event });
     if (
@@ -65,7 +65,7 @@ function findLoggedPositions({
 }
 
 /** Returns each member's cluster ID, as far as mismatch errors show it. */
-export function findClusterIds({ members }: History): ReadonlyMap<string, string> {
+export function findClusterIds({ members }: LogHistory): ReadonlyMap<string, string> {
   const clusterIds = new Map<string, string>();
   for (const { id, server } of members) {
     for (const { event } of server) {

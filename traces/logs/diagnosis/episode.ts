@@ -4,40 +4,45 @@ import type { ExplainedEpisode } from "../../schema/explanation.ts";
 import { reconstructExecutionFromLogs } from "../../timeline/from-logs.ts";
 import { summarizeEvents } from "../../timeline/summarize.ts";
 import { formatDuration, pluralize } from "../../util/format.ts";
-import { findEventAt } from "../history/analysis.ts";
+import { findLogEventAtTime } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import { minEventSpacingMs } from "../history/causal-order.ts";
 import type { HistoryEvent } from "../history/causal-order.ts";
 import {
-  byStartTime,
+  compareByStartTime,
   containsTime,
-  isOngoing,
-  overlaps,
+  isIntervalOngoing,
+  intervalsOverlap,
   sliceByTime,
 } from "../history/intervals.ts";
-import type { Interval } from "../history/intervals.ts";
-import type { Outage } from "../history/leadership.ts";
+import type { TimeInterval } from "../history/intervals.ts";
+import type { LeaderOutage } from "../history/leadership.ts";
 import type { LoggedElectionEvent } from "../history/member-summary.ts";
-import { filterByKind } from "../history/observations.ts";
+import { filterElectionEventsByKind } from "../history/observations.ts";
 import { formatTimestamp } from "../history/timestamps.ts";
 import type { CauseFinding } from "./cause.ts";
 import { explainFinding, measureOutage } from "./summary.ts";
 
-export interface Episode extends Interval {
-  readonly began: ExplainedEpisode["began"]["what"];
+export interface LeaderLossEpisode extends TimeInterval {
+  readonly began: ExplainedEpisode["began"]["kind"];
   /** The member that the beginning refers to. */
   readonly member: string;
   /** Null if the cluster kept its leader. */
-  readonly outage: Outage | null;
+  readonly outage: LeaderOutage | null;
   /** The root cause first. */
   readonly findings: readonly CauseFinding[];
 }
 
 /** Returns the episodes in order of time. */
-export function findEpisodes(analysis: LogAnalysis, findings: readonly CauseFinding[]): Episode[] {
+export function findLeaderLossEpisodes(
+  analysis: LogAnalysis,
+  findings: readonly CauseFinding[],
+): LeaderLossEpisode[] {
   const outages = analysis.outages.map((outage) => {
     const causes = findings.filter(
-      (finding) => finding.outages.includes(outage) || (isOngoing(finding) && isOngoing(outage)),
+      (finding) =>
+        finding.outages.includes(outage) ||
+        (isIntervalOngoing(finding) && isIntervalOngoing(outage)),
     );
     return {
       ...findBeginning(outage, causes[0], analysis),
@@ -46,10 +51,10 @@ export function findEpisodes(analysis: LogAnalysis, findings: readonly CauseFind
       findings: causes,
     };
   });
-  const episodes: Episode[] = [...outages];
+  const episodes: LeaderLossEpisode[] = [...outages];
   for (const interval of analysis.leaderless) {
     const { member, startMs, isStart, campaigns } = interval;
-    const enclosing = outages.find((episode) => overlaps(episode, interval));
+    const enclosing = outages.find((episode) => intervalsOverlap(episode, interval));
     if (
       (!isStart && campaigns.length === 0) ||
       (enclosing !== undefined && enclosing.startMs <= startMs)
@@ -63,7 +68,7 @@ export function findEpisodes(analysis: LogAnalysis, findings: readonly CauseFind
       (finding) =>
         finding.members.includes(member) &&
         finding.startMs <= endMs &&
-        overlaps(finding, interval, analysis.electionMs),
+        intervalsOverlap(finding, interval, analysis.electionMs),
     );
     episodes.push({
       began: isStart ? "start" : "isolation",
@@ -74,16 +79,16 @@ export function findEpisodes(analysis: LogAnalysis, findings: readonly CauseFind
       findings: causes,
     });
   }
-  return episodes.sort(byStartTime);
+  return episodes.sort(compareByStartTime);
 }
 
 const maxStartupMs = 1000;
 
 function findBeginning(
-  outage: Outage,
+  outage: LeaderOutage,
   cause: CauseFinding | undefined,
   analysis: LogAnalysis,
-): Pick<Episode, "began" | "member" | "startMs"> {
+): Pick<LeaderLossEpisode, "began" | "member" | "startMs"> {
   const { startMs, previous } = outage;
   if (cause?.kind === "rejoinerWithHigherTerm") {
     const member = cause.members[0]!;
@@ -113,7 +118,7 @@ function findBeginning(
   return { began: isStart ? "start" : "unknown", member, startMs };
 }
 
-const beginnings: Record<Episode["began"], string> = {
+const beginnings: Record<LeaderLossEpisode["began"], string> = {
   start: "starts",
   return: "rejoins",
   leaderLost: "is lost as leader",
@@ -127,7 +132,7 @@ const firstLineDelayMs = 100;
 
 /** Converts an episode to its entry in the explanation document. */
 export function explainEpisode(
-  episode: Episode,
+  episode: LeaderLossEpisode,
   analysis: LogAnalysis,
 ): Omit<ExplainedEpisode, "number" | "remedies"> {
   const { began, member, outage, startMs, endMs } = episode;
@@ -136,7 +141,7 @@ export function explainEpisode(
   const untilMs = began === "isolation" ? endMs : endMs + analysis.electionMs;
   const isRelevant = (event: HistoryEvent): boolean =>
     began !== "isolation" || event.member.id === member;
-  const first = findEventAt(analysis, startMs);
+  const first = findLogEventAtTime(analysis, startMs);
   const lines = sliceByTime(analysis.order.all, startMs, untilMs).filter(isRelevant);
   const events = sliceByTime(analysis.electionEvents, startMs, untilMs).filter(({ event }) =>
     isRelevant(event),
@@ -151,13 +156,13 @@ export function explainEpisode(
   const locate = (event: LoggedElectionEvent & { term: number }) => ({
     member: nameOf(event.member),
     term: event.term,
-    ...event.event.line.place,
+    ...event.event.line.location,
     atMs: sinceStart(event.event.ms),
   });
   const listCampaigns = (kind: "campaign" | "preCampaign") =>
-    filterByKind(kind, events).map(
+    filterElectionEventsByKind(kind, events).map(
       (event) =>
-        ({ ...locate(event), why: event.by === "transfer" ? event.by : "timeout" }) as const,
+        ({ ...locate(event), trigger: event.by === "transfer" ? event.by : "timeout" }) as const,
     );
   const tenure =
     outage === null
@@ -166,15 +171,15 @@ export function explainEpisode(
   const details = {
     campaigns: listCampaigns("campaign"),
     preCampaigns: listCampaigns("preCampaign"),
-    elections: filterByKind("elected", events).map(locate),
-    stepDowns: filterByKind("deposed", events).map((event) => ({
+    elections: filterElectionEventsByKind("elected", events).map(locate),
+    stepDowns: filterElectionEventsByKind("deposed", events).map((event) => ({
       ...locate(event),
       newTerm: event.newTerm,
       cause: event.by && { message: event.by.type, from: nameOf(event.by.from) },
     })),
-    quorumLosses: filterByKind("lostQuorum", events).map(locate),
-    votesIgnoredByLease: filterByKind("heldLease", [...events, ...late]).length,
-    falseLeads: filterByKind("falseLead", events).map((event) => ({
+    quorumLosses: filterElectionEventsByKind("lostQuorum", events).map(locate),
+    votesIgnoredByLease: filterElectionEventsByKind("ignoredInLease", [...events, ...late]).length,
+    falseLeads: filterElectionEventsByKind("falseLead", events).map((event) => ({
       ...locate(event),
       lead: nameOf(event.lead),
     })),
@@ -188,12 +193,12 @@ export function explainEpisode(
     message:
       outage === null
         ? `${beginning}; ${tenure == null ? "the leader" : nameOf(tenure.leader)} keeps leading.`
-        : summarizeOutage(details, isOngoing(outage)),
+        : summarizeOutage(details, isIntervalOngoing(outage)),
     began: {
-      what: began,
+      kind: began,
       member: first.member.name,
       message: beginning,
-      ...first.line.place,
+      ...first.line.location,
       timestamp: formatTimestamp(first.line.timestamp),
     },
     ...details,
@@ -244,8 +249,8 @@ function estimateUncertaintyMs(
   let totalMs = firstLineDelayMs;
   for (const { line, member } of [from, to]) {
     totalMs += (line.timestamp?.resolutionMs ?? 0) / 2;
-    const offset = order.clocks.differences.find((difference) => difference.member === member.id);
-    if (from.member !== to.member && offset?.shown === "apart")
+    const offset = order.clocks.offsets.find((difference) => difference.member === member.id);
+    if (from.member !== to.member && offset?.skew === "detected")
       totalMs += offset.uncertaintyMs ?? 0;
   }
   return Math.round(totalMs);

@@ -7,15 +7,15 @@ const fileSystemError = new RegExp(
     "bad file descriptor",
 );
 
-/** k3s lists the members that it has found, and what it expected of this one. */
-const otherAddress =
+/** Matches the k3s error that lists the known members and the address that this one expected. */
+const changedAddressError =
   /not a member of the etcd cluster\. Found \[.*?([\w.-]+)=\w+:\/\/([^\s:]+).*\], expect: \1=([\w.:-]+)/;
 
 export const etcdErrorCatalog: ErrorCatalog = [
   [
     /not ready in time/,
     (who) => ({
-      message: `systemd stopped etcd on ${who}: it is ready only when there is a leader, and none was found in time.`,
+      message: `systemd stopped etcd on ${who}: etcd reports readiness only once there is a leader, and none was elected in time.`,
       advice: [
         "startPeers",
         "Start all members at the same time. If that does not help, read journalctl -u etcd.",
@@ -26,7 +26,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /if this node was removed from the cluster/,
     (who) => ({
-      message: `etcd on ${who} exited; k3s does not know why.`,
+      message: `etcd on ${who} exited; k3s did not log the reason.`,
       advice: [
         "seeOtherLogs",
         `Check on another server whether ${who} is still a member, and read the lines before this one.`,
@@ -36,17 +36,17 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /^systemd cannot run the program$/,
     (who) => ({
-      message: `systemd on ${who} cannot run etcd: its file is missing, not executable, or for another processor.`,
+      message: `systemd on ${who} cannot run etcd: the binary is missing, not executable, or built for another architecture.`,
       advice: [
         "startPeers",
-        "Run the command after ExecStart= by hand, and correct its path or its file.",
+        "Run the command after ExecStart= by hand, and fix the path or the binary.",
       ],
     }),
   ],
   [
     /^the container is in a crash loop$/,
     (who) => ({
-      message: `etcd's container on ${who} keeps exiting, and kubelet does not know why.`,
+      message: `etcd's container on ${who} keeps exiting; the kubelet did not log the reason.`,
       advice: [
         "seeOtherLogs",
         "Read the container's own last lines: crictl ps -a --name etcd, then crictl logs with its id.",
@@ -56,7 +56,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /^code=\w+, status=\S+|^the unit failed$/,
     (who, [exit]) => ({
-      message: `etcd on ${who} exited (${exit}), and systemd does not know why.`,
+      message: `etcd on ${who} exited (${exit}); systemd did not log the reason.`,
       advice: [
         "seeOtherLogs",
         `Read etcd's own last lines before that: journalctl -u etcd on ${who}.`,
@@ -66,7 +66,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /(?:verifying|verify) flags,?:? (.*?)(?:\. See 'etcd --help'.*)?$/,
     (who, [, error = ""]) => ({
-      message: `${who} cannot start because etcd refuses its options: ${error}.`,
+      message: `${who} cannot start because its options are invalid: ${error}.`,
       advice: [
         "startPeers",
         "Correct them on its command line or in its environment, then start it again.",
@@ -76,21 +76,21 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /version (?:in)?compatib|is not compatible|running cluster version|ignored by peer/,
     () => ({
-      message: "Members refuse each other because their versions of etcd are too far apart.",
-      advice: ["upgrade", "Upgrade all members by one minor version, then by the next."],
+      message: "Members reject each other because their versions of etcd are too far apart.",
+      advice: ["upgrade", "Upgrade all members one minor version at a time."],
     }),
   ],
   [
     fileSystemError,
     (who, [error]) => ({
-      message: `The disk or the file system of ${who} fails: ${error}.`,
+      message: `The disk or file system of ${who} reported an error: ${error}.`,
       advice: ["seeOtherLogs", `Read dmesg on ${who}, and fix the fault before etcd starts again.`],
     }),
   ],
   [
     /zero endpoints/,
     () => ({
-      message: "This is a proxy, and no member answers it.",
+      message: "This is a proxy, and it cannot reach any member.",
       advice: [
         "startPeers",
         "Start the members, and check that the client URLs they advertise can be reached from here.",
@@ -103,7 +103,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
       message: `The data of ${who} was written by a newer etcd than the one that was started.`,
       advice: [
         "upgrade",
-        `Start ${who} with etcd ${version ?? "of the version that it had before"} or later.`,
+        `Start ${who} with etcd ${version ?? "at its previous version"} or later.`,
       ],
     }),
   ],
@@ -120,7 +120,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /(?:another etcd process is using|flocked by)/,
     (who) => ({
-      message: `${who} waits for its database file: it is large, or another etcd process has it open.`,
+      message: `${who} is waiting to open its database file: the file is large, or another etcd process has locked it.`,
       advice: ["seeOtherLogs", `Check whether a second etcd runs on ${who}. If not, wait.`],
     }),
   ],
@@ -147,24 +147,24 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /cannot assign requested address|address family not supported/,
     (who, { input }) => ({
-      message: `The host of ${who} does not have the address on which etcd is to listen (${parseListenAddress(input)}).`,
-      advice: ["fixNames", "Give the host that address, or change the URLs on which etcd listens."],
+      message: `The host of ${who} does not have etcd's listen address (${parseListenAddress(input)}).`,
+      advice: ["fixNames", "Assign that address to the host, or change etcd's listen URLs."],
     }),
   ],
   [
     /(?:open|mkdir|stat) (\S+): permission denied/,
     (who, [, file = ""]) => ({
-      message: `The user that runs etcd on ${who} may not open ${file}.`,
+      message: `The user that runs etcd on ${who} has no permission to open ${file}.`,
       advice: ["startPeers", "Grant that user access (chown, chmod), then start etcd again."],
     }),
   ],
   [
     /open (\S+\.(?:pem|crt|key|ya?ml|conf|json)): no such file/,
     (who, [, file = ""]) => ({
-      message: `etcd on ${who} does not find ${file}.`,
+      message: `etcd on ${who} cannot find ${file}.`,
       advice: [
         "startPeers",
-        "Put that file there, or correct the option that names it, then start etcd again.",
+        "Create that file, or correct the option that names it, then start etcd again.",
       ],
     }),
   ],
@@ -181,7 +181,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
       message: `etcd on ${who} has no file descriptors left, and accepts no new connections.`,
       advice: [
         "lessLoad",
-        "Raise its limit (LimitNOFILE in the unit), and see which clients keep so many connections.",
+        "Raise its limit (LimitNOFILE in the unit), and find the clients that hold many connections.",
       ],
     }),
   ],
@@ -189,7 +189,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /advertised? URLs|(?:from|given) --initial-advertise-peer-urls/,
     (who) => ({
-      message: `${who} cannot start: --initial-cluster lacks it, or has another URL than --initial-advertise-peer-urls.`,
+      message: `${who} cannot start: it is missing from --initial-cluster, or its URL there differs from --initial-advertise-peer-urls.`,
       advice: [
         "fixInitialCluster",
         "List its name in --initial-cluster, and use the same peer URL in both options.",
@@ -199,7 +199,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /discovery (?:cluster|service|endpoint|URL)|discovery\.etcd\.io/i,
     (who, { input }) => ({
-      message: `${who} got no list of members from the discovery service: ${input.slice(0, 150)}.`,
+      message: `${who} received no member list from the discovery service: ${input.slice(0, 150)}.`,
       advice: [
         "fixInitialCluster",
         "Check that it reaches the discovery URL, or give all members --initial-cluster instead.",
@@ -207,10 +207,10 @@ export const etcdErrorCatalog: ErrorCatalog = [
     }),
   ],
   [
-    otherAddress,
-    (_, [, name, old, now]) => ({
-      message: `${name} has another address (${now}) than the one by which the cluster knows it (${old}).`,
-      advice: ["fixNames", `Give the host of ${name} the address ${old} again.`],
+    changedAddressError,
+    (_, [, name, registered, current]) => ({
+      message: `${name} has the address ${current}, but the cluster knows it as ${registered}.`,
+      advice: ["fixNames", `Restore the address ${registered} on the host of ${name}.`],
     }),
   ],
   [
@@ -233,7 +233,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /too many learner/,
     () => ({
-      message: "No member can join before the one that is joining has caught up.",
+      message: "No member can be added until the current learner has caught up.",
       advice: [
         "seeOtherLogs",
         "Wait, and try again. If this persists, find the learner (etcdctl member list), and read its log.",
@@ -243,18 +243,17 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /not supported for learner/,
     () => ({
-      message:
-        "This member is a learner: it serves no clients before it has caught up with the leader.",
-      advice: ["seeOtherLogs", "Check its log, if this persists."],
+      message: "This member is a learner: it does not serve clients until it is promoted.",
+      advice: ["seeOtherLogs", "Check its log if this persists."],
     }),
   ],
   [
     /waiting to join the cluster/,
     (who) => ({
-      message: `etcd on ${who} waits to join the cluster, and has had no answer yet.`,
+      message: `etcd on ${who} is waiting to join the cluster, and has received no response.`,
       advice: [
         "fixNetwork",
-        "Check that it reaches the other members, and that these have a leader. Never bootstrap a second time.",
+        "Check that it reaches the other members, and that they have a leader. Never bootstrap a second time.",
       ],
     }),
   ],
@@ -262,7 +261,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
     /promote (?:a )?learner/,
     () => ({
       message: "A learner was not promoted: it has not caught up with the leader.",
-      advice: ["seeOtherLogs", "Check the learner's log, if this persists."],
+      advice: ["seeOtherLogs", "Check the learner's log if this persists."],
     }),
   ],
   [
@@ -272,7 +271,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
         "The cluster refuses to add or remove a member: an existing member is not connected, or has only just joined.",
       advice: [
         "startPeers",
-        "Find it (etcdctl member list, endpoint health). Start it, or remove it if it is gone for good.",
+        "Find it (etcdctl member list, endpoint health). Start it, or remove it if it is permanently lost.",
       ],
     }),
   ],

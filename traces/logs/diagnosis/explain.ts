@@ -1,50 +1,54 @@
 /** Assembles the explanation document for a history. */
 
 import type {
-  ExplainedClock,
+  ExplainedClockOffset,
   ExplainedSettings,
   Explanation,
   LeadershipPeriod,
 } from "../../schema/explanation.ts";
 import { pluralize } from "../../util/format.ts";
-import { analyzeHistory, findEventAt, formatClock } from "../history/analysis.ts";
+import { analyzeLogHistory, findLogEventAtTime, formatLogTimeOfDay } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import type { ClockOffset } from "../history/clock-skew.ts";
-import type { History, LoggedSettings } from "../history/history.ts";
-import type { Interval } from "../history/intervals.ts";
+import type { LogHistory, LoggedServerSettings } from "../history/history.ts";
+import type { TimeInterval } from "../history/intervals.ts";
 import { findHistoryViolations, historyInvariantDescriptions } from "../history/invariants.ts";
 import type { HistoryInvariantName } from "../history/invariants.ts";
-import type { Tenure } from "../history/leadership.ts";
+import type { LeaderTenure } from "../history/leadership.ts";
 import { buildMemberTimeline } from "../history/member-timelines.ts";
 import type { CauseFinding } from "./cause.ts";
-import { explainEpisode, findEpisodes } from "./episode.ts";
-import type { Episode } from "./episode.ts";
+import { explainEpisode, findLeaderLossEpisodes } from "./episode.ts";
+import type { LeaderLossEpisode } from "./episode.ts";
 import { findWorstOutage, rankFindings } from "./ranking.ts";
 import { findStaleReadRisk } from "./stale-reads.ts";
-import { buildAnswer, measureOutage } from "./summary.ts";
-import { estimateTiming, listRemedies, predictEffect } from "./what-if.ts";
-import type { RejoinModel } from "./what-if.ts";
+import { buildDiagnosis, measureOutage } from "./summary.ts";
+import { estimateTimerSettings, listRemedies, predictPreVoteEffect } from "./what-if.ts";
+import type { RejoinOddsProvider } from "./what-if.ts";
 
 export interface ExplainOptions {
   /** Computes the expected effect of the advice in the short answer. */
-  readonly askGain?: RejoinModel | null;
+  readonly effectModel?: RejoinOddsProvider | null;
   /** Computes each episode's odds before and after its remedies, which takes longer. */
-  readonly ask: RejoinModel | null;
+  readonly remedyModel: RejoinOddsProvider | null;
 }
 
-export function explain(history: History, { ask, askGain = null }: ExplainOptions): Explanation {
-  const analysis = analyzeHistory(history);
+/** Diagnoses a history, and returns the document that every output format is rendered from. */
+export function explainHistory(
+  history: LogHistory,
+  { remedyModel, effectModel = null }: ExplainOptions,
+): Explanation {
+  const analysis = analyzeLogHistory(history);
   const findings = rankFindings(analysis);
-  const answer = buildAnswer(analysis, findings);
+  const answer = buildDiagnosis(analysis, findings);
   const settings = collectSettings(analysis);
-  const episodes = findEpisodes(analysis, findings);
-  const missing = listMissing(analysis, findings);
+  const episodes = findLeaderLossEpisodes(analysis, findings);
+  const missing = listMissingInformation(analysis, findings);
   const violations = findHistoryViolations(history);
   return {
     format: "quorate-explanation",
     version: 2,
     answer,
-    expectedEffect: predictEffect(answer, history, settings, askGain),
+    expectedEffect: predictPreVoteEffect(answer, history, settings, effectModel),
     staleReads: findStaleReadRisk(history),
     finding: locateFinding(findings[0]!, episodes, analysis),
     leadershipPeriods: listLeadershipPeriods(analysis),
@@ -72,10 +76,12 @@ export function explain(history: History, { ask, askGain = null }: ExplainOption
         number: i + 1,
         ...details,
         remedies:
-          cause === undefined ? [] : listRemedies(cause, details.outageMs, history, settings, ask),
+          cause === undefined
+            ? []
+            : listRemedies(cause, details.outageMs, history, settings, remedyModel),
       };
     }),
-    clockDifferences: analysis.order.clocks.differences.map((offset) =>
+    clockDifferences: analysis.order.clocks.offsets.map((offset) =>
       explainClockOffset(offset, analysis),
     ),
     checks: Object.entries(historyInvariantDescriptions)
@@ -112,7 +118,7 @@ export function explain(history: History, { ask, askGain = null }: ExplainOption
 /** Returns the line at which a reader should start. */
 function locateFinding(
   finding: CauseFinding,
-  episodes: readonly Episode[],
+  episodes: readonly LeaderLossEpisode[],
   analysis: LogAnalysis,
 ): Explanation["finding"] {
   if (finding.evidence.length === 0) return null;
@@ -121,15 +127,15 @@ function locateFinding(
     (episode) => episode.outage === outage && episode.findings.includes(finding),
   );
   return {
-    ...findEventAt(analysis, (outage ?? finding).startMs).line.place,
+    ...findLogEventAtTime(analysis, (outage ?? finding).startMs).line.location,
     episode: index === -1 ? null : index + 1,
   };
 }
 
 /** Lists stable leaders and the outages between them. */
 function listLeadershipPeriods(analysis: LogAnalysis): LeadershipPeriod[] {
-  const locate = ({ startMs }: Interval) => findEventAt(analysis, startMs).line.place;
-  const toPeriods = (tenure: Tenure | null | undefined): LeadershipPeriod[] =>
+  const locate = ({ startMs }: TimeInterval) => findLogEventAtTime(analysis, startMs).line.location;
+  const toPeriods = (tenure: LeaderTenure | null | undefined): LeadershipPeriod[] =>
     tenure == null
       ? []
       : [
@@ -164,7 +170,7 @@ function listTimelines(analysis: LogAnalysis): Explanation["timelines"] {
     member: analysis.formatNames([id]),
     periods: buildMemberTimeline(id, analysis.faults, analysis).map(
       ({ state, startMs }, i, all) => {
-        const timestamp = formatClock(analysis, startMs);
+        const timestamp = formatLogTimeOfDay(analysis, startMs);
         const next = all[i + 1];
         return {
           state,
@@ -179,7 +185,7 @@ function listTimelines(analysis: LogAnalysis): Explanation["timelines"] {
 
 /** Takes each setting from the first member that logs it. */
 function collectSettings(analysis: LogAnalysis): ExplainedSettings {
-  const find = <Key extends keyof LoggedSettings>(key: Key) =>
+  const find = <Key extends keyof LoggedServerSettings>(key: Key) =>
     analysis.history.members.find(({ settings }) => settings[key] !== null)?.settings[key] ?? null;
   const [heartbeatMs, electionMs] = [find("heartbeatMs"), find("electionMs")];
   const isLogged = heartbeatMs !== null && electionMs !== null;
@@ -189,16 +195,16 @@ function collectSettings(analysis: LogAnalysis): ExplainedSettings {
     electionTick: isLogged ? Math.floor(electionMs / heartbeatMs) : null,
     preVote: find("preVote"),
     tickAdvance: find("tickAdvance"),
-    estimated: isLogged ? null : estimateTiming(analysis),
+    estimated: isLogged ? null : estimateTimerSettings(analysis),
   };
 }
 
 function explainClockOffset(
   { isContradictory, ...offset }: ClockOffset,
   { formatNames }: LogAnalysis,
-): ExplainedClock {
+): ExplainedClockOffset {
   const [member, reference] = [formatNames([offset.member]), formatNames([offset.reference])];
-  const ms = Math.round(offset.aheadMs ?? 0);
+  const ms = Math.round(offset.offsetMs ?? 0);
   const amount =
     offset.uncertaintyMs === null
       ? `at least ${Math.abs(ms)} ms`
@@ -207,15 +213,15 @@ function explainClockOffset(
     ? " No single offset fits all messages, so a clock may have been adjusted."
     : "";
   const messages = {
-    "none shown": `No message shows an offset between the clocks of ${member} and ${reference}.`,
-    unknown: `These logs contain no message between ${member} and ${reference}, so their clocks are assumed to agree.`,
-    apart: `The clock of ${member} is ${amount} ${ms > 0 ? "behind" : "ahead of"} that of ${reference}.${caveat}`,
+    notDetected: `The logs show no offset between the clocks of ${member} and ${reference}.`,
+    unknown: `These logs do not relate the clocks of ${member} and ${reference}, so they are assumed to agree.`,
+    detected: `The clock of ${member} is ${amount} ${ms > 0 ? "behind" : "ahead of"} that of ${reference}.${caveat}`,
   };
-  return { ...offset, member, reference, message: messages[offset.shown] };
+  return { ...offset, member, reference, message: messages[offset.skew] };
 }
 
 /** Lists why the explanation is incomplete. */
-function listMissing(
+function listMissingInformation(
   { history, outages, leader, formatNames }: LogAnalysis,
   findings: readonly CauseFinding[],
 ): string[] {

@@ -1,22 +1,22 @@
 /** Live mode: reports how the diagnosis of a growing log changes. */
 
-import { analyzeHistory, toSingleLine } from "../history/analysis.ts";
-import type { History } from "../history/history.ts";
-import { isOngoing } from "../history/intervals.ts";
-import type { Interval } from "../history/intervals.ts";
+import { analyzeLogHistory, sanitizeToSingleLine } from "../history/analysis.ts";
+import type { LogHistory } from "../history/history.ts";
+import { isIntervalOngoing } from "../history/intervals.ts";
+import type { TimeInterval } from "../history/intervals.ts";
 import { formatTimeOfDay } from "../history/timestamps.ts";
-import { causePriorities, conjugate } from "./cause.ts";
+import { causePriorities, chooseSingularOrPlural } from "./cause.ts";
 import { rankFindings } from "./ranking.ts";
-import { describeStatus } from "./summary.ts";
+import { describeLeaderStatus } from "./summary.ts";
 
 /**
  * Returns a function that diagnoses the log so far. It returns a status line if the leader or the
  * latest finding has changed since its previous call, and null otherwise.
  */
-export function createStatusTracker(): (history: History) => string | null {
+export function createLiveDiagnosisTracker(): (history: LogHistory) => string | null {
   let previousKey = "";
   return (history) => {
-    const analysis = analyzeHistory(history);
+    const analysis = analyzeLogHistory(history);
     const findings = rankFindings(analysis).filter(
       ({ severity, certainty, priority }) =>
         severity !== "routine" &&
@@ -24,33 +24,33 @@ export function createStatusTracker(): (history: History) => string | null {
         priority <= causePriorities.indexOf("network"),
     );
     const outage = analysis.outages.at(-1) ?? null;
-    const isCurrent = (interval: Interval): boolean =>
+    const isCurrent = (interval: TimeInterval): boolean =>
       interval.endMs >= analysis.lastMs - analysis.profile.reportDelayMs;
     const finding = findings.find(
       (candidate) => isCurrent(candidate) || candidate.outages.some(isCurrent),
     );
-    const leaderless = analysis.leaderless.filter(isOngoing).map(({ member }) => member);
+    const leaderless = analysis.leaderless.filter(isIntervalOngoing).map(({ member }) => member);
     const key = JSON.stringify([
       analysis.leader,
       leaderless,
       findings.length,
-      findings.filter(isOngoing).map(({ kind, members }) => [kind, members]),
+      findings.filter(isIntervalOngoing).map(({ kind, members }) => [kind, members]),
     ]);
     if (key === previousKey) return null;
     previousKey = key;
     const parts = [formatTimeOfDay(analysis.order.all.at(-1)?.line.timestamp ?? null)];
     if (analysis.leader.state !== "none" && leaderless.length > 0)
       parts.push(
-        `${analysis.formatNames(leaderless)} ${conjugate(leaderless, "has", "have")} no leader.`,
+        `${analysis.formatNames(leaderless)} ${chooseSingularOrPlural(leaderless, "has", "have")} no leader.`,
       );
     parts.push(
-      describeStatus(
-        outage !== null && isCurrent(outage) && !isOngoing(outage) ? outage : null,
+      describeLeaderStatus(
+        outage !== null && isCurrent(outage) && !isIntervalOngoing(outage) ? outage : null,
         analysis,
       ),
     );
     if (finding !== undefined)
       parts.push(`${finding.certainty === "likely" ? "Likely: " : ""}${finding.describe()}`);
-    return toSingleLine(parts.join(" "));
+    return sanitizeToSingleLine(parts.join(" "));
   };
 }

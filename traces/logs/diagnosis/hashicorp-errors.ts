@@ -2,7 +2,7 @@
  * Descriptions and advice for errors of Consul, Nomad and Vault that are unrelated to elections.
  */
 
-import type { ErrorCatalog, ErrorMeaning } from "./advice.ts";
+import type { ErrorCatalog, ErrorInterpretation } from "./advice.ts";
 
 /** The most informative error comes first. */
 export const hashicorpErrorCatalog: ErrorCatalog = [
@@ -23,7 +23,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
         "Several servers were started with bootstrap, so each leads a cluster of its own, with its own data.",
       advice: [
         "fixInitialCluster",
-        "Copy each data directory, and see which server has your data. Use bootstrap_expect instead of bootstrap.",
+        "Copy each data directory, and find out which server has your data. Use bootstrap_expect instead of bootstrap.",
       ],
     }),
   ],
@@ -40,27 +40,24 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
   [
     /duplicate ID.*at least one voter/i,
     (who) => ({
-      message: `${who} is the only voter, and has another address than the one in its list of servers.`,
-      advice: [
-        "fixNames",
-        "Give it the old address again, and advertise one that does not change.",
-      ],
+      message: `${who} is the only voter, and its address differs from the one in its Raft configuration.`,
+      advice: ["fixNames", "Restore its old address, and advertise a stable address in future."],
     }),
   ],
   [
     /conflicting node ID|Node name \S+ is reserved/i,
     () => ({
-      message: "Two nodes have the same id or the same name, so one of them cannot join.",
+      message: "Two nodes have the same ID or the same name, so one of them cannot join.",
       advice: [
         "fixInitialCluster",
-        "Check whether a host or a data directory was cloned: each node needs an id and a name of its own.",
+        "Check whether a host or a data directory was cloned: each node needs a unique ID and name.",
       ],
     }),
   ],
   [
     /exceeding maximum RPC connections/,
     (who) => ({
-      message: `${who} refuses connections because one address has too many.`,
+      message: `${who} refuses connections because one client address has exceeded its connection limit.`,
       advice: [
         "lessLoad",
         "Find the client that holds them, or raise limits.rpc_max_conns_per_client.",
@@ -73,21 +70,21 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
       message: `${who} has no file descriptors left.`,
       advice: [
         "lessLoad",
-        "Raise its limit (LimitNOFILE in the unit), and see which clients keep so many connections.",
+        "Raise its limit (LimitNOFILE in the unit), and find the clients that hold many connections.",
       ],
     }),
   ],
   [
     /(?:open|mkdir) (\S+): permission denied/,
     (who, [, file = ""]) => ({
-      message: `${who} may not open ${file}.`,
+      message: `${who} has no permission to open ${file}.`,
       advice: ["startPeers", "Grant its user access (chown, chmod), then start it again."],
     }),
   ],
   [
     /open (\S+\/raft\/\S+): no such file/,
     (who, [, file = ""]) => ({
-      message: `A part of the data directory of ${who} is gone: ${file}.`,
+      message: `Part of the data directory of ${who} is missing: ${file}.`,
       advice: [
         "seeOtherLogs",
         "Save a snapshot before you restart any server. Then find out what happened to the files.",
@@ -97,27 +94,27 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
   [
     /No installed keys could decrypt|Remote state is (?:not )?encrypted/i,
     () => ({
-      message: "The agents have different gossip keys, and cannot read each other.",
+      message: "The agents have different gossip keys, and cannot decrypt each other's messages.",
       advice: [
         "fixInitialCluster",
-        "Give all the same key. A keyring in the data directory takes precedence over the encrypt option.",
+        "Give all agents the same key. A keyring in the data directory takes precedence over the encrypt option.",
       ],
     }),
   ],
   [
     /(?:x509|tls): (?!.*x509)([^"]*?)(?: from=.*|\\?".*)?$/,
     (_, [, error = ""]) => ({
-      message: `TLS fails: ${error}.`,
+      message: `TLS error: ${error}.`,
       advice: [
         "renewCertificates",
-        "Check that both sides use TLS, and their certificates: authority, names and dates.",
+        "Check that both sides use TLS, and check the issuer, names and validity period of their certificates.",
       ],
     }),
   ],
   [
     /CommonName of (\S+) is required/,
     (_, [, name = ""]) => ({
-      message: `A server calls with a certificate that does not name ${name}, and is refused.`,
+      message: `A server was rejected because its certificate does not name ${name}.`,
       advice: ["renewCertificates", `Issue certificates for all servers that name ${name}.`],
     }),
   ],
@@ -127,7 +124,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
       message: `${who} cannot restore a snapshot${formatInnermostError(input)}.`,
       advice: [
         "seeOtherLogs",
-        "Copy its data directory. Then check that it runs the same version as the others, and its disk.",
+        "Copy its data directory. Then check its disk, and that it runs the same version as the others.",
       ],
     }),
   ],
@@ -137,21 +134,24 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
       message: `${who} was elected, but failed to establish leadership: ${input.replace(/^.*?: (?:error="?)?|"$/g, "").slice(0, 200)}.`,
       advice: [
         "seeOtherLogs",
-        "Elections work, so leave the list of servers alone. Look for what that error names in the configuration.",
+        "Elections work, so do not change the peer list. Check the setting that the error refers to.",
       ],
     }),
   ],
   [
     /^(?:InstallSnapshot to .* rejected|installSnapshot rejected)/,
     (who) => ({
-      message: `A follower is too far behind for entries, and rejects the snapshot of ${who}.`,
-      advice: ["seeOtherLogs", "Its log says why. Stop no other server until it has caught up."],
+      message: `A follower needs a snapshot to catch up, but rejected the one from ${who}.`,
+      advice: [
+        "seeOtherLogs",
+        "Check that follower's log for the reason. Stop no other server until it has caught up.",
+      ],
     }),
   ],
   [
     /^failed to (?:install|send) snapshot/i,
     (who, { input }) => ({
-      message: `A follower is too far behind for entries, and the snapshot of ${who} does not reach it${formatInnermostError(input)}.`,
+      message: `A follower needs a snapshot to catch up, but ${who} failed to send it${formatInnermostError(input)}.`,
       advice: [
         "fixNetwork",
         "Check that follower's log, disk and network. Stop no other server until it has caught up.",
@@ -166,14 +166,17 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
   [
     /failed to get conn: dial tcp (?:\S+->)?(\S+): /,
     (who, { 1: address = "", input }) => ({
-      message: `${who} does not reach the server at ${address}${formatInnermostError(input)}.`,
-      advice: ["startPeers", "Start it, if it is down; otherwise check the network, and its log."],
+      message: `${who} cannot reach the server at ${address}${formatInnermostError(input)}.`,
+      advice: [
+        "startPeers",
+        "Start that server if it is down. Otherwise check its log and the network.",
+      ],
     }),
   ],
   [
     /not part of (?:a )?stable configuration/,
     (who) => ({
-      message: `${who} is not a voter in its own configuration: it was removed, is new, or has another address.`,
+      message: `${who} is not a voter in its own configuration: it was removed, is new, or its address has changed.`,
       advice: [
         "seeOtherLogs",
         "If the others have a leader, let it join them (retry_join). If not, explain the logs of all servers together.",
@@ -183,25 +186,25 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
   [
     /^unable to get address for se.*?(?:fallback=|fallback address )(\S+?):? /i,
     (_, [, address = ""]) => ({
-      message: `The server at ${address} is still on the list, but no agent knows it any more.`,
+      message: `The server at ${address} is still in the Raft configuration, but is no longer a known agent.`,
       advice: ["startPeers", "Start it again, or check the network to it."],
     }),
   ],
   [
     /^security barrier not initialized/,
     (who) => ({
-      message: `${who} has no data: it was neither initialized, nor has it joined a cluster.`,
+      message: `${who} has no data: it has not been initialized and has not joined a cluster.`,
       advice: [
         "seeOtherLogs",
-        "If it had data, check its volume. If another server has them (vault status), join that one: never initialize a second cluster.",
+        "If it had data, check its volume. If another server has the data (vault status), join that server. Never initialize a second cluster.",
       ],
     }),
   ],
 ];
 
-function describeJoinFailure(who: string, { input }: RegExpExecArray): ErrorMeaning {
+function describeJoinFailure(who: string, { input }: RegExpExecArray): ErrorInterpretation {
   const check =
-    "Check that it reaches the address to join, and that a server runs there (Vault: unsealed).";
+    "Check that it can reach the join address, and that a server runs there (for Vault, an unsealed one).";
   return {
     message: `${who} cannot join the cluster${formatInnermostError(input)}.`,
     advice: ["fixNetwork", `${check} Never initialize a second cluster.`],

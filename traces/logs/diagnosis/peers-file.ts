@@ -6,7 +6,7 @@
  */
 
 import { isHostAndPort } from "../hashicorp/identity.ts";
-import type { History, MemberHistory, ServerEvent } from "../history/history.ts";
+import type { LogHistory, MemberHistory, ServerLogEvent } from "../history/history.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
 export type PeersFile =
@@ -23,7 +23,7 @@ export type PeersFile =
     }
   | { readonly established: false; readonly problem: string };
 
-type Configuration = Extract<ServerEvent, { readonly kind: "configured" }>;
+type Configuration = Extract<ServerLogEvent, { readonly kind: "configured" }>;
 
 /**
  * Returns the configuration with the highest index, with each server's current address.
@@ -32,7 +32,7 @@ type Configuration = Extract<ServerEvent, { readonly kind: "configured" }>;
  * server at a time, so any later committed configuration would be stored on one of them.
  */
 export function buildPeersFile(
-  history: History,
+  history: LogHistory,
   formatNames: (ids: readonly string[]) => string,
 ): PeersFile {
   const refuse = (problem: string): PeersFile => ({ established: false, problem });

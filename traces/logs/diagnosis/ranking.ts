@@ -1,9 +1,9 @@
 /** Runs all cause detectors and ranks their findings. This is the only ordering of causes. */
 
 import type { LogAnalysis } from "../history/analysis.ts";
-import { isOngoing } from "../history/intervals.ts";
-import type { Outage } from "../history/leadership.ts";
-import { isNewMember } from "../history/observations.ts";
+import { isIntervalOngoing } from "../history/intervals.ts";
+import type { LeaderOutage } from "../history/leadership.ts";
+import { beginsWithFirstStart } from "../history/observations.ts";
 import { causePriorities } from "./cause.ts";
 import type { CauseFinding } from "./cause.ts";
 import { electionCauses } from "./causes/election.ts";
@@ -26,7 +26,7 @@ const detectors = [
   ...unexplainedCauses,
 ];
 
-/** An unexplained leader change that is shorter than this says less than any fault does. */
+/** An unexplained leader change that is shorter than this ranks below every known fault. */
 const minOutageMs = 1000;
 
 /**
@@ -38,7 +38,7 @@ const minOutageMs = 1000;
  */
 export function rankFindings(analysis: LogAnalysis): CauseFinding[] {
   const findings = detectors.flatMap((detect) => detect(analysis));
-  const roots = new Map<Outage, CauseFinding>();
+  const roots = new Map<LeaderOutage, CauseFinding>();
   for (const finding of findings.toSorted((a, b) => b.priority - a.priority))
     for (const outage of finding.outages) roots.set(outage, finding);
   const ranked = [];
@@ -68,12 +68,12 @@ function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] 
   const doubt = Number(certainty === "unknown");
   if (severity !== "fault")
     return [{ planned: 3, warning: 4, routine: 5 }[severity], priority, -outageMs, -startMs];
-  if (isOngoing(finding) || (outage !== null && isOngoing(outage))) {
+  if (isIntervalOngoing(finding) || (outage !== null && isIntervalOngoing(outage))) {
     // A fault that the cluster had survived ranks after the one that then cost the quorum.
     const wasSurvived =
       priority >= causePriorities.indexOf("process") &&
       outage?.previous != null &&
-      isOngoing(outage) &&
+      isIntervalOngoing(outage) &&
       outage.faults.some(
         (fault) => fault.startMs - latestStartMs > analysis.profile.reportDelayMs,
       ) &&
@@ -81,15 +81,18 @@ function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] 
     return [0, Number(wasSurvived), doubt, priority, -outageMs, -latestStartMs];
   }
   // The members of a new cluster cannot reach each other until all have started.
-  const isFirstStart = outage?.previous === null && isNewMember(outage.next!.first.member);
+  const isFirstStart = outage?.previous === null && beginsWithFirstStart(outage.next!.first.member);
   if (outage !== null && !isFirstStart && (certainty !== "unknown" || outageMs >= minOutageMs))
     return [1, -outageMs, priority, startMs];
   return [2, doubt, priority, startMs - finding.endMs];
 }
 
 /** Returns the finding's ongoing outage, or else its longest, or null if it caused none. */
-export function findWorstOutage(finding: CauseFinding, { outages }: LogAnalysis): Outage | null {
+export function findWorstOutage(
+  finding: CauseFinding,
+  { outages }: LogAnalysis,
+): LeaderOutage | null {
   const last = outages.at(-1);
-  if (last !== undefined && isOngoing(last) && isOngoing(finding)) return last;
+  if (last !== undefined && isIntervalOngoing(last) && isIntervalOngoing(finding)) return last;
   return finding.outages.toSorted((a, b) => b.endMs - b.startMs - (a.endMs - a.startMs))[0] ?? null;
 }

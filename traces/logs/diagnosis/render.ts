@@ -1,18 +1,18 @@
 /** Renders an explanation as terminal text or Markdown. */
 
 import { createCitationFormatter } from "./citation.ts";
-import type { Citation } from "./citation.ts";
+import type { CitationFormatter } from "./citation.ts";
 import type {
-  Evidence,
+  LogLineEvidence,
   ExplainedEpisode,
   ExplainedSettings,
   Explanation,
-  ModelOdds,
-  TimelineEntry,
+  RecoveryTimeEstimate,
+  EpisodeTimelineEntry,
 } from "../../schema/explanation.ts";
 import { defaultLineWidth, wrapText, formatMarkdownTable } from "../../util/format.ts";
 
-export interface Sentence {
+export interface LabeledParagraph {
   /** An empty string means no label. */
   readonly label: string;
   readonly text: string;
@@ -22,11 +22,11 @@ export interface Sentence {
  * Lists the summary's paragraphs: status, cause, action, expected effect, data safety and stale
  * reads.
  */
-export function listAnswerParagraphs({
+export function listDiagnosisParagraphs({
   answer,
   expectedEffect,
   staleReads,
-}: Explanation): readonly Sentence[] {
+}: Explanation): readonly LabeledParagraph[] {
   const { status, cause, action, otherFindings, dataSafety, scope } = answer.summary;
   const texts = {
     "": status,
@@ -41,28 +41,28 @@ export function listAnswerParagraphs({
   return Object.entries(texts).flatMap(([label, text]) => (text === null ? [] : [{ label, text }]));
 }
 
-const more = "More: --full (timeline, evidence)  --format html > page.html  --format md";
+const moreOptionsHint = "More: --full (timeline, evidence)  --format html > page.html  --format md";
 
 /** Renders the summary only. */
-export const renderAnswer = (
+export const renderDiagnosisSummary = (
   explanation: Explanation,
   columns: number,
   strong: (text: string) => string,
-): readonly string[] => [...renderParagraphs(explanation, columns, strong), more];
+): readonly string[] => [...renderParagraphs(explanation, columns, strong), moreOptionsHint];
 
 const renderParagraphs = (
   explanation: Explanation,
   columns: number,
   strong: (text: string) => string,
 ): readonly string[] =>
-  listAnswerParagraphs(explanation).flatMap(({ label, text }) => {
+  listDiagnosisParagraphs(explanation).flatMap(({ label, text }) => {
     if (label === "") return wrapText(text, "", "", columns).map(strong);
     const [first = "", ...rest] = wrapText(text, `${label}: `, "  ", columns);
     return [strong(label) + first.slice(label.length), ...rest];
   });
 
 /** Renders the summary, the timeline, the evidence and an overview of the logs. */
-export const renderFullReport = (explanation: Explanation): readonly string[] => [
+export const renderFullDiagnosis = (explanation: Explanation): readonly string[] => [
   ...renderParagraphs(explanation, defaultLineWidth, (text) => text),
   ...buildReportParts(explanation).flatMap((part) => ["", ...renderTextPart(part)]),
 ];
@@ -72,7 +72,7 @@ export function renderExplanationMarkdown(explanation: Explanation): string {
   const items = explanation.answer.actions.map(({ message }) => [message] as const);
   const answer: readonly ReportPart[] = [
     { heading: "What happened" },
-    ...listAnswerParagraphs(explanation).map(({ label, text }) => {
+    ...listDiagnosisParagraphs(explanation).map(({ label, text }) => {
       if (label === "Action") return { title: label, items };
       return { message: label === "" ? text : `${label}: ${text}` };
     }),
@@ -95,19 +95,19 @@ function buildReportParts(explanation: Explanation): readonly ReportPart[] {
   const { members, absent, settings, episodes, checks, clockDifferences, missing } = explanation;
   const { sources, unparsed, staleReads } = explanation;
   const citation = createCitationFormatter(explanation);
-  const broken = checks.flatMap(({ name, description, violations }) =>
+  const violations = checks.flatMap(({ name, description, violations }) =>
     violations
       .slice(0, maxViolationsShown)
       .map(
-        (breach) =>
+        (violation) =>
           [
-            `${name}: ${breach.message}. ${description}`,
-            ...breach.evidence.map(cited(citation)),
+            `${name}: ${violation.message}. ${description}`,
+            ...violation.evidence.map(formatEvidence(citation)),
           ] as const,
       ),
   );
-  const whose = (file: string): string => {
-    const own = citation.membersIn(file);
+  const formatMembersIn = (file: string): string => {
+    const own = citation.listMembersIn(file);
     return own.length === 0 ? "" : ` (${own.join(", ")})`;
   };
   const list = (title: string, items: readonly string[]): readonly ReportPart[] =>
@@ -132,7 +132,7 @@ function buildReportParts(explanation: Explanation): readonly ReportPart[] {
       title: "Findings",
       items: explanation.answer.findings.map(
         ({ message, certainty, evidence }) =>
-          [`(${certainty}) ${message}`, ...evidence.map(cited(citation))] as const,
+          [`(${certainty}) ${message}`, ...evidence.map(formatEvidence(citation))] as const,
       ),
     },
     ...episodes.flatMap((episode) => buildEpisodeParts(episode, citation)),
@@ -141,20 +141,22 @@ function buildReportParts(explanation: Explanation): readonly ReportPart[] {
       : [
           {
             title: "Reads",
-            items: [[staleReads.message, ...staleReads.evidence.map(cited(citation))] as const],
+            items: [
+              [staleReads.message, ...staleReads.evidence.map(formatEvidence(citation))] as const,
+            ],
           },
         ]),
-    broken.length === 0
+    violations.length === 0
       ? { message: "Safety: these logs violate none of the checked invariants." }
-      : { title: "SAFETY VIOLATED", items: broken },
+      : { title: "Safety violations", items: violations },
     ...list(
       "Clocks",
-      clockDifferences.filter(({ shown }) => shown !== "none shown").map(({ message }) => message),
+      clockDifferences.filter(({ skew }) => skew !== "notDetected").map(({ message }) => message),
     ),
-    ...list("Read", [
+    ...list("Input files", [
       ...sources.map(
         ({ file, lines, raft, server, noise, unknown }) =>
-          `${file}${whose(file)}: ${lines} lines: ${raft} Raft, ${server} server, ${noise} other` +
+          `${file}${formatMembersIn(file)}: ${lines} lines: ${raft} Raft, ${server} server, ${noise} other` +
           (unknown > 0 ? `, ${unknown} unparsed` : ""),
       ),
       ...sources.flatMap(({ file, warnings }) => warnings.map((warning) => `${file}: ${warning}`)),
@@ -167,17 +169,17 @@ function buildReportParts(explanation: Explanation): readonly ReportPart[] {
 /** The limit per invariant. JSON output is not limited. */
 const maxViolationsShown = 10;
 
-const cited =
-  ({ named, place }: Citation) =>
-  (evidence: Evidence): string =>
+const formatEvidence =
+  ({ replaceIds: named, formatLocation: place }: CitationFormatter) =>
+  (evidence: LogLineEvidence): string =>
     `${named(evidence.message)} (${place(evidence)})`;
 
 function describeSettings(settings: ExplainedSettings): string {
   const { heartbeatMs, electionMs, electionTick, preVote, tickAdvance, estimated } = settings;
   const onOff = (value: boolean | null): string =>
     value === null ? "unknown" : value ? "on" : "off";
-  const isSaid = heartbeatMs !== null && electionMs !== null;
-  const timing = isSaid
+  const isLogged = heartbeatMs !== null && electionMs !== null;
+  const timing = isLogged
     ? `heartbeat ${heartbeatMs} ms, election timeout ${electionMs} ms (${electionTick} ticks)`
     : estimated?.heartbeatMs == null
       ? "heartbeat and election timeout unknown"
@@ -186,31 +188,34 @@ function describeSettings(settings: ExplainedSettings): string {
   return `Settings: ${timing}; pre-vote ${onOff(preVote)}; tick advance at start ${onOff(tickAdvance)}.`;
 }
 
-function buildEpisodeParts(episode: ExplainedEpisode, citation: Citation): readonly ReportPart[] {
+function buildEpisodeParts(
+  episode: ExplainedEpisode,
+  citation: CitationFormatter,
+): readonly ReportPart[] {
   const { number, message, began, causes, remedies } = episode;
-  const at = began.timestamp === null ? "" : ` at ${began.timestamp}`;
-  const now = remedies.find(({ model }) => model !== null)?.model?.now;
-  const helps = remedies.map(
-    ({ message: what, model }) =>
+  const i = began.timestamp === null ? "" : ` at ${began.timestamp}`;
+  const before = remedies.find(({ model }) => model !== null)?.model?.before;
+  const actions = remedies.map(
+    ({ message: action, model }) =>
       [
         model === null
-          ? what
-          : `${what} If a member still rejoins with a higher term: ${describeOdds(model.then)}.`,
+          ? action
+          : `${action} If a member still rejoins with a higher term: ${describeOdds(model.after)}.`,
       ] as const,
   );
   return [
     { heading: `${number}. ${message}` },
     {
-      message: `Began${at}: ${cited(citation)(began)}. Events are in causal order, with times from each member's own clock.`,
+      message: `Began${i}: ${formatEvidence(citation)(began)}. Events are in causal order, with times from each member's own clock.`,
     },
     { head: ["time", "line", "event"], rows: buildTimelineRows(episode.timeline, citation) },
     ...(causes.length === 0
       ? []
       : [{ title: "Causes", items: causes.map((cause) => [cause.message] as const) }]),
-    ...(helps.length === 0 ? [] : [{ title: "Actions", items: helps }]),
-    ...(now === undefined
+    ...(actions.length === 0 ? [] : [{ title: "Actions", items: actions }]),
+    ...(before === undefined
       ? []
-      : [{ message: `The model, with the settings of that time: ${describeOdds(now)}.` }]),
+      : [{ message: `Model prediction with the cluster's settings: ${describeOdds(before)}.` }]),
   ];
 }
 
@@ -219,40 +224,48 @@ const maxTimelineRows = 120;
 
 type Rows = readonly (readonly string[])[];
 
-function buildTimelineRows(timeline: readonly TimelineEntry[], { place }: Citation): Rows {
+function buildTimelineRows(
+  timeline: readonly EpisodeTimelineEntry[],
+  { formatLocation: place }: CitationFormatter,
+): Rows {
   const rows = timeline.map((entry) => [
     entry.timestamp?.replace(/^.*[T ](?=\d\d:)/, "") ?? "",
     place(entry),
     `${entry.member} ${entry.message}`,
   ]);
-  const left = rows.length - maxTimelineRows;
+  const omitted = rows.length - maxTimelineRows;
   const half = maxTimelineRows / 2;
-  return left <= 0
+  return omitted <= 0
     ? rows
-    : [...rows.slice(0, half), ["…", "", `${left} more lines, in the JSON`], ...rows.slice(-half)];
+    : [
+        ...rows.slice(0, half),
+        ["…", "", `${omitted} more lines, in the JSON`],
+        ...rows.slice(-half),
+      ];
 }
 
 /** Orders episodes from most to least severe. */
-export const compareEpisodesBySeverity = (one: ExplainedEpisode, other: ExplainedEpisode): number =>
-  weightOf(other) - weightOf(one);
+export const compareEpisodesBySeverity = (a: ExplainedEpisode, b: ExplainedEpisode): number =>
+  severityOf(b) - severityOf(a);
 
-const weightOf = ({ stepDowns, campaigns, timeToStableMs }: ExplainedEpisode): number =>
+const severityOf = ({ stepDowns, campaigns, timeToStableMs }: ExplainedEpisode): number =>
   stepDowns.length * 1e6 + campaigns.length * 1e4 + (timeToStableMs ?? 0) / 1e3;
 
-function describeOdds(odds: ModelOdds): string {
+function describeOdds(odds: RecoveryTimeEstimate): string {
   const { variant, meanMs, p99Ms, expectedStepDowns, atLeastAsLong, electionTick, tickMs } = odds;
-  const mean = meanMs === null ? "unknown" : seconds(meanMs);
-  const most = p99Ms === null ? "" : `, 99 % within ${seconds(p99Ms)}`;
-  const fallen = expectedStepDowns === null ? "" : `, ${expectedStepDowns.toFixed(1)} step-downs`;
+  const mean = meanMs === null ? "unknown" : formatSeconds(meanMs);
+  const percentile = p99Ms === null ? "" : `, 99 % within ${formatSeconds(p99Ms)}`;
+  const stepDowns =
+    expectedStepDowns === null ? "" : `, ${expectedStepDowns.toFixed(1)} step-downs`;
   const share = atLeastAsLong === null ? null : `${Number((atLeastAsLong * 100).toPrecision(2))} %`;
-  const unlucky = share === null ? "" : `; at least as long as observed: ${share}`;
-  return `${variant}, ${electionTick} ticks of ${round(tickMs)} ms: mean ${mean}${most}${fallen}${unlucky}`;
+  const tailProbability = share === null ? "" : `; at least as long as observed: ${share}`;
+  return `${variant}, ${electionTick} ticks of ${round(tickMs)} ms: mean ${mean}${percentile}${stepDowns}${tailProbability}`;
 }
 
 const round = (value: number): number => Math.round(value * 100) / 100;
-const seconds = (ms: number): string =>
+const formatSeconds = (ms: number): string =>
   `${(ms / 1000).toFixed(ms < 100 ? 3 : ms < 10_000 ? 2 : 1)} s`;
-/** Longer cells do not move the other columns. */
+/** A longer cell overflows instead of widening its column. */
 const maxCellWidth = 30;
 
 function renderTextPart(part: ReportPart): readonly string[] {
@@ -261,18 +274,16 @@ function renderTextPart(part: ReportPart): readonly string[] {
   if ("items" in part) {
     const items = part.items.flatMap(([item, ...evidence]) => [
       ...wrapText(item, "  - ", "    "),
-      ...evidence.flatMap((why) => wrapText(why, "    > ", "      ")),
+      ...evidence.flatMap((line) => wrapText(line, "    > ", "      ")),
     ]);
     return [`${part.title}:`, ...items];
   }
-  const widths = part.head.map((_, at) =>
-    Math.max(...part.rows.map((row) => row[at]?.length ?? 0)),
-  );
-  // Only the last column has sentences.
+  const widths = part.head.map((_, i) => Math.max(...part.rows.map((row) => row[i]?.length ?? 0)));
+  // Only the last column is wrapped.
   return part.rows.flatMap((row) => {
     const cells = row
       .slice(0, -1)
-      .map((cell, at) => cell.padEnd(Math.min(maxCellWidth, widths[at] ?? 0)));
+      .map((cell, i) => cell.padEnd(Math.min(maxCellWidth, widths[i] ?? 0)));
     const before = cells.map((cell) => `${cell}  `).join("");
     return wrapText(row.at(-1) ?? "", before, " ".repeat(before.length));
   });
@@ -284,7 +295,7 @@ function renderMarkdownPart(part: ReportPart): readonly string[] {
   if ("items" in part) {
     const items = part.items.flatMap(([item, ...evidence]) => [
       `- ${escapeMarkdown(item)}`,
-      ...evidence.map((why) => `  - ${escapeMarkdown(why)}`),
+      ...evidence.map((line) => `  - ${escapeMarkdown(line)}`),
     ]);
     return [`**${part.title}:**`, "", ...items];
   }

@@ -1,7 +1,7 @@
-/** Reads that may have been stale, by what they leave in logs. */
+/** Detects log lines that indicate a possible stale read. */
 
-import type { Evidence, StaleReadRisk } from "../../schema/explanation.ts";
-import type { History, HistoryLine, MemberHistory, RaftLine } from "../history/history.ts";
+import type { LogLineEvidence, StaleReadRisk } from "../../schema/explanation.ts";
+import type { LogHistory, HistoryLine, MemberHistory, RaftLogLine } from "../history/history.ts";
 import { formatTimeOfDay } from "../history/timestamps.ts";
 
 /**
@@ -29,64 +29,64 @@ const requestTimeoutMs = 7000;
  * Finds a ReadIndex retry shortly before a leader change, or returns null. This indicates a risk
  * only: most such reads are correct or fail.
  */
-export function findStaleReadRisk({ members }: History): StaleReadRisk | null {
+export function findStaleReadRisk({ members }: LogHistory): StaleReadRisk | null {
   const found = members.flatMap((member) => {
     const fixed = findFixedRelease(member);
     const lines = fixed === null ? null : findRetryBeforeLeaderChange(member);
     return lines === null ? [] : [{ member, fixed, ...lines }];
   });
-  const msOf = ({ changed }: RepeatedRead): number => changed.timestamp?.ms ?? 0;
-  const [first] = found.toSorted((one, other) => msOf(one) - msOf(other));
+  const msOf = ({ leaderChange }: RetriedRead): number => leaderChange.timestamp?.ms ?? 0;
+  const [first] = found.toSorted((a, b) => msOf(a) - msOf(b));
   if (first === undefined) return null;
-  const { member, fixed, repeated, changed } = first;
-  const evidence = (message: string, { place }: HistoryLine): Evidence => ({
+  const { member, fixed, retry, leaderChange } = first;
+  const evidence = (message: string, { location }: HistoryLine): LogLineEvidence => ({
     message,
     member: member.name,
-    ...place,
+    ...location,
   });
-  const time = formatTimeOfDay(changed.timestamp);
-  const at = time === null ? "" : ` at ${time}`;
+  const time = formatTimeOfDay(leaderChange.timestamp);
+  const when = time === null ? "" : ` at ${time}`;
   const versions = `etcd ${member.version ?? ""}; fixed in ${fixed ?? ""}`;
   return {
-    message: `A linearizable read may have been stale${at} (${versions}).`,
+    message: `A linearizable read may have been stale${when} (${versions}).`,
     evidence: [
-      evidence(`${member.name} asked its leader again for a read`, repeated),
-      evidence("then another member led", changed),
+      evidence(`${member.name} retried a ReadIndex request`, retry),
+      evidence("The leader changed shortly afterwards", leaderChange),
     ],
   };
 }
 
-interface RepeatedRead {
-  readonly repeated: HistoryLine;
+interface RetriedRead {
+  readonly retry: HistoryLine;
   /** The line that shows the new leader. */
-  readonly changed: HistoryLine;
+  readonly leaderChange: HistoryLine;
 }
 
-function findRetryBeforeLeaderChange({ id, raft, server }: MemberHistory): RepeatedRead | null {
-  const repeats = server.filter(({ text }) =>
+function findRetryBeforeLeaderChange({ id, raft, server }: MemberHistory): RetriedRead | null {
+  const retries = server.filter(({ text }) =>
     text.startsWith("waiting for ReadIndex response took too long"),
   );
   let lead: string | null = null;
   for (const line of raft) {
-    const next = leaderIn(line);
+    const next = extractLeader(line);
     if (next === null) continue;
-    const isOther = lead !== null && lead !== id && next !== lead;
-    const repeated = isOther ? repeats.findLast((one) => isSoonAfter(one, line)) : undefined;
-    if (repeated !== undefined) return { repeated, changed: line };
+    const isLeaderChange = lead !== null && lead !== id && next !== lead;
+    const retry = isLeaderChange ? retries.findLast((a) => isSoonAfter(a, line)) : undefined;
+    if (retry !== undefined) return { retry, leaderChange: line };
     lead = next;
   }
   return null;
 }
 
-const leaderIn = ({ parsed }: RaftLine): string | null =>
+const extractLeader = ({ parsed }: RaftLogLine): string | null =>
   parsed.kind === "electedLeader" || parsed.kind === "changedLeader" ? parsed.fields.lead : null;
 
-function isSoonAfter(one: HistoryLine, other: HistoryLine): boolean {
-  const isSame = one.process === other.process && one.order < other.order;
+function isSoonAfter(a: HistoryLine, b: HistoryLine): boolean {
+  const isSame = a.process === b.process && a.order < b.order;
   return (
     isSame &&
-    one.timestamp !== null &&
-    other.timestamp !== null &&
-    other.timestamp.ms - one.timestamp.ms <= requestTimeoutMs
+    a.timestamp !== null &&
+    b.timestamp !== null &&
+    b.timestamp.ms - a.timestamp.ms <= requestTimeoutMs
   );
 }

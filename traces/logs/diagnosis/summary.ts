@@ -2,22 +2,29 @@
 
 import type { Diagnosis, ExplainedCause } from "../../schema/explanation.ts";
 import { formatDuration, formatList } from "../../util/format.ts";
-import { findEventAt, formatClock, toSingleLine } from "../history/analysis.ts";
+import {
+  findLogEventAtTime,
+  formatLogTimeOfDay,
+  sanitizeToSingleLine,
+} from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
-import { isOngoing, overlaps } from "../history/intervals.ts";
+import { isIntervalOngoing, intervalsOverlap } from "../history/intervals.ts";
 import { findHistoryViolations } from "../history/invariants.ts";
 import { unnamedLeaderId } from "../history/leadership.ts";
-import type { Outage } from "../history/leadership.ts";
-import { ownEventsOf } from "../history/observations.ts";
-import { recommend } from "./advice.ts";
-import type { Advice } from "./advice.ts";
-import { causePriorities, conjugate } from "./cause.ts";
+import type { LeaderOutage } from "../history/leadership.ts";
+import { listEventsLoggedBy } from "../history/observations.ts";
+import { createSafeAdvice } from "./advice.ts";
+import type { OperatorAdvice } from "./advice.ts";
+import { causePriorities, chooseSingularOrPlural } from "./cause.ts";
 import type { CauseFinding } from "./cause.ts";
 import { describeDataSafety } from "./data-safety.ts";
 import { findWorstOutage } from "./ranking.ts";
 
 /** @param findings - The result of `rankFindings`. */
-export function buildAnswer(analysis: LogAnalysis, findings: readonly CauseFinding[]): Diagnosis {
+export function buildDiagnosis(
+  analysis: LogAnalysis,
+  findings: readonly CauseFinding[],
+): Diagnosis {
   const { history, leader, profile, formatNames } = analysis;
   const cause = findings[0]!;
   const others = findings.slice(1).filter(({ severity }) => severity !== "routine");
@@ -50,7 +57,7 @@ export function buildAnswer(analysis: LogAnalysis, findings: readonly CauseFindi
   const settlement =
     settledBy.length === 0
       ? ""
-      : ` The ${conjugate(settledBy, "log", "logs")} of ${formatNames(settledBy)} for that time would settle it.`;
+      : ` The ${chooseSingularOrPlural(settledBy, "log", "logs")} of ${formatNames(settledBy)} for that time would settle it.`;
   return {
     leader: { ...leader, member: leader.member === null ? null : nameOf(leader.member) },
     cause: toCause(cause),
@@ -67,7 +74,7 @@ export function buildAnswer(analysis: LogAnalysis, findings: readonly CauseFindi
     actions,
     experimental: profile.experimental,
     summary: {
-      status: toSentence(describeStatus(selectHeadlineOutage(cause, analysis), analysis)),
+      status: toSentence(describeLeaderStatus(selectHeadlineOutage(cause, analysis), analysis)),
       cause: toSentence(cause.describe() + settlement),
       action: toSentence(
         actions
@@ -87,9 +94,9 @@ export function buildAnswer(analysis: LogAnalysis, findings: readonly CauseFindi
 }
 
 /** Returns the cause's outage, unless it is a mere handover that would distract from a real outage. */
-function selectHeadlineOutage(cause: CauseFinding, analysis: LogAnalysis): Outage | null {
+function selectHeadlineOutage(cause: CauseFinding, analysis: LogAnalysis): LeaderOutage | null {
   const outage = cause.severity === "routine" ? null : findWorstOutage(cause, analysis);
-  const isLong = ({ startMs, endMs, earliestStartMs }: Outage): boolean =>
+  const isLong = ({ startMs, endMs, earliestStartMs }: LeaderOutage): boolean =>
     endMs - Math.min(startMs, earliestStartMs) >= analysis.electionMs;
   return outage !== null &&
     !isLong(outage) &&
@@ -105,14 +112,14 @@ export function explainFinding({ kind, describe, evidence }: CauseFinding): Expl
   const lines = evidence.slice(0, maxEvidenceLines).map(({ member, line }) => ({
     message: line.text.slice(0, 300),
     member: member.name,
-    ...line.place,
+    ...line.location,
   }));
   return { kind, message: toSentence(describe()), evidence: lines };
 }
 
 /** Capitalizes the placeholders for unnamed members. Real names keep their case. */
 const toSentence = (text: string): string =>
-  toSingleLine(text).replace(/^(?:t(?=his member|here)|a(?= peer))/, (letter) =>
+  sanitizeToSingleLine(text).replace(/^(?:t(?=his member|here)|a(?= peer))/, (letter) =>
     letter.toUpperCase(),
   );
 
@@ -121,12 +128,12 @@ function listActions(
   findings: readonly CauseFinding[],
   hasViolation: boolean,
   { history, profile, leader }: LogAnalysis,
-): Advice[] {
+): OperatorAdvice[] {
   const actions = findings.find(({ advise }) => advise().length > 0)?.advise() ?? [];
   if (profile.library === "etcd") {
     if (hasViolation && !actions.some(({ kind }) => kind === "removeAndAddMember"))
       actions.unshift(
-        recommend(
+        createSafeAdvice(
           "seeOtherLogs",
           "Unless a backup was restored on purpose, copy each data directory and compare the members (etcdctl endpoint hashkv --cluster).",
         ),
@@ -134,12 +141,15 @@ function listActions(
     // See etcd issue 13766.
     if (history.members.some(({ version }) => /^v?3\.5\.[012](?:\D|$)/.test(version ?? "")))
       actions.push(
-        recommend("upgrade", "Upgrade to the latest 3.5 release: 3.5.0 to 3.5.2 can corrupt data."),
+        createSafeAdvice(
+          "upgrade",
+          "Upgrade to the latest 3.5 release: 3.5.0 to 3.5.2 can corrupt data.",
+        ),
       );
   }
   if (leader.state === "unknown" && (actions.length === 0 || history.absent.length > 0))
     actions.push(
-      recommend("seeOtherLogs", "Check the other members' logs before you change anything."),
+      createSafeAdvice("seeOtherLogs", "Check the other members' logs before you change anything."),
     );
   if (actions.length > 0)
     return actions.filter(
@@ -150,7 +160,7 @@ function listActions(
     profile.library === "hashicorp"
       ? " If writes hang, check the leader's disk: these logs would not show that."
       : "";
-  return [recommend("none", `No action is needed.${caveat}`)];
+  return [createSafeAdvice("none", `No action is needed.${caveat}`)];
 }
 
 /** Returns the members whose missing logs would confirm or refute a finding. */
@@ -165,7 +175,7 @@ function listDecisiveLogs(
   )
     return [];
   const isMissing = (id: string): boolean =>
-    id !== unnamedLeaderId && (ownEventsOf(analysis, id)[0]?.timeMs ?? Infinity) > startMs;
+    id !== unnamedLeaderId && (listEventsLoggedBy(analysis, id)[0]?.timeMs ?? Infinity) > startMs;
   const suspects =
     members.length > 0 ? members : outages.flatMap(({ previous }) => previous?.leader ?? []);
   if (suspects.some(isMissing)) return suspects.filter(isMissing);
@@ -174,14 +184,14 @@ function listDecisiveLogs(
 
 /** Returns the cluster's time without a leader, or null if the logs do not show one. */
 export function measureOutage(
-  outage: Outage | null,
+  outage: LeaderOutage | null,
   { lastMs, electionMs }: LogAnalysis,
 ): Diagnosis["outage"] {
   if (!outage?.isClusterWide) return null;
   const endMs = Math.min(outage.endMs, lastMs);
   const minMs = Math.round(endMs - outage.startMs);
   const maxMs = Math.round(endMs - outage.earliestStartMs);
-  const ongoing = isOngoing(outage);
+  const ongoing = isIntervalOngoing(outage);
   return {
     durationMs: maxMs - minMs <= 2 * electionMs ? minMs : null,
     minMs,
@@ -191,17 +201,17 @@ export function measureOutage(
 }
 
 /** Returns a phrase such as "No leader for 3.1 s (10:00:00 to 10:00:03)", or null if the time is too short to measure. */
-function describeOutage(outage: Outage, analysis: LogAnalysis): string | null {
+function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): string | null {
   const { durationMs, minMs, maxMs, ongoing } = measureOutage(
     { ...outage, isClusterWide: true },
     analysis,
   )!;
   const resolutionMs =
-    findEventAt(analysis, outage.startMs).line.timestamp?.resolutionMs ?? Infinity;
+    findLogEventAtTime(analysis, outage.startMs).line.timestamp?.resolutionMs ?? Infinity;
   if ((maxMs ?? minMs) < Math.max(1, resolutionMs) || outage.witnesses.length === 0) return null;
   // A member's log speaks only for the time that it covers.
   const witnesses = outage.witnesses.filter((id) => {
-    const own = ownEventsOf(analysis, id);
+    const own = listEventsLoggedBy(analysis, id);
     const slackMs = 10 * analysis.electionMs;
     return (
       own[0]!.timeMs <= outage.startMs + slackMs &&
@@ -214,13 +224,13 @@ function describeOutage(outage: Outage, analysis: LogAnalysis): string | null {
   if (durationMs === null && maxMs !== null)
     return `${lack} between ${formatDuration(minMs)} and ${formatDuration(maxMs)} (no log shows when it began)`;
   const [from, to] = [outage.startMs, outage.startMs + minMs].map((ms) =>
-    formatClock(analysis, ms, outage.startMs),
+    formatLogTimeOfDay(analysis, ms, outage.startMs),
   );
   return `${lack} ${ongoing || durationMs === null ? "at least " : ""}${formatDuration(minMs)}${from === to ? "" : ` (${from} to ${to})`}`;
 }
 
 /** Describes an outage, if there is one, and the state at the end of the logs. */
-export function describeStatus(outage: Outage | null, analysis: LogAnalysis): string {
+export function describeLeaderStatus(outage: LeaderOutage | null, analysis: LogAnalysis): string {
   const { leader, formatNames } = analysis;
   const gap = outage === null ? null : describeOutage(outage, analysis);
   if (leader.state === "none")
@@ -260,7 +270,7 @@ function describeOtherFindings(
       continue;
     const isRepeat = mentioned.some(
       (other) =>
-        overlaps(other, finding, analysis.electionMs) &&
+        intervalsOverlap(other, finding, analysis.electionMs) &&
         (finding.members.length > 0 || other.members.length === 0) &&
         finding.members.every((id) => other.members.includes(id)),
     );
@@ -279,7 +289,10 @@ function describeOtherFindings(
   return sentences.join(" ") || null;
 }
 
-function describeScope({ history: { ofOtherClusters = [] }, profile }: LogAnalysis): string | null {
+function describeScope({
+  history: { otherClusterMembers: ofOtherClusters = [] },
+  profile,
+}: LogAnalysis): string | null {
   const notes = [];
   if (ofOtherClusters.length > 0)
     notes.push(
@@ -289,5 +302,5 @@ function describeScope({ history: { ofOtherClusters = [] }, profile }: LogAnalys
     notes.push(
       `Support for ${profile.name} is experimental; check the evidence (--full) before you act.`,
     );
-  return toSingleLine(notes.join(" ")) || null;
+  return sanitizeToSingleLine(notes.join(" ")) || null;
 }

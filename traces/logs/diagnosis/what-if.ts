@@ -1,18 +1,18 @@
-/** Asks the model how a rejoin would go before and after the recommended actions. */
+/** Uses the model to predict the recovery time of a rejoin before and after the recommended actions. */
 
 import type {
-  ActionKind,
+  AdviceActionKind,
   Diagnosis,
   CauseKind,
   ExpectedEffect,
   ExplainedSettings,
-  ModelOdds,
+  RecoveryTimeEstimate,
   Remedy,
 } from "../../schema/explanation.ts";
 import { formatDuration } from "../../util/format.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
-import type { History } from "../history/history.ts";
-import { filterByKind } from "../history/observations.ts";
+import type { LogHistory } from "../history/history.ts";
+import { filterElectionEventsByKind } from "../history/observations.ts";
 import {
   listRemainingLeaseTicks,
   toComparableVersion,
@@ -20,18 +20,18 @@ import {
 } from "../ingest/versions.ts";
 import type { CauseFinding } from "./cause.ts";
 
-export interface RejoinQuery {
+export interface RejoinOddsQuery {
   readonly variant: string;
   readonly scenario: "rejoin";
   readonly members: 3 | 5;
   readonly electionTick: number;
   readonly tickMs: number;
   /** The observed outage, whose probability is computed too. */
-  readonly tookMs: number | null;
+  readonly outageMs: number | null;
 }
 
 /** The caller supplies this, because `traces/` does not run searches. It returns null if the model has no answer. */
-export type RejoinModel = (query: RejoinQuery) => ModelOdds | null;
+export type RejoinOddsProvider = (query: RejoinOddsQuery) => RecoveryTimeEstimate | null;
 
 /** The causes that the `rejoin` scenario covers. */
 const rejoinCauses: readonly CauseKind[] = [
@@ -42,11 +42,11 @@ const rejoinCauses: readonly CauseKind[] = [
 
 /** Returns the queries for the cluster as it was and after an action, or null if the model lacks the action. */
 function buildQueries(
-  action: ActionKind,
-  history: History,
+  action: AdviceActionKind,
+  history: LogHistory,
   settings: ExplainedSettings,
-  tookMs: number | null,
-): Record<"now" | "then", RejoinQuery> | null {
+  outageMs: number | null,
+): Record<"before" | "after", RejoinOddsQuery> | null {
   const { estimated, electionTick, heartbeatMs, tickAdvance } = settings;
   const version = history.members.find((member) => member.version !== null)?.version ?? null;
   const hasPreVoteOption = (toComparableVersion(version) ?? 0) >= 304;
@@ -60,17 +60,17 @@ function buildQueries(
     (action !== "upgrade" && action !== "enablePreVote")
   )
     return null;
-  const then: RejoinQuery = {
+  const after: RejoinOddsQuery = {
     variant,
     scenario: "rejoin",
     members: history.clusterSize === 5 ? 5 : 3,
-    tookMs,
+    outageMs,
     electionTick: electionTick ?? estimated?.electionTick ?? etcdDefaults.electionTick,
     tickMs: heartbeatMs ?? estimated?.heartbeatMs ?? etcdDefaults.heartbeatMs,
   };
   return {
-    now: { ...then, variant: selectVariantForEtcdVersion(version, settings) ?? "etcd-3.1.4" },
-    then,
+    before: { ...after, variant: selectVariantForEtcdVersion(version, settings) ?? "etcd-3.1.4" },
+    after,
   };
 }
 
@@ -80,26 +80,31 @@ const etcdDefaults = { electionTick: 10, heartbeatMs: 100 };
 export function listRemedies(
   finding: CauseFinding,
   outageMs: number | null,
-  history: History,
+  history: LogHistory,
   settings: ExplainedSettings,
-  model: RejoinModel | null,
+  model: RejoinOddsProvider | null,
 ): Remedy[] {
   return finding.advise().map(({ kind: action, message }) => {
     const queries = rejoinCauses.includes(finding.kind)
       ? buildQueries(action, history, settings, outageMs)
       : null;
-    const [now, then] =
-      queries === null || model === null ? [] : [model(queries.now), model(queries.then)];
-    return { action, message, against: [finding.kind], model: now && then ? { now, then } : null };
+    const [before, after] =
+      queries === null || model === null ? [] : [model(queries.before), model(queries.after)];
+    return {
+      action,
+      message,
+      addresses: [finding.kind],
+      model: before && after ? { before, after } : null,
+    };
   });
 }
 
 /** Returns what PreVote would change, or null if it is not recommended or the model has no answer. */
-export function predictEffect(
+export function predictPreVoteEffect(
   { cause, actions }: Diagnosis,
-  history: History,
+  history: LogHistory,
   settings: ExplainedSettings,
-  askModel: RejoinModel | null,
+  rejoinModel: RejoinOddsProvider | null,
 ): ExpectedEffect | null {
   if (
     cause.kind !== "rejoinerWithHigherTerm" ||
@@ -108,7 +113,7 @@ export function predictEffect(
   )
     return null;
   const queries = buildQueries("enablePreVote", history, settings, null);
-  const model = queries && askModel?.(queries.then);
+  const model = queries && rejoinModel?.(queries.after);
   if (model?.meanMs == null || model.maxMs === null) return null;
   const timing =
     (settings.electionMs ?? settings.estimated?.electionMs) == null
@@ -126,18 +131,20 @@ const minSamples = 3;
 const heartbeatStepMs = 50;
 
 /**
- * Estimates the timing settings from behaviour, for logs that lack the startup lines.
+ * Estimates the timing settings from behavior, for logs that lack the startup lines.
  *
  * The longest remaining lease in any line is the election tick. A candidate that is not elected waits
  * from electionTick to 2 * electionTick - 1 ticks, so its mean interval gives the length of a tick.
  */
-export function estimateTiming({
+export function estimateTimerSettings({
   history,
   electionEvents,
 }: LogAnalysis): NonNullable<ExplainedSettings["estimated"]> {
   const leases = listRemainingLeaseTicks(history.members);
   const electionTick = leases.reduce((max, ticks) => Math.max(max, ticks), 0);
-  const campaigns = filterByKind("campaign", electionEvents).filter(({ by }) => by === "timeout");
+  const campaigns = filterElectionEventsByKind("campaign", electionEvents).filter(
+    ({ by }) => by === "timeout",
+  );
   const byTerm = new Map(campaigns.map(({ member, term, event }) => [`${member} ${term}`, event]));
   const intervals = campaigns.flatMap(({ member, term, event }) => {
     const next = byTerm.get(`${member} ${term + 1}`);

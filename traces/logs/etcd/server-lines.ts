@@ -4,8 +4,8 @@ import { classifyFatalError } from "./fatal-errors.ts";
 import type {
   FatalErrorKind,
   MemberAlias,
-  ServerEvent,
-  LoggedSettings,
+  ServerLogEvent,
+  LoggedServerSettings,
 } from "../history/history.ts";
 import type { StructuredLogFields } from "../record.ts";
 import { parseGoDurationMs } from "../../util/duration.ts";
@@ -67,7 +67,7 @@ export const kubeletCrashLoopReason = "the container is in a crash loop";
 /** The placeholder reason for a start timeout. etcd signals readiness only once it has a leader. */
 export const systemdStartTimeoutReason = "not ready in time";
 
-type EventFactory = (values: LineValues) => ServerEvent;
+type EventFactory = (values: LineValues) => ServerLogEvent;
 
 const parseTookMs = ({ took = "" }: LineValues): number | null => parseGoDurationMs(took);
 const peerEvent =
@@ -104,7 +104,7 @@ const transferEvent =
   ({ from = "", to = null }) => ({ kind, from, to });
 const startEvent =
   (how: "new" | "restart" | "forced" | "began"): EventFactory =>
-  () => ({ kind: "started", how });
+  () => ({ kind: "started", mode: how });
 const tickAdvanceEvent =
   (skipped: boolean): EventFactory =>
   ({ ticks }) => ({
@@ -124,7 +124,7 @@ const memberUrlsEvent: EventFactory = ({ peer, urls = "" }) => ({
 });
 const failureEvent =
   (of: FatalErrorKind): EventFactory =>
-  ({ why = "", peer: member = null }) => ({ kind: "failure", of, why, member });
+  ({ why = "", peer: member = null }) => ({ kind: "failure", errorKind: of, message: why, member });
 const alarmEvent: EventFactory = (values) =>
   failureEvent(values.alarm === "CORRUPT" ? "corrupt" : "noSpace")(values);
 const slowApplyEvent: EventFactory = (values) => {
@@ -135,7 +135,11 @@ const slowApplyEvent: EventFactory = (values) => {
   const isTimedOut =
     /^context (?:canceled|deadline exceeded)/.test(error) && (ms ?? 0) >= minClientTimeoutMs;
   if (isTimedOut || requestFailurePattern.test(error)) return { kind: "requestFailed" };
-  return { kind: "applySlow", tookMs: ms, isOwn: !(values.prefix ?? "").startsWith("read-only") };
+  return {
+    kind: "applySlow",
+    durationMs: ms,
+    isOwn: !(values.prefix ?? "").startsWith("read-only"),
+  };
 };
 
 /** A request that is cancelled after at least this long is assumed to have timed out. */
@@ -256,13 +260,13 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     /cluster ID mismatch \(?got (?<theirs>\w+),? want (?<ours>\w+)/,
   ],
   [
-    (values) => ({ kind: "heartbeatLate", byMs: parseTookMs(values), to: values.to ?? null }),
+    (values) => ({ kind: "heartbeatLate", lateMs: parseTookMs(values), to: values.to ?? null }),
     "leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk",
     /^failed to send out heartbeat on time .*for (?<took>[\d.a-zµμ]+?)(?:, to (?<to>[0-9a-f]+))?\)/,
   ],
   [() => ({ kind: "overloaded" }), /^server is likely overloaded/],
   [
-    (values) => ({ kind: "diskSlow", tookMs: parseTookMs(values) }),
+    (values) => ({ kind: "diskSlow", durationMs: parseTookMs(values) }),
     "slow fdatasync",
     /^sync duration of (?<took>\S+), expected less than/,
   ],
@@ -305,7 +309,10 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     "failed to get read index from Raft",
     /^\/health error; (?:no leader|QGET)|^serving \/health false; Range|^timed out sending read state/,
   ],
-  [(values) => ({ kind: "applySlow", tookMs: parseTookMs(values), isOwn: false }), "request stats"],
+  [
+    (values) => ({ kind: "applySlow", durationMs: parseTookMs(values), isOwn: false }),
+    "request stats",
+  ],
   [
     slowApplyEvent,
     "apply request took too long",
@@ -381,26 +388,26 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     /^(?:Out of memory: |Memory cgroup out of memory: )?Killed process \d+ \((?:etcd|k3s)/,
   ],
   [
-    ({ why = "" }) => ({ kind: "panic", of: "exited", why }),
+    ({ why = "" }) => ({ kind: "panic", errorKind: "exited", message: why }),
     /^\S*(?:etcd|k3s|rke2)\S*\.service: [Mm]ain process exited, (?<why>code=\w+, status=(?!0|15\b)\S+)/,
     /^Process: \d+ ExecStart=\S*(?:etcd|k3s|rke2).* \((?<why>code=\w+, status=(?!0|15\b)[^\s)]+)/,
   ],
   [
-    () => ({ kind: "panic", of: "stopped", why: systemdExecFailedReason }),
+    () => ({ kind: "panic", errorKind: "stopped", message: systemdExecFailedReason }),
     /^\S*(?:etcd|k3s|rke2)\S*\.service: Failed at step EXEC/,
   ],
   [
-    () => ({ kind: "panic", of: "exited", why: systemdUnitFailedReason }),
+    () => ({ kind: "panic", errorKind: "exited", message: systemdUnitFailedReason }),
     /^Unit \S*(?:etcd|k3s|rke2)\S*\.service entered failed state|^\S*(?:etcd|k3s|rke2)\S*\.service failed\.$/,
     /^\S*(?:etcd|k3s|rke2)\S*\.service: Failed with result/,
     /^Job for \S*etcd\S*\.service failed because the control/,
   ],
   [
-    () => ({ kind: "panic", of: "stopped", why: kubeletCrashLoopReason }),
+    () => ({ kind: "panic", errorKind: "stopped", message: kubeletCrashLoopReason }),
     /"StartContainer\\*" for \\*"etcd\\*" with CrashLoopBackOff/,
   ],
   [
-    () => ({ kind: "panic", of: "stopped", why: systemdStartTimeoutReason }),
+    () => ({ kind: "panic", errorKind: "stopped", message: systemdStartTimeoutReason }),
     /^\S*(?:etcd|k3s|rke2)\S*\.service:? [Ss]tart operation timed out/,
     /^Job for \S*(?:etcd|k3s|rke2)\S*\.service failed because a timeout/,
   ],
@@ -411,7 +418,11 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     /^received \w+ signal, shutting down|^aborting publish because server is stopped/,
   ],
   [
-    ({ why = "" }) => ({ kind: "panic", of: classifyFatalError(why) ?? "crash", why }),
+    ({ why = "" }) => ({
+      kind: "panic",
+      errorKind: classifyFatalError(why) ?? "crash",
+      message: why,
+    }),
     /^(?:panic|fatal error): (?<why>.*)/,
   ],
 ];
@@ -455,9 +466,9 @@ export function parseEtcdServerEvents(
   text: string,
   fields: StructuredLogFields | null,
   isFatal = false,
-): readonly ServerEvent[] {
+): readonly ServerLogEvent[] {
   if (isFatal && !isPortTaken(text))
-    return [{ kind: "panic", of: classifyFatalError(text) ?? "stopped", why: text }];
+    return [{ kind: "panic", errorKind: classifyFatalError(text) ?? "stopped", message: text }];
   const structuredEvent = fields === null ? null : parseStructuredEvent(text, fields);
   const event = structuredEvent ?? (mayContainEtcdServerEvent(text) ? parseTextEvent(text) : null);
   const isLeading =
@@ -474,7 +485,7 @@ export function parseEtcdServerEvents(
 const leaderOnlyPattern =
   /^(?:dropped Msg(?:App|Heartbeat) to |(?:start to send|sending|sent) (?:database|merged) snapshot)/;
 
-function parseTextEvent(text: string): ServerEvent | null {
+function parseTextEvent(text: string): ServerLogEvent | null {
   if (serverLinePrefilter.test(text)) {
     // Some logs keep zap's messages without their fields.
     const factory = factoriesByMessage.get(text);
@@ -489,22 +500,27 @@ function parseTextEvent(text: string): ServerEvent | null {
       return { kind: "memberMap", names: [{ name, id: hex }] };
   }
   const of = classifyFatalError(text);
-  return of === null ? null : { kind: "failure", of, why: text, member: null };
+  return of === null ? null : { kind: "failure", errorKind: of, message: text, member: null };
 }
 
-function parseStructuredEvent(message: string, fields: StructuredLogFields): ServerEvent | null {
+function parseStructuredEvent(message: string, fields: StructuredLogFields): ServerLogEvent | null {
   const error = stringOrNull(fields["error"]);
   const why = error === null || message.includes(error) ? message : `${message}: ${error}`;
   const event = factoriesByMessage.get(message);
   if (event !== undefined) return event(extractValues(fields, why));
   const { level } = fields;
-  if (isPortTaken(why)) return { kind: "failure", of: "stopped", why, member: null };
+  if (isPortTaken(why))
+    return { kind: "failure", errorKind: "stopped", message: why, member: null };
   const isCrash = level === "panic" || message.startsWith("panic: ");
   if (isCrash || level === "fatal") {
-    return { kind: "panic", of: classifyFatalError(why) ?? (isCrash ? "crash" : "stopped"), why };
+    return {
+      kind: "panic",
+      errorKind: classifyFatalError(why) ?? (isCrash ? "crash" : "stopped"),
+      message: why,
+    };
   }
   const of = level === "warn" || level === "error" ? classifyFatalError(why) : null;
-  if (of !== null) return { kind: "failure", of, why, member: null };
+  if (of !== null) return { kind: "failure", errorKind: of, message: why, member: null };
   // Logged by the etcd client in k3s or etcdctl.
   if (message === "retrying of unary invoker failed" && /dial tcp \d/.test(why))
     return { kind: "peerUnhealthy", peer: parseDialledHost(why), error };
@@ -548,7 +564,10 @@ const parseInitialCluster = (list: string): readonly MemberAlias[] =>
   });
 
 /** Parses the events of a start-up line. */
-function parseStartupEvents(message: string, fields: StructuredLogFields): readonly ServerEvent[] {
+function parseStartupEvents(
+  message: string,
+  fields: StructuredLogFields,
+): readonly ServerLogEvent[] {
   const publishedName = /\{Name:([^\s{]+) /.exec(
     stringOrNull(fields["local-member-attributes"]) ?? "",
   )?.[1];
@@ -570,7 +589,7 @@ function parseStartupEvents(message: string, fields: StructuredLogFields): reado
   ];
 }
 
-function parseSettings(getOption: (option: string) => string | null): LoggedSettings {
+function parseSettings(getOption: (option: string) => string | null): LoggedServerSettings {
   const flag = (option: string): boolean | null => {
     const value = getOption(option);
     return value === null ? null : value !== "false";

@@ -144,9 +144,13 @@ function estimateElectionMs(records: readonly HashicorpRecord[]): number | null 
     ["configuration", "candidate", "electionTimeout", "heartbeatTimeout"].includes(hashicorp.kind),
   );
   let shortestMs = Infinity;
-  for (const [i, { hashicorp, timestamp, place }] of timerLines.entries()) {
+  for (const [i, { hashicorp, timestamp, location }] of timerLines.entries()) {
     const previous = timerLines[i - 1];
-    if (previous?.timestamp == null || timestamp === null || previous.place.file !== place.file)
+    if (
+      previous?.timestamp == null ||
+      timestamp === null ||
+      previous.location.file !== location.file
+    )
       continue;
     const isFirstTimeout =
       hashicorp.kind === "heartbeatTimeout" &&

@@ -1,8 +1,8 @@
 /** Resolves the IDs, addresses and Serf names in log lines to servers, whose addresses can change. */
 
 import { groupToMap } from "../../util/group.ts";
-import { parseServerList } from "./lines.ts";
-import type { ConfiguredServer, HashicorpLine } from "./lines.ts";
+import { parseRaftServerList } from "./lines.ts";
+import type { RaftConfigurationServer, HashicorpLine } from "./lines.ts";
 
 /** The lines of one server in one file, in order. */
 type ServerLogLines = readonly HashicorpLine[];
@@ -137,7 +137,7 @@ function createAliasSets() {
 /** Parses `server-1 (Addr: tcp/192.0.2.1:8300) (DC: dc1)`, or the equivalent two fields. */
 export function parseServerNameAndAddress({
   values: { name = "", address },
-}: HashicorpLine): Omit<ConfiguredServer, "isVoter"> | null {
+}: HashicorpLine): Omit<RaftConfigurationServer, "isVoter"> | null {
   const [, first = name, within] = /^(\S+) \(Addr: (?:tcp\/)?([^)]+)\)/.exec(name) ?? [];
   const found = within ?? address;
   return first === "" || found === undefined ? null : { id: first, address: found };
@@ -152,11 +152,15 @@ function findBindings(stream: ServerLogLines): readonly AddressBinding[] {
     const named = kind === "serverAdded" ? [parseServerNameAndAddress(line)] : [];
     const leaders =
       leader === undefined || leaderId === undefined ? [] : [{ address: leader, id: leaderId }];
-    return [...parseServerList(servers), ...parseServerList(peer), ...leaders, ...named].flatMap(
-      (server) =>
-        server === null || server.address === ""
-          ? []
-          : [{ lineIndex, address: server.address, alias: server.id }],
+    return [
+      ...parseRaftServerList(servers),
+      ...parseRaftServerList(peer),
+      ...leaders,
+      ...named,
+    ].flatMap((server) =>
+      server === null || server.address === ""
+        ? []
+        : [{ lineIndex, address: server.address, alias: server.id }],
     );
   });
   // Only changes are kept, because most lines repeat the previous binding.
@@ -204,17 +208,19 @@ function findServerNames(stream: ServerLogLines): ReadonlySet<string> {
  * Lists the servers at their current addresses. A configuration that lacks the writer's own address
  * is outdated, and is ignored.
  */
-function findCurrentServers(stream: ServerLogLines): readonly Omit<ConfiguredServer, "isVoter">[] {
+function findCurrentServers(
+  stream: ServerLogLines,
+): readonly Omit<RaftConfigurationServer, "isVoter">[] {
   const own = new Set(stream.flatMap(({ values }) => values.own ?? []));
   const isUpToDate = stream
     .filter(({ kind }) => kind === "configuration")
-    .map(({ values }) => parseServerList(values.servers ?? ""))
+    .map(({ values }) => parseRaftServerList(values.servers ?? ""))
     .every(
       (all) => all.length === 0 || all.some(({ id, address }) => own.has(address) || own.has(id)),
     );
   return stream.flatMap(({ kind, values: { servers = "", peer = "", leader, leaderId } }) => [
-    ...(kind === "configurationChanged" || isUpToDate ? parseServerList(servers) : []),
-    ...(kind === "pipelining" || isUpToDate ? parseServerList(peer) : []),
+    ...(kind === "configurationChanged" || isUpToDate ? parseRaftServerList(servers) : []),
+    ...(kind === "pipelining" || isUpToDate ? parseRaftServerList(peer) : []),
     ...(leader === undefined || leaderId === undefined ? [] : [{ id: leaderId, address: leader }]),
   ]);
 }
@@ -237,7 +243,7 @@ function findWriterAliases(stream: ServerLogLines): readonly string[] {
       ? [id]
       : []),
     // The address may have belonged to another server earlier.
-    ...parseServerList(servers).flatMap((server) =>
+    ...parseRaftServerList(servers).flatMap((server) =>
       (own.has(server.address) || own.has(server.id)) && !peers.has(server.id) ? [server.id] : [],
     ),
   ]);
@@ -253,7 +259,7 @@ const findPeers = (stream: ServerLogLines): ReadonlySet<string> =>
   new Set(
     stream.flatMap(({ values: { peer = "" } }) => [
       peer,
-      ...parseServerList(peer).map(({ id }) => id),
+      ...parseRaftServerList(peer).map(({ id }) => id),
     ]),
   );
 
@@ -263,7 +269,7 @@ function findUncontactedServer(
   peers: ReadonlySet<string>,
 ): readonly string[] {
   const lists = stream.flatMap(({ kind, values }) =>
-    kind === "configuration" ? [parseServerList(values.servers ?? "")] : [],
+    kind === "configuration" ? [parseRaftServerList(values.servers ?? "")] : [],
   );
   const servers = lists.findLast((all) => all.length > 0) ?? [];
   const uncontacted = servers.filter(({ id }) => !peers.has(id));

@@ -1,7 +1,7 @@
 /** Parses the log lines of hashicorp/raft, Consul, Nomad and Vault that are relevant to elections. */
 
 import { logFieldAsText } from "../record.ts";
-import type { Product } from "../products.ts";
+import type { ServerProduct } from "../products.ts";
 
 export interface HashicorpLine {
   readonly kind: HashicorpLineKind;
@@ -9,7 +9,7 @@ export interface HashicorpLine {
   /** Whether the line comes from the library rather than the product. */
   readonly isFromLibrary: boolean;
   /** Null if the line does not identify the product. */
-  readonly product: Product | null;
+  readonly product: ServerProduct | null;
 }
 
 /** The fields of a line, as strings. */
@@ -226,7 +226,8 @@ const repetitiveKinds: ReadonlySet<HashicorpLineKind> = new Set([
   "other",
 ]);
 /** Tests whether a line recurs for as long as a peer is unreachable. */
-export const isRepetitiveLine = ({ kind }: HashicorpLine): boolean => repetitiveKinds.has(kind);
+export const isRepetitiveHashicorpLine = ({ kind }: HashicorpLine): boolean =>
+  repetitiveKinds.has(kind);
 
 const productLineKinds = Object.keys(wordingsByKind).slice(
   Object.keys(wordingsByKind).indexOf("processStarted"),
@@ -328,7 +329,7 @@ function classifyOtherLine(
   return /raft|^(?:agent|nomad|consul)/.test(moduleName) ? { kind: "other", values: {} } : null;
 }
 
-function identifyProduct(messageText: string): Product | null {
+function identifyProduct(messageText: string): ServerProduct | null {
   if (/\bnomad\b|Nomad agent/.test(messageText)) return "Nomad";
   if (/\bconsul\b|\bagent\.server\b|Consul (?:agent|server)/.test(messageText)) return "Consul";
   return /\b(?:storage|ha)\.raft\b|hashicorp(?:-forge|\/vault)|\bcore: |Vault|OpenBao/.test(
@@ -375,14 +376,14 @@ function formatJsonField(value: unknown): string | null {
   return `{Suffrage:${Suffrage === 0 ? "Voter" : "Nonvoter"} ID:${formatJsonField(ID)} Address:${formatJsonField(Address)}}`;
 }
 
-export interface ConfiguredServer {
+export interface RaftConfigurationServer {
   readonly id: string;
   readonly address: string;
   readonly isVoter: boolean;
 }
 
 /** Parses a list of `{Voter ID ADDRESS}` or `{Suffrage:Voter ID:ID Address:ADDRESS}`. */
-export const parseServerList = (text: string): readonly ConfiguredServer[] =>
+export const parseRaftServerList = (text: string): readonly RaftConfigurationServer[] =>
   [...text.matchAll(/\{(?:Suffrage:)?(\w+) (?:ID:)?(\S*) (?:Address:)?([^\s}]*)\}/g)].map(
     ([, suffrage = "", id = "", address = ""]) => ({ id, address, isVoter: suffrage === "Voter" }),
   );

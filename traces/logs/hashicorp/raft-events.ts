@@ -1,17 +1,17 @@
 /** Translates one server's hashicorp/raft lines into the equivalent etcd Raft lines. */
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
-import type { ServerEvent } from "../history/history.ts";
+import type { ServerLogEvent } from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
 import { findNextLineOfKind, lineKindsWithOwnTerm } from "./elections.ts";
 import type { WonElection, HashicorpMemberLine, TermsByLogRecord } from "./elections.ts";
 import { isHostAndPort, isLoopbackAddress, parseServerNameAndAddress } from "./identity.ts";
-import { parseServerList } from "./lines.ts";
+import { parseRaftServerList } from "./lines.ts";
 import type { HashicorpLine, HashicorpLineKind } from "./lines.ts";
 import { translateHashicorpServerLine } from "./server-events.ts";
 import type { HashicorpClusterFacts, HashicorpTranslationState } from "./translation-state.ts";
 
-type Translation = ParsedRaftLine | ServerEvent;
+type Translation = ParsedRaftLine | ServerLogEvent;
 
 /** Returns the records that etcd would have logged in place of one server's lines, in order. */
 export function translateHashicorpServerLog(
@@ -123,7 +123,7 @@ function inferInitialLeadership(
   const { id: node, lastRoleKind, role, failedRequestCounts } = state;
   if (lastRoleKind !== null || role === "leader") return [];
   const findPeer = ({ values: { peer = "" } }: HashicorpLine): string =>
-    resolveId(parseServerList(peer)[0]?.id ?? peer);
+    resolveId(parseRaftServerList(peer)[0]?.id ?? peer);
   const peer = findPeer(hashicorp);
   // A former leader can still log one failed append and one failed heartbeat.
   if (hashicorp.kind === "replicationFailed")
@@ -207,7 +207,7 @@ function translateConfigurationChange(
   node: string,
 ): readonly Translation[] {
   const { values } = line.record.hashicorp;
-  const servers = parseServerList(values.servers ?? "").map((server) => ({
+  const servers = parseRaftServerList(values.servers ?? "").map((server) => ({
     ...server,
     id: line.resolveId(server.id),
   }));
@@ -223,7 +223,12 @@ function translateConfigurationChange(
     return [configuration];
   return [
     configuration,
-    { kind: "failure", of: "removed", why: line.record.text, member: line.resolveId(values.peer) },
+    {
+      kind: "failure",
+      errorKind: "removed",
+      message: line.record.text,
+      member: line.resolveId(values.peer),
+    },
   ];
 }
 
@@ -245,7 +250,7 @@ function translateStart(
   state: HashicorpTranslationState,
 ): readonly Translation[] {
   const { index: configurationIndex = "0", servers: list = "" } = line.record.hashicorp.values;
-  const servers = parseServerList(list).map((server) => ({
+  const servers = parseRaftServerList(list).map((server) => ({
     ...server,
     raftId: server.id,
     id: line.resolveId(server.id),
@@ -273,7 +278,7 @@ function translateStart(
   );
   const isUnlisted =
     isOnNetwork && servers.every(({ id, address }) => id !== node && address !== own);
-  const why = "starts with an empty data directory";
+  const message = "starts with an empty data directory";
   const lastIndex = isNew && !hasHadData ? 0 : Number(configurationIndex);
   return [
     createRaftLine("newRaft", { node, peers, term, commit: 0, applied: 0, lastIndex, lastTerm: 0 }),
@@ -283,15 +288,17 @@ function translateStart(
       ({ id, address }) =>
         ({
           kind: "failure",
-          of: "loopbackAddress",
-          why: `known at ${address}`,
+          errorKind: "loopbackAddress",
+          message: `known at ${address}`,
           member: id,
         }) as const,
     ),
     ...(isUnlisted
       ? [{ kind: "unclassifiedError", message: "not part of stable configuration" } as const]
       : []),
-    ...(isEmptied ? [{ kind: "failure", of: "logLost", why, member: null } as const] : []),
+    ...(isEmptied
+      ? [{ kind: "failure", errorKind: "logLost", message, member: null } as const]
+      : []),
   ];
 }
 
@@ -394,7 +401,7 @@ function translateNewerTerm(
   { id: node, term }: HashicorpTranslationState,
 ): Translation {
   const { peer = "" } = line.record.hashicorp.values;
-  const from = line.resolveId(parseServerList(peer)[0]?.id ?? peer);
+  const from = line.resolveId(parseRaftServerList(peer)[0]?.id ?? peer);
   const messageTerm = term + 1;
   return createRaftLine("higherTerm", { node, term, type: "MsgAppResp", from, messageTerm });
 }

@@ -1,12 +1,12 @@
 /** Translates the lines of Consul, Nomad and Vault about connections, Serf and the process. */
 
 import { classifyFatalError } from "../etcd/fatal-errors.ts";
-import type { ServerEvent } from "../history/history.ts";
+import type { ServerLogEvent } from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
 import { parseSilenceMs } from "./elections.ts";
 import type { LeaderContactFailure, HashicorpRecord, HashicorpMemberLine } from "./elections.ts";
 import { isLoopbackAddress } from "./identity.ts";
-import { parseServerList } from "./lines.ts";
+import { parseRaftServerList } from "./lines.ts";
 import type { HashicorpTranslationState } from "./translation-state.ts";
 
 /** Returns the server events of the line at `index`, which is not about a Raft role or vote. */
@@ -14,19 +14,21 @@ export function translateHashicorpServerLine(
   { record, resolveId }: HashicorpMemberLine,
   index: number,
   state: HashicorpTranslationState,
-): readonly ServerEvent[] {
+): readonly ServerLogEvent[] {
   const { kind, values } = record.hashicorp;
   const { error = null } = values;
   const peer = resolveId(findPeerAlias(record));
   const isPeer = peer !== state.id;
   const loopbackError = describeLoopbackPeer(record, state);
   if (loopbackError !== null)
-    return [{ kind: "failure", of: "loopbackAddress", why: loopbackError, member: peer }];
+    return [
+      { kind: "failure", errorKind: "loopbackAddress", message: loopbackError, member: peer },
+    ];
   switch (kind) {
     case "processStarted":
       state.lastRoleKind = null;
       return [
-        { kind: "started", how: isNewVault(state.lines.slice(index + 1)) ? "new" : "began" },
+        { kind: "started", mode: isNewVault(state.lines.slice(index + 1)) ? "new" : "began" },
         ...(record.hashicorp.product === "Vault" ? [{ kind: "sealed" } as const] : []),
       ];
     case "sealed":
@@ -65,7 +67,7 @@ function translateOtherLine(
   { record, resolveId }: HashicorpMemberLine,
   index: number,
   state: HashicorpTranslationState,
-): readonly ServerEvent[] {
+): readonly ServerLogEvent[] {
   const {
     kind,
     values: { message = "", from = "" },
@@ -75,7 +77,7 @@ function translateOtherLine(
       // If the leader lost contact, autopilot's removal is a consequence and not the cause.
       return state.contactFailures.byPeer.size > 0
         ? []
-        : [{ kind: "failure", of: "unknownPeer", why: message, member: resolveId(from) }];
+        : [{ kind: "failure", errorKind: "unknownPeer", message, member: resolveId(from) }];
     case "leadershipAcquired":
     case "replicating":
       return [{ kind: "leading" }];
@@ -87,7 +89,7 @@ function translateOtherLine(
     case "error": {
       const of = classifyFatalError(message);
       if (message.startsWith("==> Error starting agent"))
-        return [{ kind: "panic", of: of ?? "stopped", why: message.slice(4) }];
+        return [{ kind: "panic", errorKind: of ?? "stopped", message: message.slice(4) }];
       // Followers forward requests to the leader, so they notice its exit before Raft does.
       const refusedBy = /dial tcp (?:\S+->)?(\S+): connect: connection refused/.exec(message)?.[1];
       if (refusedBy !== undefined && state.servers.has(resolveId(refusedBy)))
@@ -95,7 +97,7 @@ function translateOtherLine(
       const isStorageError = of === "diskFull" || of === "corrupt";
       return [
         isStorageError
-          ? { kind: "failure", of, why: message, member: null }
+          ? { kind: "failure", errorKind: of, message, member: null }
           : { kind: "unclassifiedError", message },
       ];
     }
@@ -121,7 +123,8 @@ function describeLoopbackPeer(
 ): string | null {
   if (kind !== "voteRequestFailed" && kind !== "replicationFailed" && kind !== "voteRequested")
     return null;
-  const { address = parseServerList(values.peer ?? "")[0]?.address ?? values.peer ?? "" } = values;
+  const { address = parseRaftServerList(values.peer ?? "")[0]?.address ?? values.peer ?? "" } =
+    values;
   const isWrong = own !== undefined && isLoopbackAddress(address) && !isLoopbackAddress(own);
   return isWrong ? `known at ${address}` : null;
 }
@@ -130,7 +133,7 @@ function findPeerAlias({ hashicorp: { kind, values } }: HashicorpRecord): string
   const alias = kind === "voteRequested" ? values.from : values.peer;
   if (alias?.startsWith("{") !== true) return alias ?? values.name ?? "";
   // The line may end within the braces.
-  return parseServerList(alias)[0]?.id ?? /^\S+ (\S+) /.exec(alias)?.[1] ?? "a peer";
+  return parseRaftServerList(alias)[0]?.id ?? /^\S+ (\S+) /.exec(alias)?.[1] ?? "a peer";
 }
 
 /** Tests whether Vault has no data yet, and is about to be initialized or to join. */
@@ -145,10 +148,10 @@ function isNewVault(later: readonly HashicorpMemberLine[]): boolean {
   return next?.record.hashicorp.kind === "uninitialized";
 }
 
-const createRemovalEvent = ({ text }: LogRecord, member: string | null): ServerEvent => ({
+const createRemovalEvent = ({ text }: LogRecord, member: string | null): ServerLogEvent => ({
   kind: "failure",
-  of: "removed",
-  why: text,
+  errorKind: "removed",
+  message: text,
   member,
 });
 
@@ -176,7 +179,7 @@ function translateContactFailure(
   peer: string,
   index: number,
   { contactFailures, lines }: HashicorpTranslationState,
-): readonly ServerEvent[] {
+): readonly ServerLogEvent[] {
   const { leaseMs, byPeer } = contactFailures;
   const unanswered = {
     kind: "heartbeatUnanswered",
@@ -202,7 +205,7 @@ function translateContactFailure(
         ),
     );
   if (isFirst && lateMs > leaseMs / 2 && missesOthers())
-    return [{ kind: "heartbeatLate", byMs: unanswered.silenceMs, to: peer }];
+    return [{ kind: "heartbeatLate", lateMs: unanswered.silenceMs, to: peer }];
   const hasRecovered = isFirst && (all[position + 1]?.ms ?? Infinity) >= ms + 2 * leaseMs;
   // A leader that steps down stops checking.
   const stepsDown = lines

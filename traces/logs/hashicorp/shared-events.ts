@@ -2,7 +2,7 @@
 
 import type { SharedLogEvent } from "../history/clock-alignment.ts";
 import type { HashicorpMemberLine } from "./elections.ts";
-import { parseServerList } from "./lines.ts";
+import { parseRaftServerList } from "./lines.ts";
 
 /** Lists the events in one server's log that other servers log at nearly the same time. */
 export function listSharedHashicorpEvents(
@@ -20,7 +20,7 @@ export function listSharedHashicorpEvents(
       if (timestamp !== null) events.push({ member, key, timestamp, isUnique });
     };
     const isNonVoter = (id: string): boolean =>
-      parseServerList(servers).some((server) => !server.isVoter && resolveId(server.id) === id);
+      parseRaftServerList(servers).some((server) => !server.isVoter && resolveId(server.id) === id);
     switch (hashicorp.kind) {
       case "configuration":
         isFirstProcess = index === "0";

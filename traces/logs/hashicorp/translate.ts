@@ -10,7 +10,7 @@ import { alignMemberClocks } from "../history/clock-alignment.ts";
 import type { MemberAlias } from "../history/history.ts";
 import { inferMemberNameFromPath } from "../ingest/origin.ts";
 import { isLogNewestFirst } from "../ingest/processes.ts";
-import type { Product } from "../products.ts";
+import type { ServerProduct } from "../products.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import { findLeaderContactFailures, findWonElections, inferCampaignTerms } from "./elections.ts";
 import type { HashicorpMemberLine, HashicorpRecord } from "./elections.ts";
@@ -21,14 +21,14 @@ import { listSharedHashicorpEvents } from "./shared-events.ts";
 const isHashicorpRecord = (record: LogRecord): record is HashicorpRecord =>
   record.hashicorp !== null;
 
-const productsByRaftPort: ReadonlyMap<string, Product> = new Map([
+const productsByRaftPort: ReadonlyMap<string, ServerProduct> = new Map([
   ["8300", "Consul"],
   ["4647", "Nomad"],
   ["8201", "Vault"],
 ]);
 
 /** Returns the HashiCorp product that wrote most lines, or null if no line is from hashicorp/raft. */
-export function detectHashicorpProduct(logs: readonly ParsedLogFile[]): Product | null {
+export function detectHashicorpProduct(logs: readonly ParsedLogFile[]): ServerProduct | null {
   const records = logs.flatMap((log) => log.records).filter(isHashicorpRecord);
   if (records.length === 0) return null;
   const mentions = groupToMap(
@@ -194,16 +194,16 @@ function groupByServer(streams: readonly Stream[]): {
   }));
   const identities = resolveServerIdentities(parsed.map(({ lines }) => lines));
   const byWriter = groupToMap(parsed, ({ first, lines, i }) => {
-    const { origin, pid, place } = first;
+    const { origin, pid, location } = first;
     // The name of a file cannot stand for each of the servers in it.
-    const isConcatenated = pid === null && parsed[i - 1]?.first.place.file === place.file;
+    const isConcatenated = pid === null && parsed[i - 1]?.first.location.file === location.file;
     return (
       identities.findWriter(lines) ??
       identities.findByName(
-        origin ?? (isConcatenated ? null : inferMemberNameFromPath(place.file)),
+        origin ?? (isConcatenated ? null : inferMemberNameFromPath(location.file)),
       ) ??
       origin ??
-      (isConcatenated ? `${place.file}:${place.line}` : place.file)
+      (isConcatenated ? `${location.file}:${location.line}` : location.file)
     );
   });
   const members = [...byWriter].map(([id, own]) => ({
@@ -228,7 +228,7 @@ function replaceRecords(
   translated: readonly LogRecord[],
   names: readonly MemberAlias[],
 ): ParsedLogFile {
-  const own = translated.filter(({ place }) => place.file === log.report.file);
+  const own = translated.filter(({ location }) => location.file === log.report.file);
   const [first] = own;
   if (first === undefined) return log;
   const hostEvents = log.records
@@ -244,7 +244,7 @@ function replaceRecords(
   return {
     ...log,
     records: [...own, ...hostEvents, memberMap].sort(
-      (a, b) => direction * (a.place.line - b.place.line),
+      (a, b) => direction * (a.location.line - b.location.line),
     ),
   };
 }

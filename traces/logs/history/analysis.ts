@@ -2,30 +2,30 @@
 
 import { formatList } from "../../util/format.ts";
 import type { HistoryEvent } from "./causal-order.ts";
-import type { FaultPeriod } from "./fault-period.ts";
-import type { History } from "./history.ts";
-import { firstAfter, sliceByTime } from "./intervals.ts";
-import { findFinalLeader, findOutages, findTenures } from "./leadership.ts";
-import type { LeaderStatus, Outage, Tenure } from "./leadership.ts";
-import { findFaultPeriods } from "./member-timelines.ts";
-import { collectObservations } from "./observations.ts";
-import type { Observations } from "./observations.ts";
+import type { MemberFaultPeriod } from "./fault-period.ts";
+import type { LogHistory } from "./history.ts";
+import { findFirstAfterTime, sliceByTime } from "./intervals.ts";
+import { findFinalLeader, findLeaderOutages, findLeaderTenures } from "./leadership.ts";
+import type { FinalLeaderStatus, LeaderOutage, LeaderTenure } from "./leadership.ts";
+import { findMemberFaultPeriods } from "./member-timelines.ts";
+import { collectLogObservations } from "./observations.ts";
+import type { LogObservations } from "./observations.ts";
 import { formatTimeOfDay } from "./timestamps.ts";
 
-export interface LogAnalysis extends Observations {
+export interface LogAnalysis extends LogObservations {
   /** The timelines of all members, sorted by start time. */
-  readonly faults: readonly FaultPeriod[];
-  readonly tenures: readonly Tenure[];
-  readonly outages: readonly Outage[];
-  readonly leader: LeaderStatus;
+  readonly faults: readonly MemberFaultPeriod[];
+  readonly tenures: readonly LeaderTenure[];
+  readonly outages: readonly LeaderOutage[];
+  readonly leader: FinalLeaderStatus;
   /** Formats member IDs as a list of names, such as "a, b and c". */
   readonly formatNames: (ids: readonly string[]) => string;
 }
 
-export function analyzeHistory(history: History): LogAnalysis {
-  const observations = collectObservations(history);
-  const faults = findFaultPeriods(observations);
-  const tenures = findTenures(observations, faults);
+export function analyzeLogHistory(history: LogHistory): LogAnalysis {
+  const observations = collectLogObservations(history);
+  const faults = findMemberFaultPeriods(observations);
+  const tenures = findLeaderTenures(observations, faults);
   const names = new Map(
     [...history.absent, ...history.members].map(({ id, name }) => [id, name ?? id]),
   );
@@ -33,27 +33,29 @@ export function analyzeHistory(history: History): LogAnalysis {
     ...observations,
     faults,
     tenures,
-    outages: findOutages(observations, faults, tenures),
+    outages: findLeaderOutages(observations, faults, tenures),
     leader: findFinalLeader(observations, faults, tenures),
-    formatNames: (ids) => formatList(ids.map((id) => toSingleLine(names.get(id) ?? id))),
+    formatNames: (ids) => formatList(ids.map((id) => sanitizeToSingleLine(names.get(id) ?? id))),
   };
 }
 
 /** Replaces control characters, so that text from a log cannot break a line or control a terminal. */
-export const toSingleLine = (text: string): string =>
+export const sanitizeToSingleLine = (text: string): string =>
   text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ").trim();
 
 /** Returns the first line at or after a time, or the last line of the logs. */
-export const findEventAt = ({ order }: Observations, timeMs: number): HistoryEvent =>
-  sliceByTime(order.all, timeMs, timeMs)[0] ?? firstAfter(order.all, timeMs) ?? order.all.at(-1)!;
+export const findLogEventAtTime = ({ order }: LogObservations, timeMs: number): HistoryEvent =>
+  sliceByTime(order.all, timeMs, timeMs)[0] ??
+  findFirstAfterTime(order.all, timeMs) ??
+  order.all.at(-1)!;
 
 /** Formats a time as HH:MM:SS on the clock of the line nearest to `anchorMs`. Returns null without timestamps. */
-export function formatClock(
-  observations: Observations,
+export function formatLogTimeOfDay(
+  observations: LogObservations,
   timeMs: number,
   anchorMs = timeMs,
 ): string | null {
-  const anchor = findEventAt(observations, anchorMs);
+  const anchor = findLogEventAtTime(observations, anchorMs);
   const { timestamp } = anchor.line;
   if (timestamp === null || !Number.isFinite(timeMs)) return null;
   return formatTimeOfDay({ ...timestamp, ms: timestamp.ms + Math.round(timeMs - anchor.timeMs) });

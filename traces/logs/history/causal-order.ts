@@ -5,16 +5,22 @@
 
 import { estimateClockSkew } from "./clock-skew.ts";
 import type { ClockSkewEstimate } from "./clock-skew.ts";
-import type { History, MemberHistory, RaftLine, ServerEvent, ServerLine } from "./history.ts";
-import { findMessageEdges } from "./message-edges.ts";
-import type { MessageEdge } from "./message-edges.ts";
+import type {
+  LogHistory,
+  MemberHistory,
+  RaftLogLine,
+  ServerLogEvent,
+  ServerLogLine,
+} from "./history.ts";
+import { findSendReceiveEdges } from "./message-edges.ts";
+import type { SendReceiveEdge } from "./message-edges.ts";
 
 export interface HistoryEvent {
   readonly member: MemberHistory;
-  readonly line: RaftLine | ServerLine;
+  readonly line: RaftLogLine | ServerLogLine;
   /** The time on the reference clock, or null if it is unknown. */
   readonly ms: number | null;
-  /** Its position in the order. */
+  /** The event's index in the merged order. */
   readonly position: number;
   /**
    * Milliseconds since the first line, strictly increasing in the order. A line without a timestamp,
@@ -26,70 +32,71 @@ export interface HistoryEvent {
 /** The least distance between the `timeMs` of two events. */
 export const minEventSpacingMs = 0.001;
 
-export type ServerHistoryEvent<Kind = ServerEvent["kind"]> = HistoryEvent & {
-  readonly line: ServerLine & { readonly event: { readonly kind: Kind } };
+export type ServerHistoryEvent<Kind = ServerLogEvent["kind"]> = HistoryEvent & {
+  readonly line: ServerLogLine & { readonly event: { readonly kind: Kind } };
 };
 
 export interface RaftHistoryEvent extends HistoryEvent {
-  readonly line: RaftLine;
+  readonly line: RaftLogLine;
 }
 
-export const isRaftEvent = (moment: HistoryEvent): moment is RaftHistoryEvent =>
-  moment.line.source === "raft";
+export const isRaftHistoryEvent = (event: HistoryEvent): event is RaftHistoryEvent =>
+  event.line.source === "raft";
 
-export interface CausalOrder {
+export interface CausallyOrderedEvents {
   readonly all: readonly HistoryEvent[];
   /** Each member's own lines, in the same order. */
-  readonly own: ReadonlyMap<string, readonly HistoryEvent[]>;
+  readonly byMember: ReadonlyMap<string, readonly HistoryEvent[]>;
   readonly clocks: ClockSkewEstimate;
-  /** For a line that received a message: the line that sent it. */
-  readonly sentBy: ReadonlyMap<HistoryEvent["line"], RaftLine>;
+  /** Maps a line that received a message to the line that sent it. */
+  readonly senderByLine: ReadonlyMap<HistoryEvent["line"], RaftLogLine>;
 }
 
 /**
  * Orders all lines. Message edges take precedence, then timestamps, then the order within a file.
  */
-export function computeCausalOrder(history: History): CausalOrder {
-  const causes = findMessageEdges(history);
-  const clocks = estimateClockSkew(history, causes);
-  const sentBy = new Map(causes.flatMap((cause) => senderOf(cause, clocks)));
+export function computeCausalOrder(history: LogHistory): CausallyOrderedEvents {
+  const edges = findSendReceiveEdges(history);
+  const clocks = estimateClockSkew(history, edges);
+  const senderByLine = new Map(edges.flatMap((edge) => findSendingLine(edge, clocks)));
   const all = mergeQueues(
-    history.members.map((member) => queueOf(member, clocks)),
-    sentBy,
+    history.members.map((member) => buildQueue(member, clocks)),
+    senderByLine,
   );
   const own = new Map<string, HistoryEvent[]>(history.members.map(({ id }) => [id, []]));
-  for (const moment of all) own.get(moment.member.id)?.push(moment);
-  return { all, own, clocks, sentBy };
+  for (const event of all) own.get(event.member.id)?.push(event);
+  return { all, byMember: own, clocks, senderByLine };
 }
 
 /**
  * Returns the latest line that may have sent a message and is not clearly later than its receipt.
  */
-function senderOf(
-  { from, to, sent, received }: MessageEdge,
+function findSendingLine(
+  { from, to, sent, received }: SendReceiveEdge,
   clocks: ClockSkewEstimate,
-): readonly (readonly [RaftLine, RaftLine])[] {
-  const arrivedMs = clocks.msOf(to, received.timestamp) ?? Number.NaN;
-  const halfOf = ({ timestamp }: RaftLine): number => (timestamp?.resolutionMs ?? 0) / 2;
-  const isInTime = (line: RaftLine): boolean =>
-    (clocks.msOf(from, line.timestamp) ?? Number.NaN) <=
-    arrivedMs + halfOf(line) + halfOf(received);
+): readonly (readonly [RaftLogLine, RaftLogLine])[] {
+  const arrivedMs = clocks.toReferenceMs(to, received.timestamp) ?? Number.NaN;
+  const halfResolutionMs = ({ timestamp }: RaftLogLine): number =>
+    (timestamp?.resolutionMs ?? 0) / 2;
+  const isInTime = (line: RaftLogLine): boolean =>
+    (clocks.toReferenceMs(from, line.timestamp) ?? Number.NaN) <=
+    arrivedMs + halfResolutionMs(line) + halfResolutionMs(received);
   const line = sent.findLast(isInTime) ?? sent[0];
   return line === undefined ? [] : [[received, line]];
 }
 
-interface Queued extends Omit<HistoryEvent, "position" | "timeMs"> {
-  /** Its own time, or the last one known before it. */
+interface QueuedLine extends Omit<HistoryEvent, "position" | "timeMs"> {
+  /** The line's time, or the latest known time before it. */
   readonly rank: number;
 }
 
-function queueOf(member: MemberHistory, clocks: ClockSkewEstimate): readonly Queued[] {
+function buildQueue(member: MemberHistory, clocks: ClockSkewEstimate): readonly QueuedLine[] {
   const lines: readonly HistoryEvent["line"][] = [...member.raft, ...member.server].toSorted(
-    (one, other) => one.order - other.order,
+    (a, b) => a.order - b.order,
   );
   let rank = -Infinity;
   return lines.map((line) => {
-    const ms = clocks.msOf(member.id, line.timestamp);
+    const ms = clocks.toReferenceMs(member.id, line.timestamp);
     rank = ms === null ? rank : Math.max(rank, ms);
     return { member, line, ms, rank };
   });
@@ -97,8 +104,8 @@ function queueOf(member: MemberHistory, clocks: ClockSkewEstimate): readonly Que
 
 /** Merges queues. If the head of one waits for a line in another queue, that queue goes first. */
 function mergeQueues(
-  queues: readonly (readonly Queued[])[],
-  sentBy: CausalOrder["sentBy"],
+  queues: readonly (readonly QueuedLine[])[],
+  senderByLine: CausallyOrderedEvents["senderByLine"],
 ): readonly HistoryEvent[] {
   const heads = queues.map(() => 0);
   const done = new Set<HistoryEvent["line"]>();
@@ -110,7 +117,7 @@ function mergeQueues(
     for (const [queue, items] of queues.entries()) {
       const head = items[heads[queue] ?? 0];
       if (head === undefined) continue;
-      const sender = sentBy.get(head.line);
+      const sender = senderByLine.get(head.line);
       const candidate = { queue, head, isFree: sender === undefined || done.has(sender) };
       if (best === null || isBefore(candidate, best)) best = candidate;
     }
@@ -128,14 +135,14 @@ function mergeQueues(
 }
 
 interface Candidate {
-  readonly head: Queued;
+  readonly head: QueuedLine;
   readonly isFree: boolean;
 }
 
 /** Prefers a line whose sender is already placed. If there is none, the logs are contradictory. */
-function isBefore(one: Candidate, other: Candidate): boolean {
-  if (one.isFree !== other.isFree) return one.isFree;
-  if (one.head.rank !== other.head.rank) return one.head.rank < other.head.rank;
-  const [first, second] = [one.head.line.place, other.head.line.place];
+function isBefore(a: Candidate, b: Candidate): boolean {
+  if (a.isFree !== b.isFree) return a.isFree;
+  if (a.head.rank !== b.head.rank) return a.head.rank < b.head.rank;
+  const [first, second] = [a.head.line.location, b.head.line.location];
   return first.file === second.file && first.line < second.line;
 }

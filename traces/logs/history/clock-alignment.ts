@@ -10,14 +10,14 @@
 import { groupBy, maxBy, median } from "es-toolkit";
 
 import { groupToMap } from "../../util/group.ts";
-import type { Timestamp } from "./history.ts";
+import type { LogTimestamp } from "./history.ts";
 
 /** A log line whose event other members log too. */
 export interface SharedLogEvent {
   readonly member: string;
   /** Lines of different members with the same key may describe the same event. */
   readonly key: string;
-  readonly timestamp: Timestamp;
+  readonly timestamp: LogTimestamp;
   /** True if the event happens only once, so that one pair of lines establishes an offset. */
   readonly isUnique: boolean;
 }
@@ -80,7 +80,7 @@ function* pairEvents(
   aligned: EventsByKey,
   alignedOffsetMs: number,
 ): Generator<OffsetSample> {
-  const middleMs = ({ ms, resolutionMs }: Timestamp): number => ms + resolutionMs / 2;
+  const middleMs = ({ ms, resolutionMs }: LogTimestamp): number => ms + resolutionMs / 2;
   for (const [key, events] of Object.entries(own)) {
     for (const a of events.slice(-maxLinesPerKey)) {
       for (const b of aligned[key]?.slice(-maxLinesPerKey) ?? []) {

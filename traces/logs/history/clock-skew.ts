@@ -8,34 +8,34 @@ import { clamp, maxBy } from "es-toolkit";
 import { groupToMap } from "../../util/group.ts";
 import { alignMemberClocks, sharedEventToleranceMs } from "./clock-alignment.ts";
 import type { SharedLogEvent } from "./clock-alignment.ts";
-import type { History, MemberHistory, Timestamp, TimestampBasis } from "./history.ts";
-import { findMessageEdges } from "./message-edges.ts";
-import type { MessageEdge } from "./message-edges.ts";
+import type { LogHistory, MemberHistory, LogTimestamp, TimestampCompleteness } from "./history.ts";
+import { findSendReceiveEdges } from "./message-edges.ts";
+import type { SendReceiveEdge } from "./message-edges.ts";
 
 /** The offset of a member's clock from that of the reference member. */
 export interface ClockOffset {
   readonly member: string;
   readonly reference: string;
   /** What to add to the member's timestamps. Null if it is unknown and their formats differ. */
-  readonly aheadMs: number | null;
+  readonly offsetMs: number | null;
   /** Half the width of the possible range, or null if it is unbounded. */
   readonly uncertaintyMs: number | null;
   /** Whether no constant offset fits all messages, as after a clock adjustment. */
   readonly isContradictory: boolean;
   /** Whether the logs rule out an offset of 0. */
-  readonly shown: "apart" | "none shown" | "unknown";
+  readonly skew: "detected" | "notDetected" | "unknown";
 }
 
 export interface ClockSkewEstimate {
-  readonly differences: readonly ClockOffset[];
+  readonly offsets: readonly ClockOffset[];
   /** Converts a timestamp to the reference clock, or returns null if it cannot be compared. */
-  readonly msOf: (member: string, timestamp: Timestamp | null) => number | null;
+  readonly toReferenceMs: (member: string, timestamp: LogTimestamp | null) => number | null;
 }
 
 /** Compares each member's clock with that of the member that has the most Raft lines. */
 export function estimateClockSkew(
-  history: History,
-  edges: readonly MessageEdge[] = findMessageEdges(history),
+  history: LogHistory,
+  edges: readonly SendReceiveEdge[] = findSendReceiveEdges(history),
 ): ClockSkewEstimate {
   const { members } = history;
   const reference = maxBy(members, ({ raft }) => raft.length)?.id ?? "";
@@ -47,7 +47,7 @@ export function estimateClockSkew(
     delays.map(({ from, to, ms }) => ({ from: to, to: from, ms })),
   );
   const aligned = findAlignedOffsets(history);
-  const differences = members
+  const clockOffsets = members
     .filter(({ id }) => id !== reference)
     .map(({ id: member }): ClockOffset => {
       const basis = bases.get(member) ?? null;
@@ -55,22 +55,27 @@ export function estimateClockSkew(
       const minMs = -(lowerBounds.get(member) ?? Infinity);
       const maxMs = upperBounds.get(member) ?? Infinity;
       const bounded = { member, reference, ...chooseOffset(minMs, maxMs, isSameBasis) };
-      const aheadMs = (aligned.get(member) ?? 0) - (aligned.get(reference) ?? 0);
+      const alignedMs = (aligned.get(member) ?? 0) - (aligned.get(reference) ?? 0);
       const uncertaintyMs = sharedEventToleranceMs;
       const isUsable =
-        isSameBasis && minMs - uncertaintyMs < aheadMs && aheadMs < maxMs + uncertaintyMs;
+        isSameBasis && minMs - uncertaintyMs < alignedMs && alignedMs < maxMs + uncertaintyMs;
       if (!isUsable || maxMs - minMs <= 2 * uncertaintyMs) return bounded;
-      if (aheadMs !== 0)
-        return { ...bounded, aheadMs: clamp(aheadMs, minMs, maxMs), uncertaintyMs, shown: "apart" };
+      if (alignedMs !== 0)
+        return {
+          ...bounded,
+          offsetMs: clamp(alignedMs, minMs, maxMs),
+          uncertaintyMs,
+          skew: "detected",
+        };
       const isVerified = aligned.has(member) && aligned.has(reference);
-      return isVerified && bounded.shown === "unknown"
-        ? { ...bounded, shown: "none shown" }
+      return isVerified && bounded.skew === "unknown"
+        ? { ...bounded, skew: "notDetected" }
         : bounded;
     });
-  const offsets = new Map(differences.map(({ member, aheadMs }) => [member, aheadMs]));
+  const offsets = new Map(clockOffsets.map(({ member, offsetMs }) => [member, offsetMs]));
   return {
-    differences,
-    msOf: (member, timestamp) => {
+    offsets: clockOffsets,
+    toReferenceMs: (member, timestamp) => {
       if (timestamp === null || timestamp.basis !== bases.get(member)) return null;
       const offsetMs = member === reference ? 0 : (offsets.get(member) ?? null);
       return offsetMs === null ? null : timestamp.ms + timestamp.resolutionMs / 2 + offsetMs;
@@ -79,7 +84,7 @@ export function estimateClockSkew(
 }
 
 /** hashicorp/raft logs were already aligned when they were translated. */
-function findAlignedOffsets({ product, members }: History): ReadonlyMap<string, number> {
+function findAlignedOffsets({ product, members }: LogHistory): ReadonlyMap<string, number> {
   if (product === "etcd") return alignMemberClocks(members.flatMap(listSharedEtcdEvents));
   return new Map(
     members.flatMap(({ id, server }) =>
@@ -92,7 +97,7 @@ function findAlignedOffsets({ product, members }: History): ReadonlyMap<string, 
 function listSharedEtcdEvents({ id: member, raft, server }: MemberHistory): SharedLogEvent[] {
   const events: SharedLogEvent[] = [];
   const isNew = server.some(
-    ({ event, process }) => process === 0 && event.kind === "started" && event.how === "new",
+    ({ event, process }) => process === 0 && event.kind === "started" && event.mode === "new",
   );
   const seenPeers = new Set<string>();
   for (const { event, timestamp, process } of server) {
@@ -115,7 +120,7 @@ function listSharedEtcdEvents({ id: member, raft, server }: MemberHistory): Shar
 }
 
 /** Returns the timestamp format of most of a member's lines. Other formats cannot be compared with it. */
-function findMainBasis({ raft, server }: MemberHistory): TimestampBasis | null {
+function findMainBasis({ raft, server }: MemberHistory): TimestampCompleteness | null {
   const bases = (raft.length > 0 ? raft : server).flatMap(
     ({ timestamp }) => timestamp?.basis ?? [],
   );
@@ -130,8 +135,8 @@ interface Delay {
 }
 
 function measureDelay(
-  { from, to, sent: [first], received, isCertain }: MessageEdge,
-  bases: ReadonlyMap<string, TimestampBasis | null>,
+  { from, to, sent: [first], received, isCertain }: SendReceiveEdge,
+  bases: ReadonlyMap<string, TimestampCompleteness | null>,
 ): readonly Delay[] {
   const [sent, arrived] = [first?.timestamp ?? null, received.timestamp];
   if (!isCertain || sent === null || arrived === null) return [];
@@ -168,8 +173,8 @@ function chooseOffset(
     uncertaintyMs: bounds.length === 2 ? Math.abs(maxMs - minMs) / 2 : null,
     isContradictory: minMs > maxMs,
   };
-  if (bounds.length === 0) return { ...range, aheadMs: isSameBasis ? 0 : null, shown: "unknown" };
+  if (bounds.length === 0) return { ...range, offsetMs: isSameBasis ? 0 : null, skew: "unknown" };
   const middleMs = (bounds[0]! + bounds.at(-1)!) / 2;
-  if (minMs >= 0 || maxMs <= 0) return { ...range, aheadMs: middleMs, shown: "apart" };
-  return { ...range, aheadMs: isSameBasis ? 0 : middleMs, shown: "none shown" };
+  if (minMs >= 0 || maxMs <= 0) return { ...range, offsetMs: middleMs, skew: "detected" };
+  return { ...range, offsetMs: isSameBasis ? 0 : middleMs, skew: "notDetected" };
 }

@@ -2,13 +2,13 @@
 
 import type { NetworkError } from "../network-errors.ts";
 import type { HistoryEvent } from "./causal-order.ts";
-import type { Interval } from "./intervals.ts";
+import type { TimeInterval } from "./intervals.ts";
 
 /**
  * Why a member was down. `killed`: it exited without logging a shutdown. `restarted`: its log shows
  * a restart, but not how the previous process ended. `refused`: only its peers' errors show that it was down.
  */
-export type DownReason =
+export type MemberDownReason =
   | "stopped"
   | "killed"
   | "rebooted"
@@ -19,10 +19,10 @@ export type DownReason =
   | "restarted"
   | "refused";
 
-export type FaultState =
+export type MemberFaultState =
   | {
       readonly state: "down";
-      readonly reason: DownReason;
+      readonly reason: MemberDownReason;
       /** The last line of an orderly shutdown. Until then the member was stopping. */
       readonly exitMs?: number;
       /** Set if nobody noticed the exit, which happened between this time and `startMs`. */
@@ -38,10 +38,10 @@ export type FaultState =
   | { readonly state: "unknown"; readonly reporters: readonly string[] };
 
 /** A time in which a member did not take part in the cluster. */
-export type FaultPeriod = Interval &
-  FaultState & {
+export type MemberFaultPeriod = TimeInterval &
+  MemberFaultState & {
     readonly member: string;
-    readonly certainty: Certainty;
+    readonly certainty: DiagnosisCertainty;
     readonly evidence: readonly HistoryEvent[];
     /** The most specific error of the connections that failed during the period. */
     readonly error?: NetworkError | null;
@@ -51,4 +51,4 @@ export type FaultPeriod = Interval &
  * `confirmed`: a line states it, or the member's own log and a peer's agree. `likely`: it is the usual
  * explanation and no line contradicts it. `unknown`: several explanations fit.
  */
-export type Certainty = "confirmed" | "likely" | "unknown";
+export type DiagnosisCertainty = "confirmed" | "likely" | "unknown";

@@ -1,40 +1,40 @@
-/** The contents of etcd's logs, member by member: the input of checks, explanations and `validate`. */
+/** The parsed logs of a cluster, by member. This is the input of `explain` and `validate`. */
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
-import type { ConfiguredServer } from "../hashicorp/lines.ts";
-import type { Product } from "../products.ts";
+import type { RaftConfigurationServer } from "../hashicorp/lines.ts";
+import type { ServerProduct } from "../products.ts";
 
-/** Everything that was read. The lines of two members are not ordered; `causal-order.ts` estimates their order. */
-export interface History {
+/** The parsed logs. Lines of different members are unordered; `causal-order.ts` merges them. */
+export interface LogHistory {
   /** The program that wrote the logs. */
-  readonly product: Product;
+  readonly product: ServerProduct;
   /** The members that have log lines, sorted by name. The others are in `absent`. */
   readonly members: readonly MemberHistory[];
-  /** Ids that lines name (peers, candidates, leaders) but that have no lines. */
+  /** The members that other logs mention, but whose own logs were not given. */
   readonly absent: readonly MemberWithoutLog[];
   /** Members or programs whose logs were given too, but which belong to other clusters. */
-  readonly ofOtherClusters?: readonly string[];
+  readonly otherClusterMembers?: readonly string[];
   /** The number of voters, or null if the logs do not show it. */
   readonly clusterSize: number | null;
   readonly sources: readonly FileParseReport[];
 }
 
 export interface MemberHistory {
-  /** From the log, `--member` or the file's name; otherwise the id. */
+  /** The name from the log, `--member` or the file name. The default is the ID. */
   readonly name: string;
-  /** Hexadecimal, lower case, not padded, as raft prints it; the name, if no line has the id. */
+  /** The ID as the Raft library prints it, or the name if no line contains the ID. */
   readonly id: string;
   /** etcd's version if the log has it, such as "3.1.4"; otherwise a range, such as "3.1-3.2". */
   readonly version: string | null;
-  /** Whether the version comes from a line or from the wording. */
+  /** Whether a line states the version, the wording of the lines implies it, or an option sets it. */
   readonly versionFrom: "line" | "wording" | "option" | null;
-  readonly settings: LoggedSettings;
-  /** Ascending. The first process may have started before the log. */
+  readonly settings: LoggedServerSettings;
+  /** The processes in order. The first may have started before the log. */
   readonly processes: readonly ProcessLifetime[];
-  /** Lines of raft and raft.node, in the member's own order. */
-  readonly raft: readonly RaftLine[];
+  /** The lines of the Raft library, in the order in which the member wrote them. */
+  readonly raft: readonly RaftLogLine[];
   /** Other relevant lines, in the member's own order. */
-  readonly server: readonly ServerLine[];
+  readonly server: readonly ServerLogLine[];
 }
 
 export interface MemberWithoutLog {
@@ -43,7 +43,7 @@ export interface MemberWithoutLog {
 }
 
 /** A member's settings. Each is null unless the log states it. */
-export interface LoggedSettings {
+export interface LoggedServerSettings {
   readonly heartbeatMs: number | null;
   readonly electionMs: number | null;
   readonly preVote: boolean | null;
@@ -56,7 +56,7 @@ export interface ProcessLifetime {
   readonly number: number;
   /** The process id if the log has it, as in journald's `etcd[846]`. */
   readonly pid: number | null;
-  /** The first kept line of this process. */
+  /** The first relevant line of this process. */
   readonly first: SourceLocation;
   /** Whether the log includes the start. If not, the initial state is unknown. */
   readonly begins: boolean;
@@ -71,13 +71,13 @@ export interface SourceLocation {
   readonly line: number;
 }
 
-/** The fields of every kept line. */
+/** The fields that Raft lines and server lines have in common. */
 export interface HistoryLine {
-  readonly place: SourceLocation;
-  readonly timestamp: Timestamp | null;
+  readonly location: SourceLocation;
+  readonly timestamp: LogTimestamp | null;
   /** The number of the member's process that wrote it. */
   readonly process: number;
-  /** Its position among all kept lines of the member, of raft and server together. */
+  /** The line's position among all Raft and server lines of its member. */
   readonly order: number;
   /** True if the member did not write this line: it was deduced from its silence and another log. */
   readonly inferred?: boolean;
@@ -85,39 +85,40 @@ export interface HistoryLine {
   readonly text: string;
 }
 
-export interface RaftLine extends HistoryLine {
+export interface RaftLogLine extends HistoryLine {
   readonly source: "raft";
   readonly parsed: ParsedRaftLine;
 }
 
-export interface ServerLine extends HistoryLine {
+export interface ServerLogLine extends HistoryLine {
   readonly source: "server";
-  readonly event: ServerEvent;
+  readonly event: ServerLogEvent;
 }
 
 /**
  * When a line was written: within [ms, ms + resolutionMs). Two timestamps can be compared if they belong to one
  * member and have the same `basis`.
  */
-export interface Timestamp {
+export interface LogTimestamp {
   /** Unix milliseconds, if there is a date. A missing year is taken as 1972, a leap year. */
   readonly ms: number;
   readonly resolutionMs: number;
   /** The UTC offset of the logged time zone. */
-  readonly aheadMs: number;
-  readonly basis: TimestampBasis;
+  readonly utcOffsetMs: number;
+  readonly basis: TimestampCompleteness;
 }
 
 /** How complete a timestamp is. It may lack the zone, the year or the date. */
-export type TimestampBasis = "instant" | "local" | "localWithoutYear" | "timeOfDay" | "uptime";
+export type TimestampCompleteness =
+  "instant" | "local" | "localWithoutYear" | "timeOfDay" | "uptime";
 
-/** Lines outside raft about peers, disk, heartbeats, or the process itself. */
-export type ServerEvent =
+/** The meaning of a line that is not from the Raft library: peers, disk, heartbeats or the process. */
+export type ServerLogEvent =
   | { readonly kind: "version"; readonly version: string }
   | { readonly kind: "name"; readonly name: string }
-  | { readonly kind: "setting"; readonly settings: Partial<LoggedSettings> }
-  /** "began": a line that is printed only at the start of the program. */
-  | { readonly kind: "started"; readonly how: "new" | "restart" | "forced" | "began" }
+  | { readonly kind: "setting"; readonly settings: Partial<LoggedServerSettings> }
+  /** The mode "began" stands for a start-up line that does not show whether the member has data. */
+  | { readonly kind: "started"; readonly mode: "new" | "restart" | "forced" | "began" }
   | { readonly kind: "tickAdvance"; readonly ticks: number | null; readonly skipped: boolean }
   | {
       readonly kind: "peerActive" | "peerRemoved" | "streamUp" | "clockDrift";
@@ -131,29 +132,29 @@ export type ServerEvent =
   | { readonly kind: "heartbeatUnanswered"; readonly peer: string; readonly silenceMs: number }
   /** A message was dropped because the peer is not accepting any. */
   | { readonly kind: "messageDropped"; readonly peer: string }
-  /** `from`: the address of whoever connected. */
+  /** `from` is the caller's address. */
   | { readonly kind: "connectionRejected"; readonly from: string; readonly error: string }
-  | { readonly kind: "diskSlow"; readonly tookMs: number | null }
+  | { readonly kind: "diskSlow"; readonly durationMs: number | null }
   /** `isOwn` distinguishes local work from a read that waits for the leader. */
-  | { readonly kind: "applySlow"; readonly tookMs: number | null; readonly isOwn: boolean }
-  | { readonly kind: "heartbeatLate"; readonly byMs: number | null; readonly to: string | null }
+  | { readonly kind: "applySlow"; readonly durationMs: number | null; readonly isOwn: boolean }
+  | { readonly kind: "heartbeatLate"; readonly lateMs: number | null; readonly to: string | null }
   | { readonly kind: "overloaded" }
   /** The member did something that only a leader does. */
   | { readonly kind: "leading" }
-  /** A line that shows only that its writer runs. */
+  /** The line shows only that its writer was running. */
   | { readonly kind: "running" }
   /** Any other error, quoted from the log. */
   | { readonly kind: "unclassifiedError"; readonly message: string }
-  /** A request failed as it does without a leader. */
+  /** A client request failed with an error that is typical of a missing leader. */
   | { readonly kind: "requestFailed" }
-  /** The ids of both clusters, if the line has them. */
+  /** `theirs` and `ours` are the cluster IDs, or null if the line omits them. */
   | {
       readonly kind: "clusterIdMismatch";
       readonly peer: string | null;
       readonly theirs: string | null;
       readonly ours: string | null;
     }
-  /** Names of ids, peer URLs of ids, and names of peer URLs. Together they give an id its name. */
+  /** Maps IDs to names, IDs to peer URLs, or peer URLs to names. */
   | { readonly kind: "memberMap"; readonly names: readonly MemberAlias[] }
   | { readonly kind: "transferStarted"; readonly from: string; readonly to: string | null }
   | { readonly kind: "transferFinished"; readonly from: string; readonly to: string | null }
@@ -173,22 +174,22 @@ export type ServerEvent =
       /** The log index of the configuration entry. */
       readonly index: number;
       /** `raftId` is the ID as logged; `id` is the member that it was resolved to. */
-      readonly servers: readonly (ConfiguredServer & { readonly raftId: string })[];
+      readonly servers: readonly (RaftConfigurationServer & { readonly raftId: string })[];
       readonly own: string | null;
     }
-  /** The journal's mark between two boots of the host. */
+  /** The journal marks a reboot of the host. */
   | { readonly kind: "rebooted" }
   /** The kernel's OOM killer terminated the process. */
   | { readonly kind: "outOfMemory" }
   /** `member` is the affected member, if that is not the writer. */
   | {
       readonly kind: "failure";
-      readonly of: FatalErrorKind;
-      readonly why: string;
+      readonly errorKind: FatalErrorKind;
+      readonly message: string;
       readonly member: string | null;
     }
   /** An error that terminates the process. */
-  | { readonly kind: "panic"; readonly of: FatalErrorKind; readonly why: string };
+  | { readonly kind: "panic"; readonly errorKind: FatalErrorKind; readonly message: string };
 
 /**
  * The class of a fatal error. The less obvious ones are:
@@ -230,14 +231,14 @@ export interface FileParseReport {
   readonly server: number;
   /** The number of irrelevant lines, including blank ones and those of other programs. */
   readonly noise: number;
-  /** Lines about raft that no template matches: the first few, and how many there are. */
+  /** The first few Raft lines that match no template. `unknownCount` is their total number. */
   readonly unknown: readonly UnparsedLine[];
   readonly unknownCount: number;
   /** How many lines were cut off at a terminal's width. */
   readonly truncatedLines: number;
   /** True if reading stopped early, or old lines were dropped to bound memory. */
   readonly isPartial: boolean;
-  /** The formats found, with how often: "journald", "capnslog", "zap", "raft logger"… */
+  /** The number of lines in each format, such as "JSON" or "text". */
   readonly formats: Readonly<Record<string, number>>;
   /** Warnings about truncated, binary, unordered or wrapped lines, and gaps. */
   readonly warnings: readonly string[];
@@ -245,5 +246,5 @@ export interface FileParseReport {
 
 export interface UnparsedLine extends SourceLocation {
   readonly text: string;
-  readonly why: string;
+  readonly message: string;
 }

@@ -1,21 +1,22 @@
 /** Time intervals on the common clock of a history (`HistoryEvent.timeMs`). */
 
-export interface Interval {
+export interface TimeInterval {
   /** -Infinity if it began before the logs. */
   readonly startMs: number;
   /** Infinity if it lasts beyond the logs. */
   readonly endMs: number;
 }
 
-export const isOngoing = ({ endMs }: Interval): boolean => endMs === Infinity;
+export const isIntervalOngoing = ({ endMs }: TimeInterval): boolean => endMs === Infinity;
 
-export const byStartTime = (a: Interval, b: Interval): number => a.startMs - b.startMs;
+export const compareByStartTime = (a: TimeInterval, b: TimeInterval): number =>
+  a.startMs - b.startMs;
 
-export const containsTime = ({ startMs, endMs }: Interval, timeMs: number): boolean =>
+export const containsTime = ({ startMs, endMs }: TimeInterval, timeMs: number): boolean =>
   startMs <= timeMs && timeMs <= endMs;
 
 /** Returns true if the intervals intersect or are at most `slackMs` apart. */
-export const overlaps = (a: Interval, b: Interval, slackMs = 0): boolean =>
+export const intervalsOverlap = (a: TimeInterval, b: TimeInterval, slackMs = 0): boolean =>
   a.startMs <= b.endMs + slackMs && b.startMs <= a.endMs + slackMs;
 
 interface Timed {
@@ -33,12 +34,12 @@ function countUpTo(sorted: readonly Timed[], timeMs: number): number {
   return low;
 }
 
-export const firstAfter = <Item extends Timed>(
+export const findFirstAfterTime = <Item extends Timed>(
   sorted: readonly Item[],
   timeMs: number,
 ): Item | undefined => sorted[countUpTo(sorted, timeMs)];
 
-export const lastUpTo = <Item extends Timed>(
+export const findLastUpToTime = <Item extends Timed>(
   sorted: readonly Item[],
   timeMs: number,
 ): Item | undefined => sorted[countUpTo(sorted, timeMs) - 1];

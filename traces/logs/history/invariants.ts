@@ -1,9 +1,9 @@
 /** Checks Raft's invariants directly on log lines, independently of the version. */
 
 import { isCandidateLogStale } from "../etcd/raft-lines.ts";
-import type { History, MemberHistory, RaftLine } from "./history.ts";
+import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
 
-/** A line, and what it shows. */
+/** A log line that proves a violation. */
 export interface ViolationEvidence {
   readonly message: string;
   /** The member's name. */
@@ -26,20 +26,20 @@ export type HistoryInvariantName =
   | "VoteForStaleLog"
   | "LogLost";
 
-/** The rule of each check. */
+/** The statement of each invariant. */
 export const historyInvariantDescriptions: Readonly<Record<HistoryInvariantName, string>> = {
   ElectionSafety: "At most one member becomes leader in any one term (Raft §5.2).",
   VoteOncePerTerm: "A member votes for at most one candidate in a term (Raft §5.2).",
-  TermMonotonic: "A member's term never goes back, not even over a restart (Raft §5.1).",
-  CommitMonotonic: "A member's commit index never goes back (Raft §5.3).",
+  TermMonotonic: "A member's term never decreases, even across a restart (Raft §5.1).",
+  CommitMonotonic: "A member's commit index never decreases (Raft §5.3).",
   VoteForStaleLog: "Nobody votes for a candidate whose log is behind its own (Raft §5.4.1).",
   LogLost: "A member's log holds every entry that it has acknowledged (Raft §5.3).",
 };
 
-/** A member's line, and what it shows for a check. */
+/** A value that an invariant reads from a member's line. */
 interface LineValue<Value> {
   readonly member: MemberHistory;
-  readonly line: RaftLine;
+  readonly line: RaftLogLine;
   readonly value: Value;
 }
 
@@ -50,43 +50,47 @@ const createViolation = (
 ): HistoryViolation => ({
   check,
   message,
-  evidence: lines.map(({ member, line: { place, text } }) => ({
+  evidence: lines.map(({ member, line: { location, text } }) => ({
     message: text,
     member: member.name,
-    file: place.file,
-    line: place.line,
+    file: location.file,
+    line: location.line,
   })),
 });
 
 /** Returns all violations; a correct Raft has none. */
-export function findHistoryViolations(history: History): readonly HistoryViolation[] {
+export function findHistoryViolations(history: LogHistory): readonly HistoryViolation[] {
   const { members } = history;
   const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
-  const leaders = members.flatMap((member) => collectValues(member, member.raft, leadIn));
+  const leaders = members.flatMap((member) => collectValues(member, member.raft, extractLeader));
   return [
-    ...conflicts(leaders).map(([one, other]) => {
-      const who = `${one.member.name} and ${other.member.name}`;
+    ...findConflicts(leaders).map(([first, second]) => {
+      const names = `${first.member.name} and ${second.member.name}`;
       return createViolation(
         "ElectionSafety",
-        `${who} both became leader at term ${other.value.term}`,
-        one,
-        other,
+        `${names} both became leader at term ${second.value.term}`,
+        first,
+        second,
       );
     }),
     // hashicorp/raft logs too few terms and indexes for the other invariants.
     ...(history.product === "etcd" ? members : []).flatMap((member) => {
-      const unsaved = findUnpersistedLines(member, history);
-      const saved = member.raft.filter((line) => !unsaved.has(line));
+      const unpersisted = findUnpersistedLines(member, history);
+      const persisted = member.raft.filter((line) => !unpersisted.has(line));
       return [
-        ...twoVotes(member, saved, nameOf),
-        ...goesBack(collectValues(member, saved, ownTermOf)).map(([one, other]) => {
-          const message = `${member.name} went from term ${one.value} back to ${other.value}`;
-          return createViolation("TermMonotonic", message, one, other);
-        }),
-        ...goesBack(collectValues(member, member.raft, commitIn)).map(([one, other]) => {
-          const message = `${member.name} had committed ${one.value} entries and started again with ${other.value}`;
-          return createViolation("CommitMonotonic", message, one, other);
-        }),
+        ...findDoubleVotes(member, persisted, nameOf),
+        ...findDecreases(collectValues(member, persisted, extractOwnTerm)).map(
+          ([first, second]) => {
+            const message = `${member.name} went from term ${first.value} back to ${second.value}`;
+            return createViolation("TermMonotonic", message, first, second);
+          },
+        ),
+        ...findDecreases(collectValues(member, member.raft, extractCommitIndex)).map(
+          ([first, second]) => {
+            const message = `${member.name} had committed ${first.value} entries and started again with ${second.value}`;
+            return createViolation("CommitMonotonic", message, first, second);
+          },
+        ),
         ...member.raft.flatMap((line) => checkLine(member, line, nameOf)),
       ];
     }),
@@ -95,51 +99,53 @@ export function findHistoryViolations(history: History): readonly HistoryViolati
 
 const collectValues = <Value>(
   member: MemberHistory,
-  lines: readonly RaftLine[],
-  valueOf: (line: RaftLine) => Value | null,
+  lines: readonly RaftLogLine[],
+  valueOf: (line: RaftLogLine) => Value | null,
 ): readonly LineValue<Value>[] =>
   lines.flatMap((line) => {
     const value = valueOf(line);
     return value === null ? [] : [{ member, line, value }];
   });
 
-/** Who leads in a term, or gets a vote. */
+/** The member that leads in a term, or that receives a vote in it. */
 interface Choice {
   readonly term: number;
-  readonly who: string;
+  readonly member: string;
 }
 
 /** Returns the first line of each term, with every other line that contradicts it. */
-function conflicts(
+function findConflicts(
   choices: readonly LineValue<Choice>[],
 ): readonly (readonly [LineValue<Choice>, LineValue<Choice>])[] {
-  const first = new Map<number, LineValue<Choice>>();
-  return choices.flatMap((one) => {
-    const before = first.get(one.value.term);
-    if (before === undefined) first.set(one.value.term, one);
-    return before === undefined || before.value.who === one.value.who ? [] : [[before, one]];
+  const firstByTerm = new Map<number, LineValue<Choice>>();
+  return choices.flatMap((first) => {
+    const before = firstByTerm.get(first.value.term);
+    if (before === undefined) firstByTerm.set(first.value.term, first);
+    return before === undefined || before.value.member === first.value.member
+      ? []
+      : [[before, first]];
   });
 }
 
 /** Returns each pair of consecutive lines in which the value decreases. */
-const goesBack = (
+const findDecreases = (
   counts: readonly LineValue<number>[],
 ): readonly (readonly [LineValue<number>, LineValue<number>])[] =>
-  counts.flatMap((one, at) => {
-    const before = counts[at - 1];
-    return before === undefined || one.value >= before.value ? [] : [[before, one]];
+  counts.flatMap((first, i) => {
+    const before = counts[i - 1];
+    return before === undefined || first.value >= before.value ? [] : [[before, first]];
   });
 
-const leadIn = ({ parsed }: RaftLine): Choice | null =>
+const extractLeader = ({ parsed }: RaftLogLine): Choice | null =>
   parsed.kind === "becameLeader" && parsed.fields.term > 0
-    ? { term: parsed.fields.term, who: parsed.fields.node }
+    ? { term: parsed.fields.term, member: parsed.fields.node }
     : null;
 
-const commitIn = ({ parsed }: RaftLine): number | null =>
+const extractCommitIndex = ({ parsed }: RaftLogLine): number | null =>
   parsed.kind === "newRaft" ? parsed.fields.commit : null;
 
-/** Returns the member's term from this line on, if the line has it. */
-function ownTermOf({ parsed }: RaftLine): number | null {
+/** Returns the member's term after the line, or null if the line does not state it. */
+function extractOwnTerm({ parsed }: RaftLogLine): number | null {
   switch (parsed.kind) {
     case "becameFollower":
     case "becameCandidate":
@@ -153,33 +159,33 @@ function ownTermOf({ parsed }: RaftLine): number | null {
 
 type NameOf = (id: string) => string;
 
-const twoVotes = (
+const findDoubleVotes = (
   member: MemberHistory,
-  lines: readonly RaftLine[],
+  lines: readonly RaftLogLine[],
   nameOf: NameOf,
 ): readonly HistoryViolation[] =>
-  conflicts(collectValues(member, lines, voteIn)).map(([one, other]) => {
-    const whom = `${nameOf(one.value.who)} and for ${nameOf(other.value.who)}`;
+  findConflicts(collectValues(member, lines, extractVote)).map(([first, second]) => {
+    const candidates = `${nameOf(first.value.member)} and for ${nameOf(second.value.member)}`;
     return createViolation(
       "VoteOncePerTerm",
-      `${member.name} voted for ${whom} at term ${one.value.term}`,
-      one,
-      other,
+      `${member.name} voted for ${candidates} at term ${first.value.term}`,
+      first,
+      second,
     );
   });
 
 /** Returns the vote that a line records. A candidate votes for itself. */
-function voteIn({ parsed }: RaftLine): Choice | null {
+function extractVote({ parsed }: RaftLogLine): Choice | null {
   if (parsed.kind === "becameCandidate")
-    return { term: parsed.fields.term, who: parsed.fields.node };
+    return { term: parsed.fields.term, member: parsed.fields.node };
   if (parsed.kind !== "castVote" || parsed.fields.type !== "MsgVote") return null;
-  return { term: parsed.fields.term, who: parsed.fields.from };
+  return { term: parsed.fields.term, member: parsed.fields.from };
 }
 
 /** Returns the violations that a single line proves. */
 function checkLine(
   member: MemberHistory,
-  line: RaftLine,
+  line: RaftLogLine,
   nameOf: NameOf,
 ): readonly HistoryViolation[] {
   const { parsed } = line;
@@ -197,38 +203,48 @@ function checkLine(
 }
 
 /**
- * Lines of a term that the next process does not know, and need not know. etcd prints "became candidate at
- * term 3" when it takes the step, and saves the term later (etcdserver/raft.go, `start`: `storage.Save`,
- * then the messages are sent). A process that is killed in between restarts at term 2, and nobody has heard
- * of term 3. So this must have been the last thing that the process did: one change of the term, then no
- * line with an answer, no orderly end, and no message at another member that is not from a later time.
+ * Returns the lines of a term change that a crash legitimately undid.
+ *
+ * etcd logs "became candidate at term 3" when it takes the step, and persists the term afterwards but
+ * before it sends messages (etcdserver/raft.go, `start`). A process that is killed in between restarts
+ * at term 2. This applies only if the term change was the last step of a process that did not shut
+ * down cleanly, and no peer received a message with that term.
  */
-function findUnpersistedLines(member: MemberHistory, { members }: History): ReadonlySet<RaftLine> {
-  const unsaved = new Set<RaftLine>();
-  const heard = heardFrom(member, members);
-  const byProcess = new Map<number, RaftLine[]>(member.processes.map(({ number }) => [number, []]));
+function findUnpersistedLines(
+  member: MemberHistory,
+  { members }: LogHistory,
+): ReadonlySet<RaftLogLine> {
+  const unpersisted = new Set<RaftLogLine>();
+  const receivedTerm = findHighestTermReceivedFrom(member, members);
+  const byProcess = new Map<number, RaftLogLine[]>(
+    member.processes.map(({ number }) => [number, []]),
+  );
   for (const line of member.raft) byProcess.get(line.process)?.push(line);
-  /** Returns the highest term of all later processes. */
-  let reached = 0;
-  for (const [at, next] of [...member.processes.entries()].reverse()) {
-    const terms = (byProcess.get(next.number) ?? []).flatMap((line) => ownTermOf(line) ?? []);
-    for (const term of terms) reached = Math.max(reached, term);
-    const before = member.processes[at - 1];
-    const [kept] = terms;
-    if (before === undefined || before.end !== null || !next.begins || kept === undefined) continue;
+  // The highest term of all later processes.
+  let laterTerm = 0;
+  for (const [i, next] of [...member.processes.entries()].reverse()) {
+    const terms = (byProcess.get(next.number) ?? []).flatMap((line) => extractOwnTerm(line) ?? []);
+    for (const term of terms) laterTerm = Math.max(laterTerm, term);
+    const before = member.processes[i - 1];
+    const [restoredTerm] = terms;
+    if (before === undefined || before.end !== null || !next.begins || restoredTerm === undefined)
+      continue;
     const own = byProcess.get(before.number) ?? [];
-    const from = own.findIndex((line) => (ownTermOf(line) ?? 0) > kept);
-    if (from === -1 || heard > reached) continue;
+    const from = own.findIndex((line) => (extractOwnTerm(line) ?? 0) > restoredTerm);
+    if (from === -1 || receivedTerm > laterTerm) continue;
     const step = own.slice(from);
-    if (isOneUnsavedStep(step)) for (const line of step) unsaved.add(line);
+    if (isOneUnpersistedStep(step)) for (const line of step) unpersisted.add(line);
   }
-  return unsaved;
+  return unpersisted;
 }
 
 /** Returns the highest term that others received from the member, or 0. */
-function heardFrom(member: MemberHistory, members: readonly MemberHistory[]): number {
+function findHighestTermReceivedFrom(
+  member: MemberHistory,
+  members: readonly MemberHistory[],
+): number {
   let highest = 0;
-  for (const { parsed } of members.flatMap((other) => (other === member ? [] : other.raft))) {
+  for (const { parsed } of members.flatMap((second) => (second === member ? [] : second.raft))) {
     const fields = parsed.fields as Readonly<Record<string, unknown>>;
     const term = fields["messageTerm"] ?? fields["term"];
     if (fields["from"] === member.id && typeof term === "number") highest = Math.max(highest, term);
@@ -237,16 +253,16 @@ function heardFrom(member: MemberHistory, members: readonly MemberHistory[]): nu
 }
 
 /** Tests whether the lines belong to one step and precede its write to disk. */
-function isOneUnsavedStep([first, ...rest]: readonly RaftLine[]): boolean {
+function isOneUnpersistedStep([first, ...rest]: readonly RaftLogLine[]): boolean {
   if (first?.parsed.kind !== "becameCandidate" && first?.parsed.kind !== "becameFollower")
     return false;
   return rest.every((line) => {
     const { parsed } = line;
     if (parsed.kind === "receivedVote") return parsed.fields.from === parsed.fields.node;
-    const isOfStep =
+    const belongsToStep =
       parsed.kind === "sentVoteRequest" ||
       parsed.kind === "castVote" ||
       parsed.kind === "rejectedVote";
-    return ownTermOf(line) === null && (isOfStep || parsed.kind === "lostLeader");
+    return extractOwnTerm(line) === null && (belongsToStep || parsed.kind === "lostLeader");
   });
 }

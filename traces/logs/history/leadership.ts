@@ -2,36 +2,40 @@
 
 import { minEventSpacingMs } from "./causal-order.ts";
 import type { HistoryEvent } from "./causal-order.ts";
-import type { FaultPeriod } from "./fault-period.ts";
+import type { MemberFaultPeriod } from "./fault-period.ts";
 import {
-  byStartTime,
+  compareByStartTime,
   containsTime,
-  firstAfter,
-  isOngoing,
-  lastUpTo,
-  overlaps,
+  findFirstAfterTime,
+  isIntervalOngoing,
+  findLastUpToTime,
+  intervalsOverlap,
   sliceByTime,
 } from "./intervals.ts";
-import type { Interval } from "./intervals.ts";
+import type { TimeInterval } from "./intervals.ts";
 import { maxSilentFollowerTimeouts } from "./member-summary.ts";
-import type { LeaderClaim, MemberSummary } from "./member-summary.ts";
-import { filterByKind, isNewMember, ownEventsOf } from "./observations.ts";
-import type { Observations } from "./observations.ts";
+import type { LoggedLeaderClaim, MemberLogSummary } from "./member-summary.ts";
+import {
+  filterElectionEventsByKind,
+  beginsWithFirstStart,
+  listEventsLoggedBy,
+} from "./observations.ts";
+import type { LogObservations } from "./observations.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
 /** A time in which a leader could serve. It ends at the fault, not when the members notice it. */
-export interface Tenure extends Interval {
+export interface LeaderTenure extends TimeInterval {
   readonly leader: string;
   readonly term: number | null;
   readonly first: HistoryEvent;
 }
 
 /** A time without a stable leader. */
-export interface Outage extends Interval {
+export interface LeaderOutage extends TimeInterval {
   /** Earlier than `startMs` if no log shows when the outage began; -Infinity if there is no bound. */
   readonly earliestStartMs: number;
-  readonly previous: Tenure | null;
-  readonly next: Tenure | null;
+  readonly previous: LeaderTenure | null;
+  readonly next: LeaderTenure | null;
   /** How many leaders were elected and lost again during the outage. */
   readonly unstableLeaders: number;
   /** The members that logged that they had no leader. */
@@ -39,19 +43,22 @@ export interface Outage extends Interval {
   /** False if members whose logs are missing could have had a leader. */
   readonly isClusterWide: boolean;
   /** The faults that took away the leader or the quorum. */
-  readonly faults: readonly FaultPeriod[];
+  readonly faults: readonly MemberFaultPeriod[];
 }
 
 /** The state at the end of the logs. `member` is null if there is a leader that no line names. */
-export interface LeaderStatus {
+export interface FinalLeaderStatus {
   readonly state: "leads" | "none" | "unknown";
   readonly member: string | null;
   readonly term: number | null;
 }
 
 /** Returns the tenures in order. They do not overlap. */
-export function findTenures(observations: Observations, faults: readonly FaultPeriod[]): Tenure[] {
-  const starts: Tenure[] = [];
+export function findLeaderTenures(
+  observations: LogObservations,
+  faults: readonly MemberFaultPeriod[],
+): LeaderTenure[] {
+  const starts: LeaderTenure[] = [];
   for (const claim of observations.claims) {
     if (!beginsTenure(claim, starts, observations)) continue;
     const { leader, term, event, kind } = claim;
@@ -90,18 +97,18 @@ export const unnamedLeaderId = "an unnamed server";
  * leader is missing, this adds a tenure for it.
  */
 function addUnloggedTenures(
-  logged: readonly Tenure[],
-  observations: Observations,
-  faults: readonly FaultPeriod[],
-): Tenure[] {
+  logged: readonly LeaderTenure[],
+  observations: LogObservations,
+  faults: readonly MemberFaultPeriod[],
+): LeaderTenure[] {
   const { summaries, electionMs } = observations;
   const tenures = [...logged];
   for (const [member, { leaderless, events }] of summaries) {
     for (const [i, { endedSilently, endMs: silentMs, first }] of leaderless.entries()) {
       // A server that has not started Raft is silent too.
-      if (!endedSilently || lastUpTo(events, silentMs)?.line.source !== "raft") continue;
+      if (!endedSilently || findLastUpToTime(events, silentMs)?.line.source !== "raft") continue;
       const loss = leaderless[i + 1];
-      const lastLineMs = lastUpTo(
+      const lastLineMs = findLastUpToTime(
         events,
         (loss?.startMs ?? Infinity) - minEventSpacingMs / 2,
       )!.timeMs;
@@ -133,14 +140,14 @@ function addUnloggedTenures(
       }
     }
   }
-  return tenures.sort(byStartTime);
+  return tenures.sort(compareByStartTime);
 }
 
 /** Tests whether a member that may have been running has no log for the given time. */
 function isAnyLogMissing(
   timeMs: number,
-  { history, summaries, electionMs }: Observations,
-  faults: readonly FaultPeriod[],
+  { history, summaries, electionMs }: LogObservations,
+  faults: readonly MemberFaultPeriod[],
 ): boolean {
   if (history.absent.length > 0 || summaries.size < (history.clusterSize ?? Infinity)) return true;
   const isDown = (id: string): boolean =>
@@ -156,15 +163,15 @@ function isAnyLogMissing(
 }
 
 /** A running member without a leader keeps logging, so such a log was copied before the others. */
-const hasLogEndedWithoutLeader = (summary: MemberSummary | undefined, timeMs: number): boolean =>
+const hasLogEndedWithoutLeader = (summary: MemberLogSummary | undefined, timeMs: number): boolean =>
   summary !== undefined &&
-  summary.leaderless.some(isOngoing) &&
+  summary.leaderless.some(isIntervalOngoing) &&
   summary.events.at(-1)!.timeMs < timeMs;
 
 /** A leader serves once its followers have accepted it. Vault must also take its HA lock. */
 function findServiceStart(
-  { leader, startMs, endMs, first }: Tenure,
-  { serverEvents, electionEvents, electionMs }: Observations,
+  { leader, startMs, endMs, first }: LeaderTenure,
+  { serverEvents, electionEvents, electionMs }: LogObservations,
 ): number {
   if (startMs === -Infinity || first.member.id !== leader) return startMs;
   const lock = sliceByTime(serverEvents("active"), startMs, endMs).find(
@@ -177,7 +184,7 @@ function findServiceStart(
       startMs + Math.max(electionMs / 10, (first.line.timestamp?.resolutionMs ?? 0) * 0.6),
     ),
   };
-  const accepted = filterByKind(
+  const accepted = filterElectionEventsByKind(
     "follows",
     sliceByTime(electionEvents, window.startMs, window.endMs),
   ).findLast(({ lead, event }) => lead === leader && !event.line.inferred);
@@ -185,9 +192,9 @@ function findServiceStart(
 }
 
 function beginsTenure(
-  { leader, term, event, kind }: LeaderClaim,
-  earlier: readonly Tenure[],
-  observations: Observations,
+  { leader, term, event, kind }: LoggedLeaderClaim,
+  earlier: readonly LeaderTenure[],
+  observations: LogObservations,
 ): boolean {
   const current = earlier.at(-1);
   if (kind === "elected") {
@@ -207,7 +214,7 @@ function beginsTenure(
   if (
     !observations.summaries.has(leader) &&
     current.first.member.id === current.leader &&
-    (current.leader === current.first.line.place.file ||
+    (current.leader === current.first.line.location.file ||
       event.timeMs - current.startMs < observations.electionMs)
   )
     return false;
@@ -218,7 +225,7 @@ function beginsTenure(
     )
   )
     return leader !== current.leader || current.first.member.id === leader;
-  // A leader's own log shows its elections, so this is late news of an earlier one.
+  // A leader's own log shows its elections, so this claim refers to an earlier one.
   if (earlier.some((tenure) => tenure.leader === leader && tenure.first.member.id === leader))
     return false;
   return leader !== current.leader || (term ?? 0) > (current.term ?? 0);
@@ -226,9 +233,9 @@ function beginsTenure(
 
 /** @param tenure - Extends to the next election. */
 function findTenureEnd(
-  tenure: Tenure,
-  observations: Observations,
-  faults: readonly FaultPeriod[],
+  tenure: LeaderTenure,
+  observations: LogObservations,
+  faults: readonly MemberFaultPeriod[],
 ): number {
   const { electionMs, profile, summaries } = observations;
   const { leader } = tenure;
@@ -257,8 +264,8 @@ function findTenureEnd(
 
   // A follower's timeout dates a failure that nothing else shows, unless the follower itself was at fault.
   const lastSignMs =
-    lastUpTo(summaries.get(leader)?.events ?? [], endMs - (stepDown?.isStart ? 1 : 0))?.timeMs ??
-    -Infinity;
+    findLastUpToTime(summaries.get(leader)?.events ?? [], endMs - (stepDown?.isStart ? 1 : 0))
+      ?.timeMs ?? -Infinity;
   const timeout = losses.find((loss) => {
     if (loss.member === leader || loss.isStart || loss.startMs < lastSignMs - 2 * electionMs)
       return false;
@@ -270,7 +277,7 @@ function findTenureEnd(
       (fault) =>
         fault.member === loss.member &&
         fault.state !== "unknown" &&
-        overlaps(fault, { startMs: loss.startMs - electionMs, endMs: loss.startMs }),
+        intervalsOverlap(fault, { startMs: loss.startMs - electionMs, endMs: loss.startMs }),
     );
   });
   if (timeout === undefined || timeout.startMs > endMs + electionMs / 2) return endMs;
@@ -288,17 +295,17 @@ function findTenureEnd(
 }
 
 /** Returns the gaps between stable tenures, in order. */
-export function findOutages(
-  observations: Observations,
-  faults: readonly FaultPeriod[],
-  tenures: readonly Tenure[],
-): Outage[] {
+export function findLeaderOutages(
+  observations: LogObservations,
+  faults: readonly MemberFaultPeriod[],
+  tenures: readonly LeaderTenure[],
+): LeaderOutage[] {
   const { electionMs, profile } = observations;
   const firstLoss = observations.leaderless.find(({ endedSilently }) => !endedSilently);
   const isBootstrap =
-    firstLoss !== undefined && firstLoss.isStart && isNewMember(firstLoss.first.member);
-  const outages: Outage[] = [];
-  let previous: Tenure | null = null;
+    firstLoss !== undefined && firstLoss.isStart && beginsWithFirstStart(firstLoss.first.member);
+  const outages: LeaderOutage[] = [];
+  let previous: LeaderTenure | null = null;
   let unstableLeaders = 0;
   for (const next of [...tenures, null]) {
     const startMs: number = previous?.endMs ?? firstLoss?.startMs ?? Infinity;
@@ -326,16 +333,16 @@ export function findOutages(
 }
 
 function describeOutage(
-  gap: Pick<Outage, "startMs" | "endMs" | "previous" | "next" | "unstableLeaders">,
-  observations: Observations,
-  allFaults: readonly FaultPeriod[],
-): Outage {
+  gap: Pick<LeaderOutage, "startMs" | "endMs" | "previous" | "next" | "unstableLeaders">,
+  observations: LogObservations,
+  allFaults: readonly MemberFaultPeriod[],
+): LeaderOutage {
   const { electionMs, profile, leaderless } = observations;
   const { previous, next, startMs } = gap;
   const witnesses = [
     ...new Set(
       leaderless
-        .filter((interval) => !interval.endedSilently && overlaps(interval, gap))
+        .filter((interval) => !interval.endedSilently && intervalsOverlap(interval, gap))
         .map(({ member }) => member),
     ),
   ];
@@ -348,8 +355,8 @@ function describeOutage(
       fault.state === "down" &&
       (fault.reason === "killed" || fault.reason === "restarted") &&
       fault.member === previous?.leader &&
-      firstAfter(ownEventsOf(observations, fault.member), startMs + electionMs)?.timeMs ===
-        fault.endMs &&
+      findFirstAfterTime(listEventsLoggedBy(observations, fault.member), startMs + electionMs)
+        ?.timeMs === fault.endMs &&
       !witnesses.includes(fault.member);
     return (
       (isUnseenExit || fault.startMs <= gap.endMs + delayMs) &&
@@ -362,7 +369,7 @@ function describeOutage(
     ({ kind }) => kind === "lostQuorum",
   );
   let faults = ofLeader;
-  if (isOngoing(gap) || previous === null) faults = concurrent;
+  if (isIntervalOngoing(gap) || previous === null) faults = concurrent;
   else if (ofLeader.length === 0)
     faults =
       lostQuorum ||
@@ -385,8 +392,10 @@ function describeOutage(
       continue;
     // Only a member that kept running can date an unlogged exit. Without one, it may have followed the leader's last line.
     const lastLineMs =
-      lastUpTo(ownEventsOf(observations, fault.member), fault.startMs - minEventSpacingMs / 2)
-        ?.timeMs ?? previous!.startMs;
+      findLastUpToTime(
+        listEventsLoggedBy(observations, fault.member),
+        fault.startMs - minEventSpacingMs / 2,
+      )?.timeMs ?? previous!.startMs;
     const unseen = { startMs: lastLineMs + electionMs, endMs: startMs };
     const hasSurvivor = [...observations.summaries].some(
       ([id, { events }]) =>
@@ -395,7 +404,7 @@ function describeOutage(
         !allFaults.some(
           (other) =>
             other.member === id &&
-            overlaps(
+            intervalsOverlap(
               {
                 ...other,
                 startMs:
@@ -416,9 +425,9 @@ function describeOutage(
   const isElectionLogged = next !== null && next.first.member.id === next.leader;
   // Members that lacked a leader at different times say nothing about the cluster.
   const onset = { startMs, endMs: Math.min(gap.endMs, startMs + staleLogTimeouts * electionMs) };
-  const out = [
+  const unavailable = [
     ...leaderless
-      .filter((interval) => !interval.endedSilently && overlaps(interval, onset))
+      .filter((interval) => !interval.endedSilently && intervalsOverlap(interval, onset))
       .map(({ member }) => member),
     ...concurrent
       .filter(({ state, member }) => state === "down" && observations.summaries.has(member))
@@ -429,20 +438,21 @@ function describeOutage(
     earliestStartMs,
     witnesses,
     faults,
-    isClusterWide: isElectionLogged || leavesNoQuorum(out, observations, allFaults, onset.endMs),
+    isClusterWide:
+      isElectionLogged || leavesNoQuorum(unavailable, observations, allFaults, onset.endMs),
   };
 }
 
-/** Returns true if the voters other than `out` are too few to elect a leader at the given time. */
+/** Returns true if the voters other than `unavailable` are too few to elect a leader at the given time. */
 function leavesNoQuorum(
-  out: readonly string[],
-  { history, summaries }: Observations,
-  faults: readonly FaultPeriod[],
+  unavailable: readonly string[],
+  { history, summaries }: LogObservations,
+  faults: readonly MemberFaultPeriod[],
   timeMs = Infinity,
 ): boolean {
   if (history.clusterSize === null) return false;
   const removals = faults.filter(
-    (fault) => fault.state === "down" && fault.reason === "removed" && isOngoing(fault),
+    (fault) => fault.state === "down" && fault.reason === "removed" && isIntervalOngoing(fault),
   );
   const removed = removals.filter(({ startMs }) => startMs <= timeMs).map(({ member }) => member);
   const isVoter = (id: string): boolean =>
@@ -452,45 +462,48 @@ function leavesNoQuorum(
     removals.length > 0
       ? Math.max(known, history.clusterSize - removed.length)
       : history.clusterSize;
-  return size - new Set(out.filter(isVoter)).size < quorumSize(size);
+  return size - new Set(unavailable.filter(isVoter)).size < quorumSize(size);
 }
 
 /** A log that ends this many election timeouts before the others says nothing about the final state. */
 const staleLogTimeouts = 10;
 
 export function findFinalLeader(
-  observations: Observations,
-  faults: readonly FaultPeriod[],
-  tenures: readonly Tenure[],
-): LeaderStatus {
+  observations: LogObservations,
+  faults: readonly MemberFaultPeriod[],
+  tenures: readonly LeaderTenure[],
+): FinalLeaderStatus {
   const { summaries, lastMs, electionMs, serverEvents, raftEvents } = observations;
   const last = tenures.at(-1);
-  const out = new Set(
+  const unavailable = new Set(
     faults
-      .filter((fault) => fault.state === "down" && isOngoing(fault) && summaries.has(fault.member))
+      .filter(
+        (fault) =>
+          fault.state === "down" && isIntervalOngoing(fault) && summaries.has(fault.member),
+      )
       .map(({ member }) => member),
   );
-  for (const { member } of observations.leaderless.filter(isOngoing)) {
+  for (const { member } of observations.leaderless.filter(isIntervalOngoing)) {
     const { events, isSilentFollower, isVoter } = summaries.get(member)!;
     const mayFollowUnseenLeader =
       isSilentFollower && isVoter && observations.history.absent.length > 0;
     if (
       !mayFollowUnseenLeader &&
-      firstAfter(events, lastMs - staleLogTimeouts * electionMs) !== undefined
+      findFirstAfterTime(events, lastMs - staleLogTimeouts * electionMs) !== undefined
     )
-      out.add(member);
+      unavailable.add(member);
   }
   const unnamed = { member: null, term: null };
-  if (last !== undefined && isOngoing(last)) {
+  if (last !== undefined && isIntervalOngoing(last)) {
     // A leader that was unreachable or stalled when the logs end may have been replaced unnoticed.
     const isInDoubt = faults.some(
       (fault) =>
         fault.member === last.leader &&
         fault.startMs > last.startMs &&
         fault.startMs > lastMs - 3 * electionMs &&
-        isOngoing(fault),
+        isIntervalOngoing(fault),
     );
-    const hasFollower = [...summaries.keys()].some((id) => !out.has(id));
+    const hasFollower = [...summaries.keys()].some((id) => !unavailable.has(id));
     if (last.leader === unnamedLeaderId) return { state: "unknown", ...unnamed };
     if (!isInDoubt && hasFollower) return { state: "leads", member: last.leader, term: last.term };
   }
@@ -499,23 +512,23 @@ export function findFinalLeader(
   const vote = raftEvents("receivedVote").findLast(
     ({ member, line }) => line.parsed.fields.from !== member.id,
   );
-  if (vote !== undefined && vote.timeMs >= lastMs - 1 && !faults.some(isOngoing))
+  if (vote !== undefined && vote.timeMs >= lastMs - 1 && !faults.some(isIntervalOngoing))
     return { state: "unknown", ...unnamed };
   if (
-    leavesNoQuorum([...out], observations, faults) ||
+    leavesNoQuorum([...unavailable], observations, faults) ||
     (waiting.size > 1 && waiting.size === summaries.size)
   )
     return { state: "none", ...unnamed };
-  if (last === undefined && !faults.some(isOngoing)) {
+  if (last === undefined && !faults.some(isIntervalOngoing)) {
     // Only a member that has a leader holds a lease or passes a health check.
     const lease = raftEvents("leaseNotExpired").at(-1);
-    if (lease !== undefined && !out.has(lease.member.id))
+    if (lease !== undefined && !unavailable.has(lease.member.id))
       return { state: "leads", member: null, term: lease.line.parsed.fields.term || null };
     const healthy = serverEvents("healthy").at(-1);
     if (
       healthy !== undefined &&
-      !out.has(healthy.member.id) &&
-      firstAfter(serverEvents("requestFailed"), healthy.timeMs) === undefined
+      !unavailable.has(healthy.member.id) &&
+      findFirstAfterTime(serverEvents("requestFailed"), healthy.timeMs) === undefined
     )
       return { state: "leads", ...unnamed };
   }

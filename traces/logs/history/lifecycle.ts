@@ -1,23 +1,23 @@
 /** Finds the periods in which a member's own log, or a configuration change, shows that it was down. */
 
 import { groupToMap } from "../../util/group.ts";
-import { isRaftEvent } from "./causal-order.ts";
+import { isRaftHistoryEvent } from "./causal-order.ts";
 import type { HistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
-import type { DownReason, FaultPeriod } from "./fault-period.ts";
-import type { ServerEvent } from "./history.ts";
-import { firstAfter, lastUpTo, sliceByTime } from "./intervals.ts";
-import type { MemberSummary, PeerReport } from "./member-summary.ts";
-import { isNewMember } from "./observations.ts";
-import type { Observations } from "./observations.ts";
+import type { MemberDownReason, MemberFaultPeriod } from "./fault-period.ts";
+import type { ServerLogEvent } from "./history.ts";
+import { findFirstAfterTime, findLastUpToTime, sliceByTime } from "./intervals.ts";
+import type { MemberLogSummary, UnreachablePeerReport } from "./member-summary.ts";
+import { beginsWithFirstStart } from "./observations.ts";
+import type { LogObservations } from "./observations.ts";
 
-const exitReasons: Partial<Record<ServerEvent["kind"], DownReason>> = {
+const exitReasons: Partial<Record<ServerLogEvent["kind"], MemberDownReason>> = {
   stopping: "stopped",
   panic: "crashed",
   rebooted: "rebooted",
   outOfMemory: "outOfMemory",
 };
 
-function exitReasonOf({ line }: HistoryEvent): DownReason | undefined {
+function exitReasonOf({ line }: HistoryEvent): MemberDownReason | undefined {
   if (line.source === "server") return exitReasons[line.event.kind];
   return line.parsed.kind === "commitOutOfRange" ? "crashed" : undefined;
 }
@@ -26,7 +26,7 @@ function showsExistingData({ line }: HistoryEvent): boolean {
   if (line.source === "raft")
     return line.parsed.kind === "newRaft" && line.parsed.fields.lastIndex > 0;
   return (
-    line.event.kind === "started" && (line.event.how === "restart" || line.event.how === "forced")
+    line.event.kind === "started" && (line.event.mode === "restart" || line.event.mode === "forced")
   );
 }
 
@@ -51,24 +51,26 @@ function findShutdown(
   const peers = [...stopped].filter(([peer]) => peer !== null);
   const isRemoval = lastSecond.some(
     ({ line }) =>
-      line.source === "server" && line.event.kind === "failure" && line.event.of === "removed",
+      line.source === "server" &&
+      line.event.kind === "failure" &&
+      line.event.errorKind === "removed",
   );
   return peers.length > (isRestarted ? 0 : 1) && !isRemoval ? peers[0]![1][0] : undefined;
 }
 
 /** Returns one period for each exit of a member's process, up to its next start. */
-export function findExits(
-  { member, events }: MemberSummary,
-  observations: Observations,
-): FaultPeriod[] {
+export function findProcessExitPeriods(
+  { member, events }: MemberLogSummary,
+  observations: LogObservations,
+): MemberFaultPeriod[] {
   const processes = [...groupToMap(events, ({ line }) => line.process).values()];
   const down = { member: member.id, state: "down", certainty: "confirmed" } as const;
-  const periods: FaultPeriod[] = [];
+  const periods: MemberFaultPeriod[] = [];
   const [first] = events;
   if (
     first !== undefined &&
     member.processes[0]?.begins &&
-    !isNewMember(member) &&
+    !beginsWithFirstStart(member) &&
     processes[0]!.some(showsExistingData)
   ) {
     const startMs =
@@ -83,7 +85,7 @@ export function findExits(
       lines.find((event) => exitReasonOf(event) !== undefined) ??
       findShutdown(lines, restart.length > 0);
     // An excerpt may begin within a start, and a filtered log lacks startup and shutdown lines alike.
-    const isFragment = i === 0 && !member.processes[0]?.begins && !lines.some(isRaftEvent);
+    const isFragment = i === 0 && !member.processes[0]?.begins && !lines.some(isRaftHistoryEvent);
     if (isFragment && exit === undefined && !processes[1]?.some(showsExistingData)) continue;
     const isFiltered =
       processes[i + 1]?.some(
@@ -146,8 +148,8 @@ function findFirstReport(
   member: string,
   fromMs: number,
   restartMs: number,
-  { reports }: Observations,
-): PeerReport | undefined {
+  { reports }: LogObservations,
+): UnreachablePeerReport | undefined {
   const lasting = sliceByTime(reports, fromMs, restartMs).filter(
     ({ peer, recoveredMs }) => peer === member && recoveredMs >= restartMs,
   );
@@ -159,10 +161,10 @@ function findFirstReport(
 }
 
 /** Returns the periods in which a running Vault server was sealed. A sealed server does not run Raft. */
-export function findSealedPeriods(
-  { member, events }: MemberSummary,
-  { serverEvents }: Observations,
-): FaultPeriod[] {
+export function findVaultSealedPeriods(
+  { member, events }: MemberLogSummary,
+  { serverEvents }: LogObservations,
+): MemberFaultPeriod[] {
   const isOwn = (event: HistoryEvent): boolean => event.member === member;
   const unseals = events.filter(({ line }) =>
     line.source === "raft"
@@ -170,14 +172,14 @@ export function findSealedPeriods(
       : line.event.kind === "unsealed",
   );
   const stops = serverEvents("stopping").filter(isOwn);
-  const periods: FaultPeriod[] = [];
+  const periods: MemberFaultPeriod[] = [];
   for (const seal of serverEvents("sealed").filter(isOwn)) {
-    const unseal = firstAfter(unseals, seal.timeMs);
+    const unseal = findFirstAfterTime(unseals, seal.timeMs);
     const endMs = unseal?.timeMs ?? Infinity;
-    const isShutdown = lastUpTo(stops, seal.timeMs)?.line.process === seal.line.process;
+    const isShutdown = findLastUpToTime(stops, seal.timeMs)?.line.process === seal.line.process;
     const isSetup =
       unseal === unseals[0] &&
-      (isNewMember(member) || (seal.ms === null && seal.line.process === 0));
+      (beginsWithFirstStart(member) || (seal.ms === null && seal.line.process === 0));
     if (isShutdown || isSetup || periods.at(-1)?.endMs === endMs) continue;
     periods.push({
       member: member.id,
@@ -198,7 +200,7 @@ export function findSealedPeriods(
  * Counter-evidence: Autopilot removes servers that have already failed, so such a removal is an effect
  * and not a fault of its own. A member that is elected or replicated to later is a member again.
  */
-export function findRemovals(observations: Observations): FaultPeriod[] {
+export function findMemberRemovalPeriods(observations: LogObservations): MemberFaultPeriod[] {
   const { serverEvents, profile, reports, claims, electionMs } = observations;
   // A starting etcd member applies past configuration changes again, and logs them like new ones.
   const isReplay = ({ member, line, timeMs }: ServerHistoryEvent<"failure">): boolean =>
@@ -207,9 +209,9 @@ export function findRemovals(observations: Observations): FaultPeriod[] {
       (start) => start.member === member,
     );
   const notices = serverEvents("failure").filter(
-    (notice) => notice.line.event.of === "removed" && !isReplay(notice),
+    (notice) => notice.line.event.errorKind === "removed" && !isReplay(notice),
   );
-  const periods: FaultPeriod[] = [];
+  const periods: MemberFaultPeriod[] = [];
   for (const [member, all] of groupToMap(
     notices,
     (notice) => notice.line.event.member ?? notice.member.id,
@@ -234,7 +236,7 @@ export function findRemovals(observations: Observations): FaultPeriod[] {
     if (profile.library === "hashicorp")
       returns.push(...serverEvents("peerActive").filter(({ line }) => line.event.peer === member));
     const endMs =
-      firstAfter(
+      findFirstAfterTime(
         returns.sort((a, b) => a.timeMs - b.timeMs),
         evidence.at(-1)!.timeMs + electionMs,
       )?.timeMs ?? Infinity;

@@ -4,14 +4,14 @@ import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import { classifyNetworkError } from "../network-errors.ts";
 import type { NetworkError } from "../network-errors.ts";
 import type { ProductProfile } from "../products.ts";
-import { isRaftEvent } from "./causal-order.ts";
+import { isRaftHistoryEvent } from "./causal-order.ts";
 import type { HistoryEvent, RaftHistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
 import type { MemberHistory } from "./history.ts";
-import { isOngoing } from "./intervals.ts";
-import type { Interval } from "./intervals.ts";
+import { isIntervalOngoing } from "./intervals.ts";
+import type { TimeInterval } from "./intervals.ts";
 import { leaderOnlyLineKinds } from "./message-edges.ts";
 import { inferStateBeforeLine, interpretRaftLine } from "./raft-events.ts";
-import type { ElectionEvent, LineInterpretation, PartialMemberState } from "./raft-events.ts";
+import type { ElectionEvent, RaftLineInterpretation, PartialMemberState } from "./raft-events.ts";
 
 /** An election event with the line that shows it. Members are identified by ID. */
 export type LoggedElectionEvent = ElectionEvent & {
@@ -19,14 +19,14 @@ export type LoggedElectionEvent = ElectionEvent & {
   readonly timeMs: number;
 };
 
-/** The meaning of each Raft line; `was` is the member's state before it. */
-export type LineInterpretations = Map<
+/** The meaning of each Raft line; `stateBefore` is the member's state before it. */
+export type RaftLineInterpretations = Map<
   HistoryEvent["line"],
-  LineInterpretation & { readonly was: PartialMemberState }
+  RaftLineInterpretation & { readonly stateBefore: PartialMemberState }
 >;
 
 /** A time in which one process knew no leader. It has zero length if one leader directly replaced another. */
-export interface LeaderlessInterval extends Interval {
+export interface LeaderlessInterval extends TimeInterval {
   readonly member: string;
   readonly first: HistoryEvent;
   /** True if it began because the process started. */
@@ -36,13 +36,13 @@ export interface LeaderlessInterval extends Interval {
   readonly campaigns: HistoryEvent[];
   endMs: number;
   lostLeader: string | null;
-  next: LeaderClaim | null;
+  next: LoggedLeaderClaim | null;
   /** True if the member stopped campaigning, so it found a leader that no line names. */
   endedSilently: boolean;
 }
 
 /** A line that names a leader, which may be its writer. */
-export interface LeaderClaim {
+export interface LoggedLeaderClaim {
   readonly leader: string;
   readonly term: number | null;
   readonly event: HistoryEvent;
@@ -51,7 +51,7 @@ export interface LeaderClaim {
 }
 
 /** A line in which a member fails to reach a peer. */
-export interface PeerReport {
+export interface UnreachablePeerReport {
   readonly reporter: string;
   readonly peer: string;
   readonly event: ServerHistoryEvent;
@@ -63,14 +63,14 @@ export interface PeerReport {
   recoveredMs: number;
 }
 
-export interface MemberSummary {
+export interface MemberLogSummary {
   readonly member: MemberHistory;
   /** The lines that the member really wrote. Each proves that it was running. */
   readonly events: readonly HistoryEvent[];
   readonly electionEvents: readonly LoggedElectionEvent[];
   readonly leaderless: readonly LeaderlessInterval[];
-  readonly claims: readonly LeaderClaim[];
-  readonly reports: readonly PeerReport[];
+  readonly claims: readonly LoggedLeaderClaim[];
+  readonly reports: readonly UnreachablePeerReport[];
   /** The lines in which it heard from each peer. */
   readonly contacts: ReadonlyMap<string, readonly HistoryEvent[]>;
   readonly isVoter: boolean;
@@ -78,11 +78,11 @@ export interface MemberSummary {
   readonly isSilentFollower: boolean;
 }
 
-export interface SummaryContext {
+export interface MemberLogSummaryContext {
   /** Elections that the winners' own logs show, as "TERM ID". */
   readonly wonTerms: ReadonlySet<string>;
   /** Receives the interpretation of each Raft line. */
-  readonly interpretations: LineInterpretations;
+  readonly interpretations: RaftLineInterpretations;
   readonly profile: ProductProfile;
   readonly electionMs: number;
   readonly lastMs: number;
@@ -96,18 +96,18 @@ export const maxSilentFollowerTimeouts = 4;
 const maxSilentVaultStartTimeouts = 7;
 
 /** Builds a summary by reading one member's events in order. */
-export class MemberSummarizer implements MemberSummary {
+export class MemberLogSummarizer implements MemberLogSummary {
   readonly member: MemberHistory;
   readonly events: HistoryEvent[] = [];
   readonly electionEvents: LoggedElectionEvent[] = [];
   readonly leaderless: LeaderlessInterval[] = [];
-  readonly claims: LeaderClaim[] = [];
-  readonly reports: PeerReport[] = [];
+  readonly claims: LoggedLeaderClaim[] = [];
+  readonly reports: UnreachablePeerReport[] = [];
   readonly contacts = new Map<string, HistoryEvent[]>();
   isVoter = true;
 
   readonly #lines: readonly ParsedRaftLine[];
-  readonly #context: SummaryContext;
+  readonly #context: MemberLogSummaryContext;
   #lineIndex = 0;
   #state: PartialMemberState = {};
   #process = -1;
@@ -115,17 +115,17 @@ export class MemberSummarizer implements MemberSummary {
   #isWaitingForPeers = false;
   #lastRaftEvent: HistoryEvent | null = null;
 
-  constructor(member: MemberHistory, context: SummaryContext) {
+  constructor(member: MemberHistory, context: MemberLogSummaryContext) {
     this.member = member;
     this.#lines = member.raft.map(({ parsed }) => parsed);
     this.#context = context;
   }
 
-  summarize(events: readonly HistoryEvent[]): MemberSummary {
+  summarize(events: readonly HistoryEvent[]): MemberLogSummary {
     for (const event of events) {
       if (event.line.process !== this.#process) this.#beginProcess(event);
       if (!event.line.inferred) this.events.push(event);
-      if (isRaftEvent(event)) this.#readRaftLine(event);
+      if (isRaftHistoryEvent(event)) this.#readRaftLine(event);
       else this.#readServerLine(event as ServerHistoryEvent);
     }
     this.#closeIfSilent(
@@ -137,7 +137,7 @@ export class MemberSummarizer implements MemberSummary {
 
   get #openInterval(): LeaderlessInterval | null {
     const last = this.leaderless.at(-1);
-    return last !== undefined && isOngoing(last) ? last : null;
+    return last !== undefined && isIntervalOngoing(last) ? last : null;
   }
 
   get isSilentFollower(): boolean {
@@ -172,32 +172,32 @@ export class MemberSummarizer implements MemberSummary {
     if (parsed.kind === "startingElection" || this.isSilentFollower)
       this.#closeIfSilent(event.timeMs);
 
-    const was = this.#state;
+    const stateBefore = this.#state;
     const interpretation = interpretRaftLine({
       member: id,
       lines: this.#lines,
-      at: this.#lineIndex++,
-      was,
-      led: this.#context.wonTerms,
+      lineIndex: this.#lineIndex++,
+      stateBefore,
+      wonTerms: this.#context.wonTerms,
     });
-    this.#context.interpretations.set(event.line, { ...interpretation, was });
-    const { fact, stateDelta } = interpretation;
-    if (fact !== null) this.#record(fact, event);
+    this.#context.interpretations.set(event.line, { ...interpretation, stateBefore });
+    const { electionEvent, stateDelta } = interpretation;
+    if (electionEvent !== null) this.#record(electionEvent, event);
     const previous = inferStateBeforeLine(parsed, id).lead ?? null;
     if (
       stateDelta.lead === null ||
-      fact?.kind === "falseLead" ||
-      (fact?.kind === "deposed" && stateDelta.lead === undefined)
+      electionEvent?.kind === "falseLead" ||
+      (electionEvent?.kind === "deposed" && stateDelta.lead === undefined)
     ) {
       this.#loseLeader(event, previous, parsed.kind === "newRaft");
     } else if (stateDelta.lead !== undefined) {
-      const kind = fact?.kind === "elected" ? "elected" : "followed";
+      const kind = electionEvent?.kind === "elected" ? "elected" : "followed";
       this.#follow(
         { leader: stateDelta.lead, term: stateDelta.term || null, event, kind },
         previous,
       );
     }
-    this.#state = { ...was, ...stateDelta };
+    this.#state = { ...stateBefore, ...stateDelta };
 
     const isCandidate = parsed.kind === "becameCandidate" || parsed.kind === "becamePreCandidate";
     if (parsed.kind === "startingElection" || (isCandidate && this.#lastRaftEvent === null)) {
@@ -239,12 +239,12 @@ export class MemberSummarizer implements MemberSummary {
     }
   }
 
-  #record(fact: ElectionEvent, event: HistoryEvent): void {
+  #record(electionEvent: ElectionEvent, event: HistoryEvent): void {
     const { timeMs } = event;
-    this.electionEvents.push({ ...fact, event, timeMs });
-    if (fact.kind !== "follows" || fact.lead === null) return;
+    this.electionEvents.push({ ...electionEvent, event, timeMs });
+    if (electionEvent.kind !== "follows" || electionEvent.lead === null) return;
     // A leader without a log is known from its followers.
-    const { lead, term } = fact;
+    const { lead, term } = electionEvent;
     if (term > this.#startTerm && !this.#context.wonTerms.has(`${term} ${lead}`))
       this.electionEvents.push({
         kind: "elected",
@@ -275,7 +275,7 @@ export class MemberSummarizer implements MemberSummary {
     });
   }
 
-  #follow(claim: LeaderClaim, previous: string | null): void {
+  #follow(claim: LoggedLeaderClaim, previous: string | null): void {
     const { leader, event } = claim;
     if ((this.#state.lead ?? leader) !== leader) this.#loseLeader(event, previous);
     // A leader promotes a server that joined as a non-voter, and only the leader logs that.

@@ -12,57 +12,65 @@
 
 import { groupToMap } from "../../util/group.ts";
 import { pickMostSpecificError } from "../network-errors.ts";
-import { isRaftEvent } from "./causal-order.ts";
+import { isRaftHistoryEvent } from "./causal-order.ts";
 import type { HistoryEvent } from "./causal-order.ts";
-import type { FaultPeriod } from "./fault-period.ts";
+import type { MemberFaultPeriod } from "./fault-period.ts";
 import {
-  byStartTime,
+  compareByStartTime,
   containsTime,
-  firstAfter,
-  isOngoing,
-  lastUpTo,
-  overlaps,
+  findFirstAfterTime,
+  isIntervalOngoing,
+  findLastUpToTime,
+  intervalsOverlap,
   sliceByTime,
 } from "./intervals.ts";
-import type { Interval } from "./intervals.ts";
-import { findExits, findRemovals, findSealedPeriods } from "./lifecycle.ts";
-import type { PeerReport } from "./member-summary.ts";
-import { isNewMember, ownEventsOf } from "./observations.ts";
-import type { Observations } from "./observations.ts";
-import { findPartitions } from "./partitions.ts";
-import { findLateStepDowns, findMeasuredStalls, pauseThresholdTimeouts } from "./stalls.ts";
+import type { TimeInterval } from "./intervals.ts";
+import {
+  findProcessExitPeriods,
+  findMemberRemovalPeriods,
+  findVaultSealedPeriods,
+} from "./lifecycle.ts";
+import type { UnreachablePeerReport } from "./member-summary.ts";
+import { beginsWithFirstStart, listEventsLoggedBy } from "./observations.ts";
+import type { LogObservations } from "./observations.ts";
+import { findPartitionedPeriods } from "./partitions.ts";
+import {
+  findPausesFromLateStepDowns,
+  findSelfReportedStalls,
+  pauseThresholdInElectionTimeouts,
+} from "./stalls.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
 /** Returns the fault periods of all members, sorted by start time. */
-export function findFaultPeriods(observations: Observations): FaultPeriod[] {
-  const removals = findRemovals(observations);
+export function findMemberFaultPeriods(observations: LogObservations): MemberFaultPeriod[] {
+  const removals = findMemberRemovalPeriods(observations);
   const reports = dropHarmlessReports(observations);
   const unexplained = new Set(reports);
-  const periods: FaultPeriod[] = [];
-  const add = (found: readonly FaultPeriod[]): void => {
+  const periods: MemberFaultPeriod[] = [];
+  const add = (found: readonly MemberFaultPeriod[]): void => {
     for (const period of found) {
       periods.push(period);
       for (const report of listReportsExplainedBy(period, reports, observations))
         unexplained.delete(report);
     }
   };
-  const listRuns = (): PeerReport[][] => groupIntoRuns([...unexplained], observations);
+  const listRuns = (): UnreachablePeerReport[][] => groupIntoRuns([...unexplained], observations);
 
   add(removals);
   for (const summary of observations.summaries.values()) {
-    const stalls = findMeasuredStalls(summary, observations);
-    const lateStepDowns = findLateStepDowns(summary, observations).filter(
-      (period) => !stalls.some((stall) => overlaps(stall, period)),
+    const stalls = findSelfReportedStalls(summary, observations);
+    const lateStepDowns = findPausesFromLateStepDowns(summary, observations).filter(
+      (period) => !stalls.some((stall) => intervalsOverlap(stall, period)),
     );
     add([
-      ...findExits(summary, observations),
-      ...findSealedPeriods(summary, observations),
+      ...findProcessExitPeriods(summary, observations),
+      ...findVaultSealedPeriods(summary, observations),
       ...stalls,
       ...lateStepDowns,
     ]);
   }
   add(listRuns().flatMap((run) => inferDown(run, observations)));
-  add(findPartitions(observations, periods));
+  add(findPartitionedPeriods(observations, periods));
   // A member that resumes reports timeouts of its own, which its pause explains.
   for (const run of listRuns())
     add(
@@ -76,26 +84,28 @@ export function findFaultPeriods(observations: Observations): FaultPeriod[] {
   return periods
     .flatMap((period) => clipAtRemoval(period, removals, observations))
     .map((period) => {
-      const about = sliceByTime(reports, period.startMs, period.endMs).filter(
+      const ownReports = sliceByTime(reports, period.startMs, period.endMs).filter(
         ({ peer }) => peer === period.member,
       );
       return {
         ...period,
-        error: period.error ?? pickMostSpecificError(about.map(({ error }) => error)),
+        error: period.error ?? pickMostSpecificError(ownReports.map(({ error }) => error)),
       };
     })
-    .sort(byStartTime);
+    .sort(compareByStartTime);
 }
 
 /** A removed member is expected to stop, and is no longer missed. */
 function clipAtRemoval(
-  period: FaultPeriod,
-  removals: readonly FaultPeriod[],
-  { electionMs }: Observations,
-): FaultPeriod[] {
+  period: MemberFaultPeriod,
+  removals: readonly MemberFaultPeriod[],
+  { electionMs }: LogObservations,
+): MemberFaultPeriod[] {
   const removal = removals.find(
     (candidate) =>
-      candidate !== period && candidate.member === period.member && overlaps(candidate, period),
+      candidate !== period &&
+      candidate.member === period.member &&
+      intervalsOverlap(candidate, period),
   );
   if (removal === undefined) return [period];
   return period.startMs > removal.startMs - electionMs
@@ -106,10 +116,14 @@ function clipAtRemoval(
 /** A connection that is open again within this time was merely replaced. */
 const reconnectMs = 500;
 
-function dropHarmlessReports({ reports, summaries, profile }: Observations): PeerReport[] {
+function dropHarmlessReports({
+  reports,
+  summaries,
+  profile,
+}: LogObservations): UnreachablePeerReport[] {
   const newMembers = new Set(
     [...summaries.values()]
-      .filter(({ member }) => isNewMember(member))
+      .filter(({ member }) => beginsWithFirstStart(member))
       .map(({ member }) => member.id),
   );
   return reports.filter(({ reporter, peer, timeMs, lastContactMs, recoveredMs, error, event }) => {
@@ -144,10 +158,10 @@ function dropHarmlessReports({ reports, summaries, profile }: Observations): Pee
 
 /** Returns the reports that a fault accounts for: those about its member, and those by it. */
 function listReportsExplainedBy(
-  period: FaultPeriod,
-  reports: readonly PeerReport[],
-  { electionMs, profile }: Observations,
-): PeerReport[] {
+  period: MemberFaultPeriod,
+  reports: readonly UnreachablePeerReport[],
+  { electionMs, profile }: LogObservations,
+): UnreachablePeerReport[] {
   const slackMs = 2 * electionMs;
   const isExit = period.state === "down" && period.reason !== "removed";
   return sliceByTime(
@@ -162,21 +176,21 @@ function listReportsExplainedBy(
       (period.member === reporter || error?.reason === "certificate")
     )
       return false;
-    const isPrompt =
+    const isImmediate =
       error?.reason === "closed" ||
       error?.reason === "refused" ||
       event.line.event.kind === "heartbeatUnanswered";
-    return !isPrompt || timeMs <= period.endMs + slackMs;
+    return !isImmediate || timeMs <= period.endMs + slackMs;
   });
 }
 
 /** Splits reports into runs about one peer, during which no reporter heard from it. */
 function groupIntoRuns(
-  reports: readonly PeerReport[],
-  { electionMs }: Observations,
-): PeerReport[][] {
-  const runs: PeerReport[][] = [];
-  const latest = new Map<string, PeerReport[]>();
+  reports: readonly UnreachablePeerReport[],
+  { electionMs }: LogObservations,
+): UnreachablePeerReport[][] {
+  const runs: UnreachablePeerReport[][] = [];
+  const latest = new Map<string, UnreachablePeerReport[]>();
   for (const report of reports) {
     const run = latest.get(report.peer) ?? [];
     const previous = run.at(-1);
@@ -199,7 +213,7 @@ function groupIntoRuns(
   return runs;
 }
 
-function describeRun(run: readonly PeerReport[]) {
+function describeRun(run: readonly UnreachablePeerReport[]) {
   const last = run.at(-1)!;
   return {
     member: last.peer,
@@ -214,8 +228,11 @@ function describeRun(run: readonly PeerReport[]) {
 }
 
 /** When a process exits, its kernel closes its connections and refuses new ones. A broken link times out. */
-function inferDown(run: readonly PeerReport[], observations: Observations): FaultPeriod[] {
-  const own = ownEventsOf(observations, run[0]!.peer);
+function inferDown(
+  run: readonly UnreachablePeerReport[],
+  observations: LogObservations,
+): MemberFaultPeriod[] {
+  const own = listEventsLoggedBy(observations, run[0]!.peer);
   // Counter-evidence: a member that logs anything afterwards was running. Restarts are already known.
   const logStartMs = own[0]?.timeMs ?? Infinity;
   const isBeforeLog = run[0]!.timeMs < logStartMs - observations.profile.reportDelayMs;
@@ -238,7 +255,7 @@ function inferDown(run: readonly PeerReport[], observations: Observations): Faul
       ({ timeMs }) =>
         timeMs > Math.max(lastLineMs, period.startMs - observations.profile.reportDelayMs),
     )?.timeMs ?? period.startMs;
-  const reason = own.length > 0 && isOngoing(period) ? "killed" : "refused";
+  const reason = own.length > 0 && isIntervalOngoing(period) ? "killed" : "refused";
   return [
     {
       ...period,
@@ -251,7 +268,10 @@ function inferDown(run: readonly PeerReport[], observations: Observations): Faul
 }
 
 /** A voter that neither answers nor campaigns is not running. */
-function inferPause(run: readonly PeerReport[], observations: Observations): FaultPeriod[] {
+function inferPause(
+  run: readonly UnreachablePeerReport[],
+  observations: LogObservations,
+): MemberFaultPeriod[] {
   const { electionMs, profile, summaries } = observations;
   const first = run.findIndex(
     ({ error, event }) =>
@@ -259,20 +279,20 @@ function inferPause(run: readonly PeerReport[], observations: Observations): Fau
   );
   if (first === -1) return [];
   const period = describeRun(run.slice(first));
-  const own = ownEventsOf(observations, period.member);
+  const own = listEventsLoggedBy(observations, period.member);
   const logged = run[first]!.event.line.event;
   const startMs =
     period.startMs -
     (logged.kind === "heartbeatUnanswered" ? logged.silenceMs : 0.7 * profile.reportDelayMs);
-  const before = lastUpTo(own, startMs + electionMs);
-  const resume = firstAfter(own, startMs + electionMs);
+  const before = findLastUpToTime(own, startMs + electionMs);
+  const resume = findFirstAfterTime(own, startMs + electionMs);
   const lastMissMs =
     run.findLast(({ event }) => event.line.event.kind === "heartbeatUnanswered")?.timeMs ??
     period.startMs;
   if (
     before === undefined ||
     (resume !== undefined &&
-      resume.timeMs < Math.max(lastMissMs, startMs + pauseThresholdTimeouts * electionMs))
+      resume.timeMs < Math.max(lastMissMs, startMs + pauseThresholdInElectionTimeouts * electionMs))
   )
     return [];
   if (period.error !== null && period.error.reason !== "timeout") return [];
@@ -312,7 +332,7 @@ function inferPause(run: readonly PeerReport[], observations: Observations): Fau
     !hasReporterWithLeader(run, observations)
   )
     return [];
-  if (!isOngoing(period)) return [{ ...paused, certainty: "likely", durationMs: null }];
+  if (!isIntervalOngoing(period)) return [{ ...paused, certainty: "likely", durationMs: null }];
   // hashicorp/raft logs nothing when a follower answers again before a request has timed out.
   if (resume === undefined && period.error !== null) return [];
   const endMs = Math.min(
@@ -322,14 +342,17 @@ function inferPause(run: readonly PeerReport[], observations: Observations): Fau
   return [{ ...paused, endMs, certainty: "likely", durationMs: null }];
 }
 
-function inferUnreachable(run: readonly PeerReport[], observations: Observations): FaultPeriod[] {
+function inferUnreachable(
+  run: readonly UnreachablePeerReport[],
+  observations: LogObservations,
+): MemberFaultPeriod[] {
   const period = describeRun(run);
-  const isStale = ({ error, event }: PeerReport): boolean =>
+  const isStale = ({ error, event }: UnreachablePeerReport): boolean =>
     event.line.event.kind !== "peerUnhealthy" &&
     (error === null || error.reason === "closed" || error.reason === "reset");
   // Old connections break when they are next used. The peer's own log would show a real fault.
   if (
-    (ownEventsOf(observations, period.member)[0]?.timeMs ?? Infinity) < period.startMs &&
+    (listEventsLoggedBy(observations, period.member)[0]?.timeMs ?? Infinity) < period.startMs &&
     run.every(isStale) &&
     !run.some(({ event }) => event.line.event.kind === "heartbeatUnanswered")
   )
@@ -353,8 +376,8 @@ function inferUnreachable(run: readonly PeerReport[], observations: Observations
 
 /** Returns true if a reporter was on the majority side. Otherwise the fault may be the reporter's own. */
 function hasReporterWithLeader(
-  run: readonly PeerReport[],
-  { summaries, electionMs, profile, reports, history }: Observations,
+  run: readonly UnreachablePeerReport[],
+  { summaries, electionMs, profile, reports, history }: LogObservations,
 ): boolean {
   return [...groupToMap(run, ({ reporter }) => reporter)].some(([reporter, own]) => {
     const { leaderless, claims } = summaries.get(reporter)!;
@@ -368,7 +391,7 @@ function hasReporterWithLeader(
     const size = history.clusterSize ?? Math.max(3, history.members.length + history.absent.length);
     if (size - missed.size < quorumSize(size) || recoveredMs - own[0]!.timeMs < reconnectMs)
       return false;
-    const interval = leaderless.findLast((candidate) => overlaps(candidate, window));
+    const interval = leaderless.findLast((candidate) => intervalsOverlap(candidate, window));
     if (interval === undefined) return claims.length > 0 || own.length < run.length;
     return (
       interval.next !== null &&
@@ -379,15 +402,15 @@ function hasReporterWithLeader(
   });
 }
 
-export type MemberStateName = "running" | "stopping" | FaultPeriod["state"];
+export type MemberStateName = "running" | "stopping" | MemberFaultPeriod["state"];
 
 /** Returns a member's consecutive states. Outside its faults, a member is running once its log has begun. */
 export function buildMemberTimeline(
   member: string,
-  faults: readonly FaultPeriod[],
-  observations: Observations,
+  faults: readonly MemberFaultPeriod[],
+  observations: LogObservations,
 ): { state: MemberStateName; startMs: number }[] {
-  const spans: (Interval & { state: MemberStateName })[] = [];
+  const spans: (TimeInterval & { state: MemberStateName })[] = [];
   for (const period of faults.filter((fault) => fault.member === member)) {
     if (period.state === "down" && period.reason === "stopped")
       spans.push({ state: "stopping", startMs: period.startMs, endMs: period.exitMs! });
@@ -401,10 +424,11 @@ export function buildMemberTimeline(
       period.evidence.every((event) => event.member.id !== member);
     spans.push(mayBeRunning ? { ...period, state: "unknown" } : period);
   }
-  const own = ownEventsOf(observations, member);
+  const own = listEventsLoggedBy(observations, member);
   // Silence means that a member runs only if its peers' errors could be attributed to it.
   const mayBeUnidentified =
-    !own.some(isRaftEvent) && faults.some((fault) => !observations.summaries.has(fault.member));
+    !own.some(isRaftHistoryEvent) &&
+    faults.some((fault) => !observations.summaries.has(fault.member));
   spans.push({
     state: "running",
     startMs: own[0]?.timeMs ?? Infinity,

@@ -1,26 +1,26 @@
 /** Matches each line that receives a message with the lines of the member that sent it. */
 
-import type { History, MemberHistory, RaftLine } from "./history.ts";
+import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
 
 /** A message from one member's line to another's. */
-export interface MessageEdge {
+export interface SendReceiveEdge {
   readonly from: string;
   /** The lines that may have sent the message, in order. Identical messages can be repeated. */
-  readonly sent: readonly RaftLine[];
+  readonly sent: readonly RaftLogLine[];
   readonly to: string;
-  readonly received: RaftLine;
-  /** The line has the message's term, so the message was sent after the first of these lines. */
+  readonly received: RaftLogLine;
+  /** True if the receiver logged the message's term, which proves that it followed the first of `sent`. */
   readonly isCertain: boolean;
 }
 
-export function findMessageEdges({ members, product }: History): readonly MessageEdge[] {
-  const sendings = new Map(members.map((member) => [member.id, sendingsOf(member)]));
+export function findSendReceiveEdges({ members, product }: LogHistory): readonly SendReceiveEdge[] {
+  const sentMessages = new Map(members.map((member) => [member.id, indexSentMessages(member)]));
   return members.flatMap((member) =>
-    member.raft.flatMap((received): readonly MessageEdge[] => {
+    member.raft.flatMap((received): readonly SendReceiveEdge[] => {
       // Most terms in translated hashicorp/raft lines are estimates, which would match the wrong messages.
       if (product !== "etcd" && !received.inferred) return [];
-      const receipt = receiptOf(member.id, received);
-      const sent = receipt === null ? undefined : sendings.get(receipt.from)?.get(receipt.key);
+      const receipt = identifyReceivedMessage(member.id, received);
+      const sent = receipt === null ? undefined : sentMessages.get(receipt.from)?.get(receipt.key);
       if (receipt === null || sent === undefined || receipt.from === member.id) return [];
       const isCertain = !received.inferred && received.parsed.kind !== "leaseNotExpired";
       return [{ from: receipt.from, sent, to: member.id, received, isCertain }];
@@ -29,14 +29,13 @@ export function findMessageEdges({ members, product }: History): readonly Messag
 }
 
 /** Indexes a member's lines by the keys of the messages that they may have sent. */
-function sendingsOf({ raft }: MemberHistory): ReadonlyMap<string, readonly RaftLine[]> {
-  const found = new Map<string, RaftLine[]>();
-  const add = (line: RaftLine, ...keys: readonly string[]): void => {
+function indexSentMessages({ raft }: MemberHistory): ReadonlyMap<string, readonly RaftLogLine[]> {
+  const found = new Map<string, RaftLogLine[]>();
+  const add = (line: RaftLogLine, ...keys: readonly string[]): void => {
     for (const key of keys) {
       const known = found.get(key) ?? [];
-      // A process's messages are gone soon after its end. The next process has the same term, and logs
-      // that.
-      if (known.at(-1)?.process !== line.process || key.startsWith("ask")) known.push(line);
+      // One line per process is enough, except for vote requests, which a candidate repeats.
+      if (known.at(-1)?.process !== line.process || key.startsWith("request")) known.push(line);
       found.set(key, known);
     }
   };
@@ -45,12 +44,12 @@ function sendingsOf({ raft }: MemberHistory): ReadonlyMap<string, readonly RaftL
     switch (parsed.kind) {
       case "sentVoteRequest": {
         const { type, to, term, logTerm, index } = parsed.fields;
-        add(line, `ask ${type} ${to} ${term}`, `ask ${type} ${to} ${logTerm}/${index}`);
+        add(line, `request ${type} ${to} ${term}`, `request ${type} ${to} ${logTerm}/${index}`);
         break;
       }
       case "castVote":
       case "rejectedVote":
-        add(line, `answer ${parsed.fields.type} ${parsed.fields.from} ${parsed.fields.term}`);
+        add(line, `response ${parsed.fields.type} ${parsed.fields.from} ${parsed.fields.term}`);
         break;
       case "becameLeader":
         add(line, `lead ${parsed.fields.term}`, `term ${parsed.fields.term}`);
@@ -72,30 +71,30 @@ interface Receipt {
 }
 
 /** Returns the sender and key of the message that a line received, or null. */
-function receiptOf(own: string, { parsed }: RaftLine): Receipt | null {
+function identifyReceivedMessage(own: string, { parsed }: RaftLogLine): Receipt | null {
   switch (parsed.kind) {
     case "higherTerm":
     case "lowerTerm": {
       const { type, from, messageTerm: term } = parsed.fields;
-      if (type === "MsgVote") return { from, key: `ask MsgVote ${own} ${term}` };
-      if (type === "MsgPreVote") return { from, key: `ask MsgPreVote ${own} ${term - 1}` };
+      if (type === "MsgVote") return { from, key: `request MsgVote ${own} ${term}` };
+      if (type === "MsgPreVote") return { from, key: `request MsgPreVote ${own} ${term - 1}` };
       return { from, key: `${isLeaderMessageType(type) ? "lead" : "term"} ${term}` };
     }
     case "leaseNotExpired": {
       // A member that ignores a request prints its own term, not the request's.
       const { type, from, messageLogTerm, messageIndex } = parsed.fields;
-      return { from, key: `ask ${type} ${own} ${messageLogTerm}/${messageIndex}` };
+      return { from, key: `request ${type} ${own} ${messageLogTerm}/${messageIndex}` };
     }
     case "castVote":
     case "rejectedVote": {
       // A pre-vote is answered at the voter's own term, whatever the request's.
       const { type, from, term } = parsed.fields;
-      return type === "MsgVote" ? { from, key: `ask MsgVote ${own} ${term}` } : null;
+      return type === "MsgVote" ? { from, key: `request MsgVote ${own} ${term}` } : null;
     }
     case "receivedVote":
     case "receivedVoteRejection": {
       const { type, from, term } = parsed.fields;
-      return type === "MsgVoteResp" ? { from, key: `answer MsgVote ${own} ${term}` } : null;
+      return type === "MsgVoteResp" ? { from, key: `response MsgVote ${own} ${term}` } : null;
     }
     case "electedLeader":
     case "changedLeader":
@@ -105,12 +104,12 @@ function receiptOf(own: string, { parsed }: RaftLine): Receipt | null {
   }
 }
 
-/** Only a leader sends these messages; any other only shows that its sender had the term. */
+/** Tests for a message type that only a leader sends. */
 export const isLeaderMessageType = (type: string): boolean =>
   type === "MsgApp" || type === "MsgHeartbeat" || type === "MsgSnap" || type === "MsgTimeoutNow";
 
-/** Lines about what a peer has of the leader's log, and about a transfer. */
-export const leaderOnlyLineKinds: ReadonlySet<RaftLine["parsed"]["kind"]> = new Set([
+/** The kinds of line that only a leader writes: replication progress and leadership transfers. */
+export const leaderOnlyLineKinds: ReadonlySet<RaftLogLine["parsed"]["kind"]> = new Set([
   "transferStarted",
   "sentSnapshot",
   "snapshotFailed",

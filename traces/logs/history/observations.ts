@@ -5,37 +5,37 @@ import { groupToMap } from "../../util/group.ts";
 import { productProfiles } from "../products.ts";
 import type { ProductProfile } from "../products.ts";
 import { computeCausalOrder } from "./causal-order.ts";
-import type { CausalOrder, HistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
-import type { History, MemberHistory, RaftLine, ServerEvent } from "./history.ts";
-import { byStartTime, firstAfter, lastUpTo } from "./intervals.ts";
-import { MemberSummarizer } from "./member-summary.ts";
+import type { CausallyOrderedEvents, HistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
+import type { LogHistory, MemberHistory, RaftLogLine, ServerLogEvent } from "./history.ts";
+import { compareByStartTime, findFirstAfterTime, findLastUpToTime } from "./intervals.ts";
+import { MemberLogSummarizer } from "./member-summary.ts";
 import type {
-  LeaderClaim,
+  LoggedLeaderClaim,
   LeaderlessInterval,
-  LineInterpretations,
+  RaftLineInterpretations,
   LoggedElectionEvent,
-  MemberSummary,
-  PeerReport,
+  MemberLogSummary,
+  UnreachablePeerReport,
 } from "./member-summary.ts";
 import type { ElectionEvent } from "./raft-events.ts";
 
-export interface Observations {
-  readonly history: History;
+export interface LogObservations {
+  readonly history: LogHistory;
   readonly profile: ProductProfile;
   /** The election timeout from the logs, or the product's default. */
   readonly electionMs: number;
-  readonly order: CausalOrder;
+  readonly order: CausallyOrderedEvents;
   /** The time of the last line. */
   readonly lastMs: number;
   /** By member ID, for members with a log. */
-  readonly summaries: ReadonlyMap<string, MemberSummary>;
-  readonly interpretations: LineInterpretations;
+  readonly summaries: ReadonlyMap<string, MemberLogSummary>;
+  readonly interpretations: RaftLineInterpretations;
   /** These lists cover all members and are sorted by time. */
   readonly electionEvents: readonly LoggedElectionEvent[];
   readonly leaderless: readonly LeaderlessInterval[];
-  readonly claims: readonly LeaderClaim[];
-  readonly reports: readonly PeerReport[];
-  readonly serverEvents: <Kind extends ServerEvent["kind"]>(
+  readonly claims: readonly LoggedLeaderClaim[];
+  readonly reports: readonly UnreachablePeerReport[];
+  readonly serverEvents: <Kind extends ServerLogEvent["kind"]>(
     kind: Kind,
   ) => readonly ServerHistoryEvent<Kind>[];
   readonly raftEvents: <Kind extends ParsedRaftLine["kind"]>(
@@ -44,36 +44,36 @@ export interface Observations {
 }
 
 type RaftEventOfKind<Kind> = HistoryEvent & {
-  readonly line: RaftLine & { readonly parsed: { readonly kind: Kind } };
+  readonly line: RaftLogLine & { readonly parsed: { readonly kind: Kind } };
 };
 
-export function collectObservations(history: History): Observations {
+export function collectLogObservations(history: LogHistory): LogObservations {
   const order = computeCausalOrder(history);
   const index = groupToMap(order.all, ({ line }) =>
     line.source === "raft" ? `raft ${line.parsed.kind}` : line.event.kind,
   );
-  const serverEvents = ((kind) => index.get(kind) ?? []) as Observations["serverEvents"];
-  const raftEvents = ((kind) => index.get(`raft ${kind}`) ?? []) as Observations["raftEvents"];
+  const serverEvents = ((kind) => index.get(kind) ?? []) as LogObservations["serverEvents"];
+  const raftEvents = ((kind) => index.get(`raft ${kind}`) ?? []) as LogObservations["raftEvents"];
   const wonTerms = new Set(
     raftEvents("becameLeader").map(({ member, line }) => `${line.parsed.fields.term} ${member.id}`),
   );
-  const interpretations: LineInterpretations = new Map();
+  const interpretations: RaftLineInterpretations = new Map();
   const profile = productProfiles[history.product];
   const electionMs =
     history.members.map(({ settings }) => settings.electionMs).find((ms) => ms !== null) ??
     profile.defaultElectionMs;
   const lastMs = order.all.at(-1)?.timeMs ?? 0;
   const summaries = history.members.map((member) =>
-    new MemberSummarizer(member, {
+    new MemberLogSummarizer(member, {
       wonTerms,
       interpretations,
       profile,
       electionMs,
       lastMs,
-    }).summarize(order.own.get(member.id) ?? []),
+    }).summarize(order.byMember.get(member.id) ?? []),
   );
 
-  for (const summary of summaries) dateReports(summary, summaries, profile);
+  for (const summary of summaries) setReportContactTimes(summary, summaries, profile);
   return {
     history,
     profile,
@@ -87,7 +87,7 @@ export function collectObservations(history: History): Observations {
     electionEvents: dropRepeatedElections(
       summaries.flatMap(({ electionEvents }) => electionEvents).sort((a, b) => a.timeMs - b.timeMs),
     ),
-    leaderless: summaries.flatMap(({ leaderless }) => leaderless).sort(byStartTime),
+    leaderless: summaries.flatMap(({ leaderless }) => leaderless).sort(compareByStartTime),
     claims: summaries
       .flatMap(({ claims }) => claims)
       .sort((a, b) => a.event.timeMs - b.event.timeMs),
@@ -96,9 +96,9 @@ export function collectObservations(history: History): Observations {
 }
 
 /** Sets the times of the contacts before and after each of a member's reports. */
-function dateReports(
-  { member, reports, contacts }: MemberSummary,
-  summaries: readonly MemberSummary[],
+function setReportContactTimes(
+  { member, reports, contacts }: MemberLogSummary,
+  summaries: readonly MemberLogSummary[],
   profile: ProductProfile,
 ): void {
   for (const [peer, own] of groupToMap(reports, (report) => report.peer)) {
@@ -112,8 +112,8 @@ function dateReports(
       ...(reverse ?? []).filter(({ line }) => line.source === "server"),
     ].sort((a, b) => a.timeMs - b.timeMs);
     for (const report of own) {
-      report.lastContactMs = lastUpTo(all, report.timeMs)?.timeMs ?? -Infinity;
-      report.recoveredMs = firstAfter(all, report.timeMs)?.timeMs ?? Infinity;
+      report.lastContactMs = findLastUpToTime(all, report.timeMs)?.timeMs ?? -Infinity;
+      report.recoveredMs = findFirstAfterTime(all, report.timeMs)?.timeMs ?? Infinity;
     }
   }
 }
@@ -128,7 +128,7 @@ function dropRepeatedElections(events: readonly LoggedElectionEvent[]): LoggedEl
   });
 }
 
-export const filterByKind = <Kind extends ElectionEvent["kind"]>(
+export const filterElectionEventsByKind = <Kind extends ElectionEvent["kind"]>(
   kind: Kind,
   events: readonly LoggedElectionEvent[],
 ) =>
@@ -137,17 +137,19 @@ export const filterByKind = <Kind extends ElectionEvent["kind"]>(
   );
 
 /** Returns the lines that a member wrote. The list is empty if its log is missing. */
-export const ownEventsOf = ({ summaries }: Observations, member: string): readonly HistoryEvent[] =>
-  summaries.get(member)?.events ?? [];
+export const listEventsLoggedBy = (
+  { summaries }: LogObservations,
+  member: string,
+): readonly HistoryEvent[] => summaries.get(member)?.events ?? [];
 
 /** Returns true if the member's log begins with its very first start, without Raft state. */
-export function isNewMember({ raft, server }: MemberHistory): boolean {
+export function beginsWithFirstStart({ raft, server }: MemberHistory): boolean {
   const start = raft.find(
     ({ parsed, process }) => process === raft[0]?.process && parsed.kind === "newRaft",
   )?.parsed;
   if (start?.kind === "newRaft" && start.fields.term === 0 && start.fields.lastIndex === 0)
     return true;
   return server.some(
-    ({ event, process }) => process === 0 && event.kind === "started" && event.how === "new",
+    ({ event, process }) => process === 0 && event.kind === "started" && event.mode === "new",
   );
 }

@@ -8,21 +8,31 @@
 import { pickMostSpecificError } from "../network-errors.ts";
 import type { NetworkReason } from "../network-errors.ts";
 import type { HistoryEvent } from "./causal-order.ts";
-import type { FaultPeriod } from "./fault-period.ts";
-import { containsTime, firstAfter, lastUpTo, overlaps, sliceByTime } from "./intervals.ts";
-import type { Interval } from "./intervals.ts";
-import type { LeaderlessInterval, MemberSummary, PeerReport } from "./member-summary.ts";
-import { filterByKind, ownEventsOf } from "./observations.ts";
-import type { Observations } from "./observations.ts";
-import { pauseThresholdTimeouts } from "./stalls.ts";
+import type { MemberFaultPeriod } from "./fault-period.ts";
+import {
+  containsTime,
+  findFirstAfterTime,
+  findLastUpToTime,
+  intervalsOverlap,
+  sliceByTime,
+} from "./intervals.ts";
+import type { TimeInterval } from "./intervals.ts";
+import type {
+  LeaderlessInterval,
+  MemberLogSummary,
+  UnreachablePeerReport,
+} from "./member-summary.ts";
+import { filterElectionEventsByKind, listEventsLoggedBy } from "./observations.ts";
+import type { LogObservations } from "./observations.ts";
+import { pauseThresholdInElectionTimeouts } from "./stalls.ts";
 
 /** @param faults - The periods in which members were down or paused. */
-export function findPartitions(
-  observations: Observations,
-  faults: readonly FaultPeriod[],
-): FaultPeriod[] {
+export function findPartitionedPeriods(
+  observations: LogObservations,
+  faults: readonly MemberFaultPeriod[],
+): MemberFaultPeriod[] {
   const { summaries, electionMs, profile } = observations;
-  const periods: FaultPeriod[] = [];
+  const periods: MemberFaultPeriod[] = [];
   for (const interval of observations.leaderless) {
     const { member, campaigns, startMs, endMs } = interval;
     const summary = summaries.get(member)!;
@@ -30,9 +40,12 @@ export function findPartitions(
       ({ kind }) => kind === "lostQuorum",
     );
     // In a minority of two, one member may only ever vote for the other.
-    const votes = filterByKind("granted", sliceByTime(summary.electionEvents, startMs, endMs));
+    const votes = filterElectionEventsByKind(
+      "granted",
+      sliceByTime(summary.electionEvents, startMs, endMs),
+    );
     if (campaigns.length === 0 && !isQuorumLoss && votes.length < 3) continue;
-    const known = faults.filter((period) => overlaps(period, interval, 3 * electionMs));
+    const known = faults.filter((period) => intervalsOverlap(period, interval, 3 * electionMs));
     const ownFaults = known.filter((period) => period.member === member);
     if (
       ownFaults.some(
@@ -48,16 +61,17 @@ export function findPartitions(
         !known.some(
           (period) =>
             period.member === report.peer &&
-            overlaps(period, { startMs: report.timeMs, endMs: report.timeMs }, electionMs),
+            intervalsOverlap(period, { startMs: report.timeMs, endMs: report.timeMs }, electionMs),
         ),
     );
     // A member that has just started or resumed campaigns until the leader reconnects to it.
     const isReturning =
       interval.isStart ||
-      wasSilentlyAway(interval, observations) ||
+      wasPausedBeforeCampaign(interval, observations) ||
       ownFaults.some(
         (period) =>
-          period.startMs < startMs && overlaps(period, { startMs, endMs: startMs }, 2 * electionMs),
+          period.startMs < startMs &&
+          intervalsOverlap(period, { startMs, endMs: startMs }, 2 * electionMs),
       );
     const lastingErrors = errors.filter(
       (report) => report.error !== null && report.recoveredMs - report.timeMs > electionMs,
@@ -104,9 +118,9 @@ const blockedReasons: ReadonlySet<NetworkReason | null | undefined> = new Set([
  * gets no answer from a host that refuses another member's connections at the same time.
  */
 function findOwnNetworkFault(
-  { reports }: MemberSummary,
-  { startMs, endMs }: Interval,
-  observations: Observations,
+  { reports }: MemberLogSummary,
+  { startMs, endMs }: TimeInterval,
+  observations: LogObservations,
 ): HistoryEvent | undefined {
   const { electionMs, profile } = observations;
   return sliceByTime(reports, startMs - electionMs, endMs).find(
@@ -124,12 +138,15 @@ function findOwnNetworkFault(
 }
 
 /** Returns true if peers had missed the member for so long before its campaign that it cannot have been running. */
-function wasSilentlyAway(
+function wasPausedBeforeCampaign(
   { member, startMs }: LeaderlessInterval,
-  observations: Observations,
+  observations: LogObservations,
 ): boolean {
   const { electionMs, reports, profile } = observations;
-  const silentSinceMs = lastUpTo(ownEventsOf(observations, member), startMs - electionMs)?.timeMs;
+  const silentSinceMs = findLastUpToTime(
+    listEventsLoggedBy(observations, member),
+    startMs - electionMs,
+  )?.timeMs;
   if (silentSinceMs === undefined) return false;
   const missed = sliceByTime(reports, silentSinceMs, startMs).filter(
     ({ peer, recoveredMs }) => peer === member && recoveredMs > startMs - electionMs,
@@ -144,31 +161,33 @@ function wasSilentlyAway(
     latest.timeMs -
     (logged.kind === "heartbeatUnanswered" ? logged.silenceMs : profile.reportDelayMs / 2);
   return (
-    startMs - Math.max(lastHeardMs, silentSinceMs) > (pauseThresholdTimeouts + 0.2) * electionMs
+    startMs - Math.max(lastHeardMs, silentSinceMs) >
+    (pauseThresholdInElectionTimeouts + 0.2) * electionMs
   );
 }
 
 /** Returns a line that shows that `other` had a working leader while the interval's member had none. */
 function findLeaderWitness(
-  other: MemberSummary,
+  other: MemberLogSummary,
   interval: LeaderlessInterval,
-  observations: Observations,
-  known: readonly FaultPeriod[],
+  observations: LogObservations,
+  known: readonly MemberFaultPeriod[],
 ): HistoryEvent | undefined {
   const { electionMs, profile, summaries } = observations;
   const { member, startMs } = interval;
-  const endMs = lastUpTo(ownEventsOf(observations, member), interval.endMs)?.timeMs ?? startMs;
+  const endMs =
+    findLastUpToTime(listEventsLoggedBy(observations, member), interval.endMs)?.timeMs ?? startMs;
   const interruptions = [
     ...other.leaderless,
     ...known.filter((period) => period.member === other.member.id),
   ];
-  const isLed = (span: Interval): boolean =>
+  const isLed = (span: TimeInterval): boolean =>
     !interruptions.some(
       (interruption) => interruption.startMs < span.endMs && interruption.endMs > span.startMs,
     );
 
   // A member that was unreachable before its log begins cannot vouch for that time.
-  const wasUnreachable = (report: PeerReport): boolean =>
+  const wasUnreachable = (report: UnreachablePeerReport): boolean =>
     report.peer === other.member.id && report.recoveredMs > startMs;
   if (
     other.events[0]!.timeMs > startMs &&
@@ -212,7 +231,7 @@ function findLeaderWitness(
   const noticeMs = startMs + (leader === other.member.id ? 1.5 : 2.5) * electionMs;
   const report = sliceByTime(
     other.reports,
-    startMs - pauseThresholdTimeouts * electionMs,
+    startMs - pauseThresholdInElectionTimeouts * electionMs,
     endMs,
   ).find(({ peer, error, event, recoveredMs }) => {
     if (peer !== member) return false;
@@ -241,7 +260,7 @@ function findLeaderWitness(
   )
     return undefined;
   const proof =
-    firstAfter(other.events, noticeMs) ?? (endMs > noticeMs ? report?.event : undefined);
+    findFirstAfterTime(other.events, noticeMs) ?? (endMs > noticeMs ? report?.event : undefined);
   if (
     proof === undefined ||
     other.leaderless.some(({ isStart, first }) => isStart && first === proof)
@@ -253,9 +272,9 @@ function findLeaderWitness(
 /** Returns true if the member's own log shows that the others had a leader that it could not reach. */
 function rejoinedExistingLeader(
   interval: LeaderlessInterval,
-  summary: MemberSummary,
-  errors: readonly PeerReport[],
-  { profile }: Observations,
+  summary: MemberLogSummary,
+  errors: readonly UnreachablePeerReport[],
+  { profile }: LogObservations,
 ): boolean {
   const { next, member, lostLeader, termBefore, startMs, endMs } = interval;
   if (next === null || next.leader === member) return false;

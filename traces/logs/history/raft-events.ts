@@ -8,7 +8,7 @@ import { isLeaderMessageType } from "./message-edges.ts";
 /** A member's state, as far as it is known. */
 export type PartialMemberState = Partial<TraceMemberState>;
 
-/** An event of an election. Members are ids until they are replaced with names. */
+/** An event that is relevant to elections. Members are identified by ID, or by name for display. */
 export type ElectionEvent = { readonly member: string } &
   /** `term` is the term campaigned for, which a pre-candidate has not entered. */
   (
@@ -17,9 +17,9 @@ export type ElectionEvent = { readonly member: string } &
         readonly term: number;
         readonly by: "timeout" | "wonPreVotes" | "transfer";
       }
-    /** `voters`: null if no line names them. */
+    /** `voters` is null if no line names them. */
     | { readonly kind: "elected"; readonly term: number; readonly voters: readonly string[] | null }
-    | { readonly kind: "gaveUp" | "lostQuorum"; readonly term: number }
+    | { readonly kind: "abandonedCampaign" | "lostQuorum"; readonly term: number }
     | {
         readonly kind: "deposed";
         readonly term: number;
@@ -28,18 +28,18 @@ export type ElectionEvent = { readonly member: string } &
         readonly newTerm: number;
       }
     | {
-        readonly kind: "granted" | "rejected" | "heldLease" | "wasAhead";
+        readonly kind: "granted" | "rejected" | "ignoredInLease" | "ignoredLowerTerm";
         readonly candidate: string;
         /** Null if the line omits the term. */
         readonly term: number | null;
         /** For a rejection, whether the candidate's log is stale. */
-        readonly isBehind: boolean;
+        readonly hasStaleLog: boolean;
         readonly isPreVote: boolean;
       }
     | { readonly kind: "follows"; readonly term: number; readonly lead: string | null }
-    /** Before 3.3: follows a member that nobody elected. */
+    /** The member follows a leader that was never elected, which is possible before etcd 3.3. */
     | { readonly kind: "falseLead"; readonly term: number; readonly lead: string }
-    | { readonly kind: "asked"; readonly to: string }
+    | { readonly kind: "transferRequested"; readonly to: string }
     /** An applied membership change. */
     | {
         readonly kind: "reconfigured";
@@ -50,37 +50,46 @@ export type ElectionEvent = { readonly member: string } &
     | { readonly kind: "note"; readonly text: string }
   );
 
-export interface LineInterpretation {
+export interface RaftLineInterpretation {
   /** Null if the line is irrelevant to elections. */
-  readonly fact: ElectionEvent | null;
-  /** What it changes in the member's state. */
+  readonly electionEvent: ElectionEvent | null;
+  /** The changes to the member's state. */
   readonly stateDelta: PartialMemberState;
 }
 
-/** A member's lines of raft, in order, and what is known before one of them. */
-export interface LineContext {
+/** A position in a member's Raft lines, with what is known before that line. */
+export interface RaftLineContext {
   readonly member: string;
   readonly lines: readonly ParsedRaftLine[];
-  readonly at: number;
-  readonly was: PartialMemberState;
+  readonly lineIndex: number;
+  readonly stateBefore: PartialMemberState;
   /** The known leaders, as "TERM MEMBER". */
-  readonly led: ReadonlySet<string>;
+  readonly wonTerms: ReadonlySet<string>;
 }
 
 /** Replaces member ids with names throughout a value. */
-export const substituteNames = <Value>(value: Value, nameOf: (id: string) => string): Value =>
+export const replaceMemberIdsDeeply = <Value>(
+  value: Value,
+  nameOf: (id: string) => string,
+): Value =>
   JSON.parse(JSON.stringify(value), (_, part: unknown) =>
     typeof part === "string" ? nameOf(part) : part,
   ) as Value;
 
-/** Interprets the line at `context.at`. */
-export function interpretRaftLine(context: LineContext): LineInterpretation {
-  const line = context.lines[context.at];
-  if (line === undefined) return { fact: null, stateDelta: {} };
-  return { fact: factOf(line, context), stateDelta: newsOf(line, context) };
+/** Interprets the line at `context.lineIndex`. */
+export function interpretRaftLine(context: RaftLineContext): RaftLineInterpretation {
+  const line = context.lines[context.lineIndex];
+  if (line === undefined) return { electionEvent: null, stateDelta: {} };
+  return {
+    electionEvent: extractElectionEvent(line, context),
+    stateDelta: computeStateDelta(line, context),
+  };
 }
 
-function newsOf(line: ParsedRaftLine, { member, lines, at, was }: LineContext): PartialMemberState {
+function computeStateDelta(
+  line: ParsedRaftLine,
+  { member, lines, lineIndex, stateBefore }: RaftLineContext,
+): PartialMemberState {
   switch (line.kind) {
     case "newRaft": {
       const { term, commit, lastTerm, lastIndex } = line.fields;
@@ -88,16 +97,16 @@ function newsOf(line: ParsedRaftLine, { member, lines, at, was }: LineContext): 
     }
     case "becameFollower": {
       const { term } = line.fields;
-      const cause = causeOf(lines, at);
+      const cause = findHigherTermMessage(lines, lineIndex);
       if (cause !== null && isLeaderMessageType(cause.type))
         return { term, role: "follower", lead: cause.from };
-      // A term has one leader.
-      return { term, role: "follower", ...(term > (was.term ?? 0) ? { lead: null } : {}) };
+      // The leader is still known unless the term has changed.
+      return { term, role: "follower", ...(term > (stateBefore.term ?? 0) ? { lead: null } : {}) };
     }
     case "higherTerm": {
-      // The next line says what follows from it, unless the log ends here.
+      // The next line records the state change, unless the log ends here.
       const { type, from, messageTerm: term } = line.fields;
-      return at === lines.length - 1 && isLeaderMessageType(type)
+      return lineIndex === lines.length - 1 && isLeaderMessageType(type)
         ? { term, role: "follower", lead: from }
         : {};
     }
@@ -112,8 +121,8 @@ function newsOf(line: ParsedRaftLine, { member, lines, at, was }: LineContext): 
     case "receivedVote":
     case "receivedVoteRejection": {
       const { from } = line.fields;
-      // Where a log lacks the campaigns, each member's last answer counts.
-      const others = (was.votes ?? []).filter((vote) => vote.from !== from);
+      // An excerpt may lack the start of each campaign, so only a voter's latest response counts.
+      const others = (stateBefore.votes ?? []).filter((vote) => vote.from !== from);
       return { votes: [...others, { from, granted: line.kind === "receivedVote" }], lead: null };
     }
     case "electedLeader":
@@ -124,12 +133,12 @@ function newsOf(line: ParsedRaftLine, { member, lines, at, was }: LineContext): 
     case "castVote":
       return { vote: line.fields.from };
     default:
-      return withoutLeader.has(line.kind) ? { lead: null } : {};
+      return leaderlessLineKinds.has(line.kind) ? { lead: null } : {};
   }
 }
 
-/** Where a log begins in the middle of a campaign, only these show that there is no leader. */
-const withoutLeader: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
+/** These lines imply that there is no leader, even if the log begins during a campaign. */
+const leaderlessLineKinds: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
   "startingElection",
   "sentVoteRequest",
   "droppedProposal",
@@ -168,9 +177,12 @@ export function inferStateBeforeLine(
   }
 }
 
-function factOf(line: ParsedRaftLine, context: LineContext): ElectionEvent | null {
-  const { member, lines, at, was } = context;
-  const next = lines[at + 1];
+function extractElectionEvent(
+  line: ParsedRaftLine,
+  context: RaftLineContext,
+): ElectionEvent | null {
+  const { member, lines, lineIndex, stateBefore } = context;
+  const next = lines[lineIndex + 1];
   switch (line.kind) {
     case "startingElection":
       // An excerpt may leave out the line that names the new term.
@@ -180,30 +192,39 @@ function factOf(line: ParsedRaftLine, context: LineContext): ElectionEvent | nul
       return { kind: "preCampaign", member, term: line.fields.term + 1, by: "timeout" };
     case "becameCandidate": {
       const isTransfer = lines
-        .slice(Math.max(0, at - 2), at)
+        .slice(Math.max(0, lineIndex - 2), lineIndex)
         .some(({ kind }) => kind === "startedElectionForTransfer");
-      const by = isTransfer ? "transfer" : was.role === "preCandidate" ? "wonPreVotes" : "timeout";
+      const by = isTransfer
+        ? "transfer"
+        : stateBefore.role === "preCandidate"
+          ? "wonPreVotes"
+          : "timeout";
       return { kind: "campaign", member, term: line.fields.term, by };
     }
     case "becameLeader":
-      return { kind: "elected", member, term: line.fields.term, voters: votersOf(member, was) };
+      return {
+        kind: "elected",
+        member,
+        term: line.fields.term,
+        voters: listVoters(member, stateBefore),
+      };
     case "becameFollower":
-      return followerFact(line.fields.term, context);
+      return interpretBecameFollower(line.fields.term, context);
     case "quorumNotActive":
       return {
         kind: "lostQuorum",
         member,
-        term: was.term ?? (next?.kind === "becameFollower" ? next.fields.term : 0),
+        term: stateBefore.term ?? (next?.kind === "becameFollower" ? next.fields.term : 0),
       };
     case "transferStarted":
-      return { kind: "asked", member, to: line.fields.to };
+      return { kind: "transferRequested", member, to: line.fields.to };
     case "electedLeader":
     case "changedLeader":
-      return leadFact(line.fields, context);
+      return interpretLeaderLine(line.fields, context);
     case "lostLeader":
     case "forgotLeader":
       // The lost leader is already implied, unless the member was told to forget it.
-      if (line.kind === "lostLeader" && (was.lead === null || line.fields.lead === member))
+      if (line.kind === "lostLeader" && (stateBefore.lead === null || line.fields.lead === member))
         return null;
       return { kind: "follows", member, lead: null, term: line.fields.term };
     case "switchedConfiguration":
@@ -214,12 +235,12 @@ function factOf(line: ParsedRaftLine, context: LineContext): ElectionEvent | nul
         learners: line.fields.learners,
       };
     default:
-      return answerOf(line, member);
+      return interpretOtherLine(line, member);
   }
 }
 
 /** Returns the other members that voted for this one, or null if no vote was logged. */
-function votersOf(member: string, { votes = [] }: PartialMemberState): readonly string[] | null {
+function listVoters(member: string, { votes = [] }: PartialMemberState): readonly string[] | null {
   const voters = votes.flatMap(({ from, granted }) => (granted ? [from] : []));
   return voters.length === 0 ? null : [...new Set(voters)].filter((voter) => voter !== member);
 }
@@ -230,19 +251,23 @@ type FieldsOf<Kind extends ParsedRaftLine["kind"]> = Extract<
 >["fields"];
 
 /** Returns the message with a higher term that made the member a follower. */
-function causeOf(lines: readonly ParsedRaftLine[], at: number): FieldsOf<"higherTerm"> | null {
-  const before = lines[at - 1];
+function findHigherTermMessage(
+  lines: readonly ParsedRaftLine[],
+  lineIndex: number,
+): FieldsOf<"higherTerm"> | null {
+  const before = lines[lineIndex - 1];
   return before?.kind === "higherTerm" ? before.fields : null;
 }
 
 /** Interprets a change to follower. A member that is still leader at this point was deposed. */
-function followerFact(
+function interpretBecameFollower(
   newTerm: number,
-  { member, lines, at, was: { role, term: known = newTerm } }: LineContext,
+  { member, lines, lineIndex, stateBefore: { role, term: known = newTerm } }: RaftLineContext,
 ): ElectionEvent | null {
-  if (role === "candidate" && known === newTerm) return { kind: "gaveUp", member, term: newTerm };
+  if (role === "candidate" && known === newTerm)
+    return { kind: "abandonedCampaign", member, term: newTerm };
   if (role !== "leader") return null;
-  const cause = causeOf(lines, at);
+  const cause = findHigherTermMessage(lines, lineIndex);
   const by = cause && { from: cause.from, type: cause.type };
   return { kind: "deposed", member, term: cause?.term ?? known, by, newTerm };
 }
@@ -251,75 +276,79 @@ function followerFact(
  * Interprets a raft.node leader line. A member's own election counts only if it was not logged
  * before.
  */
-function leadFact(
+function interpretLeaderLine(
   { lead, term }: FieldsOf<"electedLeader">,
-  context: LineContext,
+  context: RaftLineContext,
 ): ElectionEvent | null {
-  const { member, was } = context;
+  const { member, stateBefore } = context;
   const kind = isFalseLead(lead, term, context) ? "falseLead" : "follows";
   if (lead !== member) return { kind, member, lead, term };
-  return was.role === "leader" ? null : { kind: "elected", member, term, voters: null };
+  return stateBefore.role === "leader" ? null : { kind: "elected", member, term, voters: null };
 }
 
 /**
  * Before 3.3.0 a member takes the sender of any message of a higher term for the leader, unless the message
  * asks for a vote (raft.go `Step`; fixed by 58b98c6a1). raft.node then logs it like a real leader.
  */
-function isFalseLead(lead: string, term: number, { lines, at, led }: LineContext): boolean {
+function isFalseLead(
+  lead: string,
+  term: number,
+  { lines, lineIndex, wonTerms }: RaftLineContext,
+): boolean {
   const cause = lines
-    .slice(Math.max(0, at - nearMax), at)
-    .findLast(({ kind }) => changesLead.has(kind));
-  if (cause?.kind !== "higherTerm" || led.has(`${term} ${lead}`)) return false;
+    .slice(Math.max(0, lineIndex - maxLinesToCause), lineIndex)
+    .findLast(({ kind }) => leaderChangeKinds.has(kind));
+  if (cause?.kind !== "higherTerm" || wonTerms.has(`${term} ${lead}`)) return false;
   const { from, type, messageTerm } = cause.fields;
   return from === lead && messageTerm === term && !isLeaderMessageType(type) && !/Vote$/.test(type);
 }
-const changesLead: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
+const leaderChangeKinds: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
   "higherTerm",
   "castVote",
   "lostLeader",
   "newRaft",
 ]);
-const nearMax = 20;
+const maxLinesToCause = 20;
 
 /** Interprets a vote response or a change to the log. Returns null for other lines. */
-function answerOf(line: ParsedRaftLine, member: string): ElectionEvent | null {
+function interpretOtherLine(line: ParsedRaftLine, member: string): ElectionEvent | null {
   const isPreVote = "type" in line.fields && line.fields.type === "MsgPreVote";
   switch (line.kind) {
     case "castVote":
     case "rejectedVote": {
       const { from: candidate, term } = line.fields;
       const kind = line.kind === "castVote" ? "granted" : "rejected";
-      const hasOldLog = kind === "rejected" && isCandidateLogStale(line.fields);
-      // The line of a pre-vote has the voter's term.
+      const hasStaleLog = kind === "rejected" && isCandidateLogStale(line.fields);
+      // For a pre-vote, the line contains the voter's term and not the candidate's.
       return {
         kind,
         member,
         candidate,
         term: isPreVote ? null : term,
-        isBehind: hasOldLog,
+        hasStaleLog,
         isPreVote,
       };
     }
     case "leaseNotExpired":
       return {
-        kind: "heldLease",
+        kind: "ignoredInLease",
         member,
         candidate: line.fields.from,
         term: null,
-        isBehind: false,
+        hasStaleLog: false,
         isPreVote,
       };
     case "lowerTerm": {
       const { type, from: candidate, messageTerm: term } = line.fields;
       return /Vote$/.test(type)
-        ? { kind: "wasAhead", member, candidate, term, isBehind: false, isPreVote }
+        ? { kind: "ignoredLowerTerm", member, candidate, term, hasStaleLog: false, isPreVote }
         : null;
     }
     case "restoredSnapshot":
       return {
         kind: "note",
         member,
-        text: `takes a snapshot up to index ${line.fields.index} for its log`,
+        text: `replaces its log with a snapshot up to index ${line.fields.index}`,
       };
     case "commitOutOfRange": {
       const { commit, lastIndex } = line.fields;

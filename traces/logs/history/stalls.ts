@@ -1,19 +1,19 @@
 /** Finds the periods in which a member's own log shows that it made no progress. */
 
 import type { HistoryEvent } from "./causal-order.ts";
-import type { FaultPeriod } from "./fault-period.ts";
-import { containsTime, lastUpTo, sliceByTime } from "./intervals.ts";
-import type { MemberSummary } from "./member-summary.ts";
-import type { Observations } from "./observations.ts";
+import type { MemberFaultPeriod } from "./fault-period.ts";
+import { containsTime, findLastUpToTime, sliceByTime } from "./intervals.ts";
+import type { MemberLogSummary } from "./member-summary.ts";
+import type { LogObservations } from "./observations.ts";
 
 /**
  * A running voter that hears no leader campaigns within two election timeouts (etcd) or three
  * (hashicorp/raft). A member that stays silent for longer was paused and not partitioned.
  */
-export const pauseThresholdTimeouts = 3;
+export const pauseThresholdInElectionTimeouts = 3;
 
 /** A disk sync, heartbeat or apply that took too long. The server logs it when it is over. */
-export interface SlowOperation {
+export interface LoggedSlowOperation {
   readonly kind: "disk" | "heartbeat" | "apply";
   readonly durationMs: number | null;
   readonly event: HistoryEvent;
@@ -22,27 +22,27 @@ export interface SlowOperation {
 /** etcd warns after 100 ms, which is too short to affect elections. */
 const slowApplyMs = 1000;
 
-export function listSlowOperations({ events }: MemberSummary): SlowOperation[] {
-  const operations: SlowOperation[] = [];
+export function listSlowOperations({ events }: MemberLogSummary): LoggedSlowOperation[] {
+  const operations: LoggedSlowOperation[] = [];
   for (const event of events) {
     if (event.line.source !== "server") continue;
     const logged = event.line.event;
     if (logged.kind === "diskSlow")
-      operations.push({ kind: "disk", durationMs: logged.tookMs, event });
+      operations.push({ kind: "disk", durationMs: logged.durationMs, event });
     if (logged.kind === "heartbeatLate")
-      operations.push({ kind: "heartbeat", durationMs: logged.byMs, event });
-    if (logged.kind === "applySlow" && logged.isOwn && (logged.tookMs ?? 0) >= slowApplyMs)
-      operations.push({ kind: "apply", durationMs: logged.tookMs, event });
+      operations.push({ kind: "heartbeat", durationMs: logged.lateMs, event });
+    if (logged.kind === "applySlow" && logged.isOwn && (logged.durationMs ?? 0) >= slowApplyMs)
+      operations.push({ kind: "apply", durationMs: logged.durationMs, event });
   }
   return operations;
 }
 
 /** Returns the stalls that the member measured itself and that were long enough to cause an election. */
-export function findMeasuredStalls(
-  summary: MemberSummary,
-  { electionMs }: Observations,
-): FaultPeriod[] {
-  const groups: SlowOperation[][] = [];
+export function findSelfReportedStalls(
+  summary: MemberLogSummary,
+  { electionMs }: LogObservations,
+): MemberFaultPeriod[] {
+  const groups: LoggedSlowOperation[][] = [];
   for (const operation of listSlowOperations(summary)) {
     if (operation.durationMs === null || operation.durationMs < electionMs / 2) continue;
     const group = groups.at(-1);
@@ -59,7 +59,7 @@ export function findMeasuredStalls(
     const startMs = endMs - durationMs;
     // A pause also stretches any sync in progress. A process that only waits for its disk keeps logging.
     const isSilent =
-      durationMs > pauseThresholdTimeouts * electionMs &&
+      durationMs > pauseThresholdInElectionTimeouts * electionMs &&
       summary.events[0]!.timeMs < startMs &&
       sliceByTime(summary.events, startMs + electionMs, endMs - electionMs).length === 0;
     const lostConnections =
@@ -84,15 +84,16 @@ export function findMeasuredStalls(
  * Finds leaders that logged nothing while they were replaced, and stepped down late. A partitioned
  * leader would have noticed the loss of its quorum by the time that a successor was elected.
  */
-export function findLateStepDowns(
-  { member, leaderless, events }: MemberSummary,
-  observations: Observations,
-): FaultPeriod[] {
+export function findPausesFromLateStepDowns(
+  { member, leaderless, events }: MemberLogSummary,
+  observations: LogObservations,
+): MemberFaultPeriod[] {
   const { electionMs, profile } = observations;
-  const periods: FaultPeriod[] = [];
+  const periods: MemberFaultPeriod[] = [];
   for (const { lostLeader, isStart, first: stepDown } of leaderless) {
     if (lostLeader !== member.id || isStart) continue;
-    const silentSinceMs = lastUpTo(events, stepDown.timeMs - electionMs)?.timeMs ?? -Infinity;
+    const silentSinceMs =
+      findLastUpToTime(events, stepDown.timeMs - electionMs)?.timeMs ?? -Infinity;
     const meanwhile = sliceByTime(
       observations.electionEvents,
       silentSinceMs,
@@ -102,7 +103,7 @@ export function findLateStepDowns(
       (event) =>
         event.kind === "elected" &&
         event.member !== member.id &&
-        event.term > (observations.interpretations.get(stepDown.line)?.was.term ?? 0),
+        event.term > (observations.interpretations.get(stepDown.line)?.stateBefore.term ?? 0),
     );
     // Without a quorum the others elect nobody, but a running leader would have noticed that as soon as they did.
     const lostQuorum = sliceByTime(
@@ -111,7 +112,7 @@ export function findLateStepDowns(
       stepDown.timeMs,
     ).some(({ kind }) => kind === "lostQuorum");
     const leaderlessAtMs =
-      successor?.timeMs ?? stepDown.timeMs - pauseThresholdTimeouts * electionMs;
+      successor?.timeMs ?? stepDown.timeMs - pauseThresholdInElectionTimeouts * electionMs;
     const noticed = observations.leaderless.find(
       (interval) =>
         interval.lostLeader === member.id &&

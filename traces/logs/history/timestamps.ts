@@ -1,9 +1,9 @@
-/** Timestamps, in every layout of etcd, its loggers and the programs that run it. */
+/** Parses and formats the timestamps of servers, their loggers and their supervisors. */
 
-import type { Timestamp } from "./history.ts";
+import type { LogTimestamp } from "./history.ts";
 
-/** For a timestamp without a year: 1972 has every possible day. */
-const anyYear = 1972;
+/** The year of a timestamp that has none. A leap year contains every possible date. */
+const placeholderYear = 1972;
 
 const time = String.raw`(?<hour>\d\d?):(?<minute>\d\d):(?<second>\d\d)(?:[.,](?<fraction>\d{1,9}))?`;
 const zone = String.raw`(?<zone>Z\b| ?[+-]\d\d:?\d\d\b| UTC\b| GMT\b)?`;
@@ -24,88 +24,98 @@ const layouts: readonly RegExp[] = [
 
 /** Returns the timestamps in the text before a message, in order, and the text without them. */
 export function extractTimestamps(text: string): {
-  readonly stamps: readonly Timestamp[];
+  readonly timestamps: readonly LogTimestamp[];
   readonly rest: string;
 } {
-  const found: { readonly at: number; readonly timestamp: Timestamp }[] = [];
+  const found: { readonly offset: number; readonly timestamp: LogTimestamp }[] = [];
   let rest = text;
   for (const layout of layouts) {
-    for (let tries = 0; tries < stampsMax; tries += 1) {
+    for (let tries = 0; tries < maxTimestampsPerLine; tries += 1) {
       const match = /\d/.test(rest) ? layout.exec(rest) : null;
       if (match === null) break;
-      const timestamp = stampOf(match.groups ?? {});
-      if (timestamp !== null && isTime(timestamp)) found.push({ at: match.index, timestamp });
+      const timestamp = buildTimestamp(match.groups ?? {});
+      if (timestamp !== null && isInRange(timestamp))
+        found.push({ offset: match.index, timestamp });
       const end = match.index + match[0].length;
       rest = rest.slice(0, match.index) + " ".repeat(match[0].length) + rest.slice(end);
     }
   }
-  const stamps = found
-    .toSorted((one, other) => one.at - other.at)
+  const timestamps = found
+    .toSorted((a, b) => a.offset - b.offset)
     .map(({ timestamp }) => timestamp);
-  return { stamps, rest };
+  return { timestamps, rest };
 }
 
-/** No line has more timestamps than this. */
-const stampsMax = 3;
+/** Limits the search to a server, a container runtime and a collector. */
+const maxTimestampsPerLine = 3;
 
 /** Parses a field that holds a formatted or Unix time. Returns null for anything else. */
-export function parseTimestampField(value: unknown): Timestamp | null {
+export function parseTimestampField(value: unknown): LogTimestamp | null {
   const isCount =
     typeof value === "number" || (typeof value === "string" && /^\d{10,19}$/.test(value));
-  if (isCount) return [epochStamp(String(value))].find(isTime) ?? null;
+  if (isCount) return [parseEpochTimestamp(String(value))].find(isInRange) ?? null;
   return typeof value === "string" && value.length < 60
-    ? (extractTimestamps(value).stamps[0] ?? null)
+    ? (extractTimestamps(value).timestamps[0] ?? null)
     : null;
 }
 
-function stampOf(groups: Readonly<Record<string, string | undefined>>): Timestamp | null {
-  const { year, day, hour = "0", minute = "0", second = "0", fraction = "", half } = groups;
+function buildTimestamp(groups: Readonly<Record<string, string | undefined>>): LogTimestamp | null {
+  const {
+    year,
+    day,
+    hour = "0",
+    minute = "0",
+    second = "0",
+    fraction = "",
+    half: meridiem,
+  } = groups;
   if (groups["uptime"] !== undefined) {
     const part = groups["uptime"].split(".")[1] ?? "";
     const ms = Number(groups["uptime"]) * 1000;
-    return { ms, resolutionMs: resolutionOf(part), aheadMs: 0, basis: "uptime" };
+    return { ms, resolutionMs: inferResolutionMs(part), utcOffsetMs: 0, basis: "uptime" };
   }
-  if (groups["epoch"] !== undefined) return epochStamp(groups["epoch"]);
+  if (groups["epoch"] !== undefined) return parseEpochTimestamp(groups["epoch"]);
   const { monthName } = groups;
-  const month = monthName === undefined ? Number(groups["month"] ?? "1") : monthOf(monthName);
+  const month =
+    monthName === undefined ? Number(groups["month"] ?? "1") : parseMonthName(monthName);
   if (month === null) return null;
   const hours =
-    half === undefined ? Number(hour) : (Number(hour) % 12) + (/p/i.test(half) ? 12 : 0);
+    meridiem === undefined ? Number(hour) : (Number(hour) % 12) + (/p/i.test(meridiem) ? 12 : 0);
   const part = fraction === "" ? 0 : Number(`0.${fraction}`) * 1000;
   const date = [
-    year === undefined ? anyYear : Number(year),
+    year === undefined ? placeholderYear : Number(year),
     month - 1,
     Number(day ?? "1"),
   ] as const;
   const ms = Date.UTC(...date, hours, Number(minute), Number(second)) + part;
-  const where = groups["zone"]?.trim() ?? "";
-  const dated = year === undefined ? "localWithoutYear" : where === "" ? "local" : "instant";
+  const zoneText = groups["zone"]?.trim() ?? "";
+  const dated = year === undefined ? "localWithoutYear" : zoneText === "" ? "local" : "instant";
   const basis = day === undefined ? "timeOfDay" : dated;
-  const aheadMs = zoneMs(where);
-  return { ms: ms - aheadMs, resolutionMs: resolutionOf(fraction), aheadMs, basis };
+  const utcOffsetMs = parseZoneOffsetMs(zoneText);
+  return { ms: ms - utcOffsetMs, resolutionMs: inferResolutionMs(fraction), utcOffsetMs, basis };
 }
 
 /** Parses a Unix time, inferring its unit from the number of digits. */
-function epochStamp(digits: string): Timestamp {
-  const [whole = "", part = ""] = digits.split(".");
-  const power = Math.max(0, whole.length - 10);
+function parseEpochTimestamp(digits: string): LogTimestamp {
+  const [integerDigits = "", part = ""] = digits.split(".");
+  const power = Math.max(0, integerDigits.length - 10);
   const ms = (Number(digits) / 10 ** power) * 1000;
   const places = power + part.length;
   const resolutionMs = places === 0 ? 1000 : places <= 3 && part === "" ? 1 : 0.001;
-  return { ms, resolutionMs, aheadMs: 0, basis: "instant" };
+  return { ms, resolutionMs, utcOffsetMs: 0, basis: "instant" };
 }
 
 /**
- * zap's layouts drop trailing zeros, or have three digits. So more than three digits mean microseconds,
- * fewer mean a millisecond that ends in zeros, and none mean seconds.
+ * Infers a timestamp's resolution from its fraction. zap drops trailing zeros, so up to three digits
+ * mean milliseconds, and more mean microseconds.
  */
-function resolutionOf(fraction: string): number {
+function inferResolutionMs(fraction: string): number {
   if (fraction === "") return 1000;
   return fraction.length > 3 ? 0.001 : 1;
 }
 
-/** "Z", "UTC", "+0530" and "+05:30", as milliseconds ahead of UTC. */
-function zoneMs(text: string): number {
+/** Parses a zone such as "Z", "UTC", "+0530" or "+05:30" into milliseconds ahead of UTC. */
+function parseZoneOffsetMs(text: string): number {
   const found = /^([+-])(\d\d):?(\d\d)$/.exec(text);
   if (found === null) return 0;
   const [, sign, hours, minutes] = found;
@@ -120,15 +130,15 @@ const languages =
 let monthNames: Map<string, number> | null = null;
 
 /** Parses a localized month name, as journalctl writes it. Returns null if it is not one. */
-function monthOf(name: string): number | null {
+function parseMonthName(name: string): number | null {
   const number = /^\d+/.exec(name);
   if (number !== null) return Number(number[0]);
-  monthNames ??= namesOfMonths();
+  monthNames ??= buildMonthNames();
   const letters = name.toLowerCase().replace(".", "");
   return monthNames.get(letters.slice(0, 4)) ?? monthNames.get(letters.slice(0, 3)) ?? null;
 }
 
-function namesOfMonths(): Map<string, number> {
+function buildMonthNames(): Map<string, number> {
   const names = new Map<string, number>();
   for (const language of languages) {
     for (const form of [
@@ -138,7 +148,7 @@ function namesOfMonths(): Map<string, number> {
     ] as const) {
       const format = new Intl.DateTimeFormat(language, { ...form, timeZone: "UTC" });
       for (let month = 0; month < 12; month += 1) {
-        const parts = format.formatToParts(Date.UTC(anyYear, month, 1));
+        const parts = format.formatToParts(Date.UTC(placeholderYear, month, 1));
         const name = parts.find(({ type }) => type === "month")?.value.toLowerCase() ?? "";
         for (const length of [4, 3]) {
           const letters = name.replace(".", "").slice(0, length);
@@ -151,16 +161,16 @@ function namesOfMonths(): Map<string, number> {
 }
 
 /** Tests whether a timestamp has a four-digit year. */
-const isTime = ({ ms }: Timestamp): boolean => ms > -62e12 && ms < 253e12;
+const isInRange = ({ ms }: LogTimestamp): boolean => ms > -62e12 && ms < 253e12;
 
 /** Formats the local time of day in whole seconds, or returns null if there is none. */
-export const formatTimeOfDay = (timestamp: Timestamp | null): string | null =>
+export const formatTimeOfDay = (timestamp: LogTimestamp | null): string | null =>
   timestamp === null || timestamp.basis === "uptime"
     ? null
-    : new Date(timestamp.ms + timestamp.aheadMs).toISOString().slice(11, 19);
+    : new Date(timestamp.ms + timestamp.utcOffsetMs).toISOString().slice(11, 19);
 
 /** Formats a timestamp at its original precision. */
-export function formatTimestamp(timestamp: Timestamp | null): string | null {
+export function formatTimestamp(timestamp: LogTimestamp | null): string | null {
   if (timestamp === null) return null;
   const { ms, basis, resolutionMs } = timestamp;
   if (basis === "uptime") return `${(ms / 1000).toFixed(resolutionMs < 1000 ? 6 : 0)} s`;

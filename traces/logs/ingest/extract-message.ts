@@ -8,7 +8,7 @@ import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import { parseHashicorpLine } from "../hashicorp/lines.ts";
 import type { HashicorpLine } from "../hashicorp/lines.ts";
 import { parseUnclassifiedEtcdError } from "../etcd/unclassified-errors.ts";
-import type { ServerEvent } from "../history/history.ts";
+import type { ServerLogEvent } from "../history/history.ts";
 import { mayContainEtcdServerEvent, parseEtcdServerEvents } from "../etcd/server-lines.ts";
 import type { StructuredLogFields } from "../record.ts";
 
@@ -24,7 +24,7 @@ export interface ExtractedLogMessage {
   /** The parsed Raft line, or null if the message is not a recognized etcd Raft line. */
   readonly parsed: ParsedRaftLine | null;
   /** The etcd server events that the message reports. */
-  readonly events: readonly ServerEvent[];
+  readonly events: readonly ServerLogEvent[];
   /** Any fields that follow the message, such as `channel=system node=1`. */
   readonly suffix: string;
   /** The parsed hashicorp/raft line, or null for an etcd message. */
@@ -218,7 +218,7 @@ function searchUnclassifiedError(
 
 /** Tests for an error matched only by keywords. Another start position may match more precisely. */
 const isKeywordMatch = ({ text, events: [event] }: ExtractedLogMessage): boolean =>
-  event?.kind === "failure" && event.member === null && event.why === text;
+  event?.kind === "failure" && event.member === null && event.message === text;
 
 /** Only this many characters of a server message are parsed, to bound the cost of long lines. */
 const maxMessageLength = 4000;
@@ -255,7 +255,7 @@ function findRaftMessage(text: string): RaftMessageMatch | null {
 const suffixStart = /\s+[\w.-]+=\S|\s*\\?\||\s*["'`<>;]|\\[nrt]/;
 
 /** Tests whether a generic event, such as a full disk or a panic, was logged by another program. */
-const isFromOtherProgram = (text: string, [event]: readonly ServerEvent[]): boolean =>
+const isFromOtherProgram = (text: string, [event]: readonly ServerLogEvent[]): boolean =>
   event !== undefined &&
   ["failure", "panic", "stopping"].includes(event.kind) &&
   otherProgramPattern.test(text) &&

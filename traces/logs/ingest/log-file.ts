@@ -12,7 +12,7 @@ import {
   systemdUnitFailedReason,
 } from "../etcd/server-lines.ts";
 import { etcdZapCallerPattern } from "../etcd/unclassified-errors.ts";
-import { isRepetitiveLine } from "../hashicorp/lines.ts";
+import { isRepetitiveHashicorpLine } from "../hashicorp/lines.ts";
 import type { SourceLocation, UnparsedLine } from "../history/history.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import type { LineSink } from "./archives.ts";
@@ -144,7 +144,7 @@ function processLine(
   state: ParserState,
   sampler: Sampler,
   text: string,
-  place: SourceLocation,
+  location: SourceLocation,
   messages: readonly ExtractedLogMessage[],
 ): void {
   const { count, unknown } = state;
@@ -157,13 +157,13 @@ function processLine(
     if (isRecognizedLogMessage(message)) {
       const isFromLibrary = message.parsed !== null || (message.hashicorp?.isFromLibrary ?? false);
       count[isFromLibrary ? "raft" : "server"] += 1;
-      sampler.add(message, () => createRecords(message, place, state.heading));
+      sampler.add(message, () => createRecords(message, location, state.heading));
       continue;
     }
     count.unknown += 1;
     const why = "unrecognized Raft log line";
     if (unknown.length < maxUnknownExamples)
-      unknown.push({ ...place, text: message.text.slice(0, 200), why });
+      unknown.push({ ...location, text: message.text.slice(0, 200), message: why });
   }
 }
 
@@ -171,10 +171,10 @@ function processLine(
 const isEtcdMessage = ({ parsed, events }: ExtractedLogMessage): boolean =>
   parsed !== null ||
   events.some((event) =>
-    "of" in event
-      ? etcdFailureKinds.has(event.of) ||
-        supervisorReasons.has(event.why) ||
-        etcdErrorPattern.test(event.why)
+    "errorKind" in event
+      ? etcdFailureKinds.has(event.errorKind) ||
+        supervisorReasons.has(event.message) ||
+        etcdErrorPattern.test(event.message)
       : etcdEventKinds.has(event.kind) ||
         ("peer" in event && /^[0-9a-f]{12,16}$/.test(event.peer ?? "")),
   );
@@ -262,7 +262,7 @@ const startupStages: readonly RegExp[] = [
 /** Creates one record per event of a message. */
 function createRecords(
   message: ExtractedLogMessage,
-  place: SourceLocation,
+  location: SourceLocation,
   heading: string | null,
 ): readonly LogRecord[] {
   const { text, parsed, events, suffix, wrappers, hashicorp } = message;
@@ -277,7 +277,7 @@ function createRecords(
     outer,
     pid,
     family,
-    place,
+    location,
     text,
     parsed,
     event: null,
@@ -398,7 +398,9 @@ function createSampler(keep: (record: LogRecord) => void): Sampler {
 /** Returns the sampling key of a repetitive line, or null for a rare one. */
 function samplingKeyOf({ parsed, events: [event], hashicorp }: ExtractedLogMessage): string | null {
   if (hashicorp !== null)
-    return isRepetitiveLine(hashicorp) ? `${hashicorp.kind} ${hashicorp.values.peer}` : null;
+    return isRepetitiveHashicorpLine(hashicorp)
+      ? `${hashicorp.kind} ${hashicorp.values.peer}`
+      : null;
   if (parsed !== null || event === undefined || unsampledEventKinds.has(event.kind)) return null;
   return "peer" in event ? `${event.kind} ${event.peer}` : event.kind;
 }
@@ -407,8 +409,8 @@ function samplingKeyOf({ parsed, events: [event], hashicorp }: ExtractedLogMessa
 function findSlowestLine(run: readonly BufferedLine[]): BufferedLine {
   const tookMs = ({ message }: BufferedLine): number => {
     const [event] = message.events;
-    if (event?.kind === "heartbeatLate") return event.byMs ?? 0;
-    return event !== undefined && "tookMs" in event ? (event.tookMs ?? 0) : 0;
+    if (event?.kind === "heartbeatLate") return event.lateMs ?? 0;
+    return event !== undefined && "durationMs" in event ? (event.durationMs ?? 0) : 0;
   };
   return maxBy(run, tookMs)!;
 }

@@ -32,7 +32,7 @@ export function groupLogRecordsByMember(
   const unattributed: LogRecord[] = [];
   const membersByLocation = new Map<string, Set<string>>();
   const attribute = (id: string, record: LogRecord): void => {
-    const { file } = record.place;
+    const { file } = record.location;
     const log = memberLogs.get(`${id} ${file}`) ?? { file, id, records: [] };
     log.records.push(record);
     if (log.records.length > 1) return;
@@ -64,7 +64,7 @@ export function groupLogRecordsByMember(
     if (first === undefined) continue;
     const locations =
       first.origin === null
-        ? [first.place.file, ...listLocationKeys(first)]
+        ? [first.location.file, ...listLocationKeys(first)]
         : listLocationKeys(first);
     const known = locations
       .map((location) => membersByLocation.get(location))
@@ -75,7 +75,7 @@ export function groupLogRecordsByMember(
     else for (const record of stream) attribute(id, record);
   }
   for (const { records } of memberLogs.values())
-    records.sort((a, b) => a.place.line - b.place.line);
+    records.sort((a, b) => a.location.line - b.location.line);
   return { memberLogs: [...memberLogs.values()], unattributed };
 }
 
@@ -85,15 +85,15 @@ export function groupLogRecordsByMember(
  */
 function dropTruncatedFirstRecord(records: readonly LogRecord[]): readonly LogRecord[] {
   const [first, ...others] = records;
-  const firstId = first?.place.line === 1 ? first.owner : null;
+  const firstId = first?.location.line === 1 ? first.owner : null;
   const isTruncated =
     firstId !== null && others.some(({ owner }) => owner !== firstId && owner?.endsWith(firstId));
   return isTruncated ? others : records;
 }
 
 /** Returns keys that link a log to its rotated files and to other logs of the same pod. */
-function listLocationKeys({ origin, place }: LogRecord): readonly string[] {
-  const name = origin ?? inferMemberNameFromPath(place.file);
+function listLocationKeys({ origin, location }: LogRecord): readonly string[] {
+  const name = origin ?? inferMemberNameFromPath(location.file);
   return name === null ? [] : [`at ${name}`];
 }
 
@@ -127,7 +127,7 @@ const originRankOf = ([first]: readonly LogRecord[]): number => (first?.origin =
 
 const inferFallbackId = (records: readonly LogRecord[]): string | null => {
   const [first] = records;
-  const file = first?.place.file ?? "";
+  const file = first?.location.file ?? "";
   return findLoggedName(records) ?? first?.origin ?? inferMemberNameFromPath(file) ?? file;
 };
 
@@ -191,7 +191,7 @@ function inferNameFromFile(
   records: readonly LogRecord[],
   others: readonly MemberLogRecords[],
 ): string | null {
-  const file = records[0]?.place.file;
+  const file = records[0]?.location.file;
   if (file === undefined) return null;
   // Folder names are meaningful only if there are several members, or in Kubernetes log paths.
   const usesFolder = others.length > 0 || /\/(?:pods|containers)\//.test(file);

@@ -1,16 +1,16 @@
 /** Extracts a line's writer and timestamp from its prefix, its wrappers and its file path. */
 
 import { logFieldAsText } from "../record.ts";
-import type { Timestamp } from "../history/history.ts";
+import type { LogTimestamp } from "../history/history.ts";
 import type { LogMessageWrappers } from "./extract-message.ts";
 import type { StructuredLogFields } from "../record.ts";
 import { parseTimestampField, extractTimestamps } from "../history/timestamps.ts";
 
 interface LogLineOrigin {
   /** The innermost timestamp. Outer ones record when a shipper received the line. */
-  readonly timestamp: Timestamp | null;
+  readonly timestamp: LogTimestamp | null;
   /** The outer timestamp, if there are two. */
-  readonly outer: Timestamp | null;
+  readonly outer: LogTimestamp | null;
   /** The pid of etcd itself, not of a container runtime. */
   readonly pid: number | null;
   /** The pod, container or host, if one is named. */
@@ -23,7 +23,7 @@ const timestampKeyPattern = /^@?(?:ts|time|timestamp|date|datetime|__REALTIME_TI
 
 /** Extracts the timestamps, process id and writer of a log line from its message's wrappers. */
 export function parseLogLineOrigin(wrappers: LogMessageWrappers): LogLineOrigin {
-  const timestamps: Timestamp[] = [];
+  const timestamps: LogTimestamp[] = [];
   const names: (string | null)[] = [];
   let pid: number | null = null;
   let family: string | null = null;
@@ -31,7 +31,7 @@ export function parseLogLineOrigin(wrappers: LogMessageWrappers): LogLineOrigin 
     if (wrapper === "") continue;
     if (typeof wrapper === "string") {
       const prefix = extractTimestamps(wrapper);
-      timestamps.push(...prefix.stamps);
+      timestamps.push(...prefix.timestamps);
       names.push(inferNameFromPrefix(prefix.rest));
       pid = parsePidFromPrefix(wrapper) ?? pid;
       family = inferReleaseFromCaller(wrapper) ?? family;

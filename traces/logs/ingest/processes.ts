@@ -4,18 +4,18 @@
 
 import type {
   ProcessLifetime,
-  RaftLine,
-  ServerLine,
+  RaftLogLine,
+  ServerLogLine,
   SourceLocation,
-  Timestamp,
-  TimestampBasis,
+  LogTimestamp,
+  TimestampCompleteness,
 } from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
 import type { MemberLogRecords } from "./members.ts";
 
 interface MergedMemberLog {
-  readonly raft: readonly RaftLine[];
-  readonly server: readonly ServerLine[];
+  readonly raft: readonly RaftLogLine[];
+  readonly server: readonly ServerLogLine[];
   readonly processes: readonly ProcessLifetime[];
   /** Warnings about dropped duplicates and reordered lines. */
   readonly warnings: readonly FileWarning[];
@@ -165,11 +165,11 @@ interface OpenProcess {
 
 function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "warnings"> {
   const processes: OpenProcess[] = [];
-  const raft: RaftLine[] = [];
-  const server: ServerLine[] = [];
+  const raft: RaftLogLine[] = [];
+  const server: ServerLogLine[] = [];
   const starts = findProcessStarts(records);
   for (const [order, record] of records.entries()) {
-    const { place, timestamp, text, parsed, event, pid, inferred = false } = record;
+    const { location, timestamp, text, parsed, event, pid, inferred = false } = record;
     const current = processes.at(-1);
     const begins = starts.has(order);
     const hasOtherPid = pid !== null && current?.pid != null && pid !== current.pid;
@@ -178,7 +178,7 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
       current.end === "reboot" ||
       hasOtherPid ||
       (begins && (pid === null || current.pid === null));
-    const fresh = { number: processes.length, pid, first: place, begins, end: null };
+    const fresh = { number: processes.length, pid, first: location, begins, end: null };
     if (isNew) processes.push(fresh);
     const process = processes.at(-1) ?? fresh;
     if (event?.kind === "panic") process.end = "panic";
@@ -189,7 +189,7 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
     if (parsed !== null)
       raft.push({
         source: "raft",
-        place,
+        location,
         timestamp,
         process: process.number,
         order,
@@ -200,7 +200,7 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
     else if (event !== null)
       server.push({
         source: "server",
-        place,
+        location,
         timestamp,
         process: process.number,
         order,
@@ -248,7 +248,7 @@ const isBeforeStages = ({ event, stage }: LogRecord): boolean =>
   stage === null &&
   event !== null &&
   (event.kind === "failure"
-    ? event.of === "stopped"
+    ? event.errorKind === "stopped"
     : ["name", "setting", "memberMap"].includes(event.kind));
 
 const preambleMs = 300;
@@ -257,7 +257,7 @@ const preambleMs = 300;
 function includePreamble(records: readonly LogRecord[], start: number): number {
   const startMs = records[start]?.timestamp?.ms ?? Infinity;
   const isPreamble = ({ event, timestamp, stage }: LogRecord): boolean => {
-    if (event?.kind === "started") return event.how === "began" && stage === null;
+    if (event?.kind === "started") return event.mode === "began" && stage === null;
     return (
       (event?.kind === "unclassifiedError" || event?.kind === "setting") &&
       timestamp !== null &&
@@ -290,14 +290,17 @@ function findFirstStartupRaftLine(records: readonly LogRecord[], newRaft: number
  * omits.
  */
 function alignTimestamps(records: readonly LogRecord[]): readonly LogRecord[] {
-  const shifts = new Map<TimestampBasis, { readonly basis: TimestampBasis; readonly ms: number }>();
+  const shifts = new Map<
+    TimestampCompleteness,
+    { readonly basis: TimestampCompleteness; readonly ms: number }
+  >();
   for (const { timestamp, outer } of records) {
     if (timestamp === null || outer === null || timestamp.basis === outer.basis) continue;
     const ms = Math.round((timestamp.ms - outer.ms) / minuteMs) * minuteMs;
     if (!shifts.has(outer.basis)) shifts.set(outer.basis, { basis: timestamp.basis, ms });
   }
   if (shifts.size === 0) return records;
-  const applyShift = (timestamp: Timestamp): Timestamp => {
+  const applyShift = (timestamp: LogTimestamp): LogTimestamp => {
     const shift = shifts.get(timestamp.basis);
     return shift === undefined
       ? timestamp

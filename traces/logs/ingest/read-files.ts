@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
 import { describeSystemError } from "../../schema/write.ts";
-import type { History } from "../history/history.ts";
+import type { LogHistory } from "../history/history.ts";
 import { readHistoryFromStreams } from "./read-logs.ts";
 import type { LogReadOptions, StreamedLogFile } from "./read-logs.ts";
 
@@ -24,7 +24,7 @@ export interface LogFileReadOptions extends LogReadOptions {
 export async function readHistoryFromFiles(
   sources: readonly LogSource[],
   options: LogFileReadOptions = {},
-): Promise<Result<History>> {
+): Promise<Result<LogHistory>> {
   const files: StreamedLogFile[] = [];
   const size = { read: 0, total: 0 };
   const onChunk = (bytes: number): void => {

@@ -12,12 +12,12 @@ import { isHexMemberId } from "../etcd/server-lines.ts";
 import { detectHashicorpProduct, normalizeHashicorpLogs } from "../hashicorp/translate.ts";
 import type {
   FileParseReport,
-  History,
+  LogHistory,
   MemberAlias,
   MemberHistory,
   MemberWithoutLog,
 } from "../history/history.ts";
-import type { Product } from "../products.ts";
+import type { ServerProduct } from "../products.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import { createArchiveExtractor, createLineSplitter } from "./archives.ts";
 import { createLogFileParser } from "./log-file.ts";
@@ -45,7 +45,7 @@ export interface LogReadOptions {
    */
   readonly maxRecords?: number;
   /** Called before reading starts, with a function that returns the history read so far. */
-  readonly onStart?: (snapshot: () => History) => void;
+  readonly onStart?: (snapshot: () => LogHistory) => void;
 }
 
 /** A record takes a few hundred bytes, so this limit suits a small machine. */
@@ -58,7 +58,7 @@ const defaultMaxRecords = 200_000;
 export async function readHistoryFromStreams(
   files: Iterable<StreamedLogFile> | AsyncIterable<StreamedLogFile>,
   options: LogReadOptions = {},
-): Promise<Result<History>> {
+): Promise<Result<LogHistory>> {
   const parsers: LogFileParser[] = [];
   const listLogs = (): ParsedLogFile[] => parsers.map((parser) => parser.snapshot());
   const readErrors = new Map<string, string>();
@@ -95,7 +95,7 @@ function assembleHistory(
   logs: readonly ParsedLogFile[],
   readErrors: ReadonlyMap<string, string>,
   options: LogReadOptions,
-): History {
+): LogHistory {
   const { selected, ignoredProduct } = selectLibrary(
     logs.filter(
       ({ report, etcdLineCount }) => report.raft + report.server > 0 || etcdLineCount > 0,
@@ -110,7 +110,7 @@ function assembleHistory(
   );
   return ignoredProduct === null
     ? history
-    : { ...history, ofOtherClusters: [...(history.ofOtherClusters ?? []), ignoredProduct] };
+    : { ...history, otherClusterMembers: [...(history.otherClusterMembers ?? []), ignoredProduct] };
 }
 
 /** If etcd and hashicorp/raft logs are mixed, keeps the kind with more Raft lines. */
@@ -190,10 +190,10 @@ function describeUnsupportedInput(
 
 function buildHistory(
   logs: readonly ParsedLogFile[],
-  product: Product | null,
+  product: ServerProduct | null,
   readErrors: ReadonlyMap<string, string>,
   options: LogReadOptions,
-): History {
+): LogHistory {
   const { memberLogs: allMemberLogs, unattributed } = groupLogRecordsByMember(logs);
   const ids = selectLargestMembers(allMemberLogs);
   const memberLogs = allMemberLogs.filter(({ id }) => ids.has(id));
@@ -228,7 +228,7 @@ function buildHistory(
   const sorted = cluster.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   return {
     members: sorted,
-    ofOtherClusters: others
+    otherClusterMembers: others
       .flat()
       .map(({ name, id }) => (sorted.some((member) => member.name === name) ? id : name)),
     absent: listMembersWithoutLog(sorted, names, options.members ?? [], isMember),
@@ -283,7 +283,7 @@ function identifyMember(
   const records = memberLogs.flatMap((log) => log.records);
   const fromMember = detectEtcdVersion(records);
   const files = new Set(memberLogs.map(({ file }) => file));
-  const fileRecords = unattributed.filter(({ place }) => files.has(place.file));
+  const fileRecords = unattributed.filter(({ location }) => files.has(location.file));
   const fromFile = detectEtcdVersion(fileRecords);
   const { version, from } =
     fromMember.from !== "line" && fromFile.from === "line" ? fromFile : fromMember;

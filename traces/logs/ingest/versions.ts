@@ -1,6 +1,6 @@
 /** Detects a member's etcd version and settings from its log, and maps them to a model variant. */
 
-import type { LoggedSettings, MemberHistory } from "../history/history.ts";
+import type { LoggedServerSettings, MemberHistory } from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
 
 interface DetectedVersion {
@@ -48,8 +48,8 @@ const reportsFalseLeader = ({ parsed }: LogRecord): boolean =>
   parsed?.kind === "changedLeader" && parsed.fields.from === parsed.fields.node;
 
 /** Detects settings from logged options. A pre-vote request implies that PreVote is on. */
-export function detectEtcdSettings(records: readonly LogRecord[]): LoggedSettings {
-  let settings: LoggedSettings = {
+export function detectEtcdSettings(records: readonly LogRecord[]): LoggedServerSettings {
+  let settings: LoggedServerSettings = {
     heartbeatMs: null,
     electionMs: null,
     preVote: null,
@@ -64,9 +64,9 @@ export function detectEtcdSettings(records: readonly LogRecord[]): LoggedSetting
 }
 
 const mergeSettings = (
-  current: LoggedSettings,
-  update: Partial<LoggedSettings>,
-): LoggedSettings => ({
+  current: LoggedServerSettings,
+  update: Partial<LoggedServerSettings>,
+): LoggedServerSettings => ({
   heartbeatMs: validDurationOrNull(update.heartbeatMs) ?? current.heartbeatMs,
   electionMs: validDurationOrNull(update.electionMs) ?? current.electionMs,
   preVote: update.preVote ?? current.preVote,
@@ -109,7 +109,7 @@ export function toComparableVersion(version: string | null): number | null {
  */
 export function selectVariantForEtcdVersion(
   version: string | null,
-  { preVote, tickAdvance }: Pick<LoggedSettings, "preVote" | "tickAdvance">,
+  { preVote, tickAdvance }: Pick<LoggedServerSettings, "preVote" | "tickAdvance">,
 ): string | null {
   const minor = toComparableVersion(version?.split("-")[0] ?? null);
   if (minor === null) return version === "2.x-3.0" ? "etcd-3.1.4" : null;

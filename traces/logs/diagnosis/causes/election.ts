@@ -2,28 +2,32 @@
 
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { HistoryEvent } from "../../history/causal-order.ts";
-import { containsTime, overlaps, sliceByTime } from "../../history/intervals.ts";
-import type { Outage } from "../../history/leadership.ts";
+import { containsTime, intervalsOverlap, sliceByTime } from "../../history/intervals.ts";
+import type { LeaderOutage } from "../../history/leadership.ts";
 import type { LoggedElectionEvent } from "../../history/member-summary.ts";
 import { isLeaderMessageType } from "../../history/message-edges.ts";
-import { filterByKind } from "../../history/observations.ts";
+import { filterElectionEventsByKind } from "../../history/observations.ts";
 import { groupToMap } from "../../../util/group.ts";
 import { toComparableVersion } from "../../ingest/versions.ts";
-import { recommend } from "../advice.ts";
-import type { Advice } from "../advice.ts";
-import { defineCause, detectFromLines, detectInOutage } from "../cause.ts";
-import type { CauseContext, Detection } from "../cause.ts";
+import { createSafeAdvice } from "../advice.ts";
+import type { OperatorAdvice } from "../advice.ts";
+import {
+  defineCauseDetector,
+  createDetectionFromLines,
+  createDetectionInOutage,
+} from "../cause.ts";
+import type { CauseTextContext, CauseDetection } from "../cause.ts";
 
 /** Applies a detector to each outage and the election events in it. */
 const detectPerOutage =
   (
     detect: (
-      outage: Outage,
+      outage: LeaderOutage,
       events: readonly LoggedElectionEvent[],
       analysis: LogAnalysis,
-    ) => Detection[],
+    ) => CauseDetection[],
   ) =>
-  (analysis: LogAnalysis): Detection[] =>
+  (analysis: LogAnalysis): CauseDetection[] =>
     analysis.outages.flatMap((outage) =>
       detect(outage, sliceByTime(analysis.electionEvents, outage.startMs, outage.endMs), analysis),
     );
@@ -31,7 +35,7 @@ const detectPerOutage =
 const linesOf = (events: readonly LoggedElectionEvent[]): HistoryEvent[] =>
   events.map(({ event }) => event);
 
-const plannedTransfer = defineCause({
+const plannedTransfer = defineCauseDetector({
   kind: "plannedTransfer",
   priority: "network",
   detect({ raftEvents, serverEvents, outages, faults, electionMs, profile }) {
@@ -49,12 +53,12 @@ const plannedTransfer = defineCause({
     ];
     const byOutage = groupToMap(requests, ({ event }) =>
       outages.find((outage) =>
-        overlaps(outage, { startMs: event.timeMs, endMs: event.timeMs }, electionMs),
+        intervalsOverlap(outage, { startMs: event.timeMs, endMs: event.timeMs }, electionMs),
       ),
     );
     // A transfer within an outage, or during a shutdown, is a consequence and not a cause.
     const isIndependent = (
-      outage: Outage | undefined,
+      outage: LeaderOutage | undefined,
       { event, from }: (typeof requests)[number],
     ): boolean =>
       (outage?.previous == null || event.timeMs < outage.startMs + 2 * electionMs) &&
@@ -62,12 +66,12 @@ const plannedTransfer = defineCause({
         (fault) =>
           fault.member === from &&
           fault.state === "down" &&
-          overlaps(fault, { startMs: event.timeMs, endMs: event.timeMs }, electionMs),
+          intervalsOverlap(fault, { startMs: event.timeMs, endMs: event.timeMs }, electionMs),
       );
     return [...byOutage]
       .filter(([outage, group]) => isIndependent(outage, group[0]!))
       .flatMap(([outage, group]) =>
-        detectFromLines(
+        createDetectionFromLines(
           [group[0]!.from],
           group.map(({ event }) => event),
           certainty,
@@ -83,31 +87,37 @@ const plannedTransfer = defineCause({
   advise: () => [],
 });
 
-function advisePreVote(_: Detection, { history, profile, who }: CauseContext): (Advice | false)[] {
-  const network = recommend("fixNetwork", `Check why ${who} did not hear the leader.`);
+function advisePreVote(
+  _: CauseDetection,
+  { history, profile, who }: CauseTextContext,
+): (OperatorAdvice | false)[] {
+  const network = createSafeAdvice("fixNetwork", `Check why ${who} did not hear the leader.`);
   if (history.members.some(({ settings }) => settings.preVote === true)) return [network];
   if (profile.library === "hashicorp") {
     const release = profile.name === "Nomad" ? "Nomad 1.9" : "a release with hashicorp/raft 1.7";
-    return [recommend("upgrade", `Upgrade to ${release} or later, which has PreVote.`), network];
+    return [
+      createSafeAdvice("upgrade", `Upgrade to ${release} or later, which has PreVote.`),
+      network,
+    ];
   }
   const hasOption = history.members.some(
     ({ version }) => (toComparableVersion(version) ?? 0) >= 304,
   );
   return [
     !hasOption &&
-      recommend("upgrade", "Upgrade to etcd 3.4 or later, one minor version at a time."),
-    recommend("enablePreVote", "Start every member with --pre-vote."),
+      createSafeAdvice("upgrade", "Upgrade to etcd 3.4 or later, one minor version at a time."),
+    createSafeAdvice("enablePreVote", "Start every member with --pre-vote."),
   ];
 }
 
-const rejoinerWithHigherTerm = defineCause({
+const rejoinerWithHigherTerm = defineCauseDetector({
   kind: "rejoinerWithHigherTerm",
   priority: "trigger",
   detect: detectPerOutage(
     (outage, events, { raftEvents, electionEvents, faults, electionMs, summaries, profile }) => {
-      // Counter-evidence: a leader that was itself away meets the higher term of a regular election.
+      // Counter-evidence: a leader that was itself unavailable meets the higher term of a regular election.
       // Likewise, the survivor of a lost quorum raises its term through no fault of its own.
-      const stepDowns = filterByKind("deposed", events);
+      const stepDowns = filterElectionEventsByKind("deposed", events);
       const [first] = stepDowns;
       if (
         outage.isClusterWide &&
@@ -120,7 +130,7 @@ const rejoinerWithHigherTerm = defineCause({
         return [];
       if (first?.by != null && !isLeaderMessageType(first.by.type)) {
         const { from, type } = first.by;
-        const wasAlone = summaries
+        const campaignedAlone = summaries
           .get(from)
           ?.leaderless.some(
             ({ campaigns: [campaign], endMs }) =>
@@ -128,30 +138,33 @@ const rejoinerWithHigherTerm = defineCause({
               campaign.timeMs < first.timeMs - electionMs / 2 &&
               endMs > (outage.previous?.startMs ?? -Infinity),
           );
-        const wasAway = faults.some(
+        const wasUnavailable = faults.some(
           (fault) =>
             fault.member === from &&
             fault.certainty !== "unknown" &&
             fault.startMs < outage.startMs &&
-            overlaps(fault, outage, profile.reportDelayMs),
+            intervalsOverlap(fault, outage, profile.reportDelayMs),
         );
         // Every election raises the term by one, so that alone does not identify a disruptive server.
         // A deposed leader or a voter passes on a term that another member raised.
         const mayBeRelayed =
           from === outage.previous?.leader ||
-          filterByKind(
-            "heldLease",
+          filterElectionEventsByKind(
+            "ignoredInLease",
             sliceByTime(electionEvents, first.timeMs - electionMs, first.timeMs),
           ).some(({ candidate }) => candidate !== from);
         const skippedTerms =
           !mayBeRelayed && profile.library === "etcd" && first.newTerm > first.term + 1;
-        const isTransfer = filterByKind("campaign", events)[0]?.by === "transfer";
-        if (!isTransfer && (skippedTerms || (type !== "MsgVote" && (wasAlone || wasAway))))
-          return detectInOutage(
+        const isTransfer = filterElectionEventsByKind("campaign", events)[0]?.by === "transfer";
+        if (
+          !isTransfer &&
+          (skippedTerms || (type !== "MsgVote" && (campaignedAlone || wasUnavailable)))
+        )
+          return createDetectionInOutage(
             outage,
             [from],
             linesOf(stepDowns.filter(({ by }) => by?.from === from)),
-            wasAlone ? "confirmed" : "likely",
+            campaignedAlone ? "confirmed" : "likely",
           );
       }
       // The rejoining member's own log shows a leader with a much lower term.
@@ -168,11 +181,11 @@ const rejoinerWithHigherTerm = defineCause({
         }) =>
           isLeaderMessageType(fields.type) &&
           fields.term > fields.messageTerm + 1 &&
-          filterByKind("campaign", events).some(
+          filterElectionEventsByKind("campaign", events).some(
             (campaign) => campaign.member === member.id && campaign.term === fields.term,
           ),
       );
-      return detectInOutage(
+      return createDetectionInOutage(
         outage,
         ignored.slice(0, 1).map(({ member }) => member.id),
         ignored,
@@ -186,14 +199,14 @@ const rejoinerWithHigherTerm = defineCause({
 });
 
 /** Before etcd 3.3, a deposed leader treats the sender of the higher term as the new leader. */
-const falseLeadLivelock = defineCause({
+const falseLeadLivelock = defineCauseDetector({
   kind: "falseLeadLivelock",
   priority: "election",
   detect: detectPerOutage((outage, events) => {
-    const falseLeads = filterByKind("falseLead", events);
+    const falseLeads = filterElectionEventsByKind("falseLead", events);
     return falseLeads.length < 2
       ? []
-      : detectInOutage(
+      : createDetectionInOutage(
           outage,
           falseLeads.map(({ lead }) => lead),
           linesOf(falseLeads),
@@ -204,13 +217,13 @@ const falseLeadLivelock = defineCause({
   advise: advisePreVote,
 });
 
-const staleCandidate = defineCause({
+const staleCandidate = defineCauseDetector({
   kind: "staleCandidate",
   priority: "election",
   detect({ electionEvents, outages, summaries, electionMs }) {
     // Rejected pre-votes have no term, and disrupt nobody.
-    const rejections = filterByKind("rejected", electionEvents).filter(
-      ({ isBehind, term }) => isBehind && term !== null,
+    const rejections = filterElectionEventsByKind("rejected", electionEvents).filter(
+      ({ hasStaleLog: isBehind, term }) => isBehind && term !== null,
     );
     return [
       ...groupToMap(rejections, ({ timeMs }) =>
@@ -236,8 +249,10 @@ const staleCandidate = defineCause({
             );
         if (hadLeader) return [];
         if (outage !== undefined)
-          return detectInOutage(outage, [candidate], linesOf(own), "likely");
-        return outages.length > 0 ? [] : detectFromLines([candidate], linesOf(own), "likely");
+          return createDetectionInOutage(outage, [candidate], linesOf(own), "likely");
+        return outages.length > 0
+          ? []
+          : createDetectionFromLines([candidate], linesOf(own), "likely");
       }),
     );
   },
@@ -246,11 +261,11 @@ const staleCandidate = defineCause({
   advise: advisePreVote,
 });
 
-const splitVote = defineCause({
+const splitVote = defineCauseDetector({
   kind: "splitVote",
   priority: "election",
   detect: detectPerOutage((outage, events, { raftEvents }) => {
-    const wonTerms = new Set(filterByKind("elected", events).map(({ term }) => term));
+    const wonTerms = new Set(filterElectionEventsByKind("elected", events).map(({ term }) => term));
     // A member that rejects a request because it voted for itself is a candidate in the same term.
     const rejections = sliceByTime(raftEvents("rejectedVote"), outage.startMs, outage.endMs).filter(
       ({
@@ -259,7 +274,7 @@ const splitVote = defineCause({
         },
       }) => fields.type === "MsgVote" && fields.vote === fields.node && !wonTerms.has(fields.term),
     );
-    return detectInOutage(
+    return createDetectionInOutage(
       outage,
       rejections.flatMap(({ member, line }) => [member.id, line.parsed.fields.from]),
       rejections,
@@ -268,29 +283,29 @@ const splitVote = defineCause({
   }),
   describe: (_, { who }) => `${who} campaigned in the same term and split the vote.`,
   advise: (_, { profile }) => [
-    recommend(
+    createSafeAdvice(
       "longerElectionTimeout",
       `If this happens often, raise ${profile.timeoutSetting} on all members to at least ten round trips.`,
     ),
   ],
 });
 
-const lostQuorum = defineCause({
+const lostQuorum = defineCauseDetector({
   kind: "lostQuorum",
   priority: "symptom",
   detect: detectPerOutage((outage, events, { leaderless }) => {
     if (outage.faults.some(({ state }) => state === "partitioned" || state === "paused")) return [];
-    const stepDowns = linesOf(filterByKind("lostQuorum", events));
+    const stepDowns = linesOf(filterElectionEventsByKind("lostQuorum", events));
     const heard = new Set(
       events.flatMap((event) => ("candidate" in event ? [event.candidate] : [])),
     );
     const unanswered = leaderless.filter(
       (interval) =>
-        overlaps(interval, outage) &&
+        intervalsOverlap(interval, outage) &&
         !heard.has(interval.member) &&
         interval.campaigns.length > (interval.next === null ? 1 : 2),
     );
-    return detectInOutage(
+    return createDetectionInOutage(
       outage,
       [],
       [...stepDowns, ...unanswered.flatMap(({ campaigns }) => campaigns)],
@@ -300,8 +315,8 @@ const lostQuorum = defineCause({
   describe: ({ evidence }, { formatNames }) =>
     `${formatNames([...new Set(evidence.map(({ member }) => member.id))])} got no answer from a quorum.`,
   advise: () => [
-    recommend("seeOtherLogs", "Check the other members' logs before you change anything."),
-    recommend("fixNetwork", "Check the network between the members."),
+    createSafeAdvice("seeOtherLogs", "Check the other members' logs before you change anything."),
+    createSafeAdvice("fixNetwork", "Check the network between the members."),
   ],
 });
 

@@ -3,24 +3,33 @@
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { FatalErrorKind } from "../../history/history.ts";
 import { groupToMap } from "../../../util/group.ts";
-import { recommend } from "../advice.ts";
-import type { ErrorCatalog, ErrorMeaning } from "../advice.ts";
-import { defineCause, detectFromLines, extendUntilRecovery, quoteError } from "../cause.ts";
-import type { CauseContext, Detection } from "../cause.ts";
+import { createSafeAdvice } from "../advice.ts";
+import type { ErrorCatalog, ErrorInterpretation } from "../advice.ts";
+import {
+  defineCauseDetector,
+  createDetectionFromLines,
+  extendDetectionUntilRecovery,
+  shortenErrorMessage,
+} from "../cause.ts";
+import type { CauseTextContext, CauseDetection } from "../cause.ts";
 import { etcdErrorCatalog } from "../etcd-errors.ts";
 import { hashicorpErrorCatalog } from "../hashicorp-errors.ts";
 
-export interface ErrorDetection extends Detection {
+export interface ErrorDetection extends CauseDetection {
   /** The message as logged, for display only. */
   readonly text: string;
   /** Null if the message is not in the product's catalog. */
-  readonly meaning: ErrorMeaning | null;
+  readonly meaning: ErrorInterpretation | null;
 }
 
 const catalogOf = ({ profile }: LogAnalysis): ErrorCatalog =>
   profile.library === "etcd" ? etcdErrorCatalog : hashicorpErrorCatalog;
 
-function lookUpError(text: string, member: string, analysis: LogAnalysis): ErrorMeaning | null {
+function lookUpError(
+  text: string,
+  member: string,
+  analysis: LogAnalysis,
+): ErrorInterpretation | null {
   for (const [pattern, interpret] of catalogOf(analysis)) {
     const match = pattern.exec(text);
     if (match !== null) return interpret(analysis.formatNames([member]), match);
@@ -29,18 +38,18 @@ function lookUpError(text: string, member: string, analysis: LogAnalysis): Error
 }
 
 /** Returns one detection for each member with errors of a kind. The first error is the reason; later ones repeat it. */
-export function detectErrors(kind: FatalErrorKind, analysis: LogAnalysis): ErrorDetection[] {
+export function detectLoggedErrors(kind: FatalErrorKind, analysis: LogAnalysis): ErrorDetection[] {
   const lines = [...analysis.serverEvents("failure"), ...analysis.serverEvents("panic")]
-    .filter(({ line }) => line.event.of === kind)
+    .filter(({ line }) => line.event.errorKind === kind)
     .sort((a, b) => a.timeMs - b.timeMs);
   const byMember = groupToMap(
     lines,
     ({ member, line: { event } }) => (event.kind === "failure" ? event.member : null) ?? member.id,
   );
   return [...byMember].flatMap(([member, own]) => {
-    const text = own[0]!.line.event.why;
-    return detectFromLines([member], own).map((found) =>
-      extendUntilRecovery(
+    const text = own[0]!.line.event.message;
+    return createDetectionFromLines([member], own).map((found) =>
+      extendDetectionUntilRecovery(
         { ...found, text, meaning: lookUpError(text, member, analysis) },
         analysis,
       ),
@@ -48,41 +57,44 @@ export function detectErrors(kind: FatalErrorKind, analysis: LogAnalysis): Error
   });
 }
 
-const crashLoop = defineCause({
+const crashLoop = defineCauseDetector({
   kind: "crashLoop",
   priority: "error",
-  detect: (analysis) => detectErrors("crash", analysis),
-  describe: ({ text }, { who }) => `${who} panicked: ${quoteError(text)}.`,
+  detect: (analysis) => detectLoggedErrors("crash", analysis),
+  describe: ({ text }, { who }) => `${who} panicked: ${shortenErrorMessage(text)}.`,
   advise: (_, { who }) => [
-    recommend("upgrade", `Upgrade ${who} to the latest patch release of its version.`),
+    createSafeAdvice("upgrade", `Upgrade ${who} to the latest patch release of its version.`),
   ],
 });
 
 const errorTexts = {
-  describe: ({ meaning, text }: ErrorDetection, { who }: CauseContext) =>
-    meaning?.message ?? `${who} logged: ${quoteError(text)}.`,
+  describe: ({ meaning, text }: ErrorDetection, { who }: CauseTextContext) =>
+    meaning?.message ?? `${who} logged: ${shortenErrorMessage(text)}.`,
   advise: ({ meaning }: ErrorDetection) => [
     meaning === null
-      ? recommend("seeOtherLogs", "Read the lines around that error, and the other members' logs.")
-      : recommend(...meaning.advice),
+      ? createSafeAdvice(
+          "seeOtherLogs",
+          "Read the lines around that error, and the other members' logs.",
+        )
+      : createSafeAdvice(...meaning.advice),
   ],
 };
 
 /** Errors outside Raft, such as a port that is in use. They have no cause kind of their own. */
-const fatalError = defineCause({
+const fatalError = defineCauseDetector({
   kind: "unknown",
   priority: "error",
   detect: (analysis) => [
-    ...detectErrors("stopped", analysis),
-    ...detectErrors("exited", analysis).map((found) => ({
+    ...detectLoggedErrors("stopped", analysis),
+    ...detectLoggedErrors("exited", analysis).map((found) => ({
       ...found,
       certainty: "unknown" as const,
     })),
     // A refused change and a failed join follow from unreachable members, if the logs show any.
     ...(analysis.faults.some(({ error }) => error != null)
       ? []
-      : detectErrors("peersUnavailable", analysis)),
-    ...detectErrors("changeRefused", analysis).map((found) => ({
+      : detectLoggedErrors("peersUnavailable", analysis)),
+    ...detectLoggedErrors("changeRefused", analysis).map((found) => ({
       ...found,
       endMs: found.startMs,
       outages: [],
@@ -92,7 +104,7 @@ const fatalError = defineCause({
 });
 
 /** Healthy servers log errors too, so these count only where the logs show neither an election nor a peer's fault. */
-const otherError = defineCause({
+const otherError = defineCauseDetector({
   kind: "unknown",
   priority: "error",
   detect(analysis): ErrorDetection[] {
@@ -114,8 +126,9 @@ const otherError = defineCause({
     if (event === undefined) return [];
     const text = event.line.event.message;
     const panics = analysis.serverEvents("panic");
-    const isExit = panics.length > 0 && panics.every(({ line }) => line.event.of === "exited");
-    return detectFromLines(
+    const isExit =
+      panics.length > 0 && panics.every(({ line }) => line.event.errorKind === "exited");
+    return createDetectionFromLines(
       [event.member.id],
       [event],
       known === undefined && !isExit ? "unknown" : "likely",

@@ -1,30 +1,30 @@
 /** Causes in the life of a process: exits, restarts, seals and the first start. */
 
-import { formatClock } from "../../history/analysis.ts";
+import { formatLogTimeOfDay } from "../../history/analysis.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
-import type { DownReason, FaultPeriod } from "../../history/fault-period.ts";
-import { containsTime, isOngoing, overlaps } from "../../history/intervals.ts";
-import type { Outage } from "../../history/leadership.ts";
-import type { MemberSummary } from "../../history/member-summary.ts";
-import { isNewMember } from "../../history/observations.ts";
+import type { MemberDownReason, MemberFaultPeriod } from "../../history/fault-period.ts";
+import { containsTime, isIntervalOngoing, intervalsOverlap } from "../../history/intervals.ts";
+import type { LeaderOutage } from "../../history/leadership.ts";
+import type { MemberLogSummary } from "../../history/member-summary.ts";
+import { beginsWithFirstStart } from "../../history/observations.ts";
 import { groupToMap } from "../../../util/group.ts";
-import { recommend } from "../advice.ts";
+import { createSafeAdvice } from "../advice.ts";
 import {
-  combineFaults,
-  conjugate,
-  defineCause,
-  detectFromFaults,
-  detectInOutage,
-  sortByName,
+  combineFaultsIntoDetection,
+  chooseSingularOrPlural,
+  defineCauseDetector,
+  groupFaultsIntoDetections,
+  createDetectionInOutage,
+  sortMemberIdsByName,
 } from "../cause.ts";
 
-type DownPeriod = Extract<FaultPeriod, { state: "down" }>;
+type DownPeriod = Extract<MemberFaultPeriod, { state: "down" }>;
 
 const listDownPeriods = ({ faults }: LogAnalysis): DownPeriod[] =>
   faults.filter((fault) => fault.state === "down");
 
 /** Singular and plural predicates. */
-const exitDescriptions: Record<DownReason, readonly [string, string]> = {
+const exitDescriptions: Record<MemberDownReason, readonly [string, string]> = {
   stopped: ["was shut down", "were shut down"],
   killed: ["exited without logging a shutdown", "exited without logging a shutdown"],
   rebooted: ["went down with its host", "went down with their hosts"],
@@ -50,13 +50,13 @@ function findRollingRestarts(
   const runs: DownPeriod[][] = [];
   let run: DownPeriod[] = [];
   for (const period of periods.filter(
-    (candidate) => candidate.reason === "stopped" && !isOngoing(candidate),
+    (candidate) => candidate.reason === "stopped" && !isIntervalOngoing(candidate),
   )) {
     const pauseMs = period.startMs - (run.at(-1)?.endMs ?? period.startMs);
     if (pauseMs < 0 || pauseMs > maxRollingPauseMs) run = [];
     if (pauseMs < 0) continue;
     run = [...run.slice(run.findIndex(({ member }) => member === period.member) + 1), period];
-    const isCovered = ([id, { events }]: [string, MemberSummary]): boolean =>
+    const isCovered = ([id, { events }]: [string, MemberLogSummary]): boolean =>
       events[0]!.timeMs > period.endMs ||
       [...run, ...analysis.faults.filter((fault) => containsTime(fault, period.startMs))].some(
         ({ member }) => member === id,
@@ -69,7 +69,7 @@ function findRollingRestarts(
 /** An orderly leader has a successor before it exits. After a kill, an election timeout passes first. */
 function hasHandedOver(
   { member, startMs, exitMs = startMs, error }: DownPeriod,
-  { previous, next, ...outage }: Outage,
+  { previous, next, ...outage }: LeaderOutage,
   { electionMs }: LogAnalysis,
 ): boolean {
   // Once its peers find it gone, the missing member matters more than the handover.
@@ -82,25 +82,25 @@ function hasHandedOver(
   );
 }
 
-const memberDown = defineCause({
+const memberDown = defineCauseDetector({
   detect(analysis) {
     const periods = listDownPeriods(analysis).filter(
       ({ reason }) => reason !== "removed" && reason !== "sealed",
     );
     const rolling = findRollingRestarts(periods, analysis);
-    const others = detectFromFaults(
+    const others = groupFaultsIntoDetections(
       periods.filter((period) => !rolling.some((run) => run.includes(period))),
       analysis,
     );
     return [
       ...rolling.map((run) => ({
-        ...combineFaults(run, analysis),
+        ...combineFaultsIntoDetection(run, analysis),
         reason: "rollingRestart" as const,
       })),
       ...others.map((found) => {
         const reasons = new Set(
           found.periods.map(({ reason, error }) =>
-            reason === "killed" && error?.reason === "refused" && isOngoing(found)
+            reason === "killed" && error?.reason === "refused" && isIntervalOngoing(found)
               ? "refused"
               : reason,
           ),
@@ -114,12 +114,12 @@ const memberDown = defineCause({
         found.outages?.filter(
           (outage) =>
             !isLogStart ||
-            !isOngoing(outage) ||
+            !isIntervalOngoing(outage) ||
             analysis.leaderless.every(({ campaigns }) => campaigns.length === 0),
         ) ?? [];
       const isHandover =
         found.periods.length === 1 &&
-        isOngoing(found) &&
+        isIntervalOngoing(found) &&
         outages.length === 1 &&
         hasHandedOver(found.periods[0]!, outages[0]!, analysis);
       return {
@@ -143,18 +143,18 @@ const memberDown = defineCause({
     if (reason === "rollingRestart")
       return `Rolling restart: ${context.who} were shut down and restarted one at a time.`;
     const sentences = [
-      ...groupToMap(periods, (period) => `${period.reason} ${isOngoing(period)}`).values(),
+      ...groupToMap(periods, (period) => `${period.reason} ${isIntervalOngoing(period)}`).values(),
     ].map((group) => {
-      const members = sortByName(
+      const members = sortMemberIdsByName(
         group.map(({ member }) => member),
         context,
       );
       const [first] = group as [DownPeriod];
-      const exit = `${context.formatNames(members)} ${conjugate(members, ...exitDescriptions[first.reason])}`;
-      if (isOngoing(first))
-        return `${exit}; no log shows ${conjugate(members, "its", "their")} return.`;
+      const exit = `${context.formatNames(members)} ${chooseSingularOrPlural(members, ...exitDescriptions[first.reason])}`;
+      if (isIntervalOngoing(first))
+        return `${exit}; no log shows ${chooseSingularOrPlural(members, "its", "their")} return.`;
       if (first.reason === "restarted") return `${exit}.`;
-      const time = formatClock(context, first.endMs);
+      const time = formatLogTimeOfDay(context, first.endMs);
       return `${exit} and came back${time === null ? "" : ` at ${time}`}.`;
     });
     return sentences.join(" ");
@@ -163,7 +163,7 @@ const memberDown = defineCause({
     { periods, outages, isHandover },
     { who, formatNames, profile, history, electionMs, raftEvents, tenures, summaries },
   ) {
-    const stillDown = periods.filter(isOngoing).map(({ member }) => member);
+    const stillDown = periods.filter(isIntervalOngoing).map(({ member }) => member);
     const unseal =
       profile.name === "Vault"
         ? " A sealed server also refuses connections, and must be unsealed."
@@ -181,18 +181,18 @@ const memberDown = defineCause({
     const causedOutage = outages.some(({ startMs, endMs }) => endMs - startMs > electionMs);
     return [
       periods.some(({ reason }) => reason === "outOfMemory") &&
-        recommend("lessLoad", `Give ${who} more memory, or reduce the load.`),
+        createSafeAdvice("lessLoad", `Give ${who} more memory, or reduce the load.`),
       stillDown.length > 0 &&
-        recommend("startPeers", `Start ${formatNames(stillDown)} ${how}.${unseal}`),
+        createSafeAdvice("startPeers", `Start ${formatNames(stillDown)} ${how}.${unseal}`),
       !isOrderly &&
-        recommend(
+        createSafeAdvice(
           "seeOtherLogs",
           `If this was not intended, check the host logs of ${who} (OOM killer, probes, systemd).`,
         ),
       isOrderly &&
         causedOutage &&
         history.clusterSize !== 1 &&
-        recommend(
+        createSafeAdvice(
           "moveLeaderBeforeStop",
           `Before a planned stop, check that the other members form a quorum, and transfer leadership (${profile.transferLeadership}).`,
         ),
@@ -200,7 +200,7 @@ const memberDown = defineCause({
   },
 });
 
-const sealed = defineCause({
+const sealed = defineCauseDetector({
   kind: "sealed",
   priority: "trigger",
   detect(analysis) {
@@ -211,24 +211,27 @@ const sealed = defineCause({
         (other) =>
           other !== seal &&
           other.member === seal.member &&
-          overlaps(other, seal, analysis.electionMs),
+          intervalsOverlap(other, seal, analysis.electionMs),
       );
-    return detectFromFaults(
+    return groupFaultsIntoDetections(
       periods.filter(
-        (period) => period.reason === "sealed" && (isOngoing(period) || !isRestart(period)),
+        (period) => period.reason === "sealed" && (isIntervalOngoing(period) || !isRestart(period)),
       ),
       analysis,
     );
   },
   describe: ({ members }, { who }) =>
-    `${who} ${conjugate(members, ...exitDescriptions.sealed)}. A sealed server does not take part in Raft.`,
+    `${who} ${chooseSingularOrPlural(members, ...exitDescriptions.sealed)}. A sealed server does not take part in Raft.`,
   advise: (found, { who }) => [
-    isOngoing(found) &&
-      recommend("unseal", `Run vault operator unseal on ${who}, once for each required key.`),
+    isIntervalOngoing(found) &&
+      createSafeAdvice(
+        "unseal",
+        `Run vault operator unseal on ${who}, once for each required key.`,
+      ),
   ],
 });
 
-const bootstrap = defineCause({
+const bootstrap = defineCauseDetector({
   kind: "bootstrap",
   priority: "trigger",
   detect({ outages: [outage], leaderless, lastMs, electionMs }) {
@@ -246,9 +249,9 @@ const bootstrap = defineCause({
     const starts = leaderless.filter(
       (interval) =>
         interval.isStart &&
-        overlaps(interval, outage) &&
+        intervalsOverlap(interval, outage) &&
         interval.first.line.process <= (interval.first.member.raft[0]?.process ?? 0) &&
-        isNewMember(interval.first.member),
+        beginsWithFirstStart(interval.first.member),
     );
     // Counter-evidence: members that keep campaigning are not simply starting up.
     if (
@@ -257,19 +260,19 @@ const bootstrap = defineCause({
       starts.some(({ campaigns }) => campaigns.length > 0)
     )
       return [];
-    return detectInOutage(
+    return createDetectionInOutage(
       outage,
       [],
       starts.map(({ first }) => first),
     ).map((found) => ({ ...found, severity: "routine" as const }));
   },
   describe: (found) =>
-    isOngoing(found)
+    isIntervalOngoing(found)
       ? "These logs show a first start, and end before they name a leader."
       : "These logs show a first start and no fault.",
   advise: (found) => [
-    isOngoing(found) &&
-      recommend("seeOtherLogs", "Check the later lines and the other members' logs."),
+    isIntervalOngoing(found) &&
+      createSafeAdvice("seeOtherLogs", "Check the later lines and the other members' logs."),
   ],
 });
 

@@ -1,27 +1,27 @@
 /** Causes in the cluster's configuration: removals, wrong member lists, cluster IDs and addresses. */
 
 import type { HistoryEvent } from "../../history/causal-order.ts";
-import { isOngoing, overlaps, sliceByTime } from "../../history/intervals.ts";
+import { isIntervalOngoing, intervalsOverlap, sliceByTime } from "../../history/intervals.ts";
 import { groupToMap } from "../../../util/group.ts";
-import { recommend } from "../advice.ts";
-import type { Advice } from "../advice.ts";
+import { createSafeAdvice } from "../advice.ts";
+import type { OperatorAdvice } from "../advice.ts";
 import {
-  combineFaults,
-  conjugate,
-  defineCause,
-  detectFromLines,
-  extendUntilRecovery,
+  combineFaultsIntoDetection,
+  chooseSingularOrPlural,
+  defineCauseDetector,
+  createDetectionFromLines,
+  extendDetectionUntilRecovery,
 } from "../cause.ts";
-import type { CauseContext, Detection } from "../cause.ts";
+import type { CauseTextContext, CauseDetection } from "../cause.ts";
 import { findClusterIds } from "../data-safety.ts";
 import { buildPeersFile } from "../peers-file.ts";
-import { detectErrors } from "./errors.ts";
+import { detectLoggedErrors } from "./errors.ts";
 import { quorumSize } from "../../../../model/raft/node.ts";
 
-function adviseRejoin(_: Detection, { who, profile }: CauseContext): Advice[] {
+function adviseRejoin(_: CauseDetection, { who, profile }: CauseTextContext): OperatorAdvice[] {
   if (profile.library === "hashicorp")
     return [
-      recommend(
+      createSafeAdvice(
         "seeOtherLogs",
         `If that was not intended, let ${who} join again, and stop no other server until ${profile.listMembers} shows it as a voter.`,
       ),
@@ -34,14 +34,14 @@ function adviseRejoin(_: Detection, { who, profile }: CauseContext): Advice[] {
   ];
 }
 
-const memberRemoved = defineCause({
+const memberRemoved = defineCauseDetector({
   kind: "memberRemoved",
   priority: "data",
   detect: (analysis) =>
     analysis.faults
       .filter((fault) => fault.state === "down" && fault.reason === "removed")
       .map((period) => {
-        const found = combineFaults([period], analysis);
+        const found = combineFaultsIntoDetection([period], analysis);
         const outages =
           found.outages?.filter(
             ({ previous }) => previous === null || previous.leader === period.member,
@@ -49,18 +49,21 @@ const memberRemoved = defineCause({
         // A removal is complete unless the member is started again with its old data.
         const isRestarted = analysis.summaries
           .get(period.member)
-          ?.leaderless.some((interval) => interval.isStart && isOngoing(interval));
+          ?.leaderless.some((interval) => interval.isStart && isIntervalOngoing(interval));
         return { ...found, outages, endMs: isRestarted ? Infinity : period.startMs };
       }),
   describe: (_, { who }) => `${who} was removed from the cluster.`,
   advise: adviseRejoin,
 });
 
-const memberReplaced = defineCause({
+const memberReplaced = defineCauseDetector({
   kind: "memberRemoved",
   priority: "data",
   detect: (analysis) =>
-    detectErrors("replaced", analysis).map((found) => ({ ...found, certainty: "likely" as const })),
+    detectLoggedErrors("replaced", analysis).map((found) => ({
+      ...found,
+      certainty: "likely" as const,
+    })),
   describe: (_, { who }) =>
     `The peers of ${who} know its address under another ID: it was replaced, but still has its old data.`,
   advise: adviseRejoin,
@@ -70,11 +73,11 @@ const memberReplaced = defineCause({
  * Counter-evidence: a member that is starting or stopping does not know its peers, and a caller that
  * any member exchanges messages with, or misses, belongs to the cluster.
  */
-const unknownPeer = defineCause({
+const unknownPeer = defineCauseDetector({
   kind: "memberRemoved",
   priority: "network",
   detect: (analysis) =>
-    detectErrors("unknownPeer", analysis)
+    detectLoggedErrors("unknownPeer", analysis)
       .filter(({ members: [caller], evidence }) => {
         const isKnown =
           [...analysis.summaries].some(
@@ -85,7 +88,7 @@ const unknownPeer = defineCause({
             (fault) =>
               fault.member === member.id &&
               fault.state === "down" &&
-              overlaps(fault, { startMs: timeMs, endMs: timeMs }, analysis.electionMs),
+              intervalsOverlap(fault, { startMs: timeMs, endMs: timeMs }, analysis.electionMs),
           ) ||
           sliceByTime(
             analysis.serverEvents("peerRemoved"),
@@ -102,48 +105,50 @@ const unknownPeer = defineCause({
   describe: (_, { who }) =>
     `${who} contacts a member whose configuration does not contain it: it was removed, never added, or belongs to another cluster.`,
   advise: (_, { who, profile }) => [
-    recommend(
+    createSafeAdvice(
       "fixInitialCluster",
       `Compare ${profile.listMembers} here and on ${who} before you change anything.`,
     ),
   ],
 });
 
-const wrongInitialCluster = defineCause({
+const wrongInitialCluster = defineCauseDetector({
   kind: "wrongInitialCluster",
   priority: "data",
   // etcd also rejects a correct member list if it cannot resolve the names in it.
   detect: (analysis) =>
-    analysis.faults.some((fault) => isOngoing(fault) && fault.error?.reason === "noSuchHost")
+    analysis.faults.some(
+      (fault) => isIntervalOngoing(fault) && fault.error?.reason === "noSuchHost",
+    )
       ? []
-      : detectErrors("initialCluster", analysis),
+      : detectLoggedErrors("initialCluster", analysis),
   describe: ({ meaning }, { who }) =>
     meaning?.message ?? `${who} cannot start: its member list differs from the cluster's.`,
   advise: ({ meaning }, { who }) => [
     meaning === null
-      ? recommend(
+      ? createSafeAdvice(
           "fixInitialCluster",
           `Set --initial-cluster on ${who} to the members in etcdctl member list. If it is not among them, run etcdctl member add first.`,
         )
-      : recommend(...meaning.advice),
+      : createSafeAdvice(...meaning.advice),
   ],
 });
 
-const loopbackAddress = defineCause({
+const loopbackAddress = defineCauseDetector({
   kind: "wrongInitialCluster",
   priority: "configuration",
-  detect: (analysis) => detectErrors("loopbackAddress", analysis),
+  detect: (analysis) => detectLoggedErrors("loopbackAddress", analysis),
   describe: ({ text }, { who }) =>
     `${who} is ${text}, a loopback address that other hosts cannot reach.`,
   advise: (_, { who, profile }) => [
-    recommend(
+    createSafeAdvice(
       "fixNames",
       `Set ${profile.advertiseSetting} on ${who} to an address that the others can reach, and restart it.`,
     ),
   ],
 });
 
-const clusterIdMismatch = defineCause({
+const clusterIdMismatch = defineCauseDetector({
   kind: "clusterIdMismatch",
   priority: "data",
   detect({ serverEvents, history }) {
@@ -160,20 +165,20 @@ const clusterIdMismatch = defineCause({
     ].sort((a, b) => b.length - a.length);
     const members =
       largest.length > second.length ? involved.filter((id) => !largest.includes(id)) : involved;
-    return detectFromLines(members, lines).map((found) => ({ ...found, endMs: Infinity }));
+    return createDetectionFromLines(members, lines).map((found) => ({ ...found, endMs: Infinity }));
   },
   describe: ({ members }, { who }) =>
     `${who}${members.length > 1 ? "" : " and its peers"} have different cluster IDs and reject each other.`,
   // The larger side may be a new, empty cluster.
   advise: () => [
-    recommend(
+    createSafeAdvice(
       "fixInitialCluster",
       "Copy each data directory first. Compare both sides (etcdctl endpoint status: index, size). Keep the side with your data, and let the others join it with an empty directory and --initial-cluster-state existing.",
     ),
   ],
 });
 
-const addressesChanged = defineCause({
+const addressesChanged = defineCauseDetector({
   kind: "addressesChanged",
   priority: "configuration",
   detect(analysis) {
@@ -196,16 +201,18 @@ const addressesChanged = defineCause({
       (analysis.leader.state === "leads" || moved.size < analysis.summaries.size)
     )
       return [];
-    return detectFromLines([...moved], starts).map((found) => extendUntilRecovery(found, analysis));
+    return createDetectionFromLines([...moved], starts).map((found) =>
+      extendDetectionUntilRecovery(found, analysis),
+    );
   },
   describe: ({ members }, { who }) =>
-    `${who} started at ${conjugate(members, "a new address", "new addresses")}, but the Raft configuration still had the old ${conjugate(members, "one", "ones")}.`,
+    `${who} started at ${chooseSingularOrPlural(members, "a new address", "new addresses")}, but the Raft configuration still had the old ${chooseSingularOrPlural(members, "one", "ones")}.`,
   advise(found, { history, leader, profile, who, formatNames }) {
-    if (!isOngoing(found)) return [];
+    if (!isIntervalOngoing(found)) return [];
     // The other servers may be healthy, and a forced configuration would end that.
     if (leader.state !== "none")
       return [
-        recommend(
+        createSafeAdvice(
           "seeOtherLogs",
           `Check ${profile.listMembers} on another server. If there is a leader, let only ${who} join again. If not, explain the logs of all servers together.`,
         ),
@@ -213,7 +220,7 @@ const addressesChanged = defineCause({
     const file = buildPeersFile(history, formatNames);
     if (!file.established)
       return [
-        recommend(
+        createSafeAdvice(
           "seeOtherLogs",
           `Do not write peers.json yet: ${file.problem}. Restart each server so that it logs its configuration, then explain all logs together.`,
         ),
@@ -232,25 +239,25 @@ const addressesChanged = defineCause({
   },
 });
 
-const neverBootstrapped = defineCause({
+const neverBootstrapped = defineCauseDetector({
   kind: "neverBootstrapped",
   priority: "trigger",
   detect(analysis) {
     const lines = analysis.tenures.length > 0 ? [] : analysis.serverEvents("notBootstrapped");
-    return detectFromLines(
+    return createDetectionFromLines(
       lines.map(({ member }) => member.id),
       lines,
       "likely",
-    ).map((found) => extendUntilRecovery(found, analysis));
+    ).map((found) => extendDetectionUntilRecovery(found, analysis));
   },
   describe: ({ members }, { who }) =>
-    `${who} ${conjugate(members, "is", "are")} waiting for more servers before the first election.`,
+    `${who} ${chooseSingularOrPlural(members, "is", "are")} waiting for more servers before the first election.`,
   advise: () => [
-    recommend(
+    createSafeAdvice(
       "startPeers",
       "Start the missing servers: bootstrap_expect sets how many are needed.",
     ),
-    recommend(
+    createSafeAdvice(
       "fixInitialCluster",
       "If all are running, check retry_join, and that all have the same bootstrap_expect.",
     ),

@@ -4,16 +4,22 @@ import type { CauseKind } from "../../../schema/explanation.ts";
 import { formatDuration } from "../../../util/format.ts";
 import { isLoopbackAddress } from "../../hashicorp/identity.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
-import type { FaultPeriod } from "../../history/fault-period.ts";
-import { containsTime, isOngoing } from "../../history/intervals.ts";
-import { filterByKind, ownEventsOf } from "../../history/observations.ts";
+import type { MemberFaultPeriod } from "../../history/fault-period.ts";
+import { containsTime, isIntervalOngoing } from "../../history/intervals.ts";
+import { filterElectionEventsByKind, listEventsLoggedBy } from "../../history/observations.ts";
 import { groupToMap } from "../../../util/group.ts";
 import { classifyNetworkError, pickMostSpecificError } from "../../network-errors.ts";
 import type { NetworkError, NetworkReason, TlsProblem } from "../../network-errors.ts";
-import { recommend } from "../advice.ts";
-import type { Advice } from "../advice.ts";
-import { conjugate, defineCause, detectFromFaults, detectFromLines, quoteError } from "../cause.ts";
-import type { Detection } from "../cause.ts";
+import { createSafeAdvice } from "../advice.ts";
+import type { OperatorAdvice } from "../advice.ts";
+import {
+  chooseSingularOrPlural,
+  defineCauseDetector,
+  groupFaultsIntoDetections,
+  createDetectionFromLines,
+  shortenErrorMessage,
+} from "../cause.ts";
+import type { CauseDetection } from "../cause.ts";
 
 const errorDescriptions: Record<Exclude<NetworkReason, "certificate">, string> = {
   refused: "connections were refused",
@@ -27,57 +33,60 @@ const errorDescriptions: Record<Exclude<NetworkReason, "certificate">, string> =
 
 function describeError(error: NetworkError | null): string {
   if (error === null) return "no line gives the reason";
-  if (error.reason === null) return quoteError(error.text);
+  if (error.reason === null) return shortenErrorMessage(error.text);
   if (error.reason !== "certificate") return errorDescriptions[error.reason];
   if (error.problem === "rejectedByPeer")
     return "the other side rejected this member's certificate";
   return error.problem === "schemeMismatch"
     ? "one side uses HTTPS and the other HTTP"
-    : `TLS error (${quoteError(error.text)})`;
+    : `TLS error (${shortenErrorMessage(error.text)})`;
 }
 
-const wrongNameAdvice = recommend(
+const wrongNameAdvice = createSafeAdvice(
   "renewCertificates",
   "Issue certificates that name the addresses that the members really use.",
 );
-const tlsAdvice: Record<TlsProblem, Advice> = {
-  rejectedByPeer: recommend(
+const tlsAdvice: Record<TlsProblem, OperatorAdvice> = {
+  rejectedByPeer: createSafeAdvice(
     "renewCertificates",
     "Check this member's certificate: issuer, names and validity period.",
   ),
-  schemeMismatch: recommend("fixNames", "Use the same URL scheme, https or http, on both sides."),
-  notYetValid: recommend(
+  schemeMismatch: createSafeAdvice(
+    "fixNames",
+    "Use the same URL scheme, https or http, on both sides.",
+  ),
+  notYetValid: createSafeAdvice(
     "fixClock",
     "Correct the clock: by its time, the certificates are not valid yet.",
   ),
-  expired: recommend(
+  expired: createSafeAdvice(
     "renewCertificates",
     "If the clocks are right, renew the certificates and restart the processes that use them.",
   ),
-  keyUsage: recommend(
+  keyUsage: createSafeAdvice(
     "renewCertificates",
     "Issue certificates that allow both serverAuth and clientAuth.",
   ),
   wrongName: wrongNameAdvice,
   wrongPeerName: wrongNameAdvice,
-  untrusted: recommend(
+  untrusted: createSafeAdvice(
     "renewCertificates",
     "Issue certificates from an authority that both sides trust.",
   ),
 };
 
-function adviseOnError(error: NetworkError | null, who: string): Advice {
+function adviseOnError(error: NetworkError | null, who: string): OperatorAdvice {
   if (error?.reason === "certificate") return tlsAdvice[error.problem];
   if (error?.reason === "noSuchHost")
-    return recommend("fixNames", `Fix DNS, or the peer addresses of ${who}.`);
-  return recommend("fixNetwork", `Check the network of ${who}: firewall, routes and link.`);
+    return createSafeAdvice("fixNames", `Fix DNS, or the peer addresses of ${who}.`);
+  return createSafeAdvice("fixNetwork", `Check the network of ${who}: firewall, routes and link.`);
 }
 
-function detectNetworkFaults<Period extends FaultPeriod>(
+function detectNetworkFaults<Period extends MemberFaultPeriod>(
   periods: readonly Period[],
   analysis: LogAnalysis,
 ) {
-  return detectFromFaults(periods, analysis).map((found) => {
+  return groupFaultsIntoDetections(periods, analysis).map((found) => {
     const error = pickMostSpecificError(found.periods.map((period) => period.error ?? null));
     return {
       ...found,
@@ -87,10 +96,10 @@ function detectNetworkFaults<Period extends FaultPeriod>(
   });
 }
 
-const kindByReason = ({ reason }: Detection): CauseKind =>
+const kindByReason = ({ reason }: CauseDetection): CauseKind =>
   reason === null ? "linkLost" : "peersUnreachable";
 
-const partition = defineCause({
+const partition = defineCauseDetector({
   kind: kindByReason,
   priority: "process",
   detect: (analysis) =>
@@ -102,17 +111,17 @@ const partition = defineCause({
     const endedWithProcess = leaderless.some(
       ({ endMs, next, endedSilently }) => endMs === found.endMs && next === null && !endedSilently,
     );
-    if (endedWithProcess && !isOngoing(found))
+    if (endedWithProcess && !isIntervalOngoing(found))
       return `${who} lost contact with the leader before exiting: ${describeError(found.error)}.`;
-    const extent = isOngoing(found)
+    const extent = isIntervalOngoing(found)
       ? "No log shows a reconnection"
       : `Contact resumed after about ${formatDuration(found.endMs - found.startMs)}`;
-    return `${who} ${conjugate(found.members, "was", "were")} running but partitioned: ${describeError(found.error)}. ${extent}.`;
+    return `${who} ${chooseSingularOrPlural(found.members, "was", "were")} running but partitioned: ${describeError(found.error)}. ${extent}.`;
   },
   advise: ({ error }, { who }) => [adviseOnError(error, who)],
 });
 
-const unreachable = defineCause({
+const unreachable = defineCauseDetector({
   kind: kindByReason,
   priority: "network",
   detect: (analysis) =>
@@ -127,7 +136,7 @@ const unreachable = defineCause({
         found.error?.reason !== "certificate" &&
         found.periods.every(
           ({ member, startMs }) =>
-            (ownEventsOf(analysis, member).at(-1)?.timeMs ?? Infinity) < startMs,
+            (listEventsLoggedBy(analysis, member).at(-1)?.timeMs ?? Infinity) < startMs,
         ),
       // Nobody is blamed while either side may be at fault.
       members: found.certainty === "unknown" ? [] : found.members,
@@ -148,28 +157,28 @@ const unreachable = defineCause({
     const mayBeDown = peers.filter((id) => !reporters.includes(id));
     return [
       found.isSilent && certainty !== "unknown"
-        ? recommend("seeOtherLogs", `Check the host and the process of ${who}.`)
+        ? createSafeAdvice("seeOtherLogs", `Check the host and the process of ${who}.`)
         : adviseOnError(
             error,
             certainty === "unknown" ? formatNames([...new Set([...reporters, ...peers])]) : who,
           ),
-      isOngoing(found) &&
+      isIntervalOngoing(found) &&
         error?.reason !== "certificate" &&
         mayBeDown.length > 0 &&
-        recommend(
+        createSafeAdvice(
           "startPeers",
-          `Start ${formatNames(mayBeDown)} if ${conjugate(mayBeDown, "it is", "they are")} down.`,
+          `Start ${formatNames(mayBeDown)} if ${chooseSingularOrPlural(mayBeDown, "it is", "they are")} down.`,
         ),
     ];
   },
 });
 
 /** A voter that ignores a candidate for more than a timeout has a leader that the candidate does not hear. */
-const unheardLeader = defineCause({
+const unheardLeader = defineCauseDetector({
   kind: "linkLost",
   priority: "symptom",
   detect({ electionEvents, electionMs, summaries, outages }) {
-    const ignored = filterByKind("heldLease", electionEvents).filter(
+    const ignored = filterElectionEventsByKind("ignoredInLease", electionEvents).filter(
       ({ candidate, timeMs }) =>
         !summaries.has(candidate) && !outages.some((outage) => containsTime(outage, timeMs)),
     );
@@ -185,7 +194,7 @@ const unheardLeader = defineCause({
     }
     return runs
       .flatMap((run) =>
-        detectFromLines(
+        createDetectionFromLines(
           [run[0]!.candidate],
           run.map(({ event }) => event),
           "likely",
@@ -199,7 +208,7 @@ const unheardLeader = defineCause({
 });
 
 /** Incoming TLS connections that this member rejects. The caller may be a peer or a client. */
-const rejectedConnections = defineCause({
+const rejectedConnections = defineCauseDetector({
   detect({ serverEvents, leader, faults, lastMs }) {
     const rejections = serverEvents("connectionRejected")
       .map((event) => ({
@@ -232,7 +241,7 @@ const rejectedConnections = defineCause({
           fault.state === "down" &&
           (fault.reason === "stopped" || fault.reason === "restarted"),
       );
-    return detectFromLines(
+    return createDetectionFromLines(
       peers,
       rejections.map(({ event }) => event),
       "likely",
@@ -256,20 +265,20 @@ const rejectedConnections = defineCause({
 /** A rejected caller that is silent for this long has stopped trying. */
 const maxRetryIntervalMs = 300_000;
 
-const clockDrift = defineCause({
+const clockDrift = defineCauseDetector({
   kind: "none",
   priority: "symptom",
   detect({ serverEvents, faults }) {
     // A probe that a fault has delayed looks like a clock difference.
     const lines = faults.length > 0 ? [] : serverEvents("clockDrift");
-    return detectFromLines(
+    return createDetectionFromLines(
       lines.map(({ line }) => line.event.peer),
       lines,
     ).map((found) => ({ ...found, severity: "warning" as const }));
   },
   describe: (_, { who }) =>
     `The clock of ${who} differs from a peer's. That affects certificates, but not elections.`,
-  advise: () => [recommend("fixClock", "Synchronize the clocks of all members with NTP.")],
+  advise: () => [createSafeAdvice("fixClock", "Synchronize the clocks of all members with NTP.")],
 });
 
 export const networkCauses = [

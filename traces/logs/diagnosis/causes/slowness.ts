@@ -2,21 +2,26 @@
 
 import { formatDuration } from "../../../util/format.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
-import { containsTime, overlaps, sliceByTime } from "../../history/intervals.ts";
-import { filterByKind } from "../../history/observations.ts";
+import { containsTime, intervalsOverlap, sliceByTime } from "../../history/intervals.ts";
+import { filterElectionEventsByKind } from "../../history/observations.ts";
 import { listSlowOperations } from "../../history/stalls.ts";
-import { recommend } from "../advice.ts";
-import { conjugate, defineCause, detectFromFaults, detectFromLines } from "../cause.ts";
-import type { Detection } from "../cause.ts";
+import { createSafeAdvice } from "../advice.ts";
+import {
+  chooseSingularOrPlural,
+  defineCauseDetector,
+  groupFaultsIntoDetections,
+  createDetectionFromLines,
+} from "../cause.ts";
+import type { CauseDetection } from "../cause.ts";
 
 const listPauses = ({ faults }: LogAnalysis) => faults.filter((fault) => fault.state === "paused");
 
 /** A member that resumes may campaign at once and depose the leader. That outage is due to the pause. */
-function addOutagesOnResume<Found extends Detection>(
+function addOutagesOnResume<Found extends CauseDetection>(
   found: Found,
   { outages, electionEvents, electionMs }: LogAnalysis,
 ): Found {
-  const disruptions = filterByKind(
+  const disruptions = filterElectionEventsByKind(
     "deposed",
     sliceByTime(electionEvents, found.startMs, found.endMs + 3 * electionMs),
   ).filter(({ by }) => by !== null && found.members.includes(by.from));
@@ -30,28 +35,28 @@ function addOutagesOnResume<Found extends Detection>(
   };
 }
 
-const processPaused = defineCause({
+const processPaused = defineCauseDetector({
   kind: "processPaused",
   priority: "trigger",
   detect: (analysis) =>
-    detectFromFaults(
+    groupFaultsIntoDetections(
       listPauses(analysis).filter(({ reason }) => reason === "silent"),
       analysis,
     ).map((found) => addOutagesOnResume(found, analysis)),
   describe({ members, periods: [first] }, { who }) {
     const duration =
       first?.durationMs == null ? "" : ` for about ${formatDuration(first.durationMs)}`;
-    return `${who} ${conjugate(members, "was", "were")} paused${duration}: unresponsive, without the election timeouts that a partitioned member logs.`;
+    return `${who} ${chooseSingularOrPlural(members, "was", "were")} paused${duration}: unresponsive, without the election timeouts that a partitioned member logs.`;
   },
   advise: (_, { who }) => [
-    recommend(
+    createSafeAdvice(
       "lessLoad",
       `Check the host of ${who} for VM pauses, CPU starvation, swapping or a hung disk.`,
     ),
   ],
 });
 
-const slowMember = defineCause({
+const slowMember = defineCauseDetector({
   detect(analysis) {
     const pauses = listPauses(analysis);
     return [...analysis.summaries].flatMap(([id, summary]) => {
@@ -77,9 +82,10 @@ const slowMember = defineCause({
       const wasLeader =
         operations.some(({ kind }) => kind === "heartbeat") ||
         analysis.tenures.some(
-          (tenure) => tenure.leader === id && stalls.some((stall) => overlaps(stall, tenure)),
+          (tenure) =>
+            tenure.leader === id && stalls.some((stall) => intervalsOverlap(stall, tenure)),
         );
-      return detectFromLines(
+      return createDetectionFromLines(
         [id],
         operations.map(({ event }) => event),
       ).map((found) => ({
@@ -105,24 +111,24 @@ const slowMember = defineCause({
   },
   advise: ({ worst, wasLeader }, { who, profile, history }) => [
     worst.kind !== "disk" &&
-      recommend("lessLoad", `Reduce the load on ${who}, or give it more CPU.`),
-    recommend("fasterDisk", `Give ${who} a dedicated disk that syncs within 10 ms.`),
+      createSafeAdvice("lessLoad", `Reduce the load on ${who}, or give it more CPU.`),
+    createSafeAdvice("fasterDisk", `Give ${who} a dedicated disk that syncs within 10 ms.`),
     wasLeader &&
       history.clusterSize !== 1 &&
-      recommend(
+      createSafeAdvice(
         "longerElectionTimeout",
         `Until then, raise ${profile.timeoutSetting} on all members.`,
       ),
   ],
 });
 
-const slowRequests = defineCause({
+const slowRequests = defineCauseDetector({
   kind: "none",
   priority: "symptom",
   detect({ serverEvents, outages, faults }) {
     const lines = outages.length + faults.length > 0 ? [] : serverEvents("applySlow");
-    const maxMs = lines.reduce((max, { line }) => Math.max(max, line.event.tookMs ?? 0), 0);
-    return detectFromLines([], lines).map((found) => ({
+    const maxMs = lines.reduce((max, { line }) => Math.max(max, line.event.durationMs ?? 0), 0);
+    return createDetectionFromLines([], lines).map((found) => ({
       ...found,
       maxMs,
       severity: "warning" as const,
@@ -131,7 +137,10 @@ const slowRequests = defineCause({
   describe: ({ maxMs }) =>
     `Requests took up to ${formatDuration(maxMs)}. These logs show no other problem.`,
   advise: () => [
-    recommend("lessLoad", "If that is too slow, use faster disks, more CPU, or fewer large reads."),
+    createSafeAdvice(
+      "lessLoad",
+      "If that is too slow, use faster disks, more CPU, or fewer large reads.",
+    ),
   ],
 });
 

@@ -1,18 +1,26 @@
 /** Causes in a member's data: corruption, lost entries and lack of space. */
 
 import { groupToMap } from "../../../util/group.ts";
-import { recommend } from "../advice.ts";
-import type { Advice } from "../advice.ts";
-import { defineCause, detectFromLines, extendUntilRecovery, quoteError } from "../cause.ts";
-import type { CauseContext, Detection } from "../cause.ts";
-import { detectErrors } from "./errors.ts";
+import { createSafeAdvice } from "../advice.ts";
+import type { OperatorAdvice } from "../advice.ts";
+import {
+  defineCauseDetector,
+  createDetectionFromLines,
+  extendDetectionUntilRecovery,
+  shortenErrorMessage,
+} from "../cause.ts";
+import type { CauseTextContext, CauseDetection } from "../cause.ts";
+import { detectLoggedErrors } from "./errors.ts";
 
 /** Logs rarely prove that the other members hold everything, so the operator must check before emptying anything. */
-function adviseReplacement(_: Detection, { who, history, profile }: CauseContext): Advice[] {
+function adviseReplacement(
+  _: CauseDetection,
+  { who, history, profile }: CauseTextContext,
+): OperatorAdvice[] {
   const copy = `Copy the data directory of ${who} first.` as const;
   if (profile.library === "hashicorp")
     return [
-      recommend(
+      createSafeAdvice(
         "seeOtherLogs",
         `${copy} Check that the others have a leader, and stop none of them until ${profile.listMembers} shows ${who} as a voter again.`,
       ),
@@ -24,15 +32,15 @@ function adviseReplacement(_: Detection, { who, history, profile }: CauseContext
   return [{ kind: "removeAndAddMember", message: `${copy} ${steps}` }];
 }
 
-const dataCorrupt = defineCause({
+const dataCorrupt = defineCauseDetector({
   kind: "dataCorrupt",
   priority: "data",
-  detect: (analysis) => detectErrors("corrupt", analysis),
-  describe: ({ text }, { who }) => `${who} reported corrupt data: ${quoteError(text)}.`,
+  detect: (analysis) => detectLoggedErrors("corrupt", analysis),
+  describe: ({ text }, { who }) => `${who} reported corrupt data: ${shortenErrorMessage(text)}.`,
   advise: (found, context) => [
     // See etcd issue 11918.
     context.history.members.some(({ version }) => version === "3.3.21" || version === "3.4.8") &&
-      recommend(
+      createSafeAdvice(
         "upgrade",
         "Try the next patch release first: etcd 3.3.21 and 3.4.8 report a CRC mismatch for intact data.",
       ),
@@ -40,10 +48,10 @@ const dataCorrupt = defineCause({
   ],
 });
 
-const dataDiverged = defineCause({
+const dataDiverged = defineCauseDetector({
   kind: "dataCorrupt",
   priority: "configuration",
-  detect: (analysis) => detectErrors("hashMismatch", analysis),
+  detect: (analysis) => detectLoggedErrors("hashMismatch", analysis),
   describe: (_, { who }) =>
     `The data of ${who} differs from a peer's. The logs do not show which is right.`,
   advise: () => [
@@ -55,18 +63,18 @@ const dataDiverged = defineCause({
   ],
 });
 
-const logLost = defineCause({
+const logLost = defineCauseDetector({
   kind: "logLost",
   priority: "data",
-  detect(analysis): Detection[] {
+  detect(analysis): CauseDetection[] {
     const panics = [
       ...groupToMap(analysis.raftEvents("commitOutOfRange"), ({ member }) => member.id),
     ];
     return [
-      ...detectErrors("logLost", analysis),
+      ...detectLoggedErrors("logLost", analysis),
       ...panics
-        .flatMap(([id, lines]) => detectFromLines([id], lines))
-        .map((found) => extendUntilRecovery(found, analysis)),
+        .flatMap(([id, lines]) => createDetectionFromLines([id], lines))
+        .map((found) => extendDetectionUntilRecovery(found, analysis)),
     ];
   },
   describe: (_, { who }) =>
@@ -74,28 +82,28 @@ const logLost = defineCause({
   advise: adviseReplacement,
 });
 
-const diskFull = defineCause({
+const diskFull = defineCauseDetector({
   kind: "outOfSpace",
   priority: "data",
-  detect: (analysis) => detectErrors("diskFull", analysis),
+  detect: (analysis) => detectLoggedErrors("diskFull", analysis),
   describe: (_, { who }) => `The disk of ${who} is full.`,
   advise: (_, { who }) => [
-    recommend(
+    createSafeAdvice(
       "startPeers",
       `Free space on the disk of ${who}, outside its data directory, and start it again.`,
     ),
   ],
 });
 
-const quotaExceeded = defineCause({
+const quotaExceeded = defineCauseDetector({
   kind: "outOfSpace",
   priority: "data",
   // The alarm survives elections and restarts.
   detect: (analysis) =>
-    detectErrors("noSpace", analysis).map((found) => ({ ...found, endMs: Infinity })),
+    detectLoggedErrors("noSpace", analysis).map((found) => ({ ...found, endMs: Infinity })),
   describe: () => "The database reached its quota, after which it accepts only reads and deletes.",
   advise: () => [
-    recommend(
+    createSafeAdvice(
       "compactAndDefragment",
       "Compact, defragment one member at a time, and run etcdctl alarm disarm; or raise --quota-backend-bytes.",
     ),

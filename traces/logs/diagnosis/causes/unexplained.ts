@@ -1,35 +1,42 @@
 /** What is reported when no cause is found. The ranking drops an outage's entry if another finding explains it. */
 
-import { findEventAt } from "../../history/analysis.ts";
+import { findLogEventAtTime } from "../../history/analysis.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { HistoryEvent } from "../../history/causal-order.ts";
-import { isOngoing, overlaps } from "../../history/intervals.ts";
+import { isIntervalOngoing, intervalsOverlap } from "../../history/intervals.ts";
 import { unnamedLeaderId } from "../../history/leadership.ts";
-import { ownEventsOf } from "../../history/observations.ts";
-import { recommend } from "../advice.ts";
-import { defineCause, detectFromLines, detectInOutage } from "../cause.ts";
+import { listEventsLoggedBy } from "../../history/observations.ts";
+import { createSafeAdvice } from "../advice.ts";
+import {
+  defineCauseDetector,
+  createDetectionFromLines,
+  createDetectionInOutage,
+} from "../cause.ts";
 
-const readMoreLogs = recommend(
+const readMoreLogs = createSafeAdvice(
   "seeOtherLogs",
   "Check the other members' logs, and a longer part of these, before you change anything.",
 );
 
-const unexplainedOutage = defineCause({
+const unexplainedOutage = defineCauseDetector({
   kind: "unknown",
   priority: "unexplained",
   detect: (analysis) =>
     analysis.outages.flatMap((outage) =>
-      detectInOutage(outage, [], [findEventAt(analysis, outage.startMs)], "unknown").map(
-        (found) => ({
-          ...found,
-          outage,
-          // An excerpt that begins with the end of an election does not show an outage.
-          severity:
-            outage.previous === null && outage.endMs - outage.startMs <= analysis.electionMs
-              ? ("warning" as const)
-              : ("fault" as const),
-        }),
-      ),
+      createDetectionInOutage(
+        outage,
+        [],
+        [findLogEventAtTime(analysis, outage.startMs)],
+        "unknown",
+      ).map((found) => ({
+        ...found,
+        outage,
+        // An excerpt that begins with the end of an election does not show an outage.
+        severity:
+          outage.previous === null && outage.endMs - outage.startMs <= analysis.electionMs
+            ? ("warning" as const)
+            : ("fault" as const),
+      })),
     ),
   describe: ({ outage: { previous } }, { formatNames }) =>
     previous === null
@@ -37,9 +44,9 @@ const unexplainedOutage = defineCause({
       : `These logs do not show why the leader${previous.leader === unnamedLeaderId ? "" : ` ${formatNames([previous.leader])}`} was lost.`,
   advise: (found, { history }) => [
     readMoreLogs,
-    isOngoing(found) &&
+    isIntervalOngoing(found) &&
       history.clusterSize !== 1 &&
-      recommend("fixNetwork", "Check the network between the members."),
+      createSafeAdvice("fixNetwork", "Check the network between the members."),
   ],
 });
 
@@ -55,12 +62,12 @@ function dropExplained(
   return lines.filter(
     ({ timeMs }) =>
       !known.some((interval) =>
-        overlaps(interval, { startMs: timeMs, endMs: timeMs }, requestTimeoutMs),
+        intervalsOverlap(interval, { startMs: timeMs, endMs: timeMs }, requestTimeoutMs),
       ),
   );
 }
 
-const unexplainedCampaigns = defineCause({
+const unexplainedCampaigns = defineCauseDetector({
   kind: "unknown",
   priority: "unexplained",
   detect(analysis) {
@@ -69,17 +76,17 @@ const unexplainedCampaigns = defineCause({
         event.kind === "campaign" ||
         event.kind === "preCampaign" ||
         ("candidate" in event &&
-          (ownEventsOf(analysis, event.candidate)[0]?.timeMs ?? Infinity) > event.timeMs),
+          (listEventsLoggedBy(analysis, event.candidate)[0]?.timeMs ?? Infinity) > event.timeMs),
     );
     const isCovered = (timeMs: number): boolean =>
       [...analysis.outages, ...analysis.faults].some((interval) =>
-        overlaps(interval, { startMs: timeMs, endMs: timeMs }, 3 * analysis.electionMs),
+        intervalsOverlap(interval, { startMs: timeMs, endMs: timeMs }, 3 * analysis.electionMs),
       );
     const lines = [
       ...events.map(({ event }) => event),
       ...(analysis.outages.length > 0 ? [] : analysis.raftEvents("lowerTerm")),
     ];
-    return detectFromLines(
+    return createDetectionFromLines(
       [],
       lines.filter(({ timeMs }) => !isCovered(timeMs)),
       "unknown",
@@ -89,20 +96,24 @@ const unexplainedCampaigns = defineCause({
   advise: () => [readMoreLogs],
 });
 
-const failedSnapshots = defineCause({
+const failedSnapshots = defineCauseDetector({
   kind: "unknown",
   priority: "unexplained",
   detect: (analysis) =>
-    detectFromLines([], dropExplained(analysis.raftEvents("snapshotFailed"), analysis), "unknown"),
+    createDetectionFromLines(
+      [],
+      dropExplained(analysis.raftEvents("snapshotFailed"), analysis),
+      "unknown",
+    ),
   describe: () => "The leader failed to send a snapshot to a follower. These logs do not show why.",
   advise: () => [readMoreLogs],
 });
 
-const failedRequests = defineCause({
+const failedRequests = defineCauseDetector({
   kind: "unknown",
   priority: "unexplained",
   detect: (analysis) =>
-    detectFromLines(
+    createDetectionFromLines(
       [],
       dropExplained(
         [...analysis.serverEvents("requestFailed"), ...analysis.serverEvents("transferFailed")],
@@ -113,12 +124,12 @@ const failedRequests = defineCause({
   describe: () => "Requests failed or timed out. These logs do not show why.",
   advise: (_, { serverEvents }) => [
     serverEvents("applySlow").some(({ line }) => line.event.isOwn) &&
-      recommend("lessLoad", "Writes are slow to apply: check disk, CPU and memory."),
+      createSafeAdvice("lessLoad", "Writes are slow to apply: check disk, CPU and memory."),
     readMoreLogs,
   ],
 });
 
-const noFault = defineCause({
+const noFault = defineCauseDetector({
   detect: ({ history, order, leader }) => [
     {
       members: [],
@@ -136,9 +147,10 @@ const noFault = defineCause({
   describe: ({ isTruncated }) =>
     isTruncated ? "The lines are truncated at the terminal's width." : "These logs show no fault.",
   advise: ({ isTruncated }, { leader }) => [
-    isTruncated && recommend("seeOtherLogs", "Provide whole lines: journalctl -u etcd --no-pager."),
+    isTruncated &&
+      createSafeAdvice("seeOtherLogs", "Provide whole lines: journalctl -u etcd --no-pager."),
     leader.state !== "leads" &&
-      recommend(
+      createSafeAdvice(
         "seeOtherLogs",
         "If something is wrong, check the later lines and the other members' logs.",
       ),
