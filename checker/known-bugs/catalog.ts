@@ -283,8 +283,7 @@ export const knownBugs: readonly KnownBug[] = [
     bug: {},
     fix: null,
     fixDescription:
-      "Raft has no fix, because its safety depends on the log comparison in votes. The links " +
-      "must be repaired.",
+      "None. Raft's safety depends on the log comparison, so the links must be repaired.",
     start: {
       electionTick: 2,
       cluster: [
@@ -352,8 +351,7 @@ export const knownBugs: readonly KnownBug[] = [
     bug: {},
     fix: null,
     fixDescription:
-      "etcd has no fix, because it prefers a stable leader to one more follower. The link must " +
-      "be repaired.",
+      "None. etcd deliberately favours a stable leader, so the link must be repaired.",
     start: { cluster: describeHealthyCluster([a, b, c], c), broken: [`${a}--${c}`] },
     property: "EventuallyFollowed",
   },

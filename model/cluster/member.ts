@@ -364,7 +364,7 @@ function bySenderAndKey(a: InFlightMessage, b: InFlightMessage): number {
   return a.message === b.message ? 0 : compare(messageKey(a.message), messageKey(b.message));
 }
 
-const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+const compare = (a: string, b: string): number => Number(a > b) - Number(a < b);
 
 /** The part of a member that properties can observe. */
 export interface MemberObservation {

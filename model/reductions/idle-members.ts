@@ -228,7 +228,7 @@ export function summarizeLogStaleness({
 /** Returns the process indexes of all stale members, as defined in item 4 above. */
 export const findStaleMembers = (summaries: readonly LogStalenessSummary[]): readonly number[] =>
   summaries.flatMap((own, processIndex) => {
-    // Members in equal states can share one summary object, so they are told apart by index.
+    // Members in equal states can share one summary object, so they are compared by index.
     const others = summaries.toSpliced(processIndex, 1);
     return own.isUnsupported && others.every((other) => isBehind(own, other)) ? [processIndex] : [];
   });

@@ -125,13 +125,8 @@ function summarizeMember(
     from: node.lead,
   };
   const isHarmless = inbox.every(({ message }) => preservesTerm(message, leaderTerm));
-  const keepsRole =
-    node.role === "leader"
-      ? keepsQuorum(member, network, rules)
-      : leaderMessage === null
-        ? followsInTime(member, network)
-        : receivesLeaderMessageInTime(member, leaderMessage, network);
-  if (lead === noNode || !isHarmless || !keepsRole) return null;
+  if (lead === noNode || !isHarmless || !cannotTimeOut(member, leaderMessage, network, rules))
+    return null;
   const isFollowing = node.term === leaderTerm && node.lead === lead;
   const mayGrantTo = inbox
     .filter(({ message }) => message.type === "MsgPreVote" && message.from !== lead)
@@ -145,6 +140,20 @@ function summarizeMember(
     mayGrantTo: [...new Set(mayGrantTo)],
     isPreCandidate: node.role === "preCandidate",
   };
+}
+
+/**
+ * Tests whether a leader passes its quorum checks, or another member hears from the leader in time.
+ */
+function cannotTimeOut(
+  member: Member,
+  leaderMessage: InFlightMessage | null,
+  network: TimingBounds,
+  rules: RaftRules,
+): boolean {
+  if (member.node.role === "leader") return keepsQuorum(member, network, rules);
+  if (leaderMessage === null) return followsInTime(member, network);
+  return receivesLeaderMessageInTime(member, leaderMessage, network);
 }
 
 /** Tests whether the leader will pass its quorum checks. */

@@ -84,7 +84,10 @@ export function computeMemberSortKey(
   { node, up, isolated, inbox, serverReads }: Member,
   isFiner: boolean,
 ): MemberSortKey {
-  const kind = (id: NodeId): string => (id === noNode ? "-" : id === node.id ? "own" : "other");
+  const kind = (id: NodeId): string => {
+    if (id === noNode) return "-";
+    return id === node.id ? "own" : "other";
+  };
   const { role, electionElapsed, vote, lead, term, log, commit } = node;
   const messages = isFiner ? inbox.map(({ message }) => message.type).sort() : [inbox.length];
   const text = [role, up, isolated, kind(vote), kind(lead), ...messages].join();

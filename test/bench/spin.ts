@@ -63,7 +63,7 @@ async function measureInProcess(parameters: RejoinTInstanceName): Promise<Measur
 
 /** Measures quorate in a new process, so that it does not benefit from earlier JIT compilation. */
 function measureQuorate(parameters: RejoinTInstanceName): Measurement {
-  const command = ["--import", "tsx", fileURLToPath(import.meta.url), parameters, "--one"];
+  const command = ["--import", "tsx", fileURLToPath(import.meta.url), parameters, "--in-process"];
   return JSON.parse(runProgram(process.execPath, command, process.cwd()).stdout) as Measurement;
 }
 
@@ -138,5 +138,6 @@ if (parameters === undefined)
   throw new Error(
     `unknown parameters "${requested}"; expected one of: ${rejoinTInstanceNames.join("; ")}`,
   );
-if (process.argv.includes("--one")) console.log(JSON.stringify(await measureInProcess(parameters)));
+if (process.argv.includes("--in-process"))
+  console.log(JSON.stringify(await measureInProcess(parameters)));
 else compare(parameters);
