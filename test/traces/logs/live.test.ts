@@ -132,6 +132,19 @@ test("keeps the newest lines and the start-up information when the record limit 
   assert.match(sources[0]?.warnings.join() ?? "", /dropped \d+ older lines/);
 });
 
+test("a long log does not use up the record limit of the logs after it", async () => {
+  const createLog = (id: string, length: number): string =>
+    Array.from({ length }, (_, i) => `raft: ${id} became follower at term ${i + 1}`).join("\n");
+  const { members } = await readHistoryFromTexts(
+    { "a.log": createLog("aaaaaaaaaaaaaaaa", 100), "b.log": createLog("bbbbbbbbbbbbbbbb", 30) },
+    { maxRecords: 100 },
+  );
+  assert.deepEqual(
+    members.map(({ raft }) => raft.length),
+    [50, 30],
+  );
+});
+
 /** Creates a root folder with the given files, and a fake journalctl that lists `units`. */
 function createFakeRoot(
   context: TestContext,

@@ -24,6 +24,8 @@ import { inferMemberNameFromPath, parseLogLineOrigin } from "./origin.ts";
 /** The number of log records that may still be stored. All files share one budget. */
 export interface LogRecordBudget {
   remaining: number;
+  /** The files that use the budget. When it runs out, the largest gives up its oldest records. */
+  readonly files: ParserState[];
 }
 
 /** The number of unrecognized Raft lines that a file's report quotes. */
@@ -69,8 +71,13 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
       dropped: 0,
     },
   };
+  budget.files.push(state);
   const sampler = createSampler((record) => {
-    if (budget.remaining === 0) dropOldestRecords(state, budget);
+    if (budget.remaining === 0)
+      dropOldestRecords(
+        maxBy(budget.files, ({ records }) => records.length)!,
+        budget,
+      );
     if (budget.remaining === 0) {
       state.count.dropped += 1;
       return;

@@ -62,7 +62,7 @@ export async function readHistoryFromStreams(
   const parsers: LogFileParser[] = [];
   const listLogs = (): ParsedLogFile[] => parsers.map((parser) => parser.snapshot());
   const readErrors = new Map<string, string>();
-  const budget: LogRecordBudget = { remaining: options.maxRecords ?? defaultMaxRecords };
+  const budget: LogRecordBudget = { remaining: options.maxRecords ?? defaultMaxRecords, files: [] };
   options.onStart?.(() => assembleHistory(listLogs(), readErrors, options));
   const visitor = {
     open: (name: string) => {
