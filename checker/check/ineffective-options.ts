@@ -161,7 +161,7 @@ function canAnyMemberKnowLeader(
   const running = members
     .filter(({ up, node }) => up || (mayStart && targets.includes(node.id)))
     .map((member) =>
-      mayHeal && targets.includes(member.node.id) ? { ...member, cut: false } : member,
+      mayHeal && targets.includes(member.node.id) ? { ...member, isolated: false } : member,
     );
   const canSend = (from: Member, to: Member): boolean =>
     [from, to].every((end) => isLinkUp(end, from.node.id, to.node.id));
