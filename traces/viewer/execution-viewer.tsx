@@ -33,6 +33,13 @@ interface ViewProps {
   readonly tools?: ComponentChildren;
 }
 
+/** Replaces the header during exploration, because the trace's result does not apply to a branch. */
+const branchHeader = {
+  title: "Exploring a branch of the trace",
+  paragraphs: [{ label: "", text: "No property is checked on this execution." }],
+  subtitle: 'To return, choose "Back to the trace" in the Explore tab.',
+};
+
 export function ExecutionViewer({ data, tools }: ViewProps) {
   const exploration = useInteractiveExploration();
   const taken = exploration.state?.taken;
@@ -76,6 +83,7 @@ export function ExecutionViewer({ data, tools }: ViewProps) {
   return (
     <PageLayout
       {...buildPageHeader(data)}
+      {...(exploration.state !== null && branchHeader)}
       tools={[explanation && <CopyMarkdownButton key="copy" {...{ explanation }} />, tools]}
       fillsViewport
     >

@@ -34,7 +34,7 @@ const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
   pause: { label: "paused", path: "M-7 -7H7V7H-7Z", tone: "bad" },
   resume: { label: "resumed", path: play, tone: "plain" },
   restarted: { label: "restart", path: play, tone: "plain" },
-  starts: { label: "start", path: play, tone: "plain" },
+  starts: { label: "process start", path: play, tone: "plain" },
   campaign: { label: "campaign", path: flag, tone: "plain" },
   preCampaign: { label: "pre-vote", path: "M-5 0A5 5 0 0 0 5 0A5 5 0 0 0 -5 0Z", tone: "plain" },
 };

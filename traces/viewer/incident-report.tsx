@@ -87,7 +87,11 @@ export function IncidentReportView({ report }: { readonly report: IncidentReport
           {report.bounds.map(({ label, text, command }) => (
             <p key={text} class="bounds">
               <b>{`${escapeInvisibleCharacters(label)}:`}</b> {escapeInvisibleCharacters(text)}{" "}
-              {command !== undefined && <code>{escapeInvisibleCharacters(command)}</code>}
+              {command !== undefined && (
+                <>
+                  For example: <code>{escapeInvisibleCharacters(command)}</code>
+                </>
+              )}
             </p>
           ))}
         </section>

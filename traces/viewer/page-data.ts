@@ -121,7 +121,10 @@ function buildTraceHeader(trace: Trace, options?: ReportPageOptions): PageHeader
       : `${pluralize(loop, "step")}, then a cycle of ${pluralize((steps.length - loop) / 2, "step")}`;
   const detail = reason.replace(`${property}: `, "");
   const startsWithName = members.some(({ name }) => detail.startsWith(name));
-  const finding = `${startsWithName ? detail : upperFirst(detail)}.`;
+  let finding = `${startsWithName ? detail : upperFirst(detail)}.`;
+  // The title of a trace that was matched against logs does not mention the property.
+  if (trace.history !== undefined && trace.kind === "counterexample")
+    finding = `The execution violates ${property}: ${detail}.`;
   const texts = options?.description === undefined ? [finding] : [options.description, finding];
   return {
     title: options?.title ?? formatTraceTitle(trace),

@@ -168,6 +168,7 @@ describe("interactive HTML report", () => {
       await page.click(".choice");
       await page.waitForSelector("text=1 step taken since step 5");
       await waitForStep(page, 6);
+      assert.doesNotMatch(await page.innerText(".titles"), /StepDowns/);
       await page.click("text=Undo");
       await page.waitForSelector("text=0 steps taken");
       await page.waitForSelector(".choices");
