@@ -105,7 +105,7 @@ function describeStepFailure(error: unknown, location: string): string {
 function createBaseStep(): ConcreteStepFunction {
   let last: StepFunctionCall | undefined;
   return (node, input, rules) => {
-    if (rules === undefined || !Array.isArray(input.draws))
+    if (rules === undefined || typeof input.draws !== "object")
       throw new TypeError("base() expects (node, input, rules), and the input must keep its draws");
     if (input.kind !== "deliver") return freeze(stepNodeUnfrozen(node, input, rules), true);
     if (

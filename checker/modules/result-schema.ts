@@ -216,7 +216,7 @@ export function findOwnStateProblem(own: unknown): string | null {
   if (
     own === null ||
     Object.getPrototypeOf(own) !== Object.prototype ||
-    Reflect.ownKeys(own as object).length > Object.keys(own).length
+    Reflect.ownKeys(own).length > Object.keys(own).length
   ) {
     return "own: expected a plain object";
   }
