@@ -44,21 +44,21 @@ export interface WithheldVerdict {
   readonly reason: string;
 }
 
-export interface WorstCaseFinding {
+interface WorstCaseFinding {
   readonly name: WorstCaseMetric;
   /** The exact worst case, or null if the search was incomplete or hit a bound. */
   readonly worst: number | "unbounded" | null;
   /** A lower bound, if `worst` is null. */
   readonly atLeast: number | null;
   readonly withheld?: WithheldVerdict;
-  readonly shown: WitnessPath | null;
+  readonly evidence: WitnessPath | null;
 }
 
-export interface LivenessFinding {
+interface LivenessFinding {
   readonly name: LivenessPropertyName;
   readonly verdict: Verdict;
   readonly reason: string | null;
-  readonly shown: WitnessPath | null;
+  readonly evidence: WitnessPath | null;
 }
 
 export interface ProgressFindings {
@@ -248,13 +248,13 @@ function toWorstCaseFinding(
   isComplete: boolean,
 ): WorstCaseFinding {
   if (result.kind === "unbounded") {
-    const shown = { kind: "lasso", lasso: result.lasso } as const;
-    return { name, worst: "unbounded", atLeast: null, shown };
+    const evidence = { kind: "lasso", lasso: result.lasso } as const;
+    return { name, worst: "unbounded", atLeast: null, evidence };
   }
-  const shown = { kind: "witness", path: result.path } as const;
+  const evidence = { kind: "witness", path: result.path } as const;
   return isComplete
-    ? { name, worst: result.worst, atLeast: null, shown }
-    : { name, worst: null, atLeast: result.worst, shown };
+    ? { name, worst: result.worst, atLeast: null, evidence }
+    : { name, worst: null, atLeast: result.worst, evidence };
 }
 
 interface AllMemberGoal {
@@ -303,7 +303,7 @@ function checkEventually(
   switch (result.kind) {
     case "holds": {
       const verdict = isComplete ? "holds" : "unknown";
-      return { name, verdict, reason: null, shown: null };
+      return { name, verdict, reason: null, evidence: null };
     }
     case "violated": {
       const { lasso } = result;
@@ -314,14 +314,14 @@ function checkEventually(
           (edge) => ((graph.edgeLabels[edge] as number) & destabilizing) === 0,
         );
       const reason = keepsLeader ? unstableLeaderMessage : livenessViolationMessages[name];
-      return { name, verdict: "violated", reason, shown: { kind: "lasso", lasso, keepsLeader } };
+      return { name, verdict: "violated", reason, evidence: { kind: "lasso", lasso, keepsLeader } };
     }
     case "stuck": {
       return {
         name,
         verdict: "unknown",
         reason: timeDeadlockMessage,
-        shown: { kind: "witness", path: result.path },
+        evidence: { kind: "witness", path: result.path },
       };
     }
   }
@@ -336,7 +336,7 @@ function checkStableLeaderReachable(
   const result = checkAlwaysReachable(graph, stable, { excludedLabels: edgeLabelBits.fault });
   const name = "StableLeaderReachable";
   if (result.kind === "holds") {
-    return { name, verdict: isComplete ? "holds" : "unknown", reason: null, shown: null };
+    return { name, verdict: isComplete ? "holds" : "unknown", reason: null, evidence: null };
   }
   const reason = livenessViolationMessages[name];
   // Frontier states already count as stable, but a step that a bound prevented might also have led
@@ -350,6 +350,6 @@ function checkStableLeaderReachable(
     isPreferred,
   });
   if (trapped.kind === "violated")
-    return { name, verdict, reason, shown: { kind: "lasso", lasso: trapped.lasso } };
-  return { name, verdict, reason, shown: { kind: "witness", path: result.path } };
+    return { name, verdict, reason, evidence: { kind: "lasso", lasso: trapped.lasso } };
+  return { name, verdict, reason, evidence: { kind: "witness", path: result.path } };
 }

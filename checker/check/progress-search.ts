@@ -135,7 +135,7 @@ async function searchAndAnalyze(
       const mayImprove =
         states < livelockSearchStates &&
         progress.liveness.some(
-          ({ shown }) => shown?.kind === "lasso" && shown.keepsLeader === true,
+          ({ evidence }) => evidence?.kind === "lasso" && evidence.keepsLeader === true,
         );
       const isDecided = refuted.length === findings.length && !mayImprove;
       const newlyRefuted = refuted.filter(

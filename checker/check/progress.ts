@@ -43,7 +43,7 @@ export function evaluateProgressProperty(
   searchConfig: SearchConfig = search.setup.searchConfig,
 ): ResultWithTrace {
   const { variant, scenario } = search.setup;
-  const { verdict, worst, reason, shown } = decideProperty(property, progress);
+  const { verdict, worst, reason, evidence } = decideProperty(property, progress);
   const limitingBounds = Object.keys(progress.limitingBounds);
   const notes = [
     ...(verdict === "unknown" && limitingBounds.length > 0
@@ -53,9 +53,9 @@ export function evaluateProgressProperty(
   if (verdict !== "violated" && omitsRealExecutions(search.setup))
     notes.push(omittedExecutionsNote);
   const trace =
-    shown === null
+    evidence === null
       ? null
-      : recordFindingTrace(search, property.name, reason ?? property.description, shown);
+      : recordFindingTrace(search, property.name, reason ?? property.description, evidence);
   return {
     result: {
       variant: variant.name,
@@ -80,7 +80,7 @@ interface ProgressVerdict {
   readonly verdict: Verdict;
   readonly worst: number | "unbounded" | null;
   readonly reason: string | null;
-  readonly shown: WitnessPath | null;
+  readonly evidence: WitnessPath | null;
 }
 
 function decideProperty(
@@ -91,11 +91,11 @@ function decideProperty(
   if (livenessFinding !== undefined) return { ...livenessFinding, worst: null };
   const found = worstCases.find(({ name }) => name === analysis);
   if (found === undefined) throw new Error(`no finding ${analysis}`);
-  const { worst, atLeast, shown } = found;
+  const { worst, atLeast, evidence } = found;
   const noun = metricUnitNames[found.name];
   const formatMetric = (count: number): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
   if (worst === "unbounded") {
-    return { verdict: "violated", worst, reason: describeUnboundedMetric(found.name), shown };
+    return { verdict: "violated", worst, reason: describeUnboundedMetric(found.name), evidence };
   }
   const largest = worst ?? atLeast ?? 0;
   if (max !== null && largest > max) {
@@ -103,13 +103,13 @@ function decideProperty(
       verdict: "violated",
       worst,
       reason: `an execution has ${formatMetric(largest)}`,
-      shown,
+      evidence,
     };
   }
-  if (found.withheld !== undefined) return { ...found.withheld, worst: null, shown: null };
+  if (found.withheld !== undefined) return { ...found.withheld, worst: null, evidence: null };
   if (worst === null)
-    return { verdict: "unknown", worst, reason: `at least ${formatMetric(largest)}`, shown };
-  return { verdict: "holds", worst, reason: `at most ${formatMetric(worst)}`, shown };
+    return { verdict: "unknown", worst, reason: `at least ${formatMetric(largest)}`, evidence };
+  return { verdict: "holds", worst, reason: `at most ${formatMetric(worst)}`, evidence };
 }
 
 /** Downgrades to unknown any finding whose path has no concrete execution. */
@@ -124,22 +124,22 @@ export function withholdUnsupportedFindings(
   if (progress.limitingBounds["farGap"] === undefined) return progress;
   const hasConcretePath = ({
     name,
-    shown,
+    evidence,
   }: {
     readonly name: string;
-    readonly shown: WitnessPath | null;
-  }): boolean => shown === null || recordFindingTrace(search, name, "", shown) !== null;
+    readonly evidence: WitnessPath | null;
+  }): boolean => evidence === null || recordFindingTrace(search, name, "", evidence) !== null;
   return {
     ...progress,
     worst: progress.worst.map((analysis) =>
       hasConcretePath(analysis)
         ? analysis
-        : { ...analysis, worst: null, atLeast: null, shown: null },
+        : { ...analysis, worst: null, atLeast: null, evidence: null },
     ),
     liveness: progress.liveness.map((analysis) =>
       hasConcretePath(analysis)
         ? analysis
-        : { ...analysis, verdict: "unknown", reason: null, shown: null },
+        : { ...analysis, verdict: "unknown", reason: null, evidence: null },
     ),
   };
 }
@@ -155,7 +155,7 @@ function recordFindingTrace(
   { setup, cluster, explored }: FinishedSearch,
   property: string,
   reason: string,
-  shown: WitnessPath,
+  evidence: WitnessPath,
 ): Trace | null {
   const handleSpuriousPath = (why: string): null => {
     if ((explored.boundHits["farGap"] ?? 0) > 0) return null;
@@ -171,15 +171,15 @@ function recordFindingTrace(
     ...setup,
     searchConfig: withoutAbstraction(setup.searchConfig),
   };
-  const header = { ...concreteSetup, kind: shown.kind, property, reason };
+  const header = { ...concreteSetup, kind: evidence.kind, property, reason };
   const machine = createUnreducedStateMachine(createModelCluster(concreteSetup));
-  if (shown.kind === "witness") {
-    const steps = concretizeGraphPath(cluster, edgesOf(shown.path));
+  if (evidence.kind === "witness") {
+    const steps = concretizeGraphPath(cluster, edgesOf(evidence.path));
     return steps === null
       ? handleSpuriousPath(noConcretePath)
       : recordTrace(header, machine, steps.flat());
   }
-  const { stem, cycle } = shown.lasso;
+  const { stem, cycle } = evidence.lasso;
   // Abstracted values may still change in the first iterations, so the cycle starts after them.
   for (let warmUp = 0; warmUp < maxWarmUpIterations; warmUp += 1) {
     const loopIterations = Array.from({ length: warmUp + 2 }, () => edgesOf(cycle)).flat();

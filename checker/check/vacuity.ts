@@ -45,7 +45,8 @@ export function withholdVacuousProgress(
     const withheld =
       typeof finding.worst === "number" ? findWithheldVerdict(finding.name, search) : null;
     if (withheld === null) return finding;
-    if (withheld.verdict === "vacuous") return { ...finding, worst: null, shown: null, withheld };
+    if (withheld.verdict === "vacuous")
+      return { ...finding, worst: null, evidence: null, withheld };
     return { ...finding, worst: null, atLeast: Number(finding.worst), withheld };
   });
   const liveness = progress.liveness.map((finding) =>

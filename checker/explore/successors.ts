@@ -10,7 +10,7 @@ import type {
 } from "./system.ts";
 
 /** One step from a global state: a transition of one process, and the delivery of its messages. */
-export interface SuccessorStep<LocalState, Shared, Action, Message, SharedEffect> {
+interface SuccessorStep<LocalState, Shared, Action, Message, SharedEffect> {
   readonly processIndex: number;
   readonly transition: ProcessTransition<LocalState, Action, Message, SharedEffect>;
   readonly edgeLabels: number;

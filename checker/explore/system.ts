@@ -94,7 +94,7 @@ export interface AddressedMessage<Message> {
 }
 
 /** The result of a guard. Its `edgeLabels` are added to those of the transition. */
-export type TransitionGuardResult<Shared> =
+type TransitionGuardResult<Shared> =
   | { readonly shared: Shared; readonly edgeLabels: number; readonly refusedBy: null }
   | { readonly shared: null; readonly refusedBy: string };
 

@@ -26,7 +26,7 @@ import type { RaftRules } from "../../../model/raft/rules.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
 /** Statistics of the time that a cluster with broken links needs to reach a stable leader. */
-export interface StabilizationTimes {
+interface StabilizationTimes {
   /** The worst-case number of ticks until the cluster is stable, or null if it is unknown. */
   readonly worst: number | "unbounded" | null;
   /** The mean and the 99th percentile. They are null if unknown or infinite. */

@@ -76,19 +76,19 @@ test("computes the requested worst cases and verdicts of a complete search", () 
       name: worstCaseMetrics[i],
       worst,
       atLeast: null,
-      shown: { kind: "witness" },
+      evidence: { kind: "witness" },
     })),
     liveness: livenessPropertyNames
       .slice(0, 2)
-      .map((name) => ({ name, verdict: "holds", shown: null })),
+      .map((name) => ({ name, verdict: "holds", evidence: null })),
   });
   assertFieldsEqual(analyzeProgressProperties(recovery, ["StepDowns"]), {
-    worst: [{ name: "StepDowns", shown: { path: { states: [0, 1] } } }],
+    worst: [{ name: "StepDowns", evidence: { path: { states: [0, 1] } } }],
     liveness: [],
   });
   assertFieldsEqual(
     analyzeProgressProperties(buildSearch([withLeader], [[0, 0, time]])).worst,
-    Array(5).fill({ worst: 0, shown: { path: emptyGraphPath } }),
+    Array(5).fill({ worst: 0, evidence: { path: emptyGraphPath } }),
   );
   assert.throws(() => analyzeProgressProperties({ ...recovery, graph: null }), /graph/);
 });
@@ -124,13 +124,13 @@ test("prefers a leaderless cycle as the witness of a livelock", () => {
       [1, 1, time | campaign],
     ],
   );
-  const shown = { kind: "lasso", lasso: { cycle: { states: [1, 1] } } };
+  const evidence = { kind: "lasso", lasso: { cycle: { states: [1, 1] } } };
   const { worst, liveness } = analyzeProgressProperties(search, [
     "TimeToStableLeader",
     ...livenessPropertyNames,
   ]);
-  assertFieldsEqual(worst, [{ worst: "unbounded", shown }]);
-  assertFieldsEqual(liveness, Array(4).fill({ verdict: "violated", shown }));
+  assertFieldsEqual(worst, [{ worst: "unbounded", evidence }]);
+  assertFieldsEqual(liveness, Array(4).fill({ verdict: "violated", evidence }));
   for (const [i, pattern] of [/livelock/, /stable leader/, /follow/, /log/].entries())
     assert.match(liveness[i]!.reason!, pattern);
   assertFieldsEqual(analyzeProgressProperties({ ...search, boundHits: { capacity: 1 } }).liveness, [
@@ -150,11 +150,11 @@ test("a state that only a fault can leave is a deadlock, not a livelock", () => 
       ],
     ),
   );
-  const shown = { kind: "witness", path: { states: [0, 1] } };
+  const evidence = { kind: "witness", path: { states: [0, 1] } };
   assert.equal(stableStates, 1);
   assertFieldsEqual(liveness, [
-    { verdict: "unknown", shown },
-    { verdict: "violated", shown },
+    { verdict: "unknown", evidence },
+    { verdict: "violated", evidence },
   ]);
   assert.match(liveness[0]!.reason!, /time cannot pass/);
   assert.match(liveness[1]!.reason!, /stable leader/);

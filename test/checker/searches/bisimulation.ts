@@ -68,7 +68,7 @@ export function countBisimulationClasses(result: ClusterResult): number {
       const signature = `${before[state]} ${set.join()}`;
       sets[state] = set;
       next[state] = signatures.get(signature) ?? signatures.size;
-      signatures.set(signature, next[state]!);
+      signatures.set(signature, next[state]);
     }
     if (signatures.size === count) return count;
     count = signatures.size;
