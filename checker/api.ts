@@ -45,7 +45,7 @@ import type { SearchContext } from "./check/search-context.ts";
 import { resolveVariant, variantsAndMutants } from "./check/setup.ts";
 import { createOptionsValidator } from "./check/validate-options.ts";
 import { explainHistoryWithOdds } from "./commands/explain.ts";
-import { verifyAndExportTrace as renderTrace } from "./commands/export.ts";
+import { verifyAndExportTrace } from "./commands/export.ts";
 import { traceExporters } from "./commands/exporters.ts";
 import { validateAgainstVariants } from "./commands/validate.ts";
 import type { SearchProgress } from "./explore/explore.ts";
@@ -127,7 +127,7 @@ export interface SearchOptions {
   readonly maxSeconds?: number;
   /** An `AbortSignal`. Aborting returns the results so far; it does not reject the promise. */
   readonly signal?: { readonly aborted: boolean };
-  /** Called a few times per second. */
+  /** Receives the progress of the current search a few times per second. */
   readonly onProgress?: (progress: SearchProgress) => void;
 }
 
@@ -144,7 +144,7 @@ export interface CheckResult {
   readonly checks: readonly CheckConfigurationSummary[];
   /** The verdicts, in the order in which the searches ran. A safety property has one per check. */
   readonly results: readonly PropertyResult[];
-  /** By property name: its counterexample, or an execution that attains its worst case. */
+  /** Maps each property name to its counterexample, or to an execution that attains its worst case. */
   readonly traces: Readonly<Record<string, Trace>>;
   /** The size of each search, and why it stopped. */
   readonly explorations: readonly SearchStatistics[];
@@ -306,7 +306,7 @@ const validateLogOptions = createOptionsValidator("options", {
  * Parses the server logs of one cluster into a history.
  *
  * @param sources - Paths of files, archives or directories, or `{ name, text }` objects.
- * @param options - Facts that the logs may lack.
+ * @param options - Member names and the etcd version, if the logs do not state them.
  * @returns The history, for {@link explain} and {@link validate}.
  * @throws {@link UsageError} if a source cannot be read, or no source is a recognized log.
  * @example
@@ -379,7 +379,7 @@ const validateValidationOptions = createOptionsValidator("options", {
  * Checks whether a history conforms to a variant's rules, like `quorate validate`.
  *
  * @param history - The result of {@link parseLogs}.
- * @param options - The variant, and facts that the logs may lack.
+ * @param options - The variant, the time limit, and the election timeout if the logs do not state it.
  * @returns The verdict. If the history does not conform, also the first impossible line and the rule it breaks.
  * @throws {@link UsageError} if an argument is invalid or the variant is unknown.
  * @example
@@ -438,13 +438,13 @@ export async function exportTrace(
   format: string,
   variant?: string | VariantModule,
 ): Promise<string> {
-  return await renderTrace(prepareTrace(trace, variant), format);
+  return await verifyAndExportTrace(prepareTrace(trace, variant), format);
 }
 
 export type ReplayResult =
   /** `states` holds the initial state and the state after each step. */
   | { readonly ok: true; readonly states: readonly StateView[] }
-  /** `step` is the index of the first step that differs from the model, or -1 if no single step is at fault. */
+  /** `step` is the index of the first step that differs from the model, or -1 if the mismatch concerns the whole trace. */
   | { readonly ok: false; readonly step: number; readonly error: string };
 
 /**

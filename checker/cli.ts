@@ -42,8 +42,7 @@ const standardStreams: OutputStreams = {
 };
 
 /**
- * Writes to standard output. Node's file stream ignores partial writes, as on a full disk, so files
- * are written directly until done or an error occurs.
+ * Writes to standard output. Node's file stream ignores partial writes, as on a full disk, so a file is written directly, in a loop that ends when all bytes are written or a write fails.
  */
 function print(text: string): void {
   const stdout: Writable = process.stdout;
@@ -103,14 +102,14 @@ function addJsonAlias(command: Command): void {
   command.on("option:json", () => command.setOptionValueWithSource("format", "json", "cli"));
 }
 
-/** Runs the command line; returns the exit code. Expected failures print one error. */
+/** Runs the command line and returns the exit code. A usage error is printed; any other error is thrown. */
 export async function runCli(
   args: readonly string[],
   { out, err } = standardStreams,
 ): Promise<number> {
   const quorate = new Command("quorate")
     .description("A Jepsen-style model checker for Raft histories, following etcd's rules.")
-    .version(manifest.version, "-V, --version", "the version of quorate")
+    .version(manifest.version, "-V, --version", "print the version")
     .exitOverride()
     .configureOutput({ writeErr: err, writeOut: (text) => out(text.trimEnd()) })
     .configureHelp({

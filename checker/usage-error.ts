@@ -2,12 +2,12 @@ import type { Result } from "../traces/util/result.ts";
 import { isRunningFromSource } from "./sweep/worker-entry.ts";
 
 /**
- * Invalid input. The message gives the location, the problem and what was expected. Exit code 2.
+ * Reports invalid input, for which the command line exits with 2. The message gives the location, the problem and what was expected.
  */
 export class UsageError extends Error {
   override readonly name = "UsageError";
 
-  /** Line breaks in names and texts of the user are escaped. */
+  /** Escapes line breaks, which user input may contain, so that the message is one line. */
   constructor(message: string) {
     super(message.replaceAll("\r", "\\r").replaceAll("\n", "\\n"));
   }
@@ -24,7 +24,7 @@ export function unwrap<Value>(result: Result<Value>, where?: string): Value {
   return result.value;
 }
 
-/** Returns a command that the user can copy: for the repository, npx, or an installed package. */
+/** Returns a command line that the user can copy. It starts quorate the same way as the current process. */
 export function formatCommandHint(args: string): string {
   const isRunByNpx = process.env["npm_command"] === "exec";
   const program = isRunningFromSource

@@ -1,6 +1,6 @@
-/** A row of a comparison: safety, exact worst cases, liveness and odds of one setup. */
+/** Computes one row of a comparison: the safety, worst cases, liveness and odds of a setup. */
 
-import { uniq } from "es-toolkit";
+import { sumBy, uniq } from "es-toolkit";
 
 import { defaultSearchConfig, overrideSearchConfig } from "../../model/cluster/config.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
@@ -163,8 +163,8 @@ const addSearchStatistics = (
   searches: readonly Pick<SearchStatistics, "states" | "transitions" | "depth">[],
 ): VariantComparisonRow => ({
   ...row,
-  states: searches.reduce((sum, { states }) => sum + states, row.states),
-  transitions: searches.reduce((sum, { transitions }) => sum + transitions, row.transitions),
+  states: row.states + sumBy(searches, ({ states }) => states),
+  transitions: row.transitions + sumBy(searches, ({ transitions }) => transitions),
   depth: Math.max(row.depth, ...searches.map(({ depth }) => depth)),
 });
 

@@ -99,7 +99,7 @@ export function checkStepViolation(
   return null;
 }
 
-/** Replaces numbers by names in a property's reason: "member 2 has" becomes "mn-1 has". */
+/** Replaces member numbers with names in the message of a violation: "member 2 has" becomes "mn-1 has". */
 export const substituteMemberNames = (text: string, members: readonly MemberIdentity[]): string =>
   text.replaceAll(
     /\bmember (\d+)\b/g,
@@ -112,7 +112,7 @@ type StepPredicate = (before: MachineState, after: MachineState) => boolean;
  * Finds concrete steps along a path of canonical states, given without its initial state.
  *
  * @param isLast - A condition that the last step must satisfy.
- * @returns Null if the path is spurious, which can happen only after a far gap (canonical.ts).
+ * @returns Null if the path is spurious, which can happen only if normalization truncated a large gap between logs (canonical.ts).
  */
 export function concretizePath(
   cluster: ClusterTransitionSystem,

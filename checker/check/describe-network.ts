@@ -1,4 +1,4 @@
-/** Short descriptions of network models and timing, for table captions. */
+/** Formats short descriptions of network models and timer settings for table captions. */
 
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
@@ -12,7 +12,7 @@ const networkNames = {
   lockstep: "lockstep network",
 };
 
-/** Names the network model, followed by whatever differs from its defaults. */
+/** Names the network model, followed by the settings that differ from their defaults. */
 export function describeNetworkModel({
   network: { delay, order, loss, dup, skew },
 }: SearchConfig): string {

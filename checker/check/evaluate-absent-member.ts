@@ -1,4 +1,4 @@
-/** Turns the proof that an absent member disturbs nobody into verdicts with their bounds. */
+/** Converts the proof that an absent member cannot disrupt the leader into verdicts with their bounds. */
 
 import { zeroFaultBudgets } from "../../model/cluster/config.ts";
 import type { PropertyResult } from "../../traces/schema/documents.ts";

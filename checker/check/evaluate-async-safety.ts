@@ -98,7 +98,7 @@ export async function evaluateAsyncSafety(
   return { section, isApplicable: obstacle === null };
 }
 
-/** A module needs concrete election timeouts. It gets the shortest, as clocks drift freely anyway. */
+/** Returns the variant's step function. A module needs concrete timeouts; the shortest suffices, because clock drift is unbounded. */
 function selectStep(variant: RaftVariant): AsyncSafetyRequest["step"] {
   const moduleStep = ensureVariantModuleLoaded(variant);
   if (moduleStep === null) return stepNodeUnfrozen;
@@ -110,7 +110,7 @@ function selectStep(variant: RaftVariant): AsyncSafetyRequest["step"] {
     );
 }
 
-/** Explains why a search that suspects nothing gives no verdict, or returns null if it gives one. */
+/** Explains why a search without suspected violations does not verify safety, or returns null if it does. */
 function describeObstacle(variant: RaftVariant, outcome: AsyncSafetyOutcome): string | null {
   const { suspected, brokenAssumption, stopReason, states } = outcome;
   if (suspected.length > 0) return null;

@@ -46,13 +46,13 @@ import type { ModelSetup } from "./setup.ts";
 import { describeTimeoutBudgets, findInvariantVacuity } from "./vacuity.ts";
 import { withModuleSafeguards } from "./module-safeguards.ts";
 
-/** One search, and its result for each property, in order. */
+/** A finished invariant search, with one result for each requested property, in order. */
 export interface InvariantSearchResult extends FinishedSearch {
   readonly exploration: SearchStatistics;
   readonly evaluated: readonly ResultWithTrace[];
 }
 
-/** What one planned search found, as plain data. */
+/** The results of one planned search. They are plain data, so a worker thread can return them. */
 export interface PlannedSearchResult {
   readonly evaluated: readonly ResultWithTrace[];
   readonly explorations: readonly SearchStatistics[];
@@ -210,7 +210,7 @@ const createClusterForProperties = (
     : createModelCluster(setup);
 
 const notShortestNote =
-  "the counterexample may not be the shortest; --no-por finds that, but takes longer";
+  "the counterexample may not be the shortest; --no-por finds the shortest, but takes longer";
 
 /** A violation, and the search that found it. */
 interface Counterexample extends FinishedSearch {
@@ -267,7 +267,7 @@ async function findShortestViolations(
   });
 }
 
-/** Records the trace of a violation. Returns null if the path is spurious because of a far gap. */
+/** Records the trace of a violation. Returns null if term normalization made the path spurious. */
 function recordCounterexample(
   { setup, cluster, explored, violation }: Counterexample,
   property: ClusterInvariant,
@@ -281,12 +281,11 @@ function recordCounterexample(
   if (path === null) {
     if ((explored.boundHits["farGap"] ?? 0) > 0) return null;
     throw new Error(
-      `no steps of ${cluster.name} lead along the path to a violation of ${property.name}`,
+      `${cluster.name}: no concrete execution follows the path that violates ${property.name}`,
     );
   }
   reason ??= checkStepViolation(cluster, property, initial, initial);
-  if (reason === null)
-    throw new Error(`the path to a violation of ${property.name} does not show it`);
+  if (reason === null) throw new Error(`the concrete path does not violate ${property.name}`);
   const machine = createUnreducedStateMachine(cluster);
   const claim = { property: property.name, reason: substituteMemberNames(reason, machine.members) };
   const trace = recordTrace({ ...setup, kind: "counterexample", ...claim }, machine, path);
@@ -307,7 +306,7 @@ function buildInvariantResult(
     trace === null && isComplete ? findInvariantVacuity(property, explored, relevant) : null;
   let verdict: Verdict = isComplete ? "holds" : "unknown";
   if (vacuity !== null) verdict = "vacuous";
-  // Reads are checked for a stated number of timeouts. For other properties that number truncates the search.
+  // The timeout budget is part of the model for read properties. For all others it truncates the search.
   if (searchConfig.network.timers === "free" && property.kind !== "reads") verdict = "unknown";
   if (trace !== null) verdict = "violated";
   const notes = [
@@ -348,13 +347,13 @@ function describeLimitingBound(
       );
     case "capacity":
       return (
-        `a channel was full (${capacity} messages) ${times}, which ended the search there: ` +
+        `a channel was full (${capacity} messages) ${times}, which excluded further steps: ` +
         "raise --capacity to search further"
       );
     case "farGap":
       return (
-        `logs were so far apart that different states may count as one (${times}): ` +
-        "--no-term-normalization with --max-campaigns tells them apart"
+        `logs diverged so far that normalization may have merged distinct states (${times}): ` +
+        "use --no-term-normalization with --max-campaigns to distinguish them"
       );
   }
 }

@@ -4,7 +4,7 @@
 export const toFlagName = (name: string): string =>
   name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 
-/** Returns the command line arguments for these options. */
+/** Returns the command-line arguments that are equivalent to an options object. */
 export const toCliArguments = (options: object): readonly string[] =>
   Object.entries(options).flatMap(([name, value]): readonly string[] => {
     const flag = name === "delay" && typeof value === "string" ? "network" : toFlagName(name);

@@ -174,7 +174,7 @@ function canAnyMemberKnowLeader(
   });
 }
 
-/** Throws `UsageError` if the model lacks what a property is about: client reads, or the passing of time. */
+/** Throws `UsageError` if the model cannot decide a property, because it has no client reads or does not count time. */
 export function rejectUndecidableProperties(
   { scenario, searchConfig }: ModelSetup,
   requested: RequestedProperties,

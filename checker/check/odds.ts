@@ -1,4 +1,4 @@
-/** The distribution of the time to a stable leader on a synchronous network. */
+/** Computes the distribution of the time to a stable leader on a synchronous network. */
 
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import {
@@ -42,7 +42,7 @@ export interface OddsOptions {
   readonly maxStates?: number | undefined;
 }
 
-/** How long the incident took. */
+/** The time for which the incident's cluster had no stable leader. */
 export const incidentDurationSeconds = 13;
 
 /** Tests whether every figure is exact, up to rounding. */
@@ -96,13 +96,11 @@ function assertOddsApply({ scenario }: ModelSetup): void {
 }
 
 /**
- * Computes the distribution of the time to a stable leader, always on a synchronous network. Whatever
- * makes the result inexact is listed in `approximations`.
+ * Computes the distribution of the time to a stable leader, always on a synchronous network. Every source of inexactness is listed in `approximations`.
  *
- * Ticks are rounds, in which every member ticks once. An election takes as many ticks as rounds have begun
- * up to it, its own included; a start that is stable takes none. The worst case of "TimeToStableLeader"
- * (analysis/progress.ts) counts how often the slowest clock advanced before the election. That is one less,
- * unless the last member to tick in its round is elected by that tick.
+ * Time is counted in rounds, in which every member ticks once. An election in round n takes n ticks, and a
+ * stable initial state takes 0. `TimeToStableLeader` (analysis/progress.ts) instead counts the ticks of the
+ * slowest clock before the election. That is n - 1, unless the last tick of the round causes the election.
  */
 export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): RecoveryTimeOdds {
   const { variant, scenario } = setup;
@@ -126,7 +124,7 @@ export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): Recov
     medianTicks: computeQuantileTicks(distribution, 0.5),
     p90Ticks: computeQuantileTicks(distribution, 0.9),
     p99Ticks: computeQuantileTicks(distribution, 0.99),
-    // Infinite or unknown unless every execution was followed to its stable leader.
+    // These expectations are finite and known only if every execution reaches a stable leader.
     expectedCampaigns: isComplete ? found.campaigns : null,
     expectedStepDowns: isComplete ? found.stepDowns : null,
     truncatedProbability: found.truncatedProbability,
@@ -169,7 +167,7 @@ function listSimplifications(setup: ModelSetup): string[] {
   return simplifications;
 }
 
-/** Replicating more entries than this one by one, in every state of the chain, takes too long. */
+/** Above this number of entries, replicating them one at a time makes the chain too slow to build. */
 const maxSingleEntries = 50;
 
 function sendsSingleEntries(setup: ModelSetup): boolean {
@@ -215,7 +213,7 @@ function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
     members === 3 &&
     options.maxStates === undefined &&
     hasUniformTimeout;
-  // The other orders have about as many states.
+  // All tick orders have about the same number of states, so the first one decides whether to scale.
   if (!mayScale || !builder.build(orders[0] ?? []).isTruncated)
     return solveAllOrders(builder, orders);
   const half = solveAllOrders(createBuilder(scalingBaseTicks / 2), orders);
@@ -254,6 +252,7 @@ function solveAllOrders(
 /** Returns the default state limit per tick order. Five members have 120 orders instead of 6. */
 const defaultMaxStates = (members: number): number => (members > 3 ? 4_000 : 14_000);
 
+/** Returns all orderings of distinct items. */
 export function listPermutations(items: readonly number[]): readonly (readonly number[])[] {
   if (items.length === 0) return [[]];
   return items.flatMap((first) =>
@@ -264,8 +263,8 @@ export function listPermutations(items: readonly number[]): readonly (readonly n
 const listOddsAssumptions = (orders: number): readonly string[] => [
   "Every reset draws a timeout uniformly from electionTick to 2 x electionTick - 1 ticks.",
   `In every tick all members tick once, always in one order; ${orders} orders are equally likely.`,
-  "All messages arrive, first sent first, before the next member ticks; no further faults occur.",
-  "The peers of a member that has just restarted connect at once.",
+  "All messages arrive in FIFO order before the next member ticks; no further faults occur.",
+  "The peers of a member that has just restarted connect immediately.",
 ];
 
 /** The chain's schedule keeps the clocks together, so their skew needs no bound. */

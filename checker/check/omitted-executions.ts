@@ -1,4 +1,4 @@
-/** Limits what is claimed about a library that has executions which its model lacks. */
+/** Withholds guarantees for a library whose model omits some of its real executions. */
 
 import type { PropertyResult } from "../../traces/schema/documents.ts";
 import type { ProgressFindings } from "../analysis/progress.ts";

@@ -1,6 +1,5 @@
 /**
- * Decides which properties are searched for together, and under which reductions. A reduction may only hide
- * differences that none of a search's properties can see.
+ * Decides which properties are searched for together, and under which reductions. A reduction may merge only states that none of the search's properties distinguishes. No other file chooses reductions.
  */
 
 import {
@@ -26,20 +25,20 @@ export interface PlannedSearch extends RequestedProperties {
   readonly searchConfig: SearchConfig;
 }
 
-/** Safety compares members only with each other, or with their own earlier state. */
+/** Symmetry is sound, because safety invariants compare members only with each other or with their earlier state. */
 const withSafetyReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true, abstraction: "safety" });
 /** Counters do not refer to members, so symmetry is sound. No abstraction is known to be. */
 const withCounterReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true });
-/** The read property compares log indexes and names no member. */
+/** Symmetry is sound, because the read property compares log indexes and refers to no particular member. */
 const withReadReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true, abstraction: "reads" });
 /** Symmetry is off, because a cycle of representatives may return with its members permuted. */
 export const withProgressReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: false, abstraction: "progress" });
 
-/** A reduction that the user has switched off stays off. */
+/** Enables reductions, except those that the user has disabled. */
 const enableReductions = (
   searchConfig: SearchConfig,
   reductions: SearchConfigOverrides,
@@ -88,14 +87,14 @@ export const allowsTermByTermSearch = ({
   termNormalization,
 }: ModelOptions): boolean => ![abstraction, symmetry, termNormalization].includes(false);
 
-/** With concrete terms an endless election has infinitely many states, so its campaigns are bounded. */
+/** Disables term normalization. A livelock then has infinitely many states, so campaigns are bounded. */
 export const withConcreteTerms = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, {
     termNormalization: false,
     maxCampaigns: searchConfig.bounds.maxCampaigns ?? defaultMaxCampaignsWithoutNormalization,
   });
 
-/** Counts one event more than the property allows. A lower `--max-campaigns` stays in force. */
+/** Makes the model count up to one event more than the property allows. A lower `--max-campaigns` stays in force. */
 function withCounter(
   searchConfig: SearchConfig,
   { counter, max }: NonNullable<ClusterInvariant["bound"]>,

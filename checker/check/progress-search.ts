@@ -25,7 +25,7 @@ const firstCheckpointStates = 50_000;
 /** Checkpoints are spaced geometrically, so together they cost about as much as the final analysis. */
 const nextCheckpoint = (states: number): number => states * (states < 1_000_000 ? 2 : 4);
 
-/** A cycle in which the leader lasts explains little, so up to this size the search looks for failed elections. */
+/** Up to this size, the search continues after a lasso with a constant leader, to find a clearer one with failed elections. */
 const livelockSearchStates = 1_000_000;
 
 /** The share of the time for the requested network, if a search of a stricter one may follow. */
@@ -55,7 +55,7 @@ export async function runProgressAnalyses(
     allocateTimeShare(1 / requestedNetworkShare, context),
     findings,
   );
-  // A more permissive network may offer a way out, so reachability does not carry over from a stricter one.
+  // A more permissive network may have an additional path to a stable leader, so reachability does not carry over from a stricter one.
   const undecided = findings.filter(
     (name) => name !== "StableLeaderReachable" && isUndecided(name, primary.progress),
   );

@@ -1,4 +1,4 @@
-/** The result of each progress property, from the analysis of a graph, and the traces that show it. */
+/** Derives the result and the trace of each progress property from the analysis of a state graph. */
 
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
@@ -26,7 +26,7 @@ export interface FinishedSearch {
   readonly explored: ClusterSearchResult;
 }
 
-/** `trace` shows the result: a counterexample, a lasso, or an execution that attains the worst case. */
+/** A result with its evidence: a counterexample, a lasso, or an execution that attains the worst case. */
 export interface ResultWithTrace {
   readonly result: PropertyResult;
   readonly trace: Trace | null;
@@ -112,7 +112,7 @@ function decideProperty(
   return { verdict: "holds", worst, reason: `at most ${formatMetric(worst)}`, evidence };
 }
 
-/** Downgrades to unknown any finding whose path has no concrete execution. */
+/** Withholds findings that are vacuous, that rely on omitted executions, or whose path has no concrete execution. */
 export function withholdUnsupportedFindings(
   findings: ProgressFindings,
   search: FinishedSearch,
@@ -144,12 +144,11 @@ export function withholdUnsupportedFindings(
   };
 }
 
-const noConcretePath = "no steps lead along the path";
+const noConcretePath = "no concrete execution follows the path";
 const maxWarmUpIterations = 8;
 
 /**
- * Records the trace of a finding, with a lasso's cycle repeated twice. Returns null if the path is
- * spurious because of a far gap.
+ * Records the trace of a finding, with a lasso's cycle repeated twice. Returns null if term normalization made the path spurious.
  */
 function recordFindingTrace(
   { setup, cluster, explored }: FinishedSearch,
@@ -192,5 +191,5 @@ function recordFindingTrace(
       machine.canonicalKey(path[stepCount - 1]?.after ?? machine.initial);
     if (keyAt(start) === keyAt(next)) return recordTrace(header, machine, path, start);
   }
-  return handleSpuriousPath(`the cycle does not close in ${maxWarmUpIterations} laps`);
+  return handleSpuriousPath(`the cycle does not close in ${maxWarmUpIterations} iterations`);
 }

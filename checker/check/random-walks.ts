@@ -1,6 +1,5 @@
 /**
- * Random simulation with shrinking. It finds violations beyond the reach of a search, but verifies
- * nothing.
+ * Runs random walks and shrinks their counterexamples. A walk can reach states beyond the bounds of an exhaustive search, but it verifies nothing.
  */
 
 import type { ClusterAction } from "../../model/cluster/actions.ts";
@@ -16,7 +15,7 @@ export interface RandomWalkResults {
   readonly steps: number;
   /** For each property, the first violating walk, or null. */
   readonly found: readonly (ViolatingWalk | null)[];
-  /** Why it stopped before all walks were done, or null. */
+  /** Why the simulation stopped before its last walk, or null. */
   readonly stopReason: "time" | "interrupted" | null;
 }
 
@@ -32,9 +31,9 @@ export interface RandomWalkOptions {
   readonly walks: number;
   /** The maximum length of a walk. */
   readonly steps: number;
-  /** Called after each step: the reason to stop now, or null. */
+  /** Called after each step. Returns the reason to stop, or null to continue. */
   readonly stop: () => RandomWalkResults["stopReason"];
-  /** Whether the violations found so far, by property, end the simulation. */
+  /** Tests whether the violations found so far end the simulation. */
   readonly isDone: (found: RandomWalkResults["found"]) => boolean;
   readonly onWalk: (walks: number, steps: number) => void;
 }
@@ -76,8 +75,8 @@ export async function runRandomWalks(
 type ActionKind = ClusterAction["kind"];
 
 /**
- * How often each kind of action is chosen among those that are enabled. Ticks and messages come before
- * faults: if all were equally likely, no leader would last long enough to do anything wrong.
+ * The relative weight of each kind of enabled action. Ticks and deliveries outweigh faults, because with equal
+ * weights no leader would last long enough to replicate and commit entries.
  */
 const actionWeights: Readonly<Record<Exclude<ActionKind, "read" | "retryRead">, number>> = {
   tick: 8,
@@ -138,7 +137,7 @@ export function* generateRandomWalk(
 
 function pick<Item>(items: readonly Item[], random: SeededRandom): Item {
   const item = items[random.below(items.length)];
-  if (item === undefined) throw new Error("nothing to pick from");
+  if (item === undefined) throw new Error("cannot pick from an empty list");
   return item;
 }
 
@@ -160,9 +159,9 @@ export function createSeededRandom(seed: number): SeededRandom {
 }
 
 /**
- * Delta debugging (Zeller and Hildebrandt, ddmin) over the actions, then over pairs of them. What remains
- * is replayed from the initial state, and ends with the first step that violates the property. No single
- * action can be left out of the result; nor can any two, unless there are too many pairs to try.
+ * Shortens a counterexample by delta debugging (Zeller and Hildebrandt, ddmin), first over ranges of actions and
+ * then over pairs. The result ends with its first violating step. Removing any single action from it, or any
+ * pair if it is short, no longer violates the property.
  */
 export function shrinkCounterexample(
   machine: StateMachine,
@@ -224,7 +223,7 @@ function replayActions(
   return null;
 }
 
-/** Returns an action without its terms, positions and draws. */
+/** Returns a key that identifies an action regardless of its terms, indexes and timeout draws. */
 function actionSignature(action: ClusterAction): string {
   const start = `${action.kind} ${action.member}`;
   if ("message" in action) return `${start} ${action.message.type} ${action.message.from}`;

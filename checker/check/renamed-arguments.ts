@@ -1,4 +1,4 @@
-/** Names of format version 1 and their replacements. They are used for error messages only. */
+/** Maps the names of format version 1 to their replacements, for use in error messages. */
 
 const renamedProperties = new Map([
   ["Rounds", "ElectionRounds"],

@@ -50,7 +50,7 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): St
     trace.rules.module === undefined &&
     !isJsonEqual(builtIn.rules, trace.rules)
   ) {
-    const why = `its rules are not those of ${trace.variant}; change its variant name, or its rules.`;
+    const why = `its rules are not those of ${trace.variant}; change its variant name or its rules.`;
     return { ok: false, step: -1, error: why };
   }
   const cluster = createClusterForTrace(trace);
@@ -60,7 +60,7 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): St
       : cluster;
   const replayed = replayTraceSteps(trace, createUnreducedStateMachine(system));
   if (!replayed.ok) return replayed;
-  // A walk claims only to be an execution.
+  // A walk makes no claim about a property.
   if (trace.kind === "walk") return replayed;
   const name = trace.property;
   if (trace.kind !== "counterexample") {
@@ -110,7 +110,7 @@ function findUnsupportedClaim(
 ): string | null {
   const { property: name, kind, loop = 0, loopIterations = 1, steps, reason } = trace;
   const property = findProgressProperty(name);
-  if (property === null) return `"${name}" is not a known property of progress`;
+  if (property === null) return `"${name}" is not a known progress property`;
   const stepLabels = computeEdgeLabels(trace, cluster, states);
   if (trace.violatedAt !== undefined) return `a ${kind} has no single violating step (violatedAt)`;
   const { analysis } = property;
@@ -170,7 +170,7 @@ function keepsTicking(cluster: ClusterTransitionSystem, from: MachineState): boo
   return lastTick > maxSteps / 2;
 }
 
-/** Removes the time label from steps in stable states. Finding those requires a search. */
+/** Removes the time label from steps in stable states. Identifying a stable state requires a search. */
 const removeStableTime = (
   stepLabels: readonly number[],
   cluster: ClusterTransitionSystem,
@@ -306,7 +306,7 @@ function findCountMismatch(
   );
   return isStated
     ? null
-    : `it has ${count} ${unit}${count === 1 ? "" : "s"}, not what its reason says`;
+    : `it has ${count} ${unit}${count === 1 ? "" : "s"}, which differs from its stated reason`;
 }
 
 /** @throws UsageError unless `variant` is the module with which the trace was recorded. */

@@ -1,6 +1,5 @@
 /**
- * Turns user input into the models to check. The command line, the library and sweeps all enter
- * here, so they share one schema and one set of defaults. An option takes effect or is a usage error.
+ * Turns user input into the models to check. The command line, the library and sweeps all use this module, so they share one schema and one set of defaults. An option takes effect or is a usage error.
  */
 
 import type { SearchConfigOverrides } from "../../model/cluster/config.ts";

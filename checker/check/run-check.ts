@@ -1,4 +1,4 @@
-/** Decides which engines answer a check, and runs them: the over-approximations first, then the exact search. */
+/** Selects the engines for a check, and runs them: the over-approximations first, then the exact search. */
 
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
@@ -29,7 +29,7 @@ export interface PlannedCheck extends CheckRequest {
   };
 }
 
-/** Two entries suffice forevery mutant, including Figure 8 of the Raft paper. */
+/** Two entries suffice for every mutant, including Figure 8 of the Raft paper. */
 const defaultMaxEntries = 2;
 
 const timingOptions = ["tickMs", "electionTick", "electionTimeout"];

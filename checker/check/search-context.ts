@@ -1,4 +1,4 @@
-/** What all searches of a command share: limits, clock, progress, interrupts, and where traces go. */
+/** Provides the limits, clock, progress reporting, interrupt handling and trace output that a command's searches share. */
 
 import { totalmem } from "node:os";
 import { join } from "node:path";
@@ -13,12 +13,12 @@ import { unwrap } from "../usage-error.ts";
 
 export interface SearchContext {
   readonly limits: SearchLimits;
-  /** When the time limit started, by `nowMs`. If absent, it starts with the next search. */
+  /** The value of `nowMs` when the time limit started. If absent, the limit starts with the next search. */
   readonly startMs?: number;
   readonly progress: ProgressReporter;
   readonly nowMs: () => number;
   readonly isInterrupted: () => boolean;
-  /** Called for each violation while the search goes on. */
+  /** Called for each violation while the search continues. */
   readonly onViolation?: (property: string, depth: number) => void;
 }
 
@@ -27,7 +27,7 @@ export interface SearchLimitOptions {
   readonly maxSeconds?: number;
 }
 
-/** A search stops before it fills the machine's memory. */
+/** The fraction of the machine's memory at which a search stops. */
 const memoryShare = 0.5;
 
 /** Returns the memory of the machine or its container, whichever is smaller, in bytes. */
@@ -70,7 +70,7 @@ function isHeapFull(): boolean {
 }
 
 /**
- * Progress on standard error: one line that changes on a terminal, otherwise a new line every few seconds.
+ * Reports progress on standard error. On a terminal it rewrites one line; otherwise it prints a line every few seconds.
  */
 export interface ProgressReporter {
   readonly show: (label: string, current: SearchProgress) => void;
@@ -112,7 +112,7 @@ export const allocateTimeShare = (count: number, context: SearchContext): Search
   limits: remainingSearchLimits(context, count),
 });
 
-/** Maps items with up to `lanes` tasks at once. A task gets an equal share of the time that is left when it starts. */
+/** Maps items with up to `concurrency` tasks at once. A task gets an equal share of the time that is left when it starts. */
 export async function mapWithTimeShares<Item, Result>(
   items: readonly Item[],
   concurrency: number,
@@ -187,12 +187,11 @@ export function formatSearchProgress({
   );
 }
 
-/** npm and tsx repeat Ctrl-C, so one press arrives several times within this time. */
+/** npm and tsx forward SIGINT, so signals within this interval count as one Ctrl-C. */
 const repeatedSignalWindowMs = 500;
 
 /**
- * Runs searches with progress on standard error. The first Ctrl-C aborts the signal: searches stop, and the
- * command prints what is known. The second one ends the process.
+ * Runs searches with progress on standard error. The first Ctrl-C aborts the signal: searches stop, and the command prints its partial results. The second one ends the process.
  */
 export async function runInterruptibleSearch<Result>(
   options: SearchLimitOptions & { readonly quiet: boolean },
@@ -226,7 +225,7 @@ export async function runInterruptibleSearch<Result>(
 export type TraceWriter = (trace: Trace, verdict?: Verdict) => string | null;
 
 /**
- * Creates a writer for the subfolder `below` of `folder`. Returned names are relative to `folder`.
+ * Creates a writer that saves traces in `subfolder` of `folder`. Returned names are relative to `folder`.
  */
 export const createTraceWriter =
   (folder: string, subfolder = ""): TraceWriter =>

@@ -1,6 +1,6 @@
 /**
  * Runs the exact searches of one command on worker threads. Besides using several cores, a worker can have a
- * larger heap than Node gives the main thread, and it notices Ctrl-C even during a synchronous analysis.
+ * larger heap than Node gives the main thread, and it can be interrupted even during a synchronous analysis.
  */
 
 import { Worker } from "node:worker_threads";

@@ -71,7 +71,7 @@ export const variantsAndMutants: readonly RaftVariant[] = [
  * Applies trusted options to a variant and a scenario. User input must go through `resolveModelOptions`,
  * which also validates it.
  *
- * @param given - A variant's name, its file, the contents of one, or the variant itself.
+ * @param given - A variant name, the path or contents of a variant file, or a resolved variant.
  * @param defaultDelay - Used unless the options or the scenario choose a network.
  * @throws UsageError if a name is unknown or the options contradict the scenario.
  */
@@ -111,7 +111,7 @@ export function buildModelSetup(
     allRules.some(({ followerTimer }) => followerTimer === "freeRunning") &&
     (budgets.reads ?? 0) > 0
   )
-    throw new UsageError(`${variant.name}: the model has only the reads of etcd.`);
+    throw new UsageError(`${variant.name}: client reads are modeled only for etcd.`);
   if (
     variant.rules.module !== undefined &&
     allRules.some(({ followerTimer }) => followerTimer === "freeRunning")
@@ -196,7 +196,7 @@ export function resolveVariant(name: string): RaftVariant {
     variantsAndMutants.map((variant) => variant.name),
   );
   throw new UsageError(
-    `${unknown} List them: quorate list variants. Your own is a .json file or a .ts or .mjs module.`,
+    `${unknown} List them: quorate list variants. A custom variant is a .json file or a .ts or .mjs module.`,
   );
 }
 
@@ -205,7 +205,9 @@ function findScenario(name: string): Scenario {
   if (found !== undefined) return found;
   if (isJsonFile(name)) return readScenarioFile(name);
   const unknown = formatUnknownNameError("scenario", name, scenarioNames);
-  throw new UsageError(`${unknown} List them: quorate list scenarios. Your own is a .json file.`);
+  throw new UsageError(
+    `${unknown} List them: quorate list scenarios. A custom scenario is a .json file.`,
+  );
 }
 
 /** Switches PreVote on or off. Returns the built-in variant with the resulting rules, if there is one. */
@@ -230,7 +232,9 @@ function validateScenarioOptions(
   if (scenario.cluster !== undefined) {
     for (const name of ["members", "term"] as const) {
       if (given[name] !== undefined && given[name] !== scenario[name])
-        reject(`--${name}: ${scenario.name} gives every member itself; change its "cluster".`);
+        reject(
+          `--${name}: ${scenario.name} defines every member explicitly; change its "cluster".`,
+        );
     }
   } else if (!sizes.includes(members)) {
     reject(
@@ -250,17 +254,17 @@ function validateScenarioOptions(
     reject(`--members ${members}: ${scenario.name} refers to member ${missing}.`);
   const replacesMember = scenario.steps !== undefined;
   if (given.changes !== undefined && !replacesMember) {
-    reject(`--changes: in ${scenario.name} no member is replaced. Add --scenario replace-member.`);
+    reject(`--changes: ${scenario.name} replaces no member. Add --scenario replace-member.`);
   }
   if (electionTick < 2) {
     const { electionTimeout, tickMs = scenario.tickMs } = given;
     if (given.electionTick === undefined && electionTimeout !== undefined) {
       reject(
-        `--election-timeout ${electionTimeout}ms: give at least two heartbeat intervals (${2 * tickMs}ms).`,
+        `--election-timeout ${electionTimeout}ms: expected at least two heartbeat intervals (${2 * tickMs}ms).`,
       );
     }
     reject(
-      `--election-tick ${electionTick}: must be at least 2, as it must be above the heartbeat tick (1).`,
+      `--election-tick ${electionTick}: expected at least 2, because it must exceed the heartbeat interval of 1 tick.`,
     );
   }
 }

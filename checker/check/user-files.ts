@@ -70,9 +70,7 @@ export function readTextFile(path: string): string {
     return readFileSync(path, "utf8");
   } catch (error) {
     const cause = describeSystemError(error);
-    throw new UsageError(
-      `${path}: cannot be read (${cause}). Give the path of a file that you may read.`,
-    );
+    throw new UsageError(`${path}: cannot be read (${cause}). Check the path and its permissions.`);
   }
 }
 
@@ -132,7 +130,7 @@ function buildScenario(text: string, where: string): Scenario {
     file.cluster === undefined ? null : parseInitialMembers(file.cluster, names, where);
   if (cluster !== null && file.term !== undefined) {
     throw new UsageError(
-      `${where}: term: each member in "cluster" has its own; leave it out here.`,
+      `${where}: term: each member in "cluster" has its own term; remove this field.`,
     );
   }
   if (
@@ -223,12 +221,14 @@ export function parseNetworkLink(
   const example = `${names[0] ?? "1"}--${names[1] ?? "2"}`;
   if (arrow === "") {
     throw new UsageError(
-      `${where}: "${text}" is not a link. Give one as ${example}, or with -> for one way.`,
+      `${where}: "${text}" is not a link; expected a form such as ${example}, or -> for one direction.`,
     );
   }
   const [fromNumber, toNumber] = [from, to].map((name) => parseMemberNumber(name, names, where));
   if (fromNumber === toNumber)
-    throw new UsageError(`${where}: "${text}" links a member with itself; give ${example}.`);
+    throw new UsageError(
+      `${where}: "${text}" links a member with itself; expected a form such as ${example}.`,
+    );
   return { from: asNodeId(fromNumber ?? 0), to: asNodeId(toNumber ?? 0), oneWay: arrow === "->" };
 }
 
@@ -295,7 +295,7 @@ function findMemberNumber(name: string, names: readonly string[], where: string)
   const index = names.indexOf(name);
   if (index !== -1) return index + 1;
   throw new UsageError(
-    `${where}: no member "${name}" is in this cluster; give one of ${names.join(", ")}.`,
+    `${where}: no member "${name}" is in this cluster; expected one of ${names.join(", ")}.`,
   );
 }
 
@@ -326,9 +326,7 @@ function rejectBuiltInName(
   where: string,
 ): void {
   if (!known.some((item) => item.name === name)) return;
-  throw new UsageError(
-    `${where}: name: "${name}" is a ${noun} that is built in; give another name.`,
-  );
+  throw new UsageError(`${where}: name: "${name}" is a built-in ${noun}; choose another name.`);
 }
 
 /* Properties. */
@@ -385,7 +383,7 @@ export function resolveProperties(
       ...propertyCatalog.map((property) => property.name),
     ]);
     throw new UsageError(
-      `${text} List them: quorate list properties. Your own is a .ts or .js file.`,
+      `${text} List them: quorate list properties. A custom property is a .ts or .js file.`,
     );
   }
   const builtIn = names.flatMap((name): readonly (ClusterInvariant | null)[] =>
@@ -417,15 +415,15 @@ export async function importUserProperties(path: string): Promise<readonly UserP
 async function importModule(path: string): Promise<Readonly<Record<string, unknown>>> {
   const file = resolve(path);
   if (!existsSync(file)) {
-    throw new UsageError(`${path}: there is no such file. Give the path of a property's file.`);
+    throw new UsageError(`${path}: there is no such file; expected the path of a property module.`);
   }
   try {
     return (await import(pathToFileURL(file).href)) as Record<string, unknown>;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ERR_UNKNOWN_FILE_EXTENSION") {
       throw new UsageError(
-        `${path}: Node ${process.versions.node} does not read TypeScript, from 22.18 on it does. ` +
-          "Use that, or give the property as JavaScript (.mjs).",
+        `${path}: Node ${process.versions.node} cannot import TypeScript. ` +
+          "Use Node 22.18 or later, or write the property in JavaScript (.mjs).",
       );
     }
     const cause = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
@@ -444,7 +442,7 @@ export function validateUserProperty(value: unknown, where: string): UserPropert
   const problem =
     typeof value === "object" && value !== null
       ? findShapeError(value)
-      : "is no object with name, description, checkState";
+      : "expected an object with name, description and checkState";
   if (problem === null) return value as UserProperty;
   throw new UsageError(`${where}: ${problem}. Fix the property.`);
 }
@@ -454,22 +452,22 @@ function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknow
   const { name, description, checkState, checkTransition, relevant, ...others } = given;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
-    return `${unknown}: is not one of name, description, checkState, checkTransition, relevant`;
+    return `unknown field "${unknown}"; expected one of name, description, checkState, checkTransition, relevant`;
   if (typeof name !== "string" || !/^[\w][\w .:+-]{0,99}$/.test(name)) {
-    return `name: is ${formatValueForError(name)}, not letters, digits and inner spaces, 100 at most`;
+    return `name: expected up to 100 letters, digits and inner spaces, got ${formatValueForError(name)}`;
   }
-  if (typeof description !== "string") return `${name}: description: is no sentence`;
+  if (typeof description !== "string") return `${name}: description: expected a string`;
   const functions = [checkState, checkTransition, relevant].filter((field) => field !== undefined);
   if (functions.some((field) => typeof field !== "function")) {
     return `${name}: checkState, checkTransition and relevant must be functions`;
   }
   if (checkState === undefined && checkTransition === undefined)
-    return `${name}: lacks checkState and checkTransition`;
+    return `${name}: expected checkState or checkTransition`;
   const isTaken =
     name === "safety" ||
     name === "liveness" ||
     (findInvariant(name) ?? findProgressProperty(name)) !== null;
   return isTaken || propertyCatalog.some((property) => property.name === name)
-    ? `name: "${name}" is a property that is built in`
+    ? `name: "${name}" is a built-in property`
     : null;
 }

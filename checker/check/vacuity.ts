@@ -36,7 +36,7 @@ export function findInvariantVacuity(
     : "no reachable state exercises it";
 }
 
-/** Withdraws the bounds and "holds" verdicts that the graph does not support. Violations stand. */
+/** Withdraws the bounds and "holds" verdicts that the graph does not support. Violations are kept. */
 export function withholdVacuousProgress(
   progress: ProgressFindings,
   search: Search,

@@ -9,7 +9,7 @@ import type { CommandContext } from "./options.ts";
 export function addBugsCommand(program: Command, { out, setExitCode }: CommandContext): void {
   addQuietOption(program.command("bugs"))
     .description("reproduce known Raft bugs and check their fixes")
-    .argument("[name]", "its name; default: all")
+    .argument("[name]", "the name of a known bug; default: all")
     .option("--variant <name>", "test this variant for the bugs: a name or a .json file")
     .option("--out <dir>", "directory for traces and HTML reports")
     .addOption(createFormatOption("report", "text", "json"))

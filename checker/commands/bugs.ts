@@ -1,4 +1,4 @@
-/** `quorate bugs`: public bugs of Raft implementations, each shown with its bug and with its fix. */
+/** `quorate bugs`: reproduces published bugs of Raft implementations and checks their fixes. */
 
 import { join } from "node:path";
 
@@ -23,7 +23,9 @@ import { runInterruptibleSearch } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import { buildModelSetup, resolveVariant } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
-import { buildCheckSummary } from "../report/assumptions.ts";
+import { buildCheckSummary, formatAssumptions } from "../report/assumptions.ts";
+import { metricUnitNames } from "../properties/properties.ts";
+import type { LivenessPropertyName, WorstCaseMetric } from "../properties/properties.ts";
 import { isInconclusiveVerdict } from "../report/expectations.ts";
 import { formatTerminalTable } from "../report/table.ts";
 import { UsageError, formatCommandHint, unwrap } from "../usage-error.ts";
@@ -39,6 +41,8 @@ export interface BugsCommandOptions {
 /** The result of one known bug's scenario under one variant. */
 export interface KnownBugResult {
   readonly knownBug: KnownBug;
+  /** Whether the variant is the bug's fix. */
+  readonly isFix?: boolean;
   readonly result: PropertyResult;
   readonly summary: CheckConfigurationSummary;
   /** The worst-case ticks to a stable leader, or null if unbounded or not computed. */
@@ -65,10 +69,10 @@ export async function runBugsCommand(
   const missing: KnownBug[] = [];
   await runInterruptibleSearch({ quiet, maxSeconds }, async (context) => {
     for (const bug of requested) {
-      for (const rules of customVariant === null
-        ? buildBuggyAndFixedVariants(bug)
-        : [customVariant]) {
-        if (!context.isInterrupted()) found.push(await checkKnownBug(bug, rules, context));
+      const variants = customVariant === null ? buildBuggyAndFixedVariants(bug) : [customVariant];
+      for (const [i, rules] of variants.entries()) {
+        if (!context.isInterrupted())
+          found.push({ ...(await checkKnownBug(bug, rules, context)), isFix: i === 1 });
         else if (!missing.includes(bug)) missing.push(bug);
       }
     }
@@ -159,10 +163,12 @@ export async function checkKnownBug(
   );
   const findResults = (name: string) => results.find((result) => result.property === name);
   const result = findResults(property);
-  if (result === undefined) throw new Error(`${bug.name}: no answer about ${property}`);
+  if (result === undefined) throw new Error(`${bug.name}: no result for ${property}`);
   const worst = findResults("TimeToStableLeader")?.worst;
   const cycle =
-    property === "StableLeaderReachable" ? traces.get("EventuallyStableLeader") : undefined;
+    progress[0]?.analysis === "StableLeaderReachable"
+      ? traces.get("EventuallyStableLeader")
+      : undefined;
   const slowest = result.verdict === "holds" ? traces.get("TimeToStableLeader") : undefined;
   return {
     knownBug: bug,
@@ -178,7 +184,7 @@ export async function checkKnownBug(
 const reportFileName = (result: KnownBugResult): string | null =>
   result.trace === null || result.result.verdict === "unknown"
     ? null
-    : `${isFixResult(result) ? fixedVariantName(result.knownBug) : result.knownBug.name}.html`;
+    : `${result.isFix ? fixedVariantName(result.knownBug) : result.knownBug.name}.html`;
 
 /** Writes each trace as JSON and HTML, and an index page. */
 async function writeReports(
@@ -251,15 +257,12 @@ const buildReport = (bugResults: readonly KnownBugResult[]): CheckReport => ({
   explorations: bugResults.flatMap(({ explorations }) => explorations),
 });
 
-const isFixResult = ({ knownBug, result }: KnownBugResult): boolean =>
-  result.variant === fixedVariantName(knownBug);
-
 /** Computes the exit code. A bug that has no fix does not count against a user's variant. */
 function computeExitCode(bugResults: readonly KnownBugResult[], isCustomVariant: boolean): number {
   const isExpected = (result: KnownBugResult): boolean =>
     isCustomVariant
       ? result.result.verdict === "holds" || result.knownBug.fix === null
-      : result.result.verdict === (isFixResult(result) ? "holds" : "violated");
+      : result.result.verdict === (result.isFix ? "holds" : "violated");
   const decided = bugResults.filter(({ result }) => !isInconclusiveVerdict(result.verdict));
   if (!decided.every(isExpected)) return 1;
   return decided.length < bugResults.length ? 3 : 0;
@@ -281,11 +284,18 @@ function formatText(
       ? formatBugTable(bugResults)
       : formatVariantResults(bugResults, customVariant);
   const about =
-    isSingleBug && bugResults[0] !== undefined ? [...describeBug(bugResults[0].knownBug), ""] : [];
+    isSingleBug && bugResults[0] !== undefined
+      ? [
+          ...describeBug(bugResults[0].knownBug),
+          "",
+          ...formatAssumptions(bugResults[0].summary.assumptions),
+          "",
+        ]
+      : [];
   const pages = folder === undefined ? [] : ["", `HTML report: ${join(folder, "index.html")}`];
   const more = isSingleBug
     ? []
-    : ["", `One of them, with its trace and source: ${formatCommandHint("bugs NAME")}`];
+    : ["", `For the source, rules and bounds of one bug: ${formatCommandHint("bugs NAME")}`];
   const names = missing.map((bug) => bug.name).join(", ");
   const stopped =
     missing.length === 0 ? [] : ["", ...wrapText(`Stopped early. Not checked: ${names}.`, "", "")];
@@ -313,12 +323,10 @@ interface BugAndFix {
 
 const pairBugsWithFixes = (bugResults: readonly KnownBugResult[]): readonly BugAndFix[] =>
   bugResults
-    .filter((result) => !isFixResult(result))
+    .filter((result) => !result.isFix)
     .map((bug) => ({
       bug,
-      fix:
-        bugResults.find((result) => result.knownBug === bug.knownBug && isFixResult(result)) ??
-        null,
+      fix: bugResults.find((result) => result.knownBug === bug.knownBug && result.isFix) ?? null,
     }));
 
 function formatBugTable(bugResults: readonly KnownBugResult[]): readonly string[] {
@@ -329,7 +337,7 @@ function formatBugTable(bugResults: readonly KnownBugResult[]): readonly string[
       ? summarizeResult(fix)
       : bug.knownBug.fix === null
         ? "Raft has no fix"
-        : "not looked at",
+        : "not checked",
   ]);
   return [formatTerminalTable({ head: ["known bug", "with the bug", "with the fix"], rows })];
 }
@@ -358,38 +366,41 @@ function formatVariantResults(
     ...violated.flatMap((result) => [
       "",
       `${result.knownBug.name}: ${summarizeResult(result)}`,
-      ...wrapText(`Fix there: ${result.knownBug.fixDescription}`, "  ", "  "),
+      ...wrapText(`Fix: ${result.knownBug.fixDescription}`, "  ", "  "),
     ]),
     ...listNames("Verified within the bounds", findResults("holds")),
     ...listNames("Vacuous (the scenario does not exercise the property)", findResults("vacuous")),
-    ...listNames("Unknown (search incomplete)", findResults("unknown")),
+    ...listNames("Unknown", findResults("unknown")),
   ];
 }
 
+const livenessOutcomes: Readonly<
+  Record<LivenessPropertyName, { violated: string; holds: string }>
+> = {
+  EventuallyStableLeader: { violated: "no stable leader", holds: "a leader becomes stable" },
+  StableLeaderReachable: { violated: "no stable leader", holds: "a leader can always be elected" },
+  EventuallyFollowed: { violated: "a member never follows", holds: "every member follows" },
+  EventuallyCaughtUp: { violated: "a member never catches up", holds: "every member catches up" },
+};
+
 /** Summarizes a result in a few words. */
 function summarizeResult({ result, ticks }: KnownBugResult): string {
-  const { verdict, property, worst, depth } = result;
+  const { verdict, property, worst, depth, reason } = result;
   if (verdict === "vacuous") return "vacuous: the property is not exercised";
-  if (verdict === "unknown") return "stopped early: not all states were searched";
-  if (verdict === "violated") {
-    if (property === "StepDowns:0") return "a healthy leader is deposed";
-    if (property === "LinearizableReads") return "a client reads stale data";
-    if (worst === "unbounded") return `${describeMetric(property)} without end`;
-    if (property === "EventuallyFollowed") return "a member that never follows";
-    if (property === "EventuallyCaughtUp") return "a member that never gets the log";
-    return property === "EventuallyStableLeader" || property === "StableLeaderReachable"
-      ? "no stable leader"
-      : `${property} breaks in ${depth} steps`;
-  }
-  if (property === "StepDowns:0") return "the leader stays";
-  if (property === "LinearizableReads") return "clients read fresh data";
-  if (property === "EventuallyCaughtUp") return "everyone gets the log";
-  if (ticks !== null) return `a leader within ${ticks} ticks`;
-  if (property === "StableLeaderReachable") return "a leader can always be elected";
-  return worst === undefined
-    ? "holds"
-    : `at most ${worst} ${describeMetric(property).slice(0, worst === 1 ? -1 : undefined)}`;
+  if (verdict === "unknown") return `unknown: ${reason ?? "the search was incomplete"}`;
+  const holds = verdict === "holds";
+  const {
+    properties: [invariant],
+    progress: [progress],
+  } = resolveProperties([property]);
+  if (invariant?.kind === "reads") return holds ? "no stale read" : "a stale read";
+  if (invariant?.bound?.counter === "stepDowns" && invariant.bound.max === 0)
+    return holds ? "no step-down" : "a healthy leader steps down";
+  if (progress === undefined) return holds ? "holds" : `${property} violated in ${depth} steps`;
+  if (holds && ticks !== null && progress.analysis !== "EventuallyCaughtUp")
+    return `a leader within ${ticks} ticks`;
+  if (progress.analysis in livenessOutcomes)
+    return livenessOutcomes[progress.analysis as LivenessPropertyName][verdict];
+  const unit = metricUnitNames[progress.analysis as WorstCaseMetric];
+  return worst === "unbounded" ? `unbounded ${unit}s` : (reason ?? verdict);
 }
-
-const describeMetric = (property: string): string =>
-  property === "ElectionRounds" ? "campaigns" : property.toLowerCase();

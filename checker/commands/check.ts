@@ -1,4 +1,4 @@
-/** `quorate check`: explores variants, evaluates properties, reports. */
+/** `quorate check`: checks properties on each variant and prints the report. */
 
 import { availableParallelism } from "node:os";
 

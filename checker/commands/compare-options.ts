@@ -19,7 +19,7 @@ export function addCompareCommand(program: Command, { out, setExitCode }: Comman
       "Output:",
     ),
   )
-    .option("--out <dir>", "folder for the traces that show each finding")
+    .option("--out <dir>", "directory for counterexamples and worst-case traces")
     .addOption(createJobsOption())
     .addOption(createFormatOption("table", "text", "json", "md"))
     .description("compare variants side by side")

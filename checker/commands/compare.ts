@@ -1,4 +1,4 @@
-/** `quorate compare`: variants side by side. */
+/** `quorate compare`: checks several variants and prints their results side by side. */
 
 import { maxDelayTicks, overrideSearchConfig } from "../../model/cluster/config.ts";
 import { builtInScenarios } from "../../model/cluster/scenarios.ts";
@@ -77,7 +77,7 @@ export async function runCompareCommand(
 
 const defaultVariants = ["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3.5"];
 
-/** Where a member is replaced, each of these orders gets a row, unless one is given. */
+/** In a scenario that replaces a member, each of these orders gets a row, unless `--changes` selects one. */
 const replacementOrders = [
   ["remove", "add"],
   ["add", "remove"],
@@ -170,7 +170,7 @@ async function runComparison(
   return comparison;
 }
 
-/** Each row needs two searches, for progress and for safety: threads can run both at once. */
+/** Runs the progress search and the safety search of each row as separate jobs, so that they can run in parallel. */
 async function runRowJobs(
   jobs: readonly AnalysisJob[],
   execute: JobExecutor,
@@ -188,7 +188,7 @@ async function runRowJobs(
     const job = searches.get(search);
     if (job === undefined || result === null)
       throw new UsageError(
-        `${search.command}: ${failed?.replaceAll(/\n */g, "; ") ?? "gave no row"}`,
+        `${search.command}: ${failed?.replaceAll(/\n */g, "; ") ?? "produced no result"}`,
       );
     if (isIncomplete(result)) incomplete.push({ search, result });
     const received = [...(resultsByJob.get(job) ?? []), { result, elapsedMs }];
@@ -206,7 +206,7 @@ async function runRowJobs(
     }
   }
   await execute(pendingSearches(), onOutcome, signal);
-  // After an interrupt, the safety of a row may not have been searched for.
+  // After an interrupt, a row's safety search may not have run.
   for (const [job, parts] of resultsByJob)
     if (parts.length < listSearchesOfRow(job).length) onRow(assembleRow(job, parts));
 }
@@ -220,8 +220,7 @@ interface TimedResult {
   readonly elapsedMs: number;
 }
 
-/* An incomplete search. The same search on a more permissive network would be incomplete too. */
-
+/** A search that reached a limit. The same search on a more permissive network would reach it too. */
 interface IncompleteSearch {
   readonly search: AnalysisJob;
   readonly result: SweepJobResult;
@@ -291,8 +290,8 @@ function assembleRow(job: AnalysisJob, parts: readonly TimedResult[]): FinishedR
     result.format === "quorate-comparison" ? result.rows : [],
   );
   if (row === undefined)
-    throw new UsageError(`${job.command}: was interrupted before it gave a row`);
-  const elapsedMs = Math.round(parts.reduce((sum, parts) => sum + parts.elapsedMs, 0));
+    throw new UsageError(`${job.command}: interrupted before it produced a result`);
+  const elapsedMs = Math.round(parts.reduce((sum, part) => sum + part.elapsedMs, 0));
   return { job, row: safety === undefined ? row : addSafetyVerdictToRow(row, safety), elapsedMs };
 }
 

@@ -15,7 +15,7 @@ import { drillFaultNames, drillFaults } from "../drill/faults.ts";
 
 const drillHelp = `
 A drill never touches a cluster that it did not start: it starts three servers, with data and sockets in
-a folder of its own, and ends them, even if it is interrupted or killed. Where Linux allows it, each server
+a temporary directory, and stops them even if it is interrupted or killed. Where Linux allows it, each server
 runs in its own network namespace (root is not needed).
 Otherwise partitions use TCP proxies on loopback.
 
@@ -26,8 +26,8 @@ ${Object.entries(drillFaults)
   late-acknowledgements: messages to the leader are delayed, and it is paused. On some releases a
                linearizable read then returns stale data (etcd#20418). Not in "all".
 
-What happens is compared with the model's answer to the same fault, and the logs with explain and validate.
-With 30 runs or more, the times of rejoins stand beside the model's odds:
+The outcome is compared with the model's prediction, and the logs are checked with explain and validate.
+With 30 runs or more, rejoin times are compared with the model's distribution:
   quorate drill --pre-vote off --runs 300 --heartbeat-interval 300ms --election-timeout 1.5s
 Exit code 1: something differs from the model.`;
 
@@ -37,7 +37,7 @@ export function addDrillCommand(program: Command, { out, setExitCode }: CommandC
   addQuietOption(program.command("drill"))
     .description("inject faults into three real etcd servers")
     .addOption(
-      new Option("--fault <name>", "what fails, see below")
+      new Option("--fault <name>", "the fault to inject (see below)")
         .choices([...drillFaultNames, "late-acknowledgements", "all"])
         .default("rejoin"),
     )
@@ -50,21 +50,21 @@ export function addDrillCommand(program: Command, { out, setExitCode }: CommandC
     )
     .option(
       "--heartbeat-interval, --heartbeat-ms <time>",
-      "as etcd's flag",
+      "same as the etcd flag",
       createMillisecondsParser(10),
       100,
     )
     .option(
       "--election-timeout, --election-ms <time>",
-      "as etcd's flag",
+      "same as the etcd flag",
       createMillisecondsParser(50),
       500,
     )
-    .addOption(createSwitchOption("--pre-vote <setting>", "the server's pre-vote, from 3.4 on"))
+    .addOption(createSwitchOption("--pre-vote <setting>", "etcd's --pre-vote (3.4 or later)"))
     .addOption(
       createSwitchOption(
         "--tick-advance <setting>",
-        "its initial-election-tick-advance, from 3.4 on",
+        "etcd's --initial-election-tick-advance (3.4 or later)",
       ),
     )
     .addOption(

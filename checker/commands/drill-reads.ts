@@ -14,7 +14,7 @@ import { UsageError } from "../usage-error.ts";
 interface StaleReadDrillOptions {
   readonly runs: number;
   readonly onProgress: (text: string) => void;
-  /** The clusters that run; the caller closes them. */
+  /** The running clusters, which the caller must close. */
   readonly started: Set<DrillCluster>;
 }
 

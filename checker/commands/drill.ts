@@ -123,7 +123,7 @@ async function runReadDrill(
 ): Promise<number> {
   const { runs, out: folder, format } = options;
   if (format !== "text")
-    throw new UsageError(`--format ${format}: late-acknowledgements has only text.`);
+    throw new UsageError(`--format ${format}: late-acknowledgements supports only text output.`);
   if (isOlderThanEtcd34(program)) {
     throw new UsageError(
       `--fault late-acknowledgements: needs etcd 3.4 or later, not ${program.version}`,
@@ -177,7 +177,7 @@ export function resolveServerSettings(
   if (isOld && options.tickAdvance === "off") reject("--tick-advance off");
   const logger = isOld ? "capnslog" : options.logger;
   if (logger === "capnslog" && !isOld && !/^3\.4\./.test(program.version)) {
-    throw new UsageError(`--logger capnslog: etcd ${program.version} has zap only.`);
+    throw new UsageError(`--logger capnslog: etcd ${program.version} supports only zap.`);
   }
   const values = (choice: Switch): readonly boolean[] =>
     choice === "both" ? [false, true] : [choice === "on"];
@@ -224,7 +224,7 @@ async function runDrillRows(
         logs.push(await analyzeDrillLogs(result.cluster.logFiles, setting));
         if (out !== undefined) saveLogs(result, join(out, `${name}-${variant}-${i + 1}`));
       }
-      progress.note(`${name}, ${variant}: asking the model`);
+      progress.note(`${name}, ${variant}: computing the model's prediction`);
       const model = await predictDrillOutcome(fault, setting, {
         ...createSilentSearchContext(noSearchLimits),
         progress,
@@ -309,11 +309,11 @@ export function validateDrillTiming(heartbeatMs: number, electionMs: number): vo
   };
   if (electionMs < 5 * heartbeatMs)
     reject(`etcd requires at least 5 times --heartbeat-ms (${heartbeatMs}).`);
-  if (electionMs > 50_000) reject("etcd takes up to 50000.");
+  if (electionMs > 50_000) reject("etcd accepts at most 50000.");
   if (electionMs > 20 * heartbeatMs) {
     reject(
-      `more than 20 heartbeats of ${heartbeatMs} ms; the model's bounds would take too long. ` +
-        "Give a longer --heartbeat-ms.",
+      `more than 20 heartbeats of ${heartbeatMs} ms; checking the model would take too long. ` +
+        "Increase --heartbeat-ms.",
     );
   }
 }
@@ -330,7 +330,7 @@ export function inspectEtcdBinary(path: string): EtcdBinary {
   });
   if (error !== undefined) {
     const problem =
-      (error as NodeJS.ErrnoException).code === "ENOENT" ? "it is not there" : error.message;
+      (error as NodeJS.ErrnoException).code === "ENOENT" ? "not found" : error.message;
     throw new UsageError(
       `no etcd: cannot run "${path}" (${problem}). ` +
         "Install it (Debian: apt-get install etcd-server), or give its path: --etcd PATH.",
@@ -338,7 +338,9 @@ export function inspectEtcdBinary(path: string): EtcdBinary {
   }
   const version = /^etcd Version: (\d+\.\d+\.\d+\S*)/m.exec(stdout)?.[1];
   if (status !== 0 || version === undefined) {
-    throw new UsageError(`--etcd ${path}: is not an etcd executable (--version). Give another.`);
+    throw new UsageError(
+      `--etcd ${path}: is not an etcd executable: --version printed no etcd version.`,
+    );
   }
   // Servers run in their own directory. A bare name is looked up in PATH.
   const absolute = path.includes("/") ? resolve(path) : path;

@@ -1,4 +1,4 @@
-/** `quorate export`: a trace in other formats; `quorate replay`: runs a trace again. */
+/** `quorate export` converts a trace to another format, and `quorate replay` verifies it against the model. */
 
 import type { Trace } from "../../traces/schema/documents.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
@@ -85,7 +85,7 @@ async function loadUserProperty(
   if (found !== undefined) return adaptUserProperty(found, file);
   const names = properties.map((property) => property.name).join(", ");
   throw new UsageError(
-    `--property ${file}: holds ${names}, but the trace is about ${name}; give its file.`,
+    `--property ${file}: exports ${names}; expected the file that defines ${name}.`,
   );
 }
 

@@ -11,7 +11,7 @@ export interface LiveLogSource {
   readonly onStart: NonNullable<LogReadOptions["onStart"]>;
 }
 
-/** Input that ends within this time is a finished log, and gets only the final answer. */
+/** Input that ends within this time is a finished log, for which only the final diagnosis is printed. */
 const firstUpdateMs = 3000;
 const updateIntervalMs = 250;
 /** Each update analyzes all retained lines. Waiting this many times as long bounds its share of the CPU. */

@@ -22,7 +22,7 @@ export interface IncidentCommandOptions {
   readonly quiet: boolean;
 }
 
-/** The incident's log is in the repository, or beside the program in its package. */
+/** The incident's log is a test sample in the repository, and is next to the bundle in the installed package. */
 const incidentLogPath = fileURLToPath(
   new URL(
     isRunningFromSource ? "../../test/traces/logs/samples/incident.txt" : "incident.txt",

@@ -14,19 +14,28 @@ import type { CommandContext } from "./options.ts";
 export function addLinksCommand(program: Command, { out, setExitCode }: CommandContext): void {
   addQuietOption(program.command("links"))
     .description("analyze every pattern of broken links")
-    .argument("[variant...]", "names or .json files; default: etcd-3.5 with pre-vote and without")
-    .option("--nodes, --members <n>", "3; or 5, which takes a minute", createIntegerParser(1), 3)
+    .argument("[variant...]", "names or .json files; default: etcd-3.5 with and without PreVote")
+    .option(
+      "--nodes, --members <n>",
+      "cluster size: 3, or 5 (about a minute)",
+      createIntegerParser(1),
+      3,
+    )
     .option(
       "--election-tick <ticks>",
-      "in ticks; default: 10, or 5 for five members",
+      "election timeout in ticks; default: 10, or 5 for five members",
       createIntegerParser(1),
     )
     .option(
       "--broken <links>",
-      "only these links: 1--2 both ways, '1->2' one way",
+      "analyze only this pattern: 1--2 both ways, '1->2' one way",
       createListParser(String),
     )
-    .option("--one-way", "also links that are broken one way; three members only", false)
+    .option(
+      "--one-way",
+      "include links that are broken in one direction (three members only)",
+      false,
+    )
     .option(
       "--max-states <n>",
       "stop after this many states for each pattern (verdict unknown)",

@@ -33,7 +33,7 @@ import { assertNotVariantModule } from "../modules/load.ts";
 
 export interface LinksCommandOptions {
   readonly members: number;
-  /** Default: 10 for three members, as etcd has it, and 5 for five, which have far more states. */
+  /** Defaults to etcd's 10 for three members, and to 5 for five members, which have far more states. */
   readonly electionTick?: number;
   /** Restricts the analysis to one pattern, in the syntax of `check --broken`. */
   readonly broken?: readonly string[];
@@ -48,7 +48,7 @@ const defaultElectionTick: Readonly<Record<number, number>> = { 3: 10, 5: 5 };
 /** A state must fit into one number, which limits the timeout. */
 const maxElectionTick: Readonly<Record<number, number>> = { 3: 50, 5: 7 };
 
-/** In every scenario the third member leads (scenarios.ts). */
+/** The number of the initial leader (scenarios.ts). */
 const leader = 3;
 
 /** Prints the table, and returns exit code 3 if a search was incomplete or interrupted, otherwise 0. */
@@ -109,15 +109,13 @@ export async function runLinksCommand(
 function resolveSupportedVariant(name: string, broken: string, electionTick: number): RaftVariant {
   const variant = assertNotVariantModule(resolveVariant(name), "links");
   if (!variant.rules.checkQuorum) {
-    throw new UsageError(
-      `${variant.name} has no check-quorum. Give variants that have it, as etcd does.`,
-    );
+    throw new UsageError(`${variant.name} does not use CheckQuorum, which links requires.`);
   }
   const unknown = findUnsupportedRule("stableTimers", variant.rules);
   if (unknown === null) return variant;
   const checkCommand = `check ${name} --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --network sync`;
   throw new UsageError(
-    `${variant.name}: links knows "${unknown}" only as etcd has it. Ask about one pattern of links: ` +
+    `${variant.name}: links supports only etcd's value of the rule "${unknown}". Check a single pattern instead: ` +
       formatCommandHint(
         `${checkCommand} --election-tick ${electionTick} --property "StableLeaderReachable,TimeToStableLeader" --broken ${broken}`,
       ),
@@ -126,16 +124,14 @@ function resolveSupportedVariant(name: string, broken: string, electionTick: num
 
 function validateSizes(members: number, electionTick: number, oneWay: boolean): void {
   const maxTicks = maxElectionTick[members];
-  if (maxTicks === undefined) throw new UsageError(`--members ${members}: give 3 or 5.`);
+  if (maxTicks === undefined) throw new UsageError(`--members ${members}: expected 3 or 5.`);
   if (electionTick < 3 || electionTick > maxTicks) {
     throw new UsageError(
-      `--election-tick ${electionTick}: give 3 to ${maxTicks} for ${members} members.`,
+      `--election-tick ${electionTick}: expected 3 to ${maxTicks} for ${members} members.`,
     );
   }
-  if (oneWay && members !== 3) throw new UsageError("--one-way: give --members 3 with it.");
+  if (oneWay && members !== 3) throw new UsageError("--one-way requires --members 3.");
 }
-
-/* Patterns. */
 
 /** Broken links between members, by number: `1--2` both ways, `1->2` one way. */
 type Pattern = readonly string[];
@@ -176,8 +172,6 @@ const permuteMembers = (links: Pattern, names: ReadonlyMap<string, string>): Pat
     .sort();
 
 const comparePatterns = (a: Pattern, b: Pattern): number => (a.join() < b.join() ? -1 : 1);
-
-/* The result for one pattern. */
 
 const healthy = { scenario: "leader-crash", budgets: zeroFaultBudgets, searchConfig: {} } as const;
 
@@ -236,9 +230,7 @@ function analyzePattern(
   };
 }
 
-/* The table. */
-
-/** etcd's own heartbeat interval. */
+/** etcd's default heartbeat interval. */
 const tickMs = 100;
 
 function formatLinksTable(table: BrokenLinksReport, isMarkdown: boolean): readonly string[] {
@@ -279,14 +271,14 @@ function formatLinksTable(table: BrokenLinksReport, isMarkdown: boolean): readon
     "∞: elections can fail repeatedly, with decreasing probability; ?: --max-states ended the search.",
     ...(rows.some(({ isAnalytic }) => isAnalytic === true)
       ? [
-          "In the end: elections may fail again and again too. That they succeed is argued, not searched: see Broken links",
-          "in the checker's README.",
+          "eventually: elections may fail repeatedly. That one succeeds follows from an argument, not from a search;",
+          'see "Broken links" in checker/README.md.',
         ]
       : []),
   ];
 }
 
-/** With more patterns than this, those that disturb no leader are counted, not listed. */
+/** With more patterns than this, those that do not disrupt the leader are counted instead of listed. */
 const maxListedPatterns = 40;
 
 /** Lists the cut links or, for five members, the working links if there are fewer of those. */
@@ -311,7 +303,7 @@ function formatCell(row: BrokenLinksRow | undefined): string {
       const within = worst === "unbounded" && p99Ticks !== null ? [`99 % within ${p99Ticks}`] : [];
       const average = meanTicks === null ? [] : [`mean ${meanTicks.toFixed(1)}`];
       const numbers = [...within, ...average];
-      if (isAnalytic === true) return ["settles in the end", ...numbers].join(", ");
+      if (isAnalytic === true) return ["settles eventually", ...numbers].join(", ");
       return `settles: ${[worstText, ...numbers].join(", ")}`;
     }
     case "neverStable":

@@ -1,4 +1,4 @@
-/** `quorate list`: the names that other commands accept. */
+/** `quorate list`: prints the names that other commands accept. */
 
 import { mutantVariants, nonEtcdVariants, etcdVariants } from "../../model/cluster/variants.ts";
 import { searchOptionDescriptions } from "../../model/cluster/config.ts";

@@ -80,7 +80,7 @@ function formatOdds(odds: RecoveryTimeOdds, setup: ModelSetup): readonly string[
     "",
     ...formatStatistics(odds, approximationMark),
     "",
-    `never stable: ${approximationMark}${never}; cut off: ${truncated}; not sampled, but solved on ${states} states`,
+    `never stable: ${approximationMark}${never}; truncated: ${truncated}; solved as a Markov chain with ${states} states`,
     "Assumed:",
     `  ${describeModelAndLinks(setup)}.`,
     ...assumptions.map((assumption) => `  ${assumption}`),

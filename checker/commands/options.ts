@@ -1,4 +1,4 @@
-/** The options that several commands share, and how each is read. */
+/** Declares and parses the options that several commands share. */
 
 import { availableParallelism } from "node:os";
 
@@ -15,13 +15,13 @@ import type { MemberReplacementStep } from "../../model/cluster/config.ts";
 import { parseGoDurationMs } from "../../traces/util/duration.ts";
 import { toFlagName } from "../check/flags.ts";
 
-/** Creates a parser for integers of at least `least`. */
+/** Creates a parser for integers of at least `minimum`. */
 export const createIntegerParser =
   (minimum: number) =>
   (text: string): number => {
     const value = Number(text);
     if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < minimum) {
-      throw new InvalidArgumentError(`Give a whole number, ${minimum} or more.`);
+      throw new InvalidArgumentError(`Expected an integer of at least ${minimum}.`);
     }
     return value;
   };
@@ -32,7 +32,7 @@ function parseReplacementSteps(text: string): readonly MemberReplacementStep[] {
     .flatMap((word) => memberReplacementSteps.filter((step) => step === word));
   if (steps.length === text.split(",").length) return steps;
   throw new InvalidArgumentError(
-    `Give some of ${memberReplacementSteps.join(", ")}, separated by commas.`,
+    `Expected a comma-separated list of ${memberReplacementSteps.join(", ")}.`,
   );
 }
 
@@ -54,7 +54,7 @@ function parseDurationMs(text: string, defaultUnit: "ms" | "s"): number | null {
 export function parseDurationSeconds(text: string): number {
   const ms = parseDurationMs(text, "s");
   if (ms !== null) return ms / 1000;
-  throw new InvalidArgumentError("Give a time above 0, such as 13s, 2m or 500ms.");
+  throw new InvalidArgumentError("Expected a positive duration, such as 13s, 2m or 500ms.");
 }
 
 /**
@@ -65,7 +65,9 @@ export const createMillisecondsParser =
   (text: string): number => {
     const ms = parseDurationMs(text, "ms");
     if (ms !== null && Number.isInteger(ms) && ms >= minimum) return ms;
-    throw new InvalidArgumentError(`Give a time of ${minimum}ms or more, such as 300ms or 1.5s.`);
+    throw new InvalidArgumentError(
+      `Expected a duration of at least ${minimum}ms, such as 300ms or 1.5s.`,
+    );
   };
 
 function parseDelay(text: string): number {
@@ -92,13 +94,13 @@ function parseTickRange(text: string): readonly number[] {
   const [first = "", last = first, ...rest] = text.split("..");
   const [from, to] = [parseCount(first), parseCount(last)];
   if (rest.length > 0 || to < from)
-    throw new InvalidArgumentError("Give ticks, or a range such as 3..10.");
+    throw new InvalidArgumentError("Expected a number of ticks, or a range such as 3..10.");
   return Array.from({ length: to - from + 1 }, (_, i) => from + i);
 }
 
 function parseChannelOrder(text: string): "fifo" | "any" {
   if (text === "fifo" || text === "any") return text;
-  throw new InvalidArgumentError("Give fifo or any, or both with a comma.");
+  throw new InvalidArgumentError("Expected fifo, any, or both separated by a comma.");
 }
 
 /** Creates a parser for comma-separated values, which accumulate if the option is repeated. */
@@ -151,9 +153,9 @@ export const createExpectOption = (): Option =>
     .default([]);
 
 export const addQuietOption = (command: Command): Command =>
-  command.option("--quiet", "no progress on standard error", false);
+  command.option("--quiet", "do not report progress on standard error", false);
 
-/** Adds the options of a setup: start, network, faults, reductions. */
+/** Adds the options for the initial state, the network, faults and reductions. */
 export const addModelOptions = (command: Command): Command =>
   addFaultOptions(
     addInitialStateOptions(command)

@@ -1,4 +1,4 @@
-/** `quorate simulate`: random walks far beyond the bounds of any search, with every step evaluated. */
+/** `quorate simulate`: checks invariants at every step of random executions. */
 
 import { createUniformBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type {
@@ -172,7 +172,7 @@ export async function runSimulateCommand(
 const isReported = ({ verdict, expected }: SimulatedPropertyResult): boolean =>
   verdict === "violated" || expected !== undefined;
 
-/** Safety must hold under every fault, so whatever the user does not bound is unlimited. */
+/** Safety must hold under every fault, so every fault is unlimited unless the user bounds it. */
 const simulationDefaults: ModelOptions = {
   ...createUniformBudgets(unlimitedBudget),
   network: "async",

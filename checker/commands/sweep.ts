@@ -131,7 +131,7 @@ async function runSweepJobs(
     hasUsageError ||= isUsageError;
     outcomes.set(id, outcome);
     if (outcome.result !== null) store.put(id, outcome.result);
-    progress.note(`${outcomes.size} of ${cells.length} questions answered`);
+    progress.note(`${outcomes.size} of ${cells.length} jobs done`);
   };
   if (missing.length > 0) await execute(missing, onOutcome, createShutdownSignal());
   progress.done();
@@ -214,7 +214,7 @@ export function buildSweepTable(report: SweepReport): TextTable {
   const { cells } = report;
   const measurements = cells.map(({ result, error }): Measurements =>
     result === null
-      ? { states: error === undefined ? "not asked" : "failed" }
+      ? { states: error === undefined ? "not run" : "failed" }
       : listMeasurements(result),
   );
   const varied = listVariedParameters(report);

@@ -220,7 +220,7 @@ export function validateAgainstVariants(
     validateAs,
   );
   const [found] = validations.toSorted((a, b) => scoreValidation(b) - scoreValidation(a));
-  if (found === undefined) throw new Error("no variant was asked");
+  if (found === undefined) throw new Error("there is no variant to validate against");
   if (found.lines.raft === 0) {
     throw new UsageError(
       "the logs contain no Raft line about terms, votes or leaders, so there is nothing to validate: " +

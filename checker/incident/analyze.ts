@@ -34,7 +34,7 @@ export interface IncidentAnalysis {
   readonly reproduction: EpisodeReproduction;
   /** The incident's version from the post-reboot state. */
   readonly withoutPreVote: RejoinCheckResult;
-  /** The same, with PreVote as the only change. */
+  /** The same version and state, with PreVote enabled. */
   readonly withPreVote: RejoinCheckResult;
   /** The first release with a --pre-vote flag, from before the partition. */
   readonly prevention: IncidentCheckResult;

@@ -38,7 +38,7 @@ const budgetNouns: Readonly<
 
 const fairness = "every running member ticks; every message that is not lost arrives";
 
-/** Records what was checked, and whether its searches visited every state within the bounds. */
+/** Records the model that was checked, and whether its searches visited every state within the bounds. */
 export function buildCheckSummary(
   setup: ModelSetup,
   requested: RequestedProperties,
@@ -91,7 +91,10 @@ function listUnspentBudgets(
     .map(({ noun }) => noun);
 }
 
-/** @param checksProgress - Whether a liveness property or a worst case is checked; these assume fairness. */
+/**
+ * Describes the model, network, bounds and faults of a setup.
+ *
+ * @param checksProgress - Whether a liveness property or a worst case is checked; these assume fairness. */
 export function describeAssumptions(setup: ModelSetup, checksProgress: boolean): CheckAssumptions {
   const { scenario } = setup;
   const names = createUnreducedStateMachine(createModelCluster(setup)).members.map(
@@ -238,7 +241,7 @@ function listExcludedFaults({ scenario, searchConfig: { network } }: ModelSetup)
     crashes: targets.length > 0 && budgets.crashes > 0,
     partitions:
       (mayIsolate && pauseTicks === undefined) || broken.length + flappingLinks.length > 0,
-    // With unbounded skew and delay, any member may stand still for any time.
+    // With unbounded skew and delay, any member may be paused for any length of time.
     pauses: (mayIsolate && pauseTicks !== undefined) || network.skew === "async",
     "message loss": network.loss > 0,
     duplication: network.dup > 0,

@@ -77,7 +77,7 @@ function formatSection(section: CheckReportSection, verbose: boolean): (readonly
   ];
 }
 
-/** Counterexamples of one kind usually show the same fault, so only the shortest of each kind is printed. */
+/** Counterexamples of one kind usually show the same bug, so only the shortest of each kind is printed. */
 function selectCounterexamples(traces: readonly Trace[]): Trace[] {
   const sorted = traces.toSorted((a, b) => a.steps.length - b.steps.length);
   return sorted.filter((trace) => trace === sorted.find(({ kind }) => kind === trace.kind));
@@ -220,7 +220,7 @@ function formatNetworkNote({
   return [];
 }
 
-/** Repeats beside the result that safety was left to the exact search, which covers far less. */
+/** Reminds the reader, next to the overall result, that safety was checked only in the scenario. */
 function formatUnverified(sections: readonly CheckReportSection[]): string[] {
   return sections
     .filter(({ summary, results }) => summary.method === "term-by-term" && results.length === 0)

@@ -20,7 +20,7 @@ const roleLetters = { follower: "F", preCandidate: "P", candidate: "C", leader: 
 const legend = "F follower, P pre-candidate, C candidate, L leader, with its term; . unchanged";
 
 interface Row {
-  /** Index of the event's first step. */
+  /** The index of the event's first step. */
   readonly step: number;
   readonly time: string;
   readonly text: string;
@@ -92,8 +92,8 @@ function listEvents(timeline: ExecutionTimeline, isTimed: boolean, includesLogs:
 }
 
 /**
- * Describes a fact briefly, leaving terms to the table's columns. Equal responses of several members yield the
- * same text. Returns null if the other facts of the event make this one redundant.
+ * Describes an event briefly, without the terms that the table's columns show. Identical responses of several
+ * members yield the same text. Returns null if another event of the same row implies this one.
  */
 function abbreviateEvent(
   fact: TimelineEvent,

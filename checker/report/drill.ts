@@ -37,7 +37,7 @@ export function formatDrillReport(document: DrillReport): string {
   const network =
     relayReason === null
       ? "Each member ran in its own network namespace."
-      : `There are no network namespaces here (${relayReason}): partitions used TCP proxies, and reboots kept TCP state.`;
+      : `Network namespaces are unavailable (${relayReason}): partitions used TCP proxies, and reboots kept TCP state.`;
   return [
     ...formatVerdict(rows),
     `etcd ${etcd}, heartbeat ${heartbeatMs} ms, election timeout ${electionMs} ms.`,
@@ -63,7 +63,9 @@ function formatVerdict(rows: readonly DrillConfigurationResult[]): readonly stri
     return ["Inconclusive: reads were not checked, because no write or no read succeeded."];
   const fewest = Math.min(...rows.map((row) => selectComparableDrillRuns(row).runs.length));
   if (fewest === 0)
-    return ["Not everything could be compared with the model, see below; the rest agrees."];
+    return [
+      "Some runs could not be compared with the model (see below); the others agree with it.",
+    ];
   const runs = `${pluralize(fewest, "run")}${rows.length === 1 ? "" : " of each kind"}`;
   return [`Servers and model agree, as far as ${runs} can show.`];
 }
@@ -122,7 +124,10 @@ function formatDistributionComparison(row: DrillConfigurationResult): readonly s
   const agreement = runKsTest(runs, model.odds);
   const points = (share: number): string => (100 * share).toFixed(1);
   const others = row.runs.length - runs.length;
-  const excluded = others === 0 ? "" : `; ${others} more began otherwise, or the machine was busy`;
+  const excluded =
+    others === 0
+      ? ""
+      : `; ${others} more were excluded, because their initial state differed or the machine was busy`;
   const conclusion = passesKsTest(agreement)
     ? "so a smaller difference would not show"
     : "so this is a real difference";
@@ -196,7 +201,7 @@ function describeLongestRun({ distribution }: RecoveryTimeOdds, ticks: readonly 
   return tail === 0 ? "never" : `1 in ${Math.round(1 / tail)} takes so long`;
 }
 
-/* Few runs, or no odds: what happened, and in brackets what the model says. */
+/* With few runs or without odds, the table shows means, followed by the model's predictions in parentheses. */
 
 function formatBound(limit: number | "unbounded" | null): string {
   if (limit === null) return "unknown";

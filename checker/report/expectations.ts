@@ -53,7 +53,7 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
 }
 
 /**
- * A property without an explicit expectation is expected to hold. Few scenarios exercise all safety
+ * Tests whether a verdict is the expected one. A property without an explicit expectation is expected to hold. Few scenarios exercise all safety
  * invariants, so one of those may also be vacuous.
  */
 export function hasExpectedVerdict(result: PropertyResult): boolean {

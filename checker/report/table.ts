@@ -1,4 +1,4 @@
-/** Tables as text, for terminals, in Markdown and as CSV; and the table of a comparison. */
+/** Formats tables for terminals and as CSV, and builds the table of a comparison. */
 
 import type { VariantComparisonRow, WorstCaseValue } from "../../traces/schema/documents.ts";
 import { describeNetworkModel, describeTimerSettings } from "../check/describe-network.ts";
@@ -81,7 +81,7 @@ export const formatCsvTable = ({ head, rows }: TextTable): string =>
     )
     .join("\n");
 
-/* Comparison tables, one per network. */
+/* A comparison has one table for each scenario and network. */
 
 export interface ComparisonColumn {
   readonly title: string;
@@ -161,7 +161,7 @@ function leaderCell({
   if (eventuallyStableLeader === "violated") return "may be lost until the new member is up";
   if (eventuallyStableLeader === "vacuous") return "vacuous";
   if (eventuallyStableLeader === "unknown" || typeof ticks !== "number") return "unknown";
-  return ticks === 0 ? "stays" : `is replaced within ${((ticks * tickMs) / 1000).toFixed(1)} s`;
+  return ticks === 0 ? "unchanged" : `is replaced within ${((ticks * tickMs) / 1000).toFixed(1)} s`;
 }
 
 export interface ComparisonRowGroup {

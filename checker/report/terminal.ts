@@ -1,4 +1,4 @@
-/** Terminal colours, width and escaping. */
+/** Provides terminal colors, the terminal width, and the escaping of control characters. */
 
 import pc from "picocolors";
 
@@ -13,8 +13,8 @@ export const terminalColors = pc.createColors(stdout.isTTY === true && !process.
 export const getTerminalWidth = (): number => (stdout.isTTY === true && stdout.columns) || 80;
 
 /**
- * Control characters are printed as their code, such as `\u001b`, which means the same in JSON. Colours
- * stay, as quorate writes them itself; those in a log are removed when it is read.
+ * Replaces control characters with JSON escapes such as `\u001b`. Color sequences are kept, because only
+ * quorate writes them: those in a log are removed when it is read.
  */
 export const escapeControlCharacters = (text: string): string =>
   text.replaceAll(

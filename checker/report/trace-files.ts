@@ -10,7 +10,7 @@ import {
 } from "../../traces/schema/write.ts";
 import { UsageError } from "../usage-error.ts";
 
-/** A failed write does not throw, so that the command can print its results before it reports the error. */
+/** Saves traces in one directory. A failed write does not throw, so that the command can print its results before it reports the error. */
 export class TraceFileSaver {
   /** The output directory, or null if nothing is saved. */
   readonly directory: string | null;

@@ -1,4 +1,4 @@
-/** Annotations for GitHub Actions, read back. */
+/** Tests GitHub Actions annotations by parsing them again. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -22,7 +22,7 @@ interface Annotation {
   readonly message: string;
 }
 
-/** As the runner of GitHub Actions reads a line (actions/toolkit, workflow commands). */
+/** Parses a line as the GitHub Actions runner does (actions/toolkit, workflow commands). */
 function parseAnnotation(line: string): Annotation {
   const found = /^::(\w+)(?: (.*?))?::(.*)$/.exec(line);
   assert.ok(found !== null, line);

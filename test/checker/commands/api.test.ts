@@ -56,7 +56,7 @@ test("check obeys its limits and its signal, and reports progress", async () => 
   assert.ok(reportedStates > 0);
 });
 
-/** The way to a state that a claim denies. */
+/** Returns a counterexample in which mn-0 becomes leader. */
 async function findLeaderTrace(): Promise<quorate.Trace> {
   const claim: quorate.UserProperty = {
     name: "NeverLeads",
@@ -85,7 +85,7 @@ test("rejects an edited trace and names the step", async () => {
   assert.throws(() => quorate.parseTrace("{}"), /format: expected "quorate-trace"/);
 });
 
-test("a trace is exported in each format that the library lists for texts", async () => {
+test("exports a trace as Markdown and as log lines", async () => {
   const trace = await findLeaderTrace();
   const markdown = await quorate.exportTrace(trace, "md");
   assert.match(markdown, /mn-1/);
@@ -95,13 +95,13 @@ test("a trace is exported in each format that the library lists for texts", asyn
   await assert.rejects(quorate.exportTrace(trace, "doc"), /unknown format "doc"\. Known: md/);
 });
 
-test("odds agrees with the command line", () => {
+test("computes the incident's mean recovery time", () => {
   const odds = quorate.odds({ variant: "etcd-3.1.4", atLeastSeconds: [13] });
   assert.equal((((odds.meanTicks ?? 0) * odds.tickMs) / 1000).toFixed(2), "3.72");
   assert.equal(odds.atLeast?.[0]?.ticks, 44);
 });
 
-test("logs are read from files and from texts, and both are explained alike", async () => {
+test("parses the same history from a file and from a string", async () => {
   const fromFile = await quorate.parseLogs([incident]);
   const text = readFileSync(incident, "utf8");
   const fromText = await quorate.parseLogs([{ name: incident, text }]);
@@ -117,7 +117,7 @@ test("logs are read from files and from texts, and both are explained alike", as
   }
 });
 
-test("a history is validated", async () => {
+test("validates a history", async () => {
   const text = readFileSync(incident, "utf8").split("\n").slice(0, 60).join("\n");
   const history = await quorate.parseLogs([{ name: "its beginning", text }]);
   const { validation } = quorate.validate(history);

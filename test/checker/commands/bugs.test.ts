@@ -52,7 +52,7 @@ test("a torn vote loses a committed entry but preserves ElectionSafety", async (
   assert.equal(await checkProperty("ElectionSafety"), "holds");
 });
 
-slowTest("etcd 3.6 has only the bugs that no Raft has a fix for", async () => {
+slowTest("etcd 3.6 has only the bugs that have no fix", async () => {
   const affected = [];
   for (const bug of knownBugs) {
     const { result } = await checkKnownBug(bug, resolveVariant("etcd-3.6"), context);
@@ -73,7 +73,7 @@ test("reports a custom variant's bugs, excluding those without a fix", async () 
   };
   assert.match(
     await runBugs("etcd-8129-lease-lockout", "etcd-3.6"),
-    /^0 [^]*etcd-3.6 fails in 1 of 1 known bugs:[^]*Fix there: None/,
+    /^0 [^]*etcd-3.6 fails in 1 of 1 known bugs:[^]*Fix: etcd has no fix/,
   );
   assert.match(
     await runBugs("canonical-142-prevote-refused", "etcd-3.6"),

@@ -19,7 +19,7 @@ function createTempFolder(context: TestContext): string {
   return path;
 }
 
-test("unknown names are one error that lists the known ones, with exit code 2", async () => {
+test("an invalid argument prints one error and exits with 2", async () => {
   const cases = [
     [["check", "prevote3"], /unknown variant "prevote3"\. Known: etcd-3\.1\.4/],
     [["check", "etcd-3.4", "--scenario", "dawn"], /unknown scenario "dawn"\. Known: rejoin/],
@@ -33,15 +33,15 @@ test("unknown names are one error that lists the known ones, with exit code 2", 
     [["replay", "nowhere.json"], /nowhere\.json: cannot be read/],
     [
       ["check", "etcd-3.4", "--delay", "soon"],
-      /'soon' is invalid\. Give a whole number, 0 or more/,
+      /'soon' is invalid\. Expected an integer of at least 0/,
     ],
     [
       ["odds", "etcd-3.4", "--at-least", "soon"],
-      /'soon' is invalid\. Give a time above 0, such as 13s/,
+      /'soon' is invalid\. Expected a positive duration, such as 13s/,
     ],
     [
       ["odds", "etcd-3.4", "--election-timeout", "200ms"],
-      /--election-timeout 200ms: give at least two heartbeat/,
+      /--election-timeout 200ms: expected at least two heartbeat/,
     ],
   ] as const;
   for (const [args, expected] of cases) {
@@ -57,7 +57,7 @@ test("unknown names are one error that lists the known ones, with exit code 2", 
   assert.match(process.err(), expected);
 });
 
-test("times take units, and a version of etcd is a variant", async () => {
+test("accepts durations with units, and an etcd version as a variant", async () => {
   const args = ["--heartbeat-interval", "100ms", "--election-timeout", "0.5s", "--at-least"];
   const [byRelease, byName] = [
     await runQuorate("odds", "3.5.9", ...args, "3s"),
@@ -73,7 +73,7 @@ test("times take units, and a version of etcd is a variant", async () => {
     assert.equal((await runQuorate("odds", name)).code, 2, name);
 });
 
-test("an option with several values that is repeated keeps them all", async () => {
+test("a repeated list option accumulates its values", async () => {
   const ask = async (...broken: readonly string[]) => {
     const { code, out } = await runQuorate(
       "check",
@@ -101,7 +101,7 @@ test("an option with several values that is repeated keeps them all", async () =
   assert.notDeepEqual(await ask("--broken", "mn-1--sn-2"), both);
 });
 
-test("help begins with the main commands, lists every command in a group, and says what exit codes mean", async () => {
+test("help begins with the main commands, lists every command in a group, and documents the exit codes", async () => {
   const { code, out } = await runQuorate("--help");
   assert.equal(code, 0);
   assert.match(
@@ -163,7 +163,7 @@ test("a violation exits 1, its trace replays and exports, and an edited trace is
     0,
   );
   const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
-  assert.deepEqual(others, [], "a trace is written whole, under its name alone");
+  assert.deepEqual(others, [], "no temporary file remains");
   const path = join(out, name);
   const trace = parseDocument("quorate-trace", readFileSync(path, "utf8"));
   assert.ok(trace.ok);
@@ -265,7 +265,7 @@ test("an incomplete search reports unknown and exits with 3", async () => {
   assert.ok((exploration.frontier ?? 0) > 0);
 });
 
-/** It says on standard error that the search has begun, which would take minutes to its end. */
+/** A property that writes to standard error once the search is under way. The full search takes minutes. */
 const signalingProperty = `let asked = 0;
 const checkState = () => ((asked += 1) === 500 ? (process.stderr.write("begun"), null) : null);
 export const property = { name: "Telling", description: "Nothing is wrong.", checkState };
@@ -290,7 +290,7 @@ test("Ctrl-C prints a partial report", async (context) => {
   assert.match(out(), /"stopReason": "interrupted"/);
 });
 
-test("a variant's file is checked, and explored like any other", async (context) => {
+test("checks a valid variant file and rejects an invalid one", async (context) => {
   const path = join(createTempFolder(context), "mine.json");
   const document = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
   writeFileSync(path, JSON.stringify({ ...document, rules: { preVote: true } }));

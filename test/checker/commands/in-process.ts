@@ -1,4 +1,4 @@
-/** The command line in this process: for tests that are not about the process itself. */
+/** Runs the command line in the test process, which is much faster than spawning it. */
 
 process.env["NO_COLOR"] = "1";
 const { runCli: main } = await import("../../../checker/cli.ts");
@@ -9,7 +9,7 @@ export interface CommandOutput {
   readonly err: string;
 }
 
-/** Say `--quiet` where there is progress to tell: that goes to the standard error of this process. */
+/** Runs a command and captures its output. Progress is not captured, so pass `--quiet` to suppress it. */
 export async function runQuorate(...args: readonly string[]): Promise<CommandOutput> {
   const output = { out: "", err: "" };
   // Tests must not write traces into the working directory.

@@ -17,7 +17,7 @@ import { slowTest } from "../../support/suite.ts";
 const wideSystem = createCountersSystem(3, 40);
 const states = 41 ** 3;
 
-/** A clock that is `ms` later each time it is read. */
+/** Creates a clock that advances by `ms` each time it is read. */
 function createSteppingClock(ms: number): () => number {
   let now = 0;
   return () => {
@@ -26,7 +26,7 @@ function createSteppingClock(ms: number): () => number {
   };
 }
 
-test("a search stops at the number of states asked for", async () => {
+test("a search stops at the state limit", async () => {
   for (const maxStates of [1, 100, 4096, 4097, states - 1]) {
     const explored = await exploreWithTestDefaults(wideSystem, {
       limits: { ...noSearchLimits, maxStates },
@@ -37,7 +37,7 @@ test("a search stops at the number of states asked for", async () => {
   }
 });
 
-test("a search whose levels hold one state each stops at exactly as many as asked for", async () => {
+test("a search with one state per level stops exactly at the state limit", async () => {
   for (const maxStates of [1, 7, 30]) {
     const explored = await exploreWithTestDefaults(createCountersSystem(1, 40), {
       limits: { ...noSearchLimits, maxStates },
@@ -55,7 +55,7 @@ test("a search that fits its state limit exactly is complete", async () => {
   assert.equal(explored.frontier, 0);
 });
 
-test("a search stops when its time is over", async () => {
+test("a search stops at the time limit", async () => {
   const limits = { ...noSearchLimits, maxSeconds: 0.5 };
   const explored = await exploreWithTestDefaults(wideSystem, {
     limits,
@@ -65,7 +65,7 @@ test("a search stops when its time is over", async () => {
   assert.ok(explored.states < states && explored.frontier > 0);
 });
 
-test("a search stops when it is interrupted, with what it has", async () => {
+test("an interrupted search returns its partial graph", async () => {
   for (const interruptAt of [1, 2, 4]) {
     let requested = 0;
     const isInterrupted = (): boolean => {
@@ -100,7 +100,7 @@ test("reports progress and yields to the event loop", async () => {
   assert.ok(reports.every(({ depth, frontier, bytes }) => depth > 0 && frontier >= 0 && bytes > 0));
 });
 
-test("the frontier is every state found whose successors were not computed", async () => {
+test("the frontier counts the states that were found but not expanded", async () => {
   const explored = await exploreWithTestDefaults(wideSystem, {
     limits: { ...noSearchLimits, maxStates: 5000 },
     keepsGraph: true,

@@ -15,7 +15,7 @@ import { parseDocument } from "../../../traces/schema/read.ts";
 import { runQuorate } from "./in-process.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-/** mn-0, mn-1 and the leader sn-2 are well; timeouts are short, and nobody ticks before all is delivered. */
+/** A healthy cluster led by sn-2, with short timeouts and no faults. */
 const healthy: ScenarioFile = {
   format: "quorate-scenario",
   version: 2,
@@ -25,7 +25,7 @@ const healthy: ScenarioFile = {
   budgets: { crashes: 0, restarts: 0, proposals: 0 },
 };
 
-/** What is without end shows soon; what holds is seen whole within this. */
+/** This limit suffices to find every livelock and to complete every other search in this file. */
 const maxStates = 60_000;
 
 async function checkChange(
@@ -41,7 +41,7 @@ async function checkChange(
   );
 }
 
-test("a follower that a lease locks out never follows, and deposes nobody", async () => {
+test("a follower without a link to the leader never follows it, and the lease prevents a step-down", async () => {
   const change = { broken: ["mn-0--sn-2"] };
   const found = await checkChange("etcd-3.4", change, [
     "StepDowns",
@@ -76,7 +76,7 @@ slowTest("a flapping link deposes the leader only without PreVote", async () => 
   assert.deepEqual(await checkChange("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
 });
 
-test("a link broken one way is not the same as broken the other way", async () => {
+test("the direction of a one-way link failure matters", async () => {
   const ask = ["Elections"];
   const inboundBroken = await checkChange(
     "etcd-3.4+prevote",
@@ -101,7 +101,7 @@ test("a leader is replaced if its pause outlasts an election timeout", async () 
   assert.deepEqual(await within(3), { StepDowns: 1 });
 });
 
-test("members may have rules and timeouts of their own", async () => {
+test("applies per-member rules and timeouts", async () => {
   const flapping = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
   const ask = ["StepDowns:0"];
   const without = { ...flapping, memberOverrides: { "mn-0": { preVote: false } } };
@@ -120,10 +120,10 @@ test("members may have rules and timeouts of their own", async () => {
   assert.deepEqual(found["Elections"], 1);
 });
 
-test("what is not a link is refused, with an example", async () => {
+test("rejects a malformed link and shows an example", async () => {
   const ask = async (broken: string) =>
     await checkChange("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
-  await assert.rejects(ask("mn-0"), /"mn-0" is not a link. Give one as mn-0--mn-1/);
+  await assert.rejects(ask("mn-0"), /"mn-0" is not a link; expected a form such as mn-0--mn-1/);
   await assert.rejects(ask("mn-0--mn-7"), /no member "mn-7" is in this cluster/);
   await assert.rejects(ask("mn-0--1"), /links a member with itself/);
 });
@@ -144,8 +144,8 @@ const sampled: Readonly<Record<string, readonly [number, number]>> = {
 };
 
 /**
- * The rows of `quorate links` under an election timeout of 5 ticks. Each must agree with the samples, and
- * settle exactly where somebody is linked both ways with a majority.
+ * Runs `quorate links` with an election timeout of 5 ticks. Asserts that each row agrees with the samples, and
+ * that it stabilizes if and only if some member has two-way links to a majority.
  */
 async function runLinksAndCompare(...args: readonly string[]): Promise<readonly BrokenLinksRow[]> {
   const { out } = await runQuorate("links", ...args, "--election-tick", "5", "--format", "json");
@@ -174,7 +174,7 @@ test("every pattern of cut links has the same outcome as in the real library", a
     (row) => row.variant === "etcd-3.4+prevote" && row.broken.join() === "mn-0--sn-2,mn-1--sn-2",
   );
   assert.ok(Math.abs((exact?.meanTicks ?? 0) - 31 / 5) < 1e-9);
-  // With pre-vote there is a worst case wherever somebody can lead.
+  // With PreVote the worst case is finite whenever some member can become leader.
   const settling = rows.filter(
     ({ variant, possibleLeaders }) => variant.endsWith("+prevote") && possibleLeaders.length > 0,
   );
@@ -210,12 +210,12 @@ test("rejects unsupported rules and suggests the equivalent check", async () => 
   assert.equal(code, 2);
   assert.match(
     err,
-    /links knows "timeoutDrawn" only .* check .*--election-tick 4 .*--broken mn-0--sn-2/,
+    /only etcd's value of the rule "timeoutDrawn".* check .*--election-tick 4 .*--broken mn-0--sn-2/,
   );
   rmSync(folder, { recursive: true });
 });
 
-slowTest("five members settle around the only one that reaches a majority", async () => {
+slowTest("five members elect the only member that reaches a majority", async () => {
   const variants = ["etcd-3.4", "etcd-3.4+prevote"];
   if (isSlowSuite) {
     const rows = await runLinksAndCompare(...variants, "--members", "5");
@@ -235,10 +235,10 @@ slowTest("five members settle around the only one that reaches a majority", asyn
   assert.deepEqual([hub?.possibleLeaders, hub?.worst], [["sn-4"], 18]);
 });
 
-test("variants without check-quorum are refused", async () => {
+test("rejects a variant without CheckQuorum", async () => {
   const { code, err } = await runQuorate("links", "raft-basic");
   assert.equal(code, 2);
-  assert.match(err, /raft-basic has no check-quorum/);
+  assert.match(err, /raft-basic does not use CheckQuorum/);
 });
 
 test("Ctrl-C prints the finished patterns and exits 3", async () => {

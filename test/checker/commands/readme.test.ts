@@ -26,7 +26,7 @@ for (const figure of goldenComparisons) {
   });
 }
 
-/** Long searches may become smaller: their tables hold answers, and sizes as they were. */
+/** Removes the search sizes, which may change when a reduction improves. */
 const withoutSearchSizes = (rows: readonly object[]): readonly object[] =>
   rows.map((row) =>
     Object.fromEntries(Object.entries(row).filter(([name]) => !searchSizeFields.includes(name))),
@@ -46,7 +46,7 @@ test("the README has exactly the two commands for set-up", () => {
   assert.deepEqual(commands, ["npm ci && npm run incident", "npm ci && npm test"]);
 });
 
-test("what a README links or names in a table exists", () => {
+test("every file that a README links to or lists in a table exists", () => {
   for (const file of [
     "README.md",
     ...[
@@ -67,7 +67,7 @@ test("what a README links or names in a table exists", () => {
     const tablePaths = rows
       .map(([, name = ""]) => name)
       .filter((name) => /\/$|\.(tsx?|m[jt]s|json)$/.test(name));
-    // In a row the files after the first are its neighbours.
+    // A file name in a table may be relative to the folder of the previous one.
     const folder = (relativePath: string): string =>
       join(repositoryRoot, dirname(file), relativePath);
     for (const path of links) assert.ok(existsSync(folder(path)), `${file}: ${path}`);

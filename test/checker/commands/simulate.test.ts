@@ -27,7 +27,7 @@ import { serializeDocument } from "../../../traces/schema/write.ts";
 
 test("random numbers are uniform and depend on the seed", () => {
   const { below } = createSeededRandom(7);
-  // Each of ten is drawn 1000 times, give or take 5 sigma.
+  // Each of the ten values is expected 1,000 times; the tolerance is five standard deviations.
   const draws = Array.from({ length: 10_000 }, () => below(10));
   for (let value = 0; value < 10; value += 1) {
     const drawn = draws.filter((item) => item === value).length;
@@ -103,14 +103,14 @@ async function runSimulate(variant: string, options: Partial<SimulateCommandOpti
   return { code, text: printed.join("\n") };
 }
 
-// Seeds that soon find something.
+// These seeds find a violation within a few walks.
 for (const [mutant, property, seed] of [
   ["mutant:vote-not-kept-over-restart", "VoteOncePerTerm", 1],
   ["mutant:minority-quorum", "ElectionSafety", 12],
   ["mutant:append-without-consistency-check", "LogMatching", 5],
   ["mutant:no-log-comparison-in-votes", "LeaderCompleteness", 8],
 ] as const) {
-  test(`walks find ${mutant} by ${property}, the same again from the same seed`, async () => {
+  test(`finds that ${mutant} violates ${property}, and reproduces it from the seed`, async () => {
     const options = { seed, property: [property], expect: [`${property}=violated`] };
     const { code, text } = await runSimulate(mutant, options);
     assert.equal(code, 0, text);
@@ -120,7 +120,7 @@ for (const [mutant, property, seed] of [
     assert.equal(result?.verdict, "violated");
     assert.ok(result.seed !== null && result.walkSteps !== null);
     assert.ok((result.depth ?? Infinity) <= result.walkSteps);
-    // Not expected, it is a failure; and the walk alone finds it again.
+    // The reported seed reproduces the violation in one walk. Without --expect, the exit code is 1.
     const alone = await runSimulate(mutant, { property: [property], seed: result.seed, walks: 1 });
     assert.equal(alone.code, 1);
     const again = parseDocument("quorate-simulation", alone.text);
@@ -129,7 +129,7 @@ for (const [mutant, property, seed] of [
   });
 }
 
-test("a violation is shrunk to real steps of which none can be left out, and it replays", () => {
+test("shrinks a violation to a minimal trace that replays", () => {
   const property = findInvariant("VoteOncePerTerm");
   assert.ok(property !== null);
   const mutant = "mutant:vote-not-kept-over-restart";
@@ -160,7 +160,7 @@ test("a violation is shrunk to real steps of which none can be left out, and it 
   );
   assert.ok(replayed.ok, replayed.ok ? "" : replayed.error);
 
-  /** The rest of the steps taken exactly; null: they cannot be, or break nothing. */
+  /** Replays all steps but one. Returns the index of the violating step, or null if a step is disabled or none violates. */
   function replayWithout(omitted: number): number | null {
     let current = machine.initial;
     for (const [number, { action }] of shrunk.entries()) {

@@ -36,17 +36,17 @@ const createUserProperty = (
   checkState: ({ members }) => (isViolated(members) ? "it is broken" : null),
 });
 
-/** Terms by their number: a canonical label is not one. */
+/** Reads concrete term numbers, which term normalization would hide. */
 const termsBelow153 = createUserProperty("TermsBelow153", (members) =>
   members.some(({ term }) => term >= 153),
 );
 
-/** Two answers under way to one member: with ample deliveries first there is never more than one. */
+/** Requires two responses in flight to one member, which partial-order reduction would hide. */
 const oneResponse = createUserProperty("OneAnswerAtATime", (members) =>
   members.some(({ inbox }) => inbox.filter(({ type }) => type === "MsgHeartbeatResp").length > 1),
 );
 
-/** Does a search under this regime find what breaks it? It visits every state. */
+/** Tests whether a search with this configuration finds a violation. */
 async function findsViolation(
   property: UserProperty,
   searchConfig: SearchConfig,
@@ -114,7 +114,7 @@ test("built-in properties keep their reductions beside a user property", async (
   assert.equal(explorations.length, 2);
 });
 
-test("a verdict that a bound on campaigns limits says so", async () => {
+test("reports unknown with a note when the campaign bound is hit", async () => {
   const neverPanics = createUserProperty("NoPanicHere", (members) =>
     members.some(({ panic }) => panic !== null),
   );
@@ -181,7 +181,7 @@ function createTempFolder(context: TestContext): string {
   return path;
 }
 
-test("a property's file is TypeScript or JavaScript, and what is wrong with it is one error", async (context) => {
+test("imports TypeScript and JavaScript property modules, and rejects invalid ones", async (context) => {
   const base = createTempFolder(context);
   const sources: readonly (readonly [string, string, RegExp | string])[] = [
     [
@@ -202,11 +202,11 @@ test("a property's file is TypeScript or JavaScript, and what is wrong with it i
     ["e.ts", "export const propertty = 1;", /e\.ts: exports no property\. Export one/],
     ["f.ts", "export const property = (;", /f\.ts: cannot be imported \(.*Fix the file/],
     ["g.ts", "throw new Error('no luck');", /g\.ts: cannot be imported \(Error: no luck\)/],
-    ["h.ts", "export const property = () => null;", /h\.ts: is no object with name/],
+    ["h.ts", "export const property = () => null;", /h\.ts: expected an object with name/],
     [
       "i.ts",
       "export const property = { name: 'I', description: 's', broken: () => null };",
-      /broken: is not one of name/,
+      /unknown field "broken"/,
     ],
     [
       "j.ts",
@@ -216,27 +216,27 @@ test("a property's file is TypeScript or JavaScript, and what is wrong with it i
     [
       "k.ts",
       "export const property = { name: 'K', description: 's' };",
-      /K: lacks checkState and checkTransition/,
+      /K: expected checkState or checkTransition/,
     ],
     [
       "l.ts",
       "export const property = { name: 'ElectionSafety', description: 's', checkState: () => null };",
-      /that is built in/,
+      /is a built-in property/,
     ],
     [
       "m.ts",
       "export const property = { name: 'TimeToStableLeader:7', description: 's', checkState: () => null };",
-      /that is built in/,
+      /is a built-in property/,
     ],
     [
       "n.ts",
       "export const property = { name: 'N', checkState: () => null };",
-      /description: is no sentence/,
+      /description: expected a string/,
     ],
     [
       "o.ts",
       "export const property = { name: 'a,b', description: 's', checkState: () => null };",
-      /name: is "a,b"/,
+      /name: expected .* got "a,b"/,
     ],
   ];
   for (const [name, source, expected] of sources) {
@@ -307,7 +307,7 @@ test("rejects an impossible scenario and names the member", async () => {
   });
   const cases: readonly (readonly [object, RegExp])[] = [
     [{ extends: "rejoins" }, /unknown scenario "rejoins"\. Did you mean rejoin\?/],
-    [{ name: "rejoin" }, /"rejoin" is a scenario that is built in/],
+    [{ name: "rejoin" }, /"rejoin" is a built-in scenario/],
     [{ term: 7 }, /each member in "cluster" has its own/],
     [{ targets: ["mn-9"] }, /targets\[0\]: no member "mn-9"/],
     [{ budgets: { crash: 1 } }, /unknown field "crash"; did you mean "crashes"/],
@@ -340,7 +340,7 @@ test("rejects an impossible scenario and names the member", async () => {
   }
   await assert.rejects(
     check({ ...syncRejoin, scenario: asRejoin, members: 5 }),
-    /gives every member itself/,
+    /defines every member explicitly/,
   );
 });
 
@@ -360,7 +360,7 @@ test("a custom variant needs a new name and a known base", async () => {
   assert.deepEqual([trace.variant, trace.rules.preVote], ["mine", true]);
   assert.equal(replay(trace).ok, true);
   const rejected: readonly (readonly [object, RegExp])[] = [
-    [{ name: "etcd-3.4" }, /"etcd-3\.4" is a variant that is built in/],
+    [{ name: "etcd-3.4" }, /"etcd-3\.4" is a built-in variant/],
     [{ extends: "etcd-3.9" }, /unknown variant "etcd-3\.9"\. Did you mean etcd-3\.4/],
     [{ extends: undefined }, /missing required field "extends"/],
     [{ rules: { prevote: true } }, /unknown field "prevote"; did you mean "preVote"/],

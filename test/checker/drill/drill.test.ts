@@ -347,7 +347,7 @@ test("prints the distribution of many runs and the test's resolution", () => {
   const other = textOf([{ ...run, soloCampaigns: 2 }]);
   assert.match(
     other,
-    /^Not everything could be compared[^]*1 run not compared, because the member returned/,
+    /^Some runs could not be compared[^]*1 run not compared, because the member returned/,
   );
 });
 
@@ -356,7 +356,7 @@ test("prints the distribution of many runs and the test's resolution", () => {
 test("rejects invalid timing before starting a server", () => {
   validateDrillTiming(100, 500);
   assert.throws(() => validateDrillTiming(100, 400), /at least 5 times/);
-  assert.throws(() => validateDrillTiming(3000, 60_000), /up to 50000/);
+  assert.throws(() => validateDrillTiming(3000, 60_000), /at most 50000/);
   assert.throws(() => validateDrillTiming(10, 500), /more than 20 heartbeats/);
 });
 
@@ -382,7 +382,7 @@ test("rejects an executable that is missing, not etcd, or too old", (context) =>
       },
     );
   };
-  assertRejected("/no/such/etcd", /no etcd: cannot run .*it is not there.*--etcd PATH/);
+  assertRejected("/no/such/etcd", /no etcd: cannot run .*not found.*--etcd PATH/);
   assertRejected(createFakeEtcd(context, "hello"), /is not an etcd executable/);
   assertRejected(
     createFakeEtcd(context, "etcd Version: 2.3.8"),
@@ -425,7 +425,7 @@ test("maps each version to its variants and rejects unsupported options", () => 
     () => variantsFor("3.3.15", { tickAdvance: "off" }),
     /--tick-advance off: .*3\.4 is the first/,
   );
-  assert.throws(() => variantsFor("3.5.9", { logger: "capnslog" }), /zap only/);
+  assert.throws(() => variantsFor("3.5.9", { logger: "capnslog" }), /supports only zap/);
 });
 
 /* The TCP proxies. */

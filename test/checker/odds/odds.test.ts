@@ -152,7 +152,7 @@ test("reports truncation and exits with 3", () => {
   const { text, exitCode } = runOdds({ maxStates: 5 });
   assert.equal(exitCode, 3);
   assert.match(text, /has probability at most /);
-  assert.match(text, /cut off: \d/);
+  assert.match(text, /truncated: \d/);
 });
 
 test("the JSON report is deterministic and matches its schema", () => {

@@ -190,7 +190,7 @@ test("inconsistent scenario files are rejected", () => {
   }
 });
 
-test("releases can be extended, but not invented or impersonated", () => {
+test("a variant may extend a release, but unknown releases and reused names are rejected", () => {
   const file = {
     format: "quorate-variant",
     version: 2,
@@ -241,7 +241,7 @@ test("client reads add no hidden bound on timeouts", async () => {
   assert.ok(checks[0]?.assumptions.bounds.includes("1 election timeout"));
 });
 
-test("each property gets the model that it gets alone, also when its scenario is spelled out", () => {
+test("a property's model depends neither on other properties nor on naming its default scenario", () => {
   const setups = (options: object, ...names: string[]) =>
     resolveCheck("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
   const reads = setups({ scenario: "reads" }, "LinearizableReads");
@@ -272,7 +272,7 @@ test("a property that nothing exercises is vacuous, has no bound, and exits with
   assert.equal(await verdicts(leaderless, "StepDowns", "StepDowns:0"), "vacuous,vacuous");
 });
 
-test("a limit of 0 solo campaigns is enforced, and time that it stops yields no bound", async () => {
+test("enforces the solo campaign limit, and reports no bound if that limit stops time", async () => {
   const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
   assert.equal(await verdicts({ ...config, soloCampaigns: 0 }, "ElectionRounds:0"), "holds");
   assert.equal(await verdicts(config, "ElectionRounds", "ElectionRounds:0"), "unknown,violated");

@@ -1,4 +1,4 @@
-/** Answers random configurations in two independent ways, which must agree. */
+/** Evaluates random configurations in two independent ways and requires the results to agree. */
 
 import test from "node:test";
 

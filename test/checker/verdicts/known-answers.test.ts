@@ -63,7 +63,7 @@ test("a follower that restarts in a healthy cluster may depose the leader once",
   });
 });
 
-test("a rule that a reduction does not know switches it off", async () => {
+test("an unsupported rule disables a reduction", async () => {
   const variant = {
     format: "quorate-variant",
     version: 2,
@@ -79,7 +79,7 @@ test("a rule that a reduction does not know switches it off", async () => {
   });
 });
 
-test("with a member that is down for good an endless election closes its cycle", async () => {
+test("finds the livelock cycle when a member is permanently down", async () => {
   const cluster = [member("mn-0"), member("mn-1", { condition: "down" }), leader];
   const config = { variant: "etcd-3.4", scenario: scenario({ cluster, electionTick: 2 }) };
   assert.deepEqual(await checkAndReplay(config, "ElectionRounds"), { ElectionRounds: "unbounded" });
@@ -138,7 +138,7 @@ test("neither search nor replay counts ticks under a stable leader", async () =>
   assert.deepEqual(await checkAndReplay(config, "TimeToStableLeader"), { TimeToStableLeader: 1 });
 });
 
-test("where only a network that has no losses left is reduced, a trace shows members as they are", async () => {
+test("a lasso replays on a network that loses and reorders messages", async () => {
   const behind = member("mn-0", { log: [{ term: 4, last: 7 }], commit: 7 });
   const custom = scenario({
     cluster: [behind, member("mn-1", { condition: "restarted" }), leader],
@@ -175,7 +175,7 @@ test("odds draw each member's timeout from its own range", () => {
   assert.ok(computeKsDistance(ticks, distribution) < computeMaxSamplingError(60, 1e6));
 });
 
-test("a member that cannot reach the leader may campaign in vain forever: the leader is stable", () => {
+test("the leader is stable even if a member that cannot reach it campaigns forever", () => {
   const custom = scenario({ extends: "leader-crash", electionTick: 3, broken: ["mn-0--sn-2"] });
   assert.deepEqual(
     odds({ variant: "etcd-3.4", scenario: custom, crashes: 0, restarts: 0 }).distribution,
@@ -183,7 +183,7 @@ test("a member that cannot reach the leader may campaign in vain forever: the le
   );
 });
 
-test("odds say that they are not exact where many entries would be sent one by one", () => {
+test("odds are approximate if many entries would be sent one at a time", () => {
   const [one, many] = [true, false].map((oneEntryPerAppend) =>
     odds({ variant: "etcd-3.4", scenario: scenario({ electionTick: 2, oneEntryPerAppend }) }),
   );
@@ -191,7 +191,7 @@ test("odds say that they are not exact where many entries would be sent one by o
   assert.deepEqual({ ...one, approximations: [] }, many);
 });
 
-test("a timeout of thousands of ticks is searched as any other", async () => {
+test("supports an election timeout of thousands of ticks", async () => {
   const config = {
     variant: "etcd-3.4",
     scenario: "rejoin",
@@ -205,7 +205,7 @@ test("a timeout of thousands of ticks is searched as any other", async () => {
   );
 });
 
-/** A healthy cluster of which one lap of heartbeats claims to break something for ever. */
+/** Records a heartbeat cycle of a healthy cluster as a lasso that falsely claims to violate `property`. */
 function forgeLasso(property: string, reason: string): Trace {
   const healthy = { scenario: "leader-crash", electionTick: 3, delay: "sync" } as const;
   const setup = resolveModelOptions("etcd-3.5", {
@@ -222,11 +222,15 @@ function forgeLasso(property: string, reason: string): Trace {
   const keys: string[] = [];
   while (!keys.includes(machine.canonicalKey(state()))) {
     keys.push(machine.canonicalKey(state()));
-    path.push(machine.successors(state()).find(startsNoElection) ?? assert.fail("nothing happens"));
+    path.push(
+      machine.successors(state()).find(startsNoElection) ?? assert.fail("no step is enabled"),
+    );
   }
   const loop = keys.indexOf(machine.canonicalKey(state()));
   for (let remaining = path.length; remaining > loop; remaining -= 1) {
-    path.push(machine.successors(state()).find(startsNoElection) ?? assert.fail("nothing happens"));
+    path.push(
+      machine.successors(state()).find(startsNoElection) ?? assert.fail("no step is enabled"),
+    );
   }
   return recordTrace({ ...setup, kind: "lasso", property, reason }, machine, path, loop);
 }

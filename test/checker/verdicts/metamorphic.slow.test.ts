@@ -153,7 +153,7 @@ relation(
     const relaxed = { ...given.config, [option]: value };
     if (value === undefined || tryResolveModel(relaxed) === null) return 0;
     return await compare(given, relaxed, (a, b) => {
-      // This property asks whether a way out exists, and more behavior can provide one.
+      // Reachability is not monotone: more behavior can add a path to a stable leader.
       if (a.property === "StableLeaderReachable") return;
       if (a.verdict === "violated") assert.equal(b.verdict, "violated", a.property);
       if (typeof a.worst === "number" && typeof b.worst === "number")

@@ -45,7 +45,7 @@ export type DifferentialOracle = (config: RandomModelConfig) => Promise<number>;
 interface PropertyGroup {
   readonly properties: readonly string[];
   readonly bounds: SearchConfigOverrides;
-  /** Every reduction off. */
+  /** The overrides that disable the reductions. */
   readonly off: SearchConfigOverrides;
 }
 
@@ -57,7 +57,7 @@ export const oraclePropertyGroups: Readonly<Record<"safety" | "progress", Proper
     bounds: { maxCampaigns: 2 },
     off: { ...off, termNormalization: false },
   },
-  // Without canonical numbers an endless election has no end.
+  // Term normalization stays on, because a livelock has infinitely many states without it.
   progress: {
     properties: [
       "ElectionRounds",
@@ -77,11 +77,11 @@ export const oraclePropertyGroups: Readonly<Record<"safety" | "progress", Proper
 
 interface DecidedResult {
   readonly verdict: string;
-  /** null: unknown, or there is none. */
+  /** Null if the worst case is unknown or does not apply. */
   readonly worst: number | string | null;
 }
 
-/** By property, without open ones; every trace must replay. */
+/** Returns the decided results by property name, and asserts that every trace replays. */
 async function decideProperties(
   config: RandomModelConfig,
   { properties, bounds }: PropertyGroup,
@@ -115,7 +115,7 @@ async function decideProperties(
   );
 }
 
-/** Answers with every reduction, and with none. */
+/** Creates an oracle that compares the results with and without reductions. */
 export const createReductionOracle =
   (group: PropertyGroup, maxStates: number): DifferentialOracle =>
   async (config) => {
@@ -129,7 +129,7 @@ export const createReductionOracle =
         : [{ property, one: withReductions, other: withoutReductions }];
     });
     for (const { property, one: withReductions, other: withoutReductions } of both) {
-      // A violation may be seen before the worst case is.
+      // An incomplete search can find a violation without finding the worst case.
       const worst =
         withReductions.worst === null || withoutReductions.worst === null
           ? withoutReductions.worst
@@ -143,7 +143,7 @@ export const createReductionOracle =
     return both.length;
   };
 
-/** What `odds` solves, and a simulation; its samples grow until one agrees, or differs beyond chance. */
+/** Creates an oracle that compares exact odds with a simulation. The sample grows until it agrees or differs significantly. */
 export const createOddsOracle =
   (runs: number): DifferentialOracle =>
   async (config) => {
@@ -156,7 +156,7 @@ export const createOddsOracle =
     if (!areOddsExact(odds)) return 0;
     const { distribution } = odds;
     for (let [sample, size] = [1, runs]; size <= 6400; [sample, size] = [sample + 1, 4 * size]) {
-      // A run that ends too early may make a first sample differ, but no later one.
+      // The first sample uses short runs, which may end too early, so only later samples can fail the test.
       const patience = sample === 1 ? 1 : 5;
       const difference = computeKsDistance(
         sampleRecoveryTicks(setup, { runs: size, seed: sample, patience }),
@@ -165,10 +165,10 @@ export const createOddsOracle =
       if (difference <= computeMaxSamplingError(size, 200)) return 1;
       if (patience > 1 && difference > computeMaxSamplingError(size, 1e9)) break;
     }
-    assert.fail("the odds are not those of a simulation");
+    assert.fail("the odds differ significantly from the simulation");
   };
 
-/** `links` starts at the end of any round of a healthy cluster, so `check` answers for each. */
+/** `links` starts at the end of any round of a healthy cluster, so it is compared with `check` from each such state. */
 export async function compareLinksWithCheck({
   variant,
   electionTick,
@@ -230,7 +230,7 @@ export async function compareLinksWithCheck({
   return 2;
 }
 
-/** The leader has ticked several times since it counted its quorum, and some followers after it. */
+/** Lists every combination of the leader's ticks since its quorum check and the followers that ticked after it. */
 function listEndOfRoundStates(
   members: readonly Member[],
   electionTick: number,

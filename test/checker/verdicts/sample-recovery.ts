@@ -1,7 +1,8 @@
 /**
- * What `quorate odds` solves, simulated: the rules, with timeouts drawn by chance.
+ * Samples recovery times by running the protocol with random timeouts, as an independent check of `quorate odds`.
  */
 
+import { createSeededRandom } from "../../../checker/check/random-walks.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { hasLeaderWithQuorum } from "../../../checker/properties/invariants.ts";
 import { isLinkUp } from "../../../model/cluster/member.ts";
@@ -16,37 +17,27 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 
-/** Of each run the tick of the last election; 0: there was none; Infinity: the leader never stayed. */
+/** For each run, the tick of the last election: 0 if there was none, and Infinity if no leader became stable. */
 export type SampledRecoveryTicks = readonly number[];
 
 export interface RecoverySamplingOptions {
   readonly runs: number;
   readonly seed: number;
-  /** A leader stays if nobody is elected or deposed for so many of the longest timeouts. */
+  /** A leader counts as stable after this many maximum election timeouts without an election or step-down. */
   readonly patience: number;
-}
-
-/** Numbers from 0 up to 1 (mulberry32). */
-function randomFrom(seed: number): () => number {
-  let state = seed;
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  };
 }
 
 type InputWithoutDraws =
   | { readonly kind: "tick"; readonly fires: false }
   | { readonly kind: "deliver"; readonly message: Message };
 
-/** In a run all members tick in one order, and every message arrives before the next one ticks. */
+/** Samples recovery times. In each run the members tick in one fixed order, and every message arrives before the next one ticks. */
 export function sampleRecoveryTicks(
   { variant, scenario }: ModelSetup,
   { runs, seed, patience }: RecoverySamplingOptions,
 ): SampledRecoveryTicks {
-  const random = randomFrom(seed);
+  const { below } = createSeededRandom(seed);
+  const random = (): number => below(2 ** 32) / 2 ** 32;
   const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
   const memberRules = resolveMemberRules(rules, scenario);
   const start = createInitialState(
@@ -61,7 +52,7 @@ export function sampleRecoveryTicks(
   );
 }
 
-/** After so many quiet times without a stable leader there will be none. */
+/** A run that has no stable leader after this many quiet periods is assumed never to have one. */
 const maxQuietPeriods = 12;
 
 function simulateLastElection(
@@ -125,13 +116,13 @@ function simulateLastElection(
 }
 
 /**
- * The most by which the share of runs that ended within some ticks may differ from its probability, but in
- * one of `rarity` samples (Dvoretzky, Kiefer and Wolfowitz; Massart's constant).
+ * Returns the Kolmogorov-Smirnov distance that a sample of this size exceeds with probability at most
+ * 1 / `rarity` (the Dvoretzky-Kiefer-Wolfowitz inequality with Massart's constant).
  */
 export const computeMaxSamplingError = (runs: number, rarity: number): number =>
   Math.sqrt(Math.log(2 * rarity) / (2 * runs));
 
-/** The greatest such difference. `pairs`: the probability of each last election's tick, ascending. */
+/** Returns the largest difference between the sample's cumulative distribution and that of `pairs`. */
 export function computeKsDistance(
   ticks: SampledRecoveryTicks,
   pairs: readonly (readonly [tick: number, probability: number])[],
