@@ -8,28 +8,29 @@ export interface TimedLine {
   readonly timeMs: number;
 }
 
-const timestampPattern = /(\d{4})([-/])(\d\d)\2(\d\d)([T ])(\d\d:\d\d:\d\d)(\.\d+)?/;
+/** Matches the time of a line, but not the build time in Vault's banner. */
+const timestampPattern = /(?<!built )(\d{4})([-/])(\d\d)\2(\d\d)([T ])(\d\d:\d\d:\d\d)(\.\d+)?/;
 
 const parseWholeSecondsMs = ([, year, , month, day, , time]: RegExpExecArray): number =>
   Date.parse(`${year}-${month}-${day}T${time}Z`);
 
 /**
- * Splits a log into lines whose times never decrease. A line without a timestamp, or with a less
- * precise one, gets the time of the line before it. Leading lines get that of the first timestamp.
+ * Splits a log into lines whose times never decrease. A line without a timestamp, such as a start-up
+ * banner, gets the time of the next line that has one.
  */
 export function splitIntoTimedLines({ text: content }: RecordedLogFile): TimedLine[] {
-  const parseMs = (text: string): number => {
-    const match = timestampPattern.exec(text);
-    return match === null ? 0 : parseWholeSecondsMs(match) + 1000 * Number(match[7] ?? 0);
-  };
-  let timeMs = parseMs(content);
-  return content
-    .trimEnd()
-    .split("\n")
-    .map((text) => {
-      timeMs = Math.max(timeMs, parseMs(text));
-      return { text, timeMs };
-    });
+  const lines: TimedLine[] = [];
+  let pending: string[] = [];
+  let timeMs = 0;
+  for (const line of content.trimEnd().split("\n")) {
+    pending.push(line);
+    const match = timestampPattern.exec(line);
+    if (match === null) continue;
+    timeMs = Math.max(timeMs, parseWholeSecondsMs(match) + 1000 * Number(match[7] ?? 0));
+    lines.push(...pending.map((text) => ({ text, timeMs })));
+    pending = [];
+  }
+  return [...lines, ...pending.map((text) => ({ text, timeMs }))];
 }
 
 export const joinIntoLog = (

@@ -185,10 +185,15 @@ function listDecisiveLogs(
 /** Returns the cluster's time without a leader, or null if the logs do not show one. */
 export function measureOutage(
   outage: LeaderOutage | null,
-  { lastMs, electionMs }: LogAnalysis,
+  { lastMs, electionMs, leader, leaderless }: LogAnalysis,
 ): Diagnosis["outage"] {
   if (!outage?.isClusterWide) return null;
-  const endMs = Math.min(outage.endMs, lastMs);
+  // If a leader may have been elected unseen, the outage is proved only while a member reports it.
+  const provedMs =
+    isIntervalOngoing(outage) && leader.state === "unknown"
+      ? leaderless.reduce((latest, { endMs }) => Math.max(latest, endMs), outage.startMs)
+      : Infinity;
+  const endMs = Math.min(outage.endMs, lastMs, provedMs);
   const minMs = Math.round(endMs - outage.startMs);
   const maxMs = Math.round(endMs - outage.earliestStartMs);
   const ongoing = isIntervalOngoing(outage);

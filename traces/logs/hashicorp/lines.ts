@@ -205,6 +205,8 @@ const wordingsByKind = {
     /==> Error starting agent: /,
   ],
   other: [
+    // A sealed Vault server logs little else, and this line dates its banner.
+    "Initializing version history cache for core",
     /\bgithub\.com\/hashicorp(?:-forge\/bbolt|\/(?:raft|nomad\/nomad|consul\/agent|vault))\b/,
   ],
 } as const satisfies Readonly<Record<string, readonly (string | RegExp)[]>>;

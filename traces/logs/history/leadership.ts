@@ -210,6 +210,12 @@ function beginsTenure(
   if (observations.profile.library === "etcd" && term !== null && current.term !== null)
     return term > current.term && (kind !== "initial" || leader !== current.leader);
   if (kind !== "followed") return kind === "elected";
+  // Followers learn of an election a moment after the winner has logged it.
+  if (
+    current.first.member.id === current.leader &&
+    event.timeMs - current.startMs < observations.electionMs / 2
+  )
+    return false;
   // A log that does not identify its writer may be that of the leader, under another name.
   if (
     !observations.summaries.has(leader) &&
@@ -225,6 +231,16 @@ function beginsTenure(
     )
   )
     return leader !== current.leader || current.first.member.id === leader;
+  // The claim ends a campaign that began after the last line of the leader's log.
+  const campaign = observations.leaderless.find(({ next }) => next?.event === event);
+  if (
+    campaign?.isStart === false &&
+    campaign.campaigns.length > 0 &&
+    campaign.lostLeader !== leader &&
+    leader !== current.leader &&
+    findFirstAfterTime(listEventsLoggedBy(observations, leader), campaign.startMs) === undefined
+  )
+    return true;
   // A leader's own log shows its elections, so this claim refers to an earlier one.
   if (earlier.some((tenure) => tenure.leader === leader && tenure.first.member.id === leader))
     return false;
@@ -468,6 +484,17 @@ function leavesNoQuorum(
 /** A log that ends this many election timeouts before the others says nothing about the final state. */
 const staleLogTimeouts = 10;
 
+/** The followers of Nomad and Vault do not log a new leader, so an old mention of one proves nothing. */
+function mayHaveChangedSilently(
+  { leader }: LeaderTenure,
+  { profile, summaries, claims, lastMs, electionMs }: LogObservations,
+): boolean {
+  if (profile.name === "etcd" || profile.name === "Consul" || summaries.has(leader)) return false;
+  const mentionMs = claims.findLast((claim) => claim.leader === leader)?.event.timeMs ?? -Infinity;
+  return lastMs - mentionMs > maxSilentFollowerTimeouts * electionMs;
+}
+
+/** Determines who leads at the time of the last line. */
 export function findFinalLeader(
   observations: LogObservations,
   faults: readonly MemberFaultPeriod[],
@@ -483,6 +510,16 @@ export function findFinalLeader(
       )
       .map(({ member }) => member),
   );
+  // A leader that has just lost its quorum has not yet had the time to step down.
+  const hasJustLostQuorum =
+    leavesNoQuorum([...unavailable], observations, faults) &&
+    faults.some(
+      (fault) =>
+        fault.state === "down" &&
+        fault.reason !== "removed" &&
+        isIntervalOngoing(fault) &&
+        fault.startMs > lastMs - 2 * electionMs,
+    );
   for (const { member } of observations.leaderless.filter(isIntervalOngoing)) {
     const { events, isSilentFollower, isVoter } = summaries.get(member)!;
     const mayFollowUnseenLeader =
@@ -494,7 +531,7 @@ export function findFinalLeader(
       unavailable.add(member);
   }
   const unnamed = { member: null, term: null };
-  if (last !== undefined && isIntervalOngoing(last)) {
+  if (last !== undefined && isIntervalOngoing(last) && !hasJustLostQuorum) {
     // A leader that was unreachable or stalled when the logs end may have been replaced unnoticed.
     const isInDoubt = faults.some(
       (fault) =>
@@ -504,7 +541,8 @@ export function findFinalLeader(
         isIntervalOngoing(fault),
     );
     const hasFollower = [...summaries.keys()].some((id) => !unavailable.has(id));
-    if (last.leader === unnamedLeaderId) return { state: "unknown", ...unnamed };
+    if (last.leader === unnamedLeaderId || mayHaveChangedSilently(last, observations))
+      return { state: "unknown", ...unnamed };
     if (!isInDoubt && hasFollower) return { state: "leads", member: last.leader, term: last.term };
   }
   const waiting = new Set(serverEvents("notBootstrapped").map(({ member }) => member.id));

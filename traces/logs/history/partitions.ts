@@ -22,7 +22,11 @@ import type {
   MemberLogSummary,
   UnreachablePeerReport,
 } from "./member-summary.ts";
-import { filterElectionEventsByKind, listEventsLoggedBy } from "./observations.ts";
+import {
+  beginsWithFirstStart,
+  filterElectionEventsByKind,
+  listEventsLoggedBy,
+} from "./observations.ts";
 import type { LogObservations } from "./observations.ts";
 import { pauseThresholdInElectionTimeouts } from "./stalls.ts";
 
@@ -73,8 +77,11 @@ export function findPartitionedPeriods(
           period.startMs < startMs &&
           intervalsOverlap(period, { startMs, endMs: startMs }, 2 * electionMs),
       );
+    // The peers of a new member may take a while to start.
+    const isFirstStart = interval === summary.leaderless[0] && beginsWithFirstStart(summary.member);
+    const minErrorMs = isFirstStart ? profile.reportDelayMs : electionMs;
     const lastingErrors = errors.filter(
-      (report) => report.error !== null && report.recoveredMs - report.timeMs > electionMs,
+      (report) => report.error !== null && report.recoveredMs - report.timeMs > minErrorMs,
     );
     if (isReturning && !lastingErrors.some(({ error }) => blockedReasons.has(error?.reason)))
       continue;
@@ -139,15 +146,14 @@ function findOwnNetworkFault(
 
 /** Returns true if peers had missed the member for so long before its campaign that it cannot have been running. */
 function wasPausedBeforeCampaign(
-  { member, startMs }: LeaderlessInterval,
+  { member, startMs, lostLeader }: LeaderlessInterval,
   observations: LogObservations,
 ): boolean {
   const { electionMs, reports, profile } = observations;
-  const silentSinceMs = findLastUpToTime(
-    listEventsLoggedBy(observations, member),
-    startMs - electionMs,
-  )?.timeMs;
-  if (silentSinceMs === undefined) return false;
+  const earlier = findLastUpToTime(listEventsLoggedBy(observations, member), startMs - electionMs);
+  // If the log begins here, only a line that names the lost leader shows that this is the first campaign.
+  if (earlier === undefined && lostLeader === null) return false;
+  const silentSinceMs = earlier?.timeMs ?? -Infinity;
   const missed = sliceByTime(reports, silentSinceMs, startMs).filter(
     ({ peer, recoveredMs }) => peer === member && recoveredMs > startMs - electionMs,
   );

@@ -79,10 +79,29 @@ function containsAllLines(first: MemberLogRecords, second: MemberLogRecords): bo
   for (const { text, parsed, timestamp } of first.records) {
     if (needsSameTime && (timestamp === null || timestamp.ms !== raftRecords[i]?.timestamp?.ms))
       continue;
-    if (parsed !== null && text === raftRecords[i]?.text) i += 1;
+    const wanted = raftRecords[i];
+    if (parsed !== null && text === wanted?.text && mayBeSameTime(timestamp, wanted.timestamp))
+      i += 1;
   }
   return i === raftRecords.length;
 }
+
+/** All time zones differ by a multiple of this. */
+const zoneStepMs = 15 * 60_000;
+
+/**
+ * Tests whether two timestamps may be of one line. The text alone does not show that, because a
+ * pre-candidate repeats identical lines for as long as it has no quorum.
+ */
+function mayBeSameTime(a: LogTimestamp | null, b: LogTimestamp | null): boolean {
+  if (a === null || b === null || (a.basis === "uptime") !== (b.basis === "uptime")) return true;
+  const differenceMs = Math.abs(a.ms - b.ms) % zoneStepMs;
+  const toleranceMs = Math.max(a.resolutionMs, b.resolutionMs) + maxJournalDelayMs;
+  return Math.min(differenceMs, zoneStepMs - differenceMs) <= toleranceMs;
+}
+
+/** A journal stamps a line a little later than the server does. */
+const maxJournalDelayMs = 500;
 
 const minLinesWithoutTimeCheck = 4;
 

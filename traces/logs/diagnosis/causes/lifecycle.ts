@@ -49,12 +49,15 @@ function findRollingRestarts(
 ): DownPeriod[][] {
   const runs: DownPeriod[][] = [];
   let run: DownPeriod[] = [];
-  for (const period of periods.filter(
-    (candidate) => candidate.reason === "stopped" && !isIntervalOngoing(candidate),
-  )) {
-    const pauseMs = period.startMs - (run.at(-1)?.endMs ?? period.startMs);
-    if (pauseMs < 0 || pauseMs > maxRollingPauseMs) run = [];
-    if (pauseMs < 0) continue;
+  const restarts = periods.filter(
+    (period) => period.reason === "stopped" && !isIntervalOngoing(period),
+  );
+  for (const period of restarts) {
+    const isAlone = restarts.every(
+      (other) => other.member === period.member || !intervalsOverlap(other, period),
+    );
+    if (!isAlone || period.startMs - (run.at(-1)?.endMs ?? Infinity) > maxRollingPauseMs) run = [];
+    if (!isAlone) continue;
     run = [...run.slice(run.findIndex(({ member }) => member === period.member) + 1), period];
     const isCovered = ([id, { events }]: [string, MemberLogSummary]): boolean =>
       events[0]!.timeMs > period.endMs ||
