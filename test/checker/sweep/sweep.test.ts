@@ -55,14 +55,14 @@ test("returns the same results as the equivalent commands, and runs only new job
     return read.value;
   };
   const first = await runSweep({ electionTick: [3], analysis: ["compare", "odds", "safety"] });
-  assert.equal(first.run?.["asked"], 3);
+  assert.equal(first.run?.["uncachedJobs"], 3);
   for (const { command, result } of first.cells) {
     const { out } = await runQuorate(...command.split(" "), "--format", "json");
     const printed = JSON.parse(out) as object;
     assert.deepEqual({ ...result, run: null }, { ...printed, run: null }, command);
   }
   const second = await runSweep({ electionTick: [3, 4], analysis: ["compare"] });
-  assert.equal(second.run?.["asked"], 1);
+  assert.equal(second.run?.["uncachedJobs"], 1);
   assert.deepEqual(second.cells[0], first.cells[0]);
 });
 
