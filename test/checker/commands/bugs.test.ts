@@ -73,7 +73,7 @@ test("reports a custom variant's bugs, excluding those without a fix", async () 
   };
   assert.match(
     await runBugs("etcd-8129-lease-lockout", "etcd-3.6"),
-    /^0 [^]*etcd-3.6 fails in 1 of 1 known bugs:[^]*Fix: etcd has no fix/,
+    /^0 [^]*etcd-3.6 fails in 1 of 1 known bugs:[^]* {2}Fix: None/,
   );
   assert.match(
     await runBugs("canonical-142-prevote-refused", "etcd-3.6"),
