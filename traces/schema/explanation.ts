@@ -52,6 +52,7 @@ const kind = oneOf(
   "crashLoop",
   "addressesChanged",
   "neverBootstrapped",
+  "forcedRecovery",
   "sealed",
   "unknown",
   "none",

@@ -15,7 +15,7 @@ const clockOffsetsSeconds = [3, -3, 45, -45, 3600];
 /** The recorded members share a clock. Those of real hosts differ a little even with NTP. */
 const clockStepMs = 30;
 
-/** Yields the logs rotated, concatenated, interleaved, in a journal, and with clocks that differ. */
+/** Yields the logs rotated, concatenated, duplicated, reversed, interleaved, in a journal, and with clocks that differ. */
 export function* generateLogCollections({
   logs,
   truth,
@@ -37,6 +37,17 @@ export function* generateLogCollections({
   yield {
     label: "concatenated",
     logs: [{ name: "all.log", text: logs.map(({ text }) => text).join("") }],
+  };
+  yield {
+    label: "overlapping copies",
+    logs: files.flatMap(({ host, lines }) => [
+      joinIntoLog(`${host}.log`, lines),
+      joinIntoLog(`${host}.log.old`, lines.slice(0, Math.floor(lines.length * 0.7))),
+    ]),
+  };
+  yield {
+    label: "newest first",
+    logs: files.map(({ host, lines }) => joinIntoLog(`${host}.log`, lines.toReversed())),
   };
   const interleaved = files
     .flatMap(({ host, lines }) =>

@@ -123,18 +123,40 @@ export const createDetectionInOutage = (
     outages: [outage],
   }));
 
+/**
+ * Returns when a member next had a leader in a process that did not go on to crash, or Infinity. A
+ * member in a crash loop may reach its leader briefly at each start.
+ */
+export function findRecoveryMs(
+  member: string,
+  afterMs: number,
+  { summaries, lastMs, electionMs }: LogAnalysis,
+): number {
+  const summary = summaries.get(member);
+  const hasCrashed = (process: number): boolean =>
+    summary?.member.processes[process]?.end === "panic";
+  const recovery = summary?.leaderless.find(
+    ({
+      next,
+      endMs,
+      first: {
+        line: { process },
+      },
+    }) => {
+      if (next === null || endMs <= afterMs || hasCrashed(process)) return false;
+      const isInCrashLoop = hasCrashed(process - 1) && hasCrashed(process - 2);
+      return !isInCrashLoop || lastMs - endMs > 3 * electionMs;
+    },
+  );
+  return recovery?.endMs ?? Infinity;
+}
+
 /** Extends a detection until each of its members has a leader again, and adds the outages of that time. */
 export function extendDetectionUntilRecovery<Found extends CauseDetection>(
   found: Found,
   analysis: LogAnalysis,
 ): Found {
-  const recoveries = found.members.map(
-    (id) =>
-      analysis.summaries
-        .get(id)
-        ?.leaderless.find(({ next, endMs }) => next !== null && endMs > found.endMs)?.endMs ??
-      Infinity,
-  );
+  const recoveries = found.members.map((id) => findRecoveryMs(id, found.endMs, analysis));
   const extended = { ...found, endMs: Math.max(...recoveries) };
   const outages = analysis.outages.filter(
     (outage) =>

@@ -10,7 +10,12 @@ import type { HistoryViolation } from "../history/invariants.ts";
 import { formatTimeOfDay } from "../history/timestamps.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
-const dataCauses: ReadonlySet<CauseKind> = new Set(["dataCorrupt", "logLost", "clusterIdMismatch"]);
+const dataCauses: ReadonlySet<CauseKind> = new Set([
+  "forcedRecovery",
+  "dataCorrupt",
+  "logLost",
+  "clusterIdMismatch",
+]);
 
 /**
  * Returns a sentence about the data, or null if the logs allow no statement.

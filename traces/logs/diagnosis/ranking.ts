@@ -11,11 +11,13 @@ import { errorCauses } from "./causes/errors.ts";
 import { lifecycleCauses } from "./causes/lifecycle.ts";
 import { membershipCauses } from "./causes/membership.ts";
 import { networkCauses } from "./causes/network.ts";
+import { recoveryCauses } from "./causes/recovery.ts";
 import { slownessCauses } from "./causes/slowness.ts";
 import { storageCauses } from "./causes/storage.ts";
 import { unexplainedCauses } from "./causes/unexplained.ts";
 
 const detectors = [
+  ...recoveryCauses,
   ...membershipCauses,
   ...storageCauses,
   ...errorCauses,

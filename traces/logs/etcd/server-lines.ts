@@ -103,8 +103,8 @@ const transferEvent =
   (kind: "transferStarted" | "transferFinished"): EventFactory =>
   ({ from = "", to = null }) => ({ kind, from, to });
 const startEvent =
-  (how: "new" | "restart" | "forced" | "began"): EventFactory =>
-  () => ({ kind: "started", mode: how });
+  (mode: "new" | "restart" | "forced" | "began"): EventFactory =>
+  () => ({ kind: "started", mode });
 const tickAdvanceEvent =
   (skipped: boolean): EventFactory =>
   ({ ticks }) => ({
@@ -347,7 +347,7 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
   ],
   [startEvent("new"), "starting local member", /^starting member /],
   [startEvent("restart"), "restarting local member", /^restarting member /],
-  [startEvent("forced"), "forcing restart member"],
+  [startEvent("forced"), "forcing restart member", /^forcing restart of member /],
   [
     tickAdvanceEvent(false),
     "initialized peer connections; fast-forwarding election ticks",
@@ -445,7 +445,7 @@ for (const [event, ...matchers] of eventTable) {
  */
 const serverLinePrefilter = new RegExp(
   "became|is unavailable|addrConn|CrashLoop|read index|removed member|^Starting |added member|initial cluster|TCP streaming|health check|clock difference|ignored|heartbeat|overloaded|sync duration|is unhealthy|Killed process|process exited|ExecStart=|roundtripping|operation timed out|failed because|\\.service (?:entered )?failed|\\.service: Failed|is un(?:healthy|reachable)|cluster is |database snapshot|^-- (?:Re)?[Bb]oot|error posting|could not (?:get|resolve) |removed peer|stopped peer|is stopped|" +
-    "took too long|etcdserver: |RAFT NO|[vV]ersion|starting |name = |published|election|fast-forwarding|" +
+    "took too long|etcdserver: |RAFT NO|[vV]ersion|starting |forcing restart|name = |published|election|fast-forwarding|" +
     "leadership|/health |read state|client (?:requests|traffic)|environment variable ETCD_NAME|signal|panic|fatal|^alarm |^failed to |resolving |dropped|rejected (?:connection|the stream)|mismatch|" +
     String.raw`^[A-Za-z][\w.-]*: [0-9a-f]{12,16}$`,
 );

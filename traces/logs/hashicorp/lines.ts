@@ -186,6 +186,7 @@ const wordingsByKind = {
     /^Attempting removal of failed server(?: node)?:? "?(?<name>[\w.-]+)/,
   ],
   recovered: [/^found peers\.json file, recovering Raft configuration/],
+  steppingDown: ["stepping down from active operation to standby"],
   leaving: ["server starting leave"],
   stopping: [
     "requesting shutdown",

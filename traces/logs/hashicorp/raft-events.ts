@@ -279,7 +279,10 @@ function translateStart(
   const isUnlisted =
     isOnNetwork && servers.every(({ id, address }) => id !== node && address !== own);
   const message = "starts with an empty data directory";
-  const lastIndex = isNew && !hasHadData ? 0 : Number(configurationIndex);
+  // A server that bootstraps itself starts with a configuration, and first campaigns for term 2.
+  const firstCampaign = findNextLineOfKind(new Set(["candidate", "configuration"]), lines, index);
+  const isSelfBootstrap = peers.length === 1 && firstCampaign?.record.hashicorp.values.term === "2";
+  const lastIndex = (isNew || isSelfBootstrap) && !hasHadData ? 0 : Number(configurationIndex);
   return [
     createRaftLine("newRaft", { node, peers, term, commit: 0, applied: 0, lastIndex, lastTerm: 0 }),
 

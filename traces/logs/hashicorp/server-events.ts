@@ -54,6 +54,10 @@ export function translateHashicorpServerLine(
       return [createRemovalEvent(record, null)];
     case "noPeers":
       return isNeverElected(record, state) ? [{ kind: "notBootstrapped" }] : [];
+    case "recovered":
+      return [{ kind: "started", mode: "forced" }];
+    case "steppingDown":
+      return [{ kind: "transferStarted", from: state.id, to: null }];
     case "stopping":
       return [{ kind: "stopping" }];
     case "requestFailed":

@@ -9,7 +9,7 @@ import { groupToMap } from "../../util/group.ts";
 import { alignMemberClocks } from "../history/clock-alignment.ts";
 import type { MemberAlias } from "../history/history.ts";
 import { inferMemberNameFromPath } from "../ingest/origin.ts";
-import { isLogNewestFirst } from "../ingest/processes.ts";
+import { dropOverlappingRecords, isLogNewestFirst } from "../ingest/processes.ts";
 import type { ServerProduct } from "../products.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import { findLeaderContactFailures, findWonElections, inferCampaignTerms } from "./elections.ts";
@@ -94,11 +94,12 @@ function joinRotatedFiles(logs: readonly ParsedLogFile[]): Stream[] {
   const findStartMs = (records: Stream): number =>
     records.find(({ timestamp }) => timestamp !== null)?.timestamp?.ms ?? Infinity;
   return [...byLog.values()].map((files) =>
-    files
-      .map(({ records }) => (isLogNewestFirst(records) ? records.toReversed() : records))
-      .map((records) => records.filter(isHashicorpRecord))
-      .sort((a, b) => findStartMs(a) - findStartMs(b))
-      .flat(),
+    dropOverlappingRecords(
+      files
+        .map(({ records }) => (isLogNewestFirst(records) ? records.toReversed() : records))
+        .map((records) => records.filter(isHashicorpRecord))
+        .sort((a, b) => findStartMs(a) - findStartMs(b)),
+    ).flat(),
   );
 }
 
@@ -206,17 +207,21 @@ function groupByServer(streams: readonly Stream[]): {
       (isConcatenated ? `${location.file}:${location.line}` : location.file)
     );
   });
-  const members = [...byWriter].map(([id, own]) => ({
-    id,
-    lines: own
-      .toSorted((a, b) => (a.first.timestamp?.ms ?? 0) - (b.first.timestamp?.ms ?? 0))
-      .flatMap(({ records, lines }) =>
-        records.map((record, lineIndex): HashicorpMemberLine => ({
+  const members = [...byWriter].map(([id, unsorted]) => {
+    const own = unsorted.toSorted(
+      (a, b) => (a.first.timestamp?.ms ?? 0) - (b.first.timestamp?.ms ?? 0),
+    );
+    const kept = dropOverlappingRecords(own.map(({ records }) => records));
+    const memberLines = own.flatMap(({ records, lines }, i) =>
+      records
+        .map((record, lineIndex): HashicorpMemberLine => ({
           record,
           resolveId: (alias) => identities.resolveId(lines, lineIndex, alias),
-        })),
-      ),
-  }));
+        }))
+        .slice(records.length - kept[i]!.length),
+    );
+    return { id, lines: memberLines };
+  });
   return { members, names: [...identities.names].map(([id, name]) => ({ id, name })) };
 }
 
@@ -241,10 +246,8 @@ function replaceRecords(
     stage: null,
   };
   const direction = isLogNewestFirst(log.records) ? -1 : 1;
-  return {
-    ...log,
-    records: [...own, ...hostEvents, memberMap].sort(
-      (a, b) => direction * (a.location.line - b.location.line),
-    ),
-  };
+  const oldestFirst = [...own, ...hostEvents, memberMap].sort(
+    (a, b) => direction * (a.location.line - b.location.line),
+  );
+  return { ...log, records: direction === 1 ? oldestFirst : oldestFirst.reverse() };
 }

@@ -10,7 +10,7 @@ import type { FinalLeaderStatus, LeaderOutage, LeaderTenure } from "./leadership
 import { findMemberFaultPeriods } from "./member-timelines.ts";
 import { collectLogObservations } from "./observations.ts";
 import type { LogObservations } from "./observations.ts";
-import { formatTimeOfDay } from "./timestamps.ts";
+import { formatLocalDate, formatTimeOfDay } from "./timestamps.ts";
 
 export interface LogAnalysis extends LogObservations {
   /** The timelines of all members, sorted by start time. */
@@ -49,7 +49,13 @@ export const findLogEventAtTime = ({ order }: LogObservations, timeMs: number): 
   findFirstAfterTime(order.all, timeMs) ??
   order.all.at(-1)!;
 
-/** Formats a time as HH:MM:SS on the clock of the line nearest to `anchorMs`. Returns null without timestamps. */
+/** In logs that span more than this, a time of day alone would be ambiguous. */
+const maxSpanWithoutDatesMs = 12 * 3_600_000;
+
+/**
+ * Formats a time as HH:MM:SS on the clock of the line nearest to `anchorMs`, with the date if the
+ * logs are long. Returns null without timestamps.
+ */
 export function formatLogTimeOfDay(
   observations: LogObservations,
   timeMs: number,
@@ -58,5 +64,7 @@ export function formatLogTimeOfDay(
   const anchor = findLogEventAtTime(observations, anchorMs);
   const { timestamp } = anchor.line;
   if (timestamp === null || !Number.isFinite(timeMs)) return null;
-  return formatTimeOfDay({ ...timestamp, ms: timestamp.ms + Math.round(timeMs - anchor.timeMs) });
+  const shifted = { ...timestamp, ms: timestamp.ms + Math.round(timeMs - anchor.timeMs) };
+  const date = observations.lastMs > maxSpanWithoutDatesMs ? formatLocalDate(shifted) : null;
+  return date === null ? formatTimeOfDay(shifted) : `${date} ${formatTimeOfDay(shifted)}`;
 }

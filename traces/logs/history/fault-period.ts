@@ -42,6 +42,8 @@ export type MemberFaultPeriod = TimeInterval &
   MemberFaultState & {
     readonly member: string;
     readonly certainty: DiagnosisCertainty;
+    /** True if the period ends because the member was removed, not because it recovered. */
+    readonly endsWithRemoval?: true;
     readonly evidence: readonly HistoryEvent[];
     /** The most specific error of the connections that failed during the period. */
     readonly error?: NetworkError | null;

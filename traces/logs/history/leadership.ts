@@ -206,6 +206,16 @@ function beginsTenure(
       return false;
   }
   if (current === undefined) return true;
+  // A member that restarted from a snapshot or from old data can be elected in a lower term.
+  const start = observations.summaries
+    .get(leader)
+    ?.leaderless.findLast(({ isStart, startMs }) => isStart && startMs < event.timeMs);
+  if (
+    kind === "elected" &&
+    start !== undefined &&
+    start.startMs > current.startMs + observations.electionMs
+  )
+    return true;
   // Terms decide, not clocks. Followers of hashicorp/raft do not log theirs.
   if (observations.profile.library === "etcd" && term !== null && current.term !== null)
     return term > current.term && (kind !== "initial" || leader !== current.leader);
@@ -348,6 +358,9 @@ export function findLeaderOutages(
   return outages;
 }
 
+/** Healthy members elect a leader within this many election timeouts, even after a split vote. */
+const maxElectionTimeouts = 5;
+
 function describeOutage(
   gap: Pick<LeaderOutage, "startMs" | "endMs" | "previous" | "next" | "unstableLeaders">,
   observations: LogObservations,
@@ -362,7 +375,7 @@ function describeOutage(
         .map(({ member }) => member),
     ),
   ];
-  const concurrent = allFaults.filter((fault) => {
+  const overlapping = allFaults.filter((fault) => {
     // A member without a log is only missed once its connections time out.
     const isNoticedLate = fault.state === "unknown" && fault.member === previous?.leader;
     const delayMs = isNoticedLate ? profile.reportDelayMs : electionMs;
@@ -379,7 +392,39 @@ function describeOutage(
       fault.endMs >= startMs - (fault.state === "paused" ? 2 * electionMs : 0)
     );
   });
-  const ofLeader = concurrent.filter(({ member }) => member === previous?.leader);
+  const down = overlapping.filter((fault) => fault.state === "down" && fault.reason !== "removed");
+  const isMajorityDown = down.some((fault) =>
+    leavesNoQuorum(
+      down.filter((other) => containsTime(other, fault.startMs)).map(({ member }) => member),
+      observations,
+      allFaults,
+      startMs,
+    ),
+  );
+  // Slow syncs and heartbeats cannot account for an outage in which a majority is down, or for one that
+  // goes on long after them.
+  const isStall = (fault: MemberFaultPeriod): boolean =>
+    fault.state === "paused" && fault.reason !== "silent";
+  const outlastsStalls = overlapping.every(
+    (fault) =>
+      !isStall(fault) ||
+      fault.endMs < Math.min(gap.endMs, observations.lastMs) - maxElectionTimeouts * electionMs,
+  );
+  const concurrent = overlapping.filter(
+    (fault) =>
+      !isStall(fault) ||
+      (!outlastsStalls &&
+        (!isMajorityDown ||
+          (fault.startMs <= startMs && fault.endMs - fault.startMs > 2 * electionMs))),
+  );
+  // A former leader that is shut down long after the outage began did not cause it.
+  const isLateStop = (fault: MemberFaultPeriod): boolean =>
+    fault.state === "down" &&
+    fault.reason === "stopped" &&
+    fault.startMs > startMs + 3 * electionMs;
+  const ofLeader = concurrent.filter(
+    (fault) => fault.member === previous?.leader && !isLateStop(fault),
+  );
   const recent = concurrent.filter((fault) => fault.startMs >= startMs - 3 * electionMs);
   const lostQuorum = sliceByTime(observations.electionEvents, startMs, gap.endMs).some(
     ({ kind }) => kind === "lostQuorum",

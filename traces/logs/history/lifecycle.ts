@@ -5,7 +5,13 @@ import { isRaftHistoryEvent } from "./causal-order.ts";
 import type { HistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
 import type { MemberDownReason, MemberFaultPeriod } from "./fault-period.ts";
 import type { ServerLogEvent } from "./history.ts";
-import { findFirstAfterTime, findLastUpToTime, sliceByTime } from "./intervals.ts";
+import {
+  compareByStartTime,
+  isIntervalOngoing,
+  findFirstAfterTime,
+  findLastUpToTime,
+  sliceByTime,
+} from "./intervals.ts";
 import type { MemberLogSummary, UnreachablePeerReport } from "./member-summary.ts";
 import { beginsWithFirstStart } from "./observations.ts";
 import type { LogObservations } from "./observations.ts";
@@ -250,5 +256,53 @@ export function findMemberRemovalPeriods(observations: LogObservations): MemberF
       evidence,
     });
   }
-  return periods;
+  const forced = listForcedRecoveries(observations).flatMap(({ event, excluded }) =>
+    excluded.map((member): MemberFaultPeriod => ({
+      member,
+      state: "down",
+      reason: "removed",
+      certainty: "confirmed",
+      startMs: event.timeMs,
+      endMs: Infinity,
+      evidence: [event],
+    })),
+  );
+  // A member is removed once, by whichever came first.
+  const all = [...periods, ...forced].sort(compareByStartTime);
+  return all.filter((period, i) =>
+    all.slice(0, i).every((other) => other.member !== period.member || !isIntervalOngoing(other)),
+  );
+}
+
+/** A start that overrode the member's Raft configuration. */
+interface ForcedRecovery {
+  readonly event: HistoryEvent;
+  /** The known members that the new configuration does not contain. */
+  readonly excluded: readonly string[];
+}
+
+/** Lists the starts with --force-new-cluster or a peers.json file. */
+export function listForcedRecoveries({
+  serverEvents,
+  summaries,
+  profile,
+}: LogObservations): ForcedRecovery[] {
+  return serverEvents("started")
+    .filter(({ line }) => line.event.mode === "forced")
+    .map((event) => {
+      const { id } = event.member;
+      const configuration = serverEvents("configured").find(
+        (other) => other.member.id === id && other.timeMs > event.timeMs,
+      );
+      if (profile.library === "hashicorp" && configuration === undefined)
+        return { event, excluded: [] };
+      const kept = [id, ...(configuration?.line.event.servers.map((server) => server.id) ?? [])];
+      const { contacts, reports } = summaries.get(id)!;
+      const isEarlier = ({ timeMs }: { timeMs: number }): boolean => timeMs < event.timeMs;
+      const formerPeers = new Set([
+        ...[...contacts].filter(([, lines]) => lines.some(isEarlier)).map(([peer]) => peer),
+        ...reports.filter(isEarlier).map(({ peer }) => peer),
+      ]);
+      return { event, excluded: [...formerPeers].filter((peer) => !kept.includes(peer)).sort() };
+    });
 }

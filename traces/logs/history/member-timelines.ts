@@ -110,7 +110,7 @@ function clipAtRemoval(
   if (removal === undefined) return [period];
   return period.startMs > removal.startMs - electionMs
     ? []
-    : [{ ...period, endMs: removal.startMs }];
+    : [{ ...period, endMs: removal.startMs, endsWithRemoval: true }];
 }
 
 /** A connection that is open again within this time was merely replaced. */
@@ -131,6 +131,11 @@ function dropHarmlessReports({
     if (recoveredMs - timeMs < reconnectMs && error?.reason !== "timeout") return false;
 
     // New members are slow to answer, or refuse connections, until they have started.
+    const peerJoinMs = newMembers.has(peer) ? summaries.get(peer)!.leaderless[0]?.endMs : undefined;
+    const isRefusedProbe = event.line.event.kind === "peerUnhealthy" && error?.reason === "refused";
+    const hasJoined = peerJoinMs !== undefined && peerJoinMs !== Infinity;
+    if (isRefusedProbe && hasJoined && timeMs < peerJoinMs + profile.reportDelayMs / 2)
+      return false;
     const [firstInterval] = summaries.get(reporter)!.leaderless;
     const isStarting = newMembers.has(reporter) && timeMs < (firstInterval?.endMs ?? -Infinity);
     if (isStarting && recoveredMs - timeMs < profile.reportDelayMs) return false;

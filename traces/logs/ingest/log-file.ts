@@ -263,7 +263,7 @@ const isTruncatedLine = (text: string): boolean =>
 const startupStages: readonly RegExp[] = [
   /^(?:etcd Version: |Running:)/,
   /^starting an etcd server$/,
-  /^(?:re)?starting (?:local )?member\b|^forcing restart member$/,
+  /^(?:re)?starting (?:local )?member\b|^forcing restart (?:of )?member\b/,
 ];
 
 /** Creates one record per event of a message. */

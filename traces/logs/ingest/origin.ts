@@ -143,7 +143,7 @@ export function inferMemberNameFromPath(path: string): string | null {
 }
 
 const fileSuffixes =
-  /(?:\.(?:log|txt|text|journal|ndjson|jsonl?|gz|tgz|tar|zip|\d+|\d{8}-\d{6})|-\d{8})+$/;
+  /(?:\.(?:log|txt|text|journal|ndjson|jsonl?|old|bak|gz|tgz|tar|zip|\d+|\d{8}-\d{6})|-\d{8})+$/;
 const archiveSuffixes = /(?:\.(?:gz|tgz|tar|zip))+$/;
 
 /**

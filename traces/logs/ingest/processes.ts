@@ -2,6 +2,8 @@
  * Merges a member's log files into one sequence of lines, and divides it into process lifetimes.
  */
 
+import { partition, sum } from "es-toolkit";
+
 import type {
   ProcessLifetime,
   RaftLogLine,
@@ -37,7 +39,34 @@ export function mergeMemberLogFiles(memberLogs: readonly MemberLogRecords[]): Me
   const sorted = aligned
     .map((memberLog) => restoreOrder(memberLog, warnings))
     .toSorted(compareStartTimes);
-  return { ...numberProcesses(sorted.flatMap((memberLog) => memberLog.records)), warnings };
+  return {
+    ...numberProcesses(dropOverlappingRecords(sorted.map(({ records }) => records)).flat()),
+    warnings,
+  };
+}
+
+/**
+ * Removes the overlap from copies of one log that were taken at different times. If a part begins with
+ * a line of an earlier part, everything up to the last such line is dropped.
+ *
+ * @param parts - The parts of one log, sorted by their first timestamps.
+ */
+export function dropOverlappingRecords<Item extends LogRecord>(
+  parts: readonly (readonly Item[])[],
+): readonly (readonly Item[])[] {
+  if (parts.length === 1) return parts;
+  const seen = new Set<string | null>();
+  return parts.map((records) => {
+    const keys = records.map(({ timestamp, origin, text, event, hashicorp }) =>
+      timestamp === null
+        ? null
+        : JSON.stringify([timestamp.ms, origin, text, event, hashicorp?.values]),
+    );
+    const isCopy = seen.has(keys.find((key) => key !== null) ?? null);
+    const overlapEnd = isCopy ? keys.findLastIndex((key) => seen.has(key)) + 1 : 0;
+    for (const key of keys) if (key !== null) seen.add(key);
+    return records.slice(overlapEnd);
+  });
 }
 
 /**
@@ -142,16 +171,27 @@ function countTermDecreases(records: readonly LogRecord[]): number {
 
 /** Tests for reverse chronological order, which log stores often use. */
 export function isLogNewestFirst(records: readonly LogRecord[]): boolean {
-  const [first, last] = [records[0]?.timestamp, records.at(-1)?.timestamp];
-  if (first == null || last == null || last.ms + last.resolutionMs >= first.ms) return false;
-  return records.every(({ timestamp }, i) => {
-    const before = records[i - 1]?.timestamp ?? timestamp;
-    return (
-      timestamp !== null &&
-      before !== null &&
-      timestamp.ms < before.ms + Math.max(1, before.resolutionMs)
-    );
-  });
+  // A few lines are out of order in any log, and banners have no timestamp.
+  const stepsMs: number[] = [];
+  let previous: LogTimestamp | null = null;
+  for (const { timestamp } of records) {
+    if (timestamp === null) continue;
+    if (previous?.basis === timestamp.basis) {
+      const earlier = timestamp.ms < previous.ms ? timestamp : previous;
+      if (Math.abs(timestamp.ms - previous.ms) >= Math.max(1, earlier.resolutionMs))
+        stepsMs.push(timestamp.ms - previous.ms);
+    }
+    previous = timestamp;
+  }
+  const [backward, forward] = partition(stepsMs, (ms) => ms < 0);
+  if (stepsMs.length > 0)
+    return backward.length > forward.length && -sum(backward) > 4 * sum(forward);
+  // If all lines have the same timestamp, only the terms show the order.
+  return (
+    previous !== null &&
+    countTermDecreases(records) > 0 &&
+    countTermDecreases(records.toReversed()) === 0
+  );
 }
 
 const hasSubsecondTimestamps = (records: readonly LogRecord[]): boolean =>

@@ -25,6 +25,7 @@ import type { LogFileParser, LogRecordBudget } from "./log-file.ts";
 import { assignMemberNames, groupLogRecordsByMember } from "./members.ts";
 import type { MemberLogRecords } from "./members.ts";
 import { mergeMemberLogFiles } from "./processes.ts";
+import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
 import { detectEtcdSettings, detectEtcdVersion } from "./versions.ts";
 
 /** A named stream that contains a log, a compressed log or an archive of logs. */
@@ -103,7 +104,7 @@ function assembleHistory(
   );
   const product = detectHashicorpProduct(selected);
   const history = buildHistory(
-    selectRaftGroup(normalizeHashicorpLogs(selected)),
+    selectRaftGroup(normalizeHashicorpLogs(rollOverNewYear(selected))),
     product,
     readErrors,
     options,
@@ -225,7 +226,7 @@ function buildHistory(
     members.filter(({ raft, server }) => raft.length + server.length > 0),
     isMember,
   );
-  const sorted = cluster.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const sorted = assignMissingTimeZones(cluster).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   return {
     members: sorted,
     otherClusterMembers: others

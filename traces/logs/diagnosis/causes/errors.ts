@@ -1,7 +1,9 @@
 /** Errors that a server logs about itself: failed starts, crashes and refused operations. */
 
+import { formatLogTimeOfDay } from "../../history/analysis.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { FatalErrorKind } from "../../history/history.ts";
+import { isIntervalOngoing } from "../../history/intervals.ts";
 import { groupToMap } from "../../../util/group.ts";
 import { createSafeAdvice } from "../advice.ts";
 import type { ErrorCatalog, ErrorInterpretation } from "../advice.ts";
@@ -9,6 +11,7 @@ import {
   defineCauseDetector,
   createDetectionFromLines,
   extendDetectionUntilRecovery,
+  findRecoveryMs,
   shortenErrorMessage,
 } from "../cause.ts";
 import type { CauseTextContext, CauseDetection } from "../cause.ts";
@@ -37,7 +40,11 @@ function lookUpError(
   return null;
 }
 
-/** Returns one detection for each member with errors of a kind. The first error is the reason; later ones repeat it. */
+/**
+ * Returns the errors of a kind, with one detection for each time that a member failed. The first error
+ * is the reason, and those that follow before the member has recovered repeat it. The errors of a
+ * member that was removed afterwards no longer matter, and are omitted.
+ */
 export function detectLoggedErrors(kind: FatalErrorKind, analysis: LogAnalysis): ErrorDetection[] {
   const lines = [...analysis.serverEvents("failure"), ...analysis.serverEvents("panic")]
     .filter(({ line }) => line.event.errorKind === kind)
@@ -46,16 +53,31 @@ export function detectLoggedErrors(kind: FatalErrorKind, analysis: LogAnalysis):
     lines,
     ({ member, line: { event } }) => (event.kind === "failure" ? event.member : null) ?? member.id,
   );
-  return [...byMember].flatMap(([member, own]) => {
-    const text = own[0]!.line.event.message;
-    return createDetectionFromLines([member], own).map((found) =>
-      extendDetectionUntilRecovery(
-        { ...found, text, meaning: lookUpError(text, member, analysis) },
-        analysis,
-      ),
-    );
+  return [...byMember].flatMap(([member, all]) => {
+    if (wasRemovedAfter(member, all.at(-1)!.timeMs, analysis)) return [];
+    const runs = groupToMap(all, ({ timeMs }) => findRecoveryMs(member, timeMs, analysis));
+    return [...runs.values()].flatMap((own) => {
+      const text = own[0]!.line.event.message;
+      return createDetectionFromLines([member], own).map((found) =>
+        extendDetectionUntilRecovery(
+          { ...found, text, meaning: lookUpError(text, member, analysis) },
+          analysis,
+        ),
+      );
+    });
   });
 }
+
+/** Tests whether a member was removed from the cluster after the given time, and has not returned. */
+export const wasRemovedAfter = (member: string, timeMs: number, { faults }: LogAnalysis): boolean =>
+  faults.some(
+    (fault) =>
+      fault.member === member &&
+      fault.state === "down" &&
+      fault.reason === "removed" &&
+      fault.startMs > timeMs &&
+      isIntervalOngoing(fault),
+  );
 
 const crashLoop = defineCauseDetector({
   kind: "crashLoop",
@@ -80,6 +102,12 @@ const errorTexts = {
   ],
 };
 
+const hasRecovered = (
+  { members: [member], endMs, evidence }: ErrorDetection,
+  analysis: LogAnalysis,
+): boolean =>
+  endMs !== Infinity && endMs === findRecoveryMs(member!, evidence.at(-1)!.timeMs, analysis);
+
 /** Errors outside Raft, such as a port that is in use. They have no cause kind of their own. */
 const fatalError = defineCauseDetector({
   kind: "unknown",
@@ -100,7 +128,13 @@ const fatalError = defineCauseDetector({
       outages: [],
     })),
   ],
-  ...errorTexts,
+  describe(found, context) {
+    const text = errorTexts.describe(found, context);
+    if (!hasRecovered(found, context)) return text;
+    const time = formatLogTimeOfDay(context, found.endMs);
+    return `Resolved${time === null ? "" : ` at ${time}`}: ${text}`;
+  },
+  advise: (found, context) => (hasRecovered(found, context) ? [] : errorTexts.advise(found)),
 });
 
 /** Healthy servers log errors too, so these count only where the logs show neither an election nor a peer's fault. */

@@ -146,7 +146,10 @@ const memberDown = defineCauseDetector({
     if (reason === "rollingRestart")
       return `Rolling restart: ${context.who} were shut down and restarted one at a time.`;
     const sentences = [
-      ...groupToMap(periods, (period) => `${period.reason} ${isIntervalOngoing(period)}`).values(),
+      ...groupToMap(
+        periods,
+        (period) => `${period.reason} ${isIntervalOngoing(period)} ${period.endsWithRemoval}`,
+      ).values(),
     ].map((group) => {
       const members = sortMemberIdsByName(
         group.map(({ member }) => member),
@@ -156,9 +159,15 @@ const memberDown = defineCauseDetector({
       const exit = `${context.formatNames(members)} ${chooseSingularOrPlural(members, ...exitDescriptions[first.reason])}`;
       if (isIntervalOngoing(first))
         return `${exit}; no log shows ${chooseSingularOrPlural(members, "its", "their")} return.`;
+      if (first.endsWithRemoval)
+        return `${exit}, and ${chooseSingularOrPlural(members, "was", "were")} later removed from the cluster.`;
       if (first.reason === "restarted") return `${exit}.`;
-      const time = formatLogTimeOfDay(context, first.endMs);
-      return `${exit} and came back${time === null ? "" : ` at ${time}`}.`;
+      const returns = group.map(({ endMs }) => endMs).sort((a, b) => a - b);
+      const [from, to] = [returns[0]!, returns.at(-1)!].map((ms) =>
+        formatLogTimeOfDay(context, ms),
+      );
+      if (from === null) return `${exit} and came back.`;
+      return `${exit} and came back ${from === to ? `at ${from}` : `between ${from} and ${to}`}.`;
     });
     return sentences.join(" ");
   },

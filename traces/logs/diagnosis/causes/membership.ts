@@ -2,6 +2,7 @@
 
 import type { HistoryEvent } from "../../history/causal-order.ts";
 import { isIntervalOngoing, intervalsOverlap, sliceByTime } from "../../history/intervals.ts";
+import { listForcedRecoveries } from "../../history/lifecycle.ts";
 import { groupToMap } from "../../../util/group.ts";
 import { createSafeAdvice } from "../advice.ts";
 import type { OperatorAdvice } from "../advice.ts";
@@ -40,6 +41,10 @@ const memberRemoved = defineCauseDetector({
   detect: (analysis) =>
     analysis.faults
       .filter((fault) => fault.state === "down" && fault.reason === "removed")
+      .filter(
+        ({ evidence }) =>
+          !listForcedRecoveries(analysis).some(({ event }) => event === evidence[0]),
+      )
       .map((period) => {
         const found = combineFaultsIntoDetection([period], analysis);
         const outages =

@@ -111,6 +111,8 @@ const partition = defineCauseDetector({
     const endedWithProcess = leaderless.some(
       ({ endMs, next, endedSilently }) => endMs === found.endMs && next === null && !endedSilently,
     );
+    if (found.periods.some(({ endsWithRemoval }) => endsWithRemoval))
+      return `${who} lost contact with the leader before being removed from the cluster: ${describeError(found.error)}.`;
     if (endedWithProcess && !isIntervalOngoing(found))
       return `${who} lost contact with the leader before exiting: ${describeError(found.error)}.`;
     const extent = isIntervalOngoing(found)

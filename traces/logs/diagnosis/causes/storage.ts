@@ -10,7 +10,7 @@ import {
   shortenErrorMessage,
 } from "../cause.ts";
 import type { CauseTextContext, CauseDetection } from "../cause.ts";
-import { detectLoggedErrors } from "./errors.ts";
+import { detectLoggedErrors, wasRemovedAfter } from "./errors.ts";
 
 /** Logs rarely prove that the other members hold everything, so the operator must check before emptying anything. */
 function adviseReplacement(
@@ -73,6 +73,7 @@ const logLost = defineCauseDetector({
     return [
       ...detectLoggedErrors("logLost", analysis),
       ...panics
+        .filter(([id, lines]) => !wasRemovedAfter(id, lines.at(-1)!.timeMs, analysis))
         .flatMap(([id, lines]) => createDetectionFromLines([id], lines))
         .map((found) => extendDetectionUntilRecovery(found, analysis)),
     ];

@@ -1,0 +1,118 @@
+/**
+ * Diagnoses logs of real servers on which an operator did things that the incident generator does not.
+ * The recordings are in samples/operations.json.br, as the text of each file by scenario.
+ */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { brotliDecompressSync } from "node:zlib";
+
+import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import type { Explanation } from "../../../traces/schema/explanation.ts";
+import { readHistoryFromTexts } from "./fixtures.ts";
+
+type LogFiles = Record<string, string>;
+
+const recordings = JSON.parse(
+  brotliDecompressSync(
+    readFileSync(new URL("samples/operations.json.br", import.meta.url)),
+  ).toString(),
+) as Record<string, LogFiles>;
+
+const explainFiles = async (files: LogFiles): Promise<Explanation> =>
+  explainHistory(await readHistoryFromTexts(files), { remedyModel: null });
+
+const diagnose = async (scenario: string) => (await explainFiles(recordings[scenario]!)).answer;
+
+for (const [scenario, survivor] of [
+  ["etcd-forced-recovery", "n2"],
+  ["consul-peers-file", "n3"],
+] as const) {
+  test(`does not advise starting the members that a forced recovery removed (${scenario})`, async () => {
+    const { cause, actions } = await diagnose(scenario);
+    assert.deepEqual([cause.kind, cause.members], ["forcedRecovery", [survivor]]);
+    assert.deepEqual(
+      actions.map(({ kind }) => kind),
+      ["removeAndAddMember"],
+    );
+    assert.match(actions[0]!.message, /^Copy .* Do not start a server with that data/);
+  });
+}
+
+test("warns of a split brain if the removed members elect a leader of their own", async () => {
+  const warning = /n1 won an election of the old cluster/;
+  assert.match((await diagnose("etcd-split-brain")).summary.cause, warning);
+  assert.doesNotMatch((await diagnose("etcd-forced-recovery")).summary.cause, warning);
+});
+
+test("does not say that a member came back when it was removed", async () => {
+  const { summary } = await diagnose("etcd-forced-recovery");
+  assert.match(summary.otherFindings!, /^n1 and n3 exited .*, and were later removed/);
+});
+
+test("blames a killed majority, not a slow sync during the outage", async () => {
+  const { cause, actions } = await diagnose("etcd-slow-sync-without-quorum");
+  assert.equal(cause.kind, "memberDown");
+  assert.match(actions[0]!.message, /^Start n2 and n3 again/);
+});
+
+test("reports a current crash loop before an error that was resolved", async () => {
+  const { summary } = await diagnose("etcd-crash-loop");
+  assert.match(summary.cause, /open \/nope: no such file/);
+  assert.match(summary.otherFindings!, /^Resolved at 19:33:28: A port/);
+});
+
+test("gives no advice on a resolved error", async () => {
+  const { summary } = await diagnose("etcd-resolved-error");
+  assert.match(summary.cause, /^Resolved at /);
+  assert.doesNotMatch(summary.action, /ss -ltnp/);
+});
+
+test("does not advise replacing a member that has already been replaced", async () => {
+  const { cause, actions } = await diagnose("etcd-replaced-member");
+  assert.deepEqual([cause.kind, cause.members], ["memberDown", ["n3"]]);
+  assert.ok(actions.every(({ kind }) => kind !== "removeAndAddMember"));
+});
+
+test("keeps one clock when an upgrade changes the timestamp format", async () => {
+  const { answer, clockDifferences } = await explainFiles(recordings["etcd-upgrade"]!);
+  assert.equal(answer.cause.reason, "rollingRestart");
+  assert.deepEqual(
+    clockDifferences.map(({ offsetMs }) => offsetMs),
+    [0, 0],
+  );
+});
+
+test("gives the range of times at which several members came back", async () => {
+  const { summary } = await diagnose("etcd-staggered-start");
+  assert.match(summary.cause, /came back between 19:29:57 and 19:30:36/);
+});
+
+test("recognizes the first start of a server that bootstraps itself", async () => {
+  assert.equal((await diagnose("consul-single-server")).cause.kind, "bootstrap");
+});
+
+const lossAndElection = (lostAt: string, electedAt: string, lastAt = electedAt): LogFiles => ({
+  "a.log": [
+    `${lostAt} a etcd[1]: aaaaaaaaaaaaaaaa stepped down to follower since quorum is not active`,
+    `${electedAt} a etcd[1]: aaaaaaaaaaaaaaaa became leader at term 3`,
+    `${lastAt} a etcd[1]: peer bbbbbbbbbbbbbbbb became active`,
+  ].join("\n"),
+});
+
+test("measures an outage across New Year in a journal without years", async () => {
+  const measure = async (lostAt: string, electedAt: string) =>
+    (await explainFiles(lossAndElection(lostAt, electedAt))).answer.outage;
+  const ordinary = await measure("Mar 30 23:59:50", "Mar 31 00:00:10");
+  assert.ok(ordinary!.minMs >= 20_000);
+  assert.deepEqual(await measure("Dec 31 23:59:50", "Jan  1 00:00:10"), ordinary);
+});
+
+test("prints dates if the logs span several days", async () => {
+  const files = lossAndElection("Mar  3 10:00:00", "Mar  3 10:00:20", "Mar  9 10:00:00");
+  assert.match(
+    (await explainFiles(files)).answer.summary.status,
+    /\(03-03 09:59:5\d to 03-03 10:00:20\)/,
+  );
+});

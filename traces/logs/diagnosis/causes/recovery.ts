@@ -1,0 +1,67 @@
+/** The aftermath of a forced recovery: etcd's --force-new-cluster, or a peers.json file. */
+
+import { groupToMap } from "../../../util/group.ts";
+import { listForcedRecoveries } from "../../history/lifecycle.ts";
+import { beginsWithFirstStart } from "../../history/observations.ts";
+import {
+  chooseSingularOrPlural,
+  createDetectionFromLines,
+  defineCauseDetector,
+  sortMemberIdsByName,
+} from "../cause.ts";
+
+const forcedRecovery = defineCauseDetector({
+  kind: "forcedRecovery",
+  priority: "configuration",
+  detect(analysis) {
+    const recoveries = groupToMap(listForcedRecoveries(analysis), ({ excluded }) =>
+      excluded.join(),
+    );
+    return [...recoveries.values()].flatMap((group) => {
+      const { excluded, event } = group[0]!;
+      const rivals = analysis.claims.filter(
+        (claim) =>
+          claim.kind === "elected" &&
+          excluded.includes(claim.leader) &&
+          claim.event.timeMs > event.timeMs,
+      );
+      const hasRegrown = analysis.leaderless.some(
+        ({ first, startMs }) =>
+          startMs > event.timeMs && first.line.process === 0 && beginsWithFirstStart(first.member),
+      );
+      const isDangerous = rivals.length > 0 || (excluded.length > 0 && !hasRegrown);
+      return createDetectionFromLines(
+        group.map((recovery) => recovery.event.member.id),
+        [...group, ...rivals].map((item) => item.event),
+      ).map((found) => ({
+        ...found,
+        excluded: sortMemberIdsByName(excluded, analysis),
+        rivals: [...new Set(rivals.map(({ leader }) => leader))],
+        endMs: isDangerous ? Infinity : found.endMs,
+        severity: isDangerous ? ("fault" as const) : ("planned" as const),
+      }));
+    });
+  },
+  describe({ members, excluded, rivals }, { who, profile, formatNames }) {
+    const method = profile.library === "etcd" ? "--force-new-cluster" : "a peers.json file";
+    const recovery = `${who} ${chooseSingularOrPlural(members, "was", "were")} restarted with ${method}`;
+    if (excluded.length === 0) return `${recovery}.`;
+    const split =
+      rivals.length === 0
+        ? ""
+        : ` ${formatNames(rivals)} won an election of the old cluster afterwards, so both clusters may have accepted writes.`;
+    return `${recovery}, which removed ${formatNames(excluded)} from the cluster.${split}`;
+  },
+  advise({ excluded }, { who, formatNames }) {
+    if (excluded.length === 0) return [];
+    const names = formatNames(excluded);
+    return [
+      {
+        kind: "removeAndAddMember",
+        message: `Copy the old data of ${names}: it may contain writes that ${who} never received. Do not start a server with that data, because it can form a second cluster. Once you have checked the recovered data, add ${names} again with an empty directory, one at a time.`,
+      },
+    ];
+  },
+});
+
+export const recoveryCauses = [forcedRecovery];
