@@ -190,7 +190,7 @@ const scalingBaseTicks = 12;
 
 /**
  * Solves the chain, or scales up the solution for a shorter timeout. The reported error is that of
- * scaling from half of `scaledFrom` to `scaledFrom`.
+ * scaling from half of `scalingBaseTicks` to `scalingBaseTicks`.
  */
 function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
   const { electionTick, members, memberOverrides = {} } = setup.scenario;

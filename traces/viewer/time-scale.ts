@@ -28,7 +28,7 @@ export interface TimeAxisBreak {
 const margin = 0.035;
 
 /**
- * Builds a linear time axis with at most about `maxMarks` labels at round times. Idle periods become
+ * Builds a linear time axis with at most about `maxLabels` labels at round times. Idle periods become
  * axis breaks. If no time passes (untimed traces, logs without timestamps), the axis counts steps.
  */
 export function createTimeScale(timeline: ExecutionTimeline, maxLabels: number): TimeScale {

@@ -112,7 +112,7 @@ export function createDetectionFromLines(
   ];
 }
 
-/** Like `detectFromLines`, for a cause that lasts as long as an outage. */
+/** Like `createDetectionFromLines`, for a cause that lasts as long as an outage. */
 export const createDetectionInOutage = (
   outage: LeaderOutage,
   ...lines: Parameters<typeof createDetectionFromLines>
