@@ -62,7 +62,7 @@ test("rejects a bound on entries where it has no effect", async () => {
   );
 });
 
-test("falls back to the exact search if the rules break an assumption", async () => {
+test("reports unknown and also runs the exact search if the rules break an assumption", async () => {
   const { checks, results } = await check(
     { variant: "mutant:pre-vote-changes-term", network: "async" },
     { maxStates: 50 },
@@ -73,7 +73,11 @@ test("falls back to the exact search if the rules break an assumption", async ()
   );
   assert.deepEqual(
     results.map(({ method }) => method),
-    safetyProperties.map(() => undefined),
+    [...safetyProperties.map(() => "term-by-term"), ...safetyProperties.map(() => undefined)],
+  );
+  assert.deepEqual(
+    results.slice(0, safetyProperties.length).map(({ verdict, reason }) => [verdict, reason]),
+    safetyProperties.map(() => ["unknown", "an assumption of the search is broken"]),
   );
 });
 
