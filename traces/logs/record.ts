@@ -42,11 +42,3 @@ export interface ParsedLogFile {
   /** Other programs that may have written these lines, with how many lines there are. */
   readonly foreignLineCounts: ReadonlyMap<string, number>;
 }
-
-export type StructuredLogFields = Readonly<Record<string, unknown>>;
-
-/** Returns a string or number field as text, and "" for any other value. */
-export function logFieldAsText(fields: StructuredLogFields, name: string): string {
-  const value = fields[name];
-  return typeof value === "string" || typeof value === "number" ? String(value) : "";
-}

@@ -7,7 +7,7 @@ import type {
   ServerLogEvent,
   LoggedServerSettings,
 } from "../history/history.ts";
-import type { StructuredLogFields } from "../record.ts";
+import type { StructuredLogFields } from "../structured-fields.ts";
 import { parseGoDurationMs } from "../../util/duration.ts";
 
 /** Errors that clients receive while there is no responsive leader. */

@@ -1,7 +1,7 @@
 /** Recognizes etcd errors that have no known meaning, so that they can be quoted. */
 
-import { logFieldAsText } from "../record.ts";
-import type { StructuredLogFields } from "../record.ts";
+import { logFieldAsText } from "../structured-fields.ts";
+import type { StructuredLogFields } from "../structured-fields.ts";
 
 /** A regular expression source for etcd's zap caller fields, such as `rafthttp/stream.go:421`. */
 export const etcdZapCallerPattern =

@@ -1,6 +1,6 @@
 /** Parses the log lines of hashicorp/raft, Consul, Nomad and Vault that are relevant to elections. */
 
-import { logFieldAsText } from "../record.ts";
+import { logFieldAsText } from "../structured-fields.ts";
 import type { ServerProduct } from "../products.ts";
 
 export interface HashicorpLine {

@@ -10,7 +10,7 @@ import type { HashicorpLine } from "../hashicorp/lines.ts";
 import { parseUnclassifiedEtcdError } from "../etcd/unclassified-errors.ts";
 import type { ServerLogEvent } from "../history/history.ts";
 import { mayContainEtcdServerEvent, parseEtcdServerEvents } from "../etcd/server-lines.ts";
-import type { StructuredLogFields } from "../record.ts";
+import type { StructuredLogFields } from "../structured-fields.ts";
 
 /** The text prefixes and structured objects that enclose a log message, outermost first. */
 export type LogMessageWrappers = readonly (string | StructuredLogFields)[];

@@ -1,9 +1,9 @@
 /** Extracts a line's writer and timestamp from its prefix, its wrappers and its file path. */
 
-import { logFieldAsText } from "../record.ts";
+import { logFieldAsText } from "../structured-fields.ts";
 import type { LogTimestamp } from "../history/history.ts";
 import type { LogMessageWrappers } from "./extract-message.ts";
-import type { StructuredLogFields } from "../record.ts";
+import type { StructuredLogFields } from "../structured-fields.ts";
 import { parseTimestampField, extractTimestamps } from "../history/timestamps.ts";
 
 interface LogLineOrigin {

@@ -1,0 +1,9 @@
+/** The key-value fields of a structured log line. */
+
+export type StructuredLogFields = Readonly<Record<string, unknown>>;
+
+/** Returns a string or number field as text, and "" for any other value. */
+export function logFieldAsText(fields: StructuredLogFields, name: string): string {
+  const value = fields[name];
+  return typeof value === "string" || typeof value === "number" ? String(value) : "";
+}
