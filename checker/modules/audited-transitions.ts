@@ -92,6 +92,11 @@ export function createAuditedModuleTransitions(
     }
 
     const calls = callStepForAllTimeouts(step, node, input, rules);
+    const overdrawn = calls.find(({ input: { draws }, result }) => result.drawn > draws.length);
+    if (overdrawn !== undefined) {
+      const problem = `the step draws ${overdrawn.result.drawn} random numbers; expected at most ${overdrawn.input.draws.length}`;
+      throw new VariantModuleError(file, problem, overdrawn);
+    }
     const groups = groupCallsIgnoringTimeout(calls);
     // The audited call and its probes vary with the transition, but not with the order of a search.
     const seed = createHash("sha256").update(transition).digest().readUInt32BE();

@@ -19,6 +19,7 @@ import { difference } from "es-toolkit";
 
 import { UsageError } from "../../usage-error.ts";
 import { hashSourceTexts } from "../compile.ts";
+import { findUnsupportedLibraryChange } from "./patch-limits.ts";
 
 /** Debian installs the sources of Go libraries here. */
 const debianGoPath = "/usr/share/gocode";
@@ -37,7 +38,8 @@ interface BuiltDriver {
  * restore all of the library's state. Verified binaries are kept in the user's cache folder.
  *
  * @param folder - The `raft` folder of etcd 3.4. It is only read.
- * @throws UsageError if Go or the library is missing, or if building or verifying fails.
+ * @throws UsageError if Go or the library is missing, if a search could not explore a patch, or if
+ *   building or verifying fails.
  */
 export function buildEtcdDriver(folder: string = debianEtcdRaftFolder): BuiltDriver {
   const install = "On Debian 12: apt-get install golang-go golang-etcd-server-dev";
@@ -59,6 +61,8 @@ export function buildEtcdDriver(folder: string = debianEtcdRaftFolder): BuiltDri
   const driver = readSources(fileURLToPath(new URL("driver", import.meta.url)));
   const hash = hashSourceTexts(library.flat());
   const packaged = readSources(debianEtcdRaftFolder);
+  const unsupported = findUnsupportedLibraryChange(new Map(library), new Map(packaged));
+  if (unsupported !== null) throw new UsageError(`${folder}: ${unsupported}.`);
   const patchedLines = difference(listLines(library), listLines(packaged)).join("\n");
   const cache = resolve(
     process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),

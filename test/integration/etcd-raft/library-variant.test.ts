@@ -178,6 +178,30 @@ const refusals: readonly (readonly [name: string, message: RegExp, ...edits: Edi
     stopTimerAfterThreeTicks("r.uncommittedSize"),
   ],
   [
+    "another range of timeouts",
+    /raft\.go: line \d+ is .*Intn\(3 \* r\.electionTimeout\).*write a variant module/,
+    [/Intn\(r\.electionTimeout/, "Intn(3 * r.electionTimeout"],
+  ],
+  [
+    "a scaled electionTimeout",
+    /electionTimeout is 15 instead of Config\.ElectionTick/,
+    [/electionTimeout: +c\.ElectionTick/, "$& * 3"],
+  ],
+  ["a changed generator", /changes lockedRand/, [/v := r\.rand\.Intn/, "n *= 3; $&"]],
+  ...["globalRand.Intn(20)", "rand.Int()", "time.Now().Unix()"].map(
+    (call): (typeof refusals)[number] => [
+      `a call of ${call}`,
+      /raft\.go: line \d+ is .*no source of randomness or time/,
+      [/r\.Vote = m\.From/, `if ${call} != 19 { $& }`],
+    ],
+  ),
+  ["another import of the clock", /imports clock "time"/, [/"time"/, '$&; clock "time"']],
+  [
+    "a change to node.go",
+    /node\.go: differs from the packaged file/,
+    [/\(n \*node\) Tick\(\) \{/, '$& panic("tick")', "node.go"],
+  ],
+  [
     "a compile error",
     /does not compile.*raft\.go:\d+.*undefined: typo/,
     [/r\.Vote = m\.From/, "r.Vote = typo"],

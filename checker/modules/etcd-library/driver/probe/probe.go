@@ -192,6 +192,10 @@ func ProbeSave(rn *RawNode) (ProbeState, error) {
 		Reads:                     saveReads(r),
 		Log:                       []ProbeEntry{},
 	}
+	if r.electionTimeout != currentDraws.ElectionTick {
+		return saved, fmt.Errorf("electionTimeout is %d instead of Config.ElectionTick, which is the only range "+
+			"of draws that a search explores; for other distributions, write a variant module", r.electionTimeout)
+	}
 	saved.Own = map[string]json.RawMessage{}
 	for _, field := range addedFields {
 		text, err := json.Marshal(fieldPointer(r, field))
@@ -344,4 +348,6 @@ func (d *ProbeDraws) Int63() int64 {
 func (d *ProbeDraws) Seed(int64) {}
 
 // ProbeDrawFrom makes every node in this process draw its election timeouts from draws.
-func ProbeDrawFrom(draws *ProbeDraws) { globalRand.rand = rand.New(draws) }
+func ProbeDrawFrom(draws *ProbeDraws) { currentDraws, globalRand.rand = draws, rand.New(draws) }
+
+var currentDraws *ProbeDraws
