@@ -51,7 +51,7 @@ if (files.length === 0) {
 }
 
 process.env["QUORATE_SUITE"] = suite;
-// Real servers miss heartbeats when they compete for the processor.
+// Integration tests run one at a time, because real servers miss heartbeats under CPU contention.
 const concurrency = suite === "integration" ? 1 : Math.min(availableParallelism(), files.length, 8);
 const groups =
   suite === "fast" ? Array.from({ length: concurrency }, () => files) : files.map((file) => [file]);

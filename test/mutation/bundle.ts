@@ -9,7 +9,7 @@ import type { Plugin } from "esbuild";
 
 import type { MutantSample } from "./sample.ts";
 
-/** Replaces node:test by the registry that worker.ts provides. */
+/** The source of a module that replaces node:test with the registry that worker.ts provides. */
 const testModule = `
   export const { test, describe, before, after } = globalThis.testRegistry;
   export { test as default, test as it };`;

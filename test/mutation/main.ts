@@ -17,13 +17,13 @@ interface Progress {
   /** The test that killed each mutant, by the mutant's index. */
   readonly killedBy: Record<number, string>;
   readonly finishedFiles: string[];
-  /** Tests that fail or time out in this runner without any mutant. They kill nothing. */
+  /** Tests that fail or time out in this runner even without a mutant, and so cannot kill any. */
   readonly unusableTests: string[];
 }
 
 /**
- * A test that exceeds this CPU time is run again without mutants, to determine whether they caused
- * the delay.
+ * A test that exceeds this CPU time is run again without mutants, to determine whether a mutant
+ * slowed it down.
  */
 const suspiciousCpuSeconds = 4;
 const maxTestCpuSeconds = 15;
@@ -80,7 +80,7 @@ async function findKills(bundleUrl: string, index: number, label: string): Promi
   const request = { bundleUrl, from: index, to: index + 1 };
   const baseline = await runner.run({ ...request, active: [] }, maxTestCpuSeconds);
   if (baseline.outcome !== "passed") {
-    // The failure may have left global state behind.
+    // Replace the worker, because the failed test may have left global state behind.
     await runner.stop();
     return false;
   }
@@ -96,7 +96,8 @@ async function findKills(bundleUrl: string, index: number, label: string): Promi
 }
 
 /**
- * Runs a file with all survivors active at once, so that a test which kills none runs only once.
+ * Runs a test file with all surviving mutants active at once, so that a test that kills none of
+ * them runs only once.
  */
 async function runFile(file: string): Promise<void> {
   const bundleUrl = pathToFileURL(testBundlePath(folder, file)).href;

@@ -41,7 +41,7 @@ export class MutantTestRunner {
     const worker = (this.worker ??= this.start());
     this.reached.fill(0);
     const startedAt = readCpuSeconds();
-    // A new worker has to load packages first.
+    // Allow two extra seconds, because a new worker has to load packages first.
     let deadline = startedAt + maxCpuSeconds + 2;
     let test = { index: -1, title: "loading the file" };
     let timer: NodeJS.Timeout | undefined;

@@ -67,7 +67,8 @@ export async function drawMutantSample(seed: string, size: number): Promise<Muta
     )
     .filter((name) => name.endsWith(".ts"))
     .map((name): SourceFile => ({ name, content: readFileSync(name, "utf8"), mutate: true }));
-  // Stryker lists ignored mutants without generating their code, which is much faster.
+  // Ignore every mutant in this pass: Stryker then lists them without generating their code, which
+  // is much faster.
   const population = (await instrument(files, [{ shouldIgnore: () => "listed only" }])).mutants;
   const ranked = population.map((mutant) => ({
     mutant,
@@ -92,7 +93,7 @@ export async function drawMutantSample(seed: string, size: number): Promise<Muta
   const ids = mutants.map((mutant) => idByKey.get(keyOf(mutant)));
   assert.ok(!ids.includes(undefined), "Stryker did not place every sampled mutant");
 
-  // A range also contains mutants outside the sample. Their switches become constants.
+  // Stryker also places unsampled mutants that lie within a sampled range. Disable those for good.
   const sources: Record<string, string> = {};
   for (const { name, content } of placed.files) {
     sources[name] = content

@@ -20,7 +20,10 @@ export type TestWorkerMessage =
 type Hook = () => unknown;
 type TestBody = (context: object) => unknown;
 
-/** Flags the mutants whose code ran. It is shared memory, so it outlives an endless loop. */
+/**
+ * Flags the mutants whose code ran. The memory is shared, so that the parent can read the flags
+ * even if a test never returns.
+ */
 const reached = workerData as Uint8Array;
 const switches = new Uint8Array(reached.length);
 const post = (message: TestWorkerMessage) => parentPort!.postMessage(message);

@@ -17,7 +17,7 @@ import type { Message, MessageType } from "../../model/raft/message.ts";
 import type { RaftLog, NodeState, PeerProgress } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 
-/** Replaces terms, indexes and member ids by plain numbers. */
+/** Replaces terms, indexes and member ids with plain numbers. */
 export type Unbranded<T> = T extends number ? number : { [Key in keyof T]: Unbranded<T[Key]> };
 /** The fields in which a built value differs from the default. */
 export type FieldOverrides<T> = Partial<Unbranded<T>>;
@@ -47,7 +47,8 @@ export function buildScenario(fields: ScenarioFieldOverrides = {}): Scenario {
 }
 
 /**
- * Builds a log from one digit per entry, its term. Entries before a "|" are compacted: "44|455".
+ * Builds a log from a string with one digit per entry, which gives the entry's term. Entries before
+ * a "|" are compacted, as in "44|455".
  */
 export function buildLog(text: string): RaftLog {
   const compacted = Math.max(0, text.indexOf("|"));
@@ -61,7 +62,8 @@ export function buildLog(text: string): RaftLog {
 }
 
 /**
- * Returns the fields of a node whose membership can change. `change` is its last entry, number 6.
+ * Returns the fields of a node whose membership can change. If `change` is given, the last log
+ * entry (index 6) carries that configuration change.
  */
 export function buildMembershipFields(
   voters: number[],

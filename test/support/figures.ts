@@ -15,7 +15,7 @@ import { writeGoldenReductionSavings } from "../checker/searches/reduction-savin
 export const repositoryRoot = join(fileURLToPath(new URL(".", import.meta.url)), "../..");
 const goldenPath = (name: string): string => join(repositoryRoot, "test", "golden", `${name}.json`);
 
-/** Options of 3.5 and 3.6 are omitted, because they give the same results as in 3.4. */
+/** Variants of 3.5 and 3.6 with an option are omitted: they give the same results as in 3.4. */
 const comparedVariants = etcdVariants
   .map(({ name }) => name)
   .filter((name) => !/^etcd-3\.[56]./.test(name));

@@ -1,6 +1,6 @@
 /**
- * Generates random model configurations. Most fields are usually absent, because each fault
- * multiplies the state space, and so that fast-check shrinks a failure to the relevant fields.
+ * Generates random model configurations. Most fields are usually left out, which keeps the state
+ * space small and lets fast-check shrink a failure to the fields that matter.
  */
 
 import type { TestContext } from "node:test";

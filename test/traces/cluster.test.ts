@@ -104,7 +104,7 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
   );
 });
 
-/** Always taking the first enabled step gives a fixed execution from the post-reboot state. */
+/** Always taking the first enabled step makes the execution deterministic. */
 const firstChoices = new Array<number>(60).fill(0);
 const withoutPor: SearchConfig = overrideSearchConfig(defaultSearchConfig, { por: false });
 const rejoin = recordWalk(createSetup("etcd-3.1.4", "rejoin", withoutPor), firstChoices, true);

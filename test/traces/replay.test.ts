@@ -158,7 +158,7 @@ test("reports how a disabled action differs from the closest enabled one", () =>
   );
 });
 
-test("rejects a lasso whose cycle does not close or in which a member never ticks", () => {
+test("rejects a lasso whose cycle does not close, or in whose cycle a member never ticks", () => {
   const early = recordTrace(toyLassoHeader, toyMachine, toyLassoPath, 1);
   const unclosed = replayTraceSteps(early, toyMachine);
   assert.ok(!unclosed.ok);

@@ -1,7 +1,7 @@
 /**
- * Defines a toy three-member state machine that does not use the Raft model. mn-0 campaigns when its timer
- * expires, wins every vote, and steps down two ticks later. This repeats forever with increasing
- * terms.
+ * Defines a toy three-member state machine that does not use the Raft model. mn-0 campaigns when
+ * its timer expires, wins every vote, and steps down two ticks later. This repeats forever with
+ * increasing terms.
  */
 
 import { createHash } from "node:crypto";
@@ -110,7 +110,9 @@ interface NodeResult {
   readonly sent: readonly Message[];
 }
 
-/** Returns the member's tick, which is enabled only if no other member's clock is behind its own. */
+/**
+ * Returns the member's tick, which is enabled only if no other member's clock is behind its own.
+ */
 function listTicks(state: MachineState, processIndex: number): readonly MachineStep[] {
   const localState = memberAt(state, processIndex);
   const clocks = state.shared.clocks.map((clock, other) =>

@@ -24,7 +24,7 @@ const cases = ["field.txt", "forum.txt", "hashicorp.txt"]
     files.map(([name = "", ...lines]) => ({ name: name.replace(" <==", ""), lines })),
   );
 
-/** Lines that indicate lost or inconsistent data. One may be inserted anywhere in a log. */
+/** Lines that indicate lost or inconsistent data. The generator may insert one into a log. */
 const dataErrorLines = [
   '{"level":"fatal","msg":"failed to open WAL","error":"walpb: crc mismatch"}',
   '{"level":"fatal","msg":"discovery failed","error":"member a1c74e5f60718293 has already been bootstrapped"}',

@@ -313,7 +313,7 @@ const cases: readonly Case[] = [
       ),
     },
     leader: "none",
-    // Either member may be the one that is cut off.
+    // No member is blamed, because either one may be cut off.
     cause: "peersUnreachable  timeout",
     action: "fixNetwork",
   },

@@ -1,4 +1,7 @@
-/** Tests the `explain` command end to end, mostly on the log of the original incident. */
+/**
+ * Tests the `explain` command end to end, mostly on samples/incident.txt. "The incident" in the
+ * titles below is the etcd 3.1.4 outage that this log records.
+ */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -98,7 +101,7 @@ test("finds the incident's nine campaigns, three elections and three step-downs"
   );
 });
 
-test("finds the incident's false leaders, ignored votes, duration and causes", async () => {
+test("finds the incident's wrongly assumed leaders, ignored votes, duration and causes", async () => {
   const { text } = await runExplain([incident]);
   const [, rejoin] = (JSON.parse(text) as Explanation).episodes;
   assert.equal(rejoin?.votesIgnoredByLease, 6);

@@ -52,7 +52,7 @@ slowTest("rotating, merging or skewing the logs changes no diagnosis", async () 
 
 for (const seed of [1024, 1013, 1040]) {
   const { logs, truth } = findRecording(seed);
-  test(`detects a clock of ${truth.schedule.product} that is 45 s ahead, and only then`, async () => {
+  test(`reports clock skew in ${truth.schedule.product} logs only after one is shifted by 45 s`, async () => {
     const listOffsetsSeconds = async (given: typeof logs): Promise<number[]> =>
       (await explainLogs(given)).clockDifferences
         .filter(({ skew }) => skew === "detected")
@@ -63,7 +63,7 @@ for (const seed of [1024, 1013, 1040]) {
   });
 }
 
-slowTest("under 1% of the answers to truncated logs are false", async () => {
+slowTest("fewer than 1% of the diagnoses of truncated logs are wrong", async () => {
   const problems: string[] = [];
   let count = 0;
   for (const recording of corpus) {

@@ -92,7 +92,7 @@ async function assertLiveStatuses(
   for (const [i, [, status]] of steps.entries()) assert.match(statuses[i]!, status);
 }
 
-test("live mode reports an election although one clock is ahead", () =>
+test("live mode reports an election even if one member's clock is ahead", () =>
   assertLiveStatuses([
     [
       line(`raft.node: ${sampleMemberId} elected leader ${other} at term 2`, 900_000),

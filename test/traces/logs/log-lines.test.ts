@@ -166,7 +166,7 @@ test("rejects text that is not exactly a Raft line", () => {
 
 const [mn1, sn2] = ["8296553e8d2c027d", "60d080439b99d9ca"];
 
-test("parses the fields of lines from the incident", () => {
+test("parses the fields of lines from the etcd 3.1.4 outage", () => {
   assert.deepEqual(parseRaftLine(`${mn1} is starting a new election at term 151`), {
     kind: "startingElection",
     wordings: ["3.1", "3.4", "3.5"],
@@ -188,7 +188,7 @@ test("parses the fields of lines from the incident", () => {
 
 const incidentFile = new URL("./samples/incident.txt", import.meta.url);
 
-test("parses every Raft line of the incident with the wording of etcd 3.1", () => {
+test("parses every Raft line in samples/incident.txt with the wording of etcd 3.1", () => {
   const text = readFileSync(incidentFile, "utf8");
   const lines = [...text.matchAll(/etcd\[\d+\]: (.*?)\s*$/gm)].map(([, line = ""]) => line);
   const raftLines = lines.filter((line) => /^(raft\.node: )?[0-9a-f]{16} /.test(line));

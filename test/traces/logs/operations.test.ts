@@ -1,6 +1,7 @@
 /**
- * Diagnoses logs of real servers on which an operator did things that the incident generator does not.
- * The recordings are in samples/operations.json.br, as the text of each file by scenario.
+ * Tests the diagnosis of operator actions that the incident generator does not perform, such as
+ * forced recoveries and upgrades. samples/operations.json.br holds the logs, recorded on real
+ * servers and keyed by scenario and file name.
  */
 
 import assert from "node:assert/strict";
@@ -75,7 +76,7 @@ test("does not advise replacing a member that has already been replaced", async 
   assert.ok(actions.every(({ kind }) => kind !== "removeAndAddMember"));
 });
 
-test("keeps one clock when an upgrade changes the timestamp format", async () => {
+test("finds no clock offset when an upgrade changes the timestamp format", async () => {
   const { answer, clockDifferences } = await explainFiles(recordings["etcd-upgrade"]!);
   assert.equal(answer.cause.reason, "rollingRestart");
   assert.deepEqual(

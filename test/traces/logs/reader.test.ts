@@ -212,7 +212,7 @@ test("attaches the warning about a duplicate log to the ignored file", async () 
   assert.deepEqual(sources[1]?.warnings, [`ignored lines that duplicate ${sources[0]?.file}`]);
 });
 
-test("keeps only the members with the most lines if a log has thousands", async () => {
+test("keeps only the members with the most lines if a log names thousands of members", async () => {
   const ids = Array.from({ length: 5000 }, (_, i) => (i + 4096).toString(16));
   const lines = [...ids, "1007", "1003"].map(
     (memberId) => `raft: ${memberId} became follower at term 7`,

@@ -1,5 +1,6 @@
 /**
- * etcd logs a new term before it persists it, so losing that term in a crash is not a violation.
+ * etcd logs a new term before persisting it. Tests that losing such a term in a crash is not
+ * reported as a violation.
  */
 
 import assert from "node:assert/strict";

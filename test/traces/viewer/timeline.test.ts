@@ -13,7 +13,9 @@ import { followerBandOpacityPercent, termColours } from "../../../traces/viewer/
 import { buildStepListRows } from "../../../traces/viewer/step-list.tsx";
 import { findCounterexample, repeatTraceSteps } from "./traces.ts";
 
-/** Returns the smallest CIE76 distance under normal vision and the three kinds of colour blindness. */
+/**
+ * Returns the smallest CIE76 distance under normal vision and the three kinds of colour blindness.
+ */
 function minPerceivedDistance(a: string, b: string): number {
   const distance = culori.differenceCie76();
   const filters = [

@@ -1,4 +1,7 @@
-/** Advice for the operator. The types make it impossible to advise a destructive step without a backup. */
+/**
+ * Advice for the operator. The message of a destructive action must begin with "Copy", so that it
+ * asks for a backup first; the types enforce this.
+ */
 
 import type { AdviceActionKind } from "../../schema/explanation.ts";
 
@@ -21,7 +24,9 @@ export interface ErrorInterpretation {
   readonly advice: readonly [NonDestructiveActionKind, string];
 }
 
-/** Known error messages, the most informative first. `who` names the member that logged the error. */
+/**
+ * Known error messages, the most informative first. `who` names the member that logged the error.
+ */
 export type ErrorCatalog = readonly (readonly [
   RegExp,
   (who: string, match: RegExpExecArray) => ErrorInterpretation,

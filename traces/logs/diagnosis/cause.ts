@@ -20,14 +20,20 @@ export interface CauseDetection extends TimeInterval {
   readonly reason?: string | null;
   /** The outages that it caused or prolonged. */
   readonly outages?: readonly LeaderOutage[];
-  /** The default is `fault`. A `warning` has not affected the cluster; `routine` is normal operation. */
+  /**
+   * The default is `fault`. A `warning` has not affected the cluster; `routine` is normal
+   * operation.
+   */
   readonly severity?: "fault" | "planned" | "warning" | "routine";
 }
 
-/** The analysis, with the names of a detection's members. */
+/** The log analysis, plus `who`: the formatted names of the members at fault. */
 export type CauseTextContext = LogAnalysis & { readonly who: string };
 
-/** Of two findings with the same impact, the one with the earlier priority explains the other. */
+/**
+ * The categories of causes, from root cause to symptom. Of two findings with the same impact, the
+ * one whose category comes first is taken to explain the other.
+ */
 export const causePriorities = [
   "configuration",
   "data",
@@ -59,7 +65,10 @@ export interface CauseFinding extends Required<CauseDetection> {
 
 export type CauseDetector = (analysis: LogAnalysis) => CauseFinding[];
 
-/** Binds a cause's detector to its texts, which receive the detector's own result type. */
+/**
+ * Creates a detector from a cause definition. `describe` and `advise` receive the result type of
+ * `detect`, including its extra fields.
+ */
 export function defineCauseDetector<Found extends CauseDetection>({
   kind,
   priority,
@@ -124,8 +133,9 @@ export const createDetectionInOutage = (
   }));
 
 /**
- * Returns when a member next had a leader in a process that did not go on to crash, or Infinity. A
- * member in a crash loop may reach its leader briefly at each start.
+ * Returns the first time after `afterMs` at which the member had a leader again, or Infinity.
+ * Processes that later crashed do not count, because a member in a crash loop may reach its leader
+ * briefly at each start.
  */
 export function findRecoveryMs(
   member: string,
@@ -151,7 +161,10 @@ export function findRecoveryMs(
   return recovery?.endMs ?? Infinity;
 }
 
-/** Extends a detection until each of its members has a leader again, and adds the outages of that time. */
+/**
+ * Extends a detection until each of its members has a leader again, and attributes to it the
+ * overlapping outages that involve those members or are still ongoing.
+ */
 export function extendDetectionUntilRecovery<Found extends CauseDetection>(
   found: Found,
   analysis: LogAnalysis,
@@ -171,7 +184,10 @@ export interface FaultDetection<Period> extends CauseDetection {
   readonly periods: readonly Period[];
 }
 
-/** Groups faults that began together, or that all last to the end of the logs, into detections. */
+/**
+ * Groups faults that overlap and began or ended at about the same time, or that all last to the end
+ * of the logs. Each group becomes one detection.
+ */
 export function groupFaultsIntoDetections<Period extends MemberFaultPeriod>(
   periods: readonly Period[],
   analysis: LogAnalysis,
@@ -208,7 +224,7 @@ export function combineFaultsIntoDetection<Period extends MemberFaultPeriod>(
   };
 }
 
-/** Chooses the verb form that agrees with a list of members. */
+/** Chooses the word form that agrees in number with a list of members. */
 export const chooseSingularOrPlural = (
   members: readonly unknown[],
   singular: string,

@@ -30,7 +30,7 @@ export function describeDataSafety(
   const { history, profile, formatNames } = analysis;
   if (violations[0] !== undefined)
     return `These logs violate a Raft invariant: ${violations[0].message}.`;
-  // hashicorp/raft does not log how far its log reaches.
+  // Only etcd logs its last Raft index, so nothing can be said about the data of other products.
   if (profile.library !== "etcd" || kinds[0] === "none" || kinds[0] === "bootstrap") return null;
   const positions = findLoggedPositions(analysis);
   if (!kinds.some((kind) => dataCauses.has(kind))) {
@@ -79,7 +79,8 @@ export function findClusterIds({ members }: LogHistory): ReadonlyMap<string, str
       if (event.peer !== null && event.theirs !== null) clusterIds.set(event.peer, event.theirs);
     }
   }
-  // A member whose log lacks its own ID may be the one that a peer names. It must not count twice.
+  // A member whose log lacks its own ID may be the same one that a peer names by ID. Drop the
+  // peer's entry, so that the member is not counted twice.
   for (const { id } of members.filter((member) => !isHexMemberId(member.id))) {
     const alias = [...clusterIds.keys()].find(
       (other) =>

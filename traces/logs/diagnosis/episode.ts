@@ -1,4 +1,7 @@
-/** Details each outage, and each time that a single member lacked a leader, event by event. */
+/**
+ * Builds an event-by-event account of each outage, and of each period in which a single member had
+ * no leader.
+ */
 
 import type { ExplainedEpisode } from "../../schema/explanation.ts";
 import { reconstructExecutionFromLogs } from "../../timeline/from-logs.ts";
@@ -25,11 +28,13 @@ import { explainFinding, measureOutage } from "./summary.ts";
 
 export interface LeaderLossEpisode extends TimeInterval {
   readonly began: ExplainedEpisode["began"]["kind"];
-  /** The member that the beginning refers to. */
+  /**
+   * The member that `began` describes, such as the one that rejoined or the leader that was lost.
+   */
   readonly member: string;
   /** Null if the cluster kept its leader. */
   readonly outage: LeaderOutage | null;
-  /** The root cause first. */
+  /** The findings that explain the episode, with the root cause first. */
   readonly findings: readonly CauseFinding[];
 }
 
@@ -98,7 +103,7 @@ function findBeginning(
         fault.endMs <= startMs &&
         fault.endMs > startMs - analysis.profile.reportDelayMs,
     )?.endMs;
-    // A member that starts while it is still partitioned returns with its first connection.
+    // A member that starts while it is still partitioned rejoins only when it first connects.
     const connection = sliceByTime(
       analysis.serverEvents("peerActive"),
       returnMs ?? startMs - analysis.electionMs,
@@ -127,7 +132,7 @@ const beginnings: Record<LeaderLossEpisode["began"], string> = {
   unknown: "has no leader",
 };
 
-/** A process or a connection exists for a short time before its first line is logged. */
+/** How long a process or a connection may exist before its first line is logged. */
 const firstLineDelayMs = 100;
 
 /** Converts an episode to its entry in the explanation document. */
@@ -137,7 +142,7 @@ export function explainEpisode(
 ): Omit<ExplainedEpisode, "number" | "remedies"> {
   const { began, member, outage, startMs, endMs } = episode;
   const nameOf = (id: string): string => analysis.formatNames([id]);
-  // Followers log the result of an election shortly after the winner does.
+  // Look past the end of the episode, because followers log an election after the winner does.
   const untilMs = began === "isolation" ? endMs : endMs + analysis.electionMs;
   const isRelevant = (event: HistoryEvent): boolean =>
     began !== "isolation" || event.member.id === member;
@@ -146,7 +151,8 @@ export function explainEpisode(
   const events = sliceByTime(analysis.electionEvents, startMs, untilMs).filter(({ event }) =>
     isRelevant(event),
   );
-  // Vote requests that were held up by a partition may arrive long after their sender has rejoined.
+  // Also count ignored vote requests up to the next loss of a leader: a partition may hold them up
+  // until long after their sender has rejoined.
   const nextLossMs =
     analysis.leaderless.find((interval) => interval.startMs > endMs)?.startMs ?? Infinity;
   const late =
@@ -240,7 +246,10 @@ function summarizeOutage(
   return `${counts}; stable${leader}${outageMs === null ? "" : ` after ${formatDuration(outageMs)}`}.`;
 }
 
-/** Adds up what timestamp resolution and clock offsets leave open about the time between two lines. */
+/**
+ * Returns the uncertainty in the time between two lines, due to timestamp resolution, clock offsets
+ * and logging delay.
+ */
 function estimateUncertaintyMs(
   from: HistoryEvent,
   to: HistoryEvent,

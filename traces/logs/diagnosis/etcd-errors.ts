@@ -22,7 +22,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
       ],
     }),
   ],
-  // k3s logs this on every exit.
+  // k3s logs this on every exit, so it does not prove that the member was removed.
   [
     /if this node was removed from the cluster/,
     (who) => ({

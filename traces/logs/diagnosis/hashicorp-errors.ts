@@ -211,7 +211,7 @@ function describeJoinFailure(who: string, { input }: RegExpExecArray): ErrorInte
   };
 }
 
-/** Returns the innermost of Go's wrapped errors. */
+/** Returns the innermost of Go's wrapped errors with a leading ": ", or "" if there is none. */
 function formatInnermostError(error: string): string {
   const last = /: (?:error="?)?([a-z][^:="]+?(?:: \W[^:]*?)?)\.?"?$/i.exec(error)?.[1];
   return last === undefined ? "" : `: ${last}`;

@@ -12,7 +12,9 @@ import { quorumSize } from "../../../model/raft/node.ts";
 export type PeersFile =
   | {
       readonly established: true;
-      /** The file's content. No string in it contains a space, so line wrapping cannot split one. */
+      /**
+       * The file's content. No string in it contains a space, so line wrapping cannot split one.
+       */
       readonly json: string;
       /** The log index of the configuration that the list is taken from. */
       readonly index: number;
@@ -74,7 +76,10 @@ export function buildPeersFile(
   return { established: true, json: `[${entries.join(", ")}]`, index, withoutAddress, omitted };
 }
 
-/** Returns the configuration logged at the last start, or null if a leader may have changed it since. */
+/**
+ * Returns the configuration logged at the last start, or null if a leader may have changed it
+ * since.
+ */
 function findCurrentConfiguration({ server, raft }: MemberHistory): Configuration | null {
   const start = server.findLast(({ event }) => event.kind === "configured");
   if (start?.event.kind !== "configured") return null;
@@ -84,7 +89,10 @@ function findCurrentConfiguration({ server, raft }: MemberHistory): Configuratio
   return hadLeader ? null : start.event;
 }
 
-/** Recovery is advised only without a leader, so a follower that had one has logged its loss. */
+/**
+ * The lines that show that a member had a leader. "lostLeader" suffices for followers: recovery is
+ * advised only when there is no leader, so any follower that had one has logged the loss.
+ */
 const leaderLines = new Set(["becameLeader", "lostLeader"]);
 
 function membershipKey({ servers }: Configuration): string {

@@ -71,7 +71,7 @@ function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] 
   if (severity !== "fault")
     return [{ planned: 3, warning: 4, routine: 5 }[severity], priority, -outageMs, -startMs];
   if (isIntervalOngoing(finding) || (outage !== null && isIntervalOngoing(outage))) {
-    // A fault that the cluster had survived ranks after the one that then cost the quorum.
+    // A fault that the cluster survived ranks below the later fault that cost it the quorum.
     const wasSurvived =
       priority >= causePriorities.indexOf("process") &&
       outage?.previous != null &&
@@ -82,7 +82,8 @@ function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] 
       latestStartMs < outage.startMs - 3 * analysis.electionMs;
     return [0, Number(wasSurvived), doubt, priority, -outageMs, -latestStartMs];
   }
-  // The members of a new cluster cannot reach each other until all have started.
+  // The wait for a new cluster's first leader is not ranked as an outage, because the members
+  // cannot reach each other until all have started.
   const isFirstStart = outage?.previous === null && beginsWithFirstStart(outage.next!.first.member);
   if (outage !== null && !isFirstStart && (certainty !== "unknown" || outageMs >= minOutageMs))
     return [1, -outageMs, priority, startMs];

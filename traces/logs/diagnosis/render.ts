@@ -18,10 +18,7 @@ export interface LabeledParagraph {
   readonly text: string;
 }
 
-/**
- * Lists the summary's paragraphs: status, cause, action, expected effect, data safety and stale
- * reads.
- */
+/** Lists the summary's paragraphs in display order, omitting those that do not apply. */
 export function listDiagnosisParagraphs({
   answer,
   expectedEffect,
@@ -166,7 +163,7 @@ function buildReportParts(explanation: Explanation): readonly ReportPart[] {
   ];
 }
 
-/** The limit per invariant. JSON output is not limited. */
+/** How many violations of each invariant are shown. JSON output includes all of them. */
 const maxViolationsShown = 10;
 
 const formatEvidence =
@@ -219,7 +216,7 @@ function buildEpisodeParts(
   ];
 }
 
-/** Only the beginning and end of a long episode are shown. */
+/** An episode with more rows than this is shortened to its beginning and its end. */
 const maxTimelineRows = 120;
 
 type Rows = readonly (readonly string[])[];

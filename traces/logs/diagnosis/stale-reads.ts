@@ -22,7 +22,7 @@ function findFixedRelease({ version, versionFrom }: MemberHistory): string | nul
   return isAffected ? `${minor}.${fixed}` : null;
 }
 
-/** A server abandons a read after this time (`ReqTimeout`). */
+/** etcd abandons a read after this long (`ReqTimeout`, with the default election timeout). */
 const requestTimeoutMs = 7000;
 
 /**

@@ -20,7 +20,7 @@ import type { CauseFinding } from "./cause.ts";
 import { describeDataSafety } from "./data-safety.ts";
 import { findWorstOutage } from "./ranking.ts";
 
-/** @param findings - The result of `rankFindings`. */
+/** Builds the short answer from `findings`, which must be in the order of `rankFindings`. */
 export function buildDiagnosis(
   analysis: LogAnalysis,
   findings: readonly CauseFinding[],
@@ -93,7 +93,10 @@ export function buildDiagnosis(
   };
 }
 
-/** Returns the cause's outage, unless it is a mere handover that would distract from a real outage. */
+/**
+ * Returns the outage for the headline: the cause's worst one. Returns null instead if that outage
+ * is shorter than an election timeout and would distract from a longer one.
+ */
 function selectHeadlineOutage(cause: CauseFinding, analysis: LogAnalysis): LeaderOutage | null {
   const outage = cause.severity === "routine" ? null : findWorstOutage(cause, analysis);
   const isLong = ({ startMs, endMs, earliestStartMs }: LeaderOutage): boolean =>
@@ -117,13 +120,19 @@ export function explainFinding({ kind, describe, evidence }: CauseFinding): Expl
   return { kind, message: toSentence(describe()), evidence: lines };
 }
 
-/** Capitalizes the placeholders for unnamed members. Real names keep their case. */
+/**
+ * Puts text on one line and capitalizes a leading "this member", "there" or "a peer". Member names
+ * keep their case.
+ */
 const toSentence = (text: string): string =>
   sanitizeToSingleLine(text).replace(/^(?:t(?=his member|here)|a(?= peer))/, (letter) =>
     letter.toUpperCase(),
   );
 
-/** Returns the advice of the first finding that has any. */
+/**
+ * Returns the advice of the first finding that has any, plus general advice on invariant
+ * violations, unsafe etcd versions and missing logs.
+ */
 function listActions(
   findings: readonly CauseFinding[],
   hasViolation: boolean,
@@ -188,7 +197,8 @@ export function measureOutage(
   { lastMs, electionMs, leader, leaderless }: LogAnalysis,
 ): Diagnosis["outage"] {
   if (!outage?.isClusterWide) return null;
-  // If a leader may have been elected unseen, the outage is proved only while a member reports it.
+  // If the logs could have missed an election, count the outage only for as long as some member
+  // reports having no leader.
   const provedMs =
     isIntervalOngoing(outage) && leader.state === "unknown"
       ? leaderless.reduce((latest, { endMs }) => Math.max(latest, endMs), outage.startMs)
@@ -205,7 +215,10 @@ export function measureOutage(
   };
 }
 
-/** Returns a phrase such as "No leader for 3.1 s (10:00:00 to 10:00:03)", or null if the time is too short to measure. */
+/**
+ * Returns a phrase such as "No leader for 3.1 s (10:00:00 to 10:00:03)", or null if the time is too
+ * short to measure.
+ */
 function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): string | null {
   const { durationMs, minMs, maxMs, ongoing } = measureOutage(
     { ...outage, isClusterWide: true },
@@ -214,7 +227,7 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): string | n
   const resolutionMs =
     findLogEventAtTime(analysis, outage.startMs).line.timestamp?.resolutionMs ?? Infinity;
   if ((maxMs ?? minMs) < Math.max(1, resolutionMs) || outage.witnesses.length === 0) return null;
-  // A member's log speaks only for the time that it covers.
+  // Name only the members whose logs cover roughly the whole outage.
   const witnesses = outage.witnesses.filter((id) => {
     const own = listEventsLoggedBy(analysis, id);
     const slackMs = 10 * analysis.electionMs;

@@ -1,4 +1,6 @@
-/** Uses the model to predict the recovery time of a rejoin before and after the recommended actions. */
+/**
+ * Uses the model to predict the recovery time of a rejoin before and after the recommended actions.
+ */
 
 import type {
   AdviceActionKind,
@@ -26,11 +28,17 @@ export interface RejoinOddsQuery {
   readonly members: 3 | 5;
   readonly electionTick: number;
   readonly tickMs: number;
-  /** The observed outage, whose probability is computed too. */
+  /**
+   * The duration of the observed outage. The model also computes the probability of an outage at
+   * least this long.
+   */
   readonly outageMs: number | null;
 }
 
-/** The caller supplies this, because `traces/` does not run searches. It returns null if the model has no answer. */
+/**
+ * Estimates the recovery time of a rejoin, or returns null if the model has no answer. The caller
+ * supplies this function, because `traces/` does not run searches.
+ */
 export type RejoinOddsProvider = (query: RejoinOddsQuery) => RecoveryTimeEstimate | null;
 
 /** The causes that the `rejoin` scenario covers. */
@@ -40,7 +48,10 @@ const rejoinCauses: readonly CauseKind[] = [
   "falseLeadLivelock",
 ];
 
-/** Returns the queries for the cluster as it was and after an action, or null if the model lacks the action. */
+/**
+ * Returns the queries for the cluster before and after an action, or null if the model cannot
+ * represent the action.
+ */
 function buildQueries(
   action: AdviceActionKind,
   history: LogHistory,
@@ -76,7 +87,10 @@ function buildQueries(
 
 const etcdDefaults = { electionTick: 10, heartbeatMs: 100 };
 
-/** Returns the actions against a finding. For a rejoin, each comes with the model's odds. */
+/**
+ * Returns the remedies for a finding. For a rejoin, those that the model can represent come with
+ * the predicted recovery times before and after.
+ */
 export function listRemedies(
   finding: CauseFinding,
   outageMs: number | null,
@@ -99,7 +113,9 @@ export function listRemedies(
   });
 }
 
-/** Returns what PreVote would change, or null if it is not recommended or the model has no answer. */
+/**
+ * Returns what PreVote would change, or null if it is not recommended or the model has no answer.
+ */
 export function predictPreVoteEffect(
   { cause, actions }: Diagnosis,
   history: LogHistory,
@@ -127,14 +143,18 @@ export function predictPreVoteEffect(
 }
 
 const minSamples = 3;
-/** Operators configure round values. */
+/**
+ * The estimated heartbeat interval is rounded to a multiple of this, as operators tend to configure
+ * round values.
+ */
 const heartbeatStepMs = 50;
 
 /**
  * Estimates the timing settings from behavior, for logs that lack the startup lines.
  *
- * The longest remaining lease in any line is the election tick. A candidate that is not elected waits
- * from electionTick to 2 * electionTick - 1 ticks, so its mean interval gives the length of a tick.
+ * The longest remaining lease in any line is the election tick. A candidate that is not elected
+ * waits from electionTick to 2 * electionTick - 1 ticks, so its mean interval gives the length of a
+ * tick.
  */
 export function estimateTimerSettings({
   history,

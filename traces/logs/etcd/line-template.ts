@@ -98,7 +98,7 @@ const fieldKinds = {
       `{${changeNames[name]} ${hexToBigInt(formatId(member))} [] 0 []}`,
     (text) => text,
   ),
-  /** A count with a leading space, which etcd omits from 3.6 on. */
+  /** An optional count, with its leading space. etcd omits the count from 3.6 on. */
   orCount: defineField("(?: \\d+)?", (count: number) => ` ${count}`, Number),
   /** The first index that is not persisted. Later versions print further fields. */
   offset: defineField(
@@ -112,7 +112,7 @@ const fieldKinds = {
     (text: string) => text,
     (text) => text,
   ),
-  /** Real logs also name types that the model lacks, such as MsgSnap. */
+  /** Any message type, because real logs also name types that the model lacks. */
   message: defineField(
     "Msg[A-Za-z]+",
     (type: MessageType) => type,

@@ -22,7 +22,8 @@ interface FormattedRaftLine {
 }
 
 /**
- * These functions compile a template of each log level from the concatenation of their arguments.
+ * `info`, `debug` and `warning` concatenate their arguments and compile the result into a template
+ * with that log level.
  */
 const info = <const Parts extends Texts>(...parts: Parts) =>
   compileLogLineTemplate("I", concatenate(parts));
@@ -48,7 +49,7 @@ interface Printable<Fields> {
 /** One template for all versions, or one for each version that changed the wording. */
 type Versioned<Line> = Line | { readonly [Version in LogWordingVersion]?: Line };
 
-/** Requires a template for every kind of event, whose fields are all fields of that event. */
+/** Requires a template for every kind of event. A template may use only its event's fields. */
 type TemplatesByEventKind = {
   readonly [Kind in RaftEventKind]: Versioned<
     Printable<Extract<RaftEvent, { readonly kind: Kind }>>

@@ -17,8 +17,8 @@ const requestFailurePattern = new RegExp(
 );
 
 /**
- * Tests for a port conflict. It does not show that the member is down, because the process that
- * holds the port keeps running.
+ * Tests for a port conflict. Such an error does not prove that the member is down: the port may be
+ * held by an instance of etcd that is still running.
  */
 const isPortTaken = (text: string): boolean => text.includes("bind: address already in use");
 
@@ -78,7 +78,7 @@ const peerEvent =
 const peerFailureEvent =
   (kind: "peerInactive" | "streamLost" | "peerUnhealthy"): EventFactory =>
   ({ peer, error = null }) => {
-    // These errors are responses, so the peer is reachable.
+    // These errors come from the peer itself, so do not report the peer as unreachable.
     if (error?.includes("permanently removed")) return failureEvent("removed")({ why: error });
     if (error?.includes("cluster ID mismatch"))
       return clusterIdMismatchEvent(peer === undefined ? {} : { peer });
@@ -293,7 +293,7 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     "rejected Raft message to mismatch member",
     /^(?<why>(?:streaming request ignored \(ID mismatch |rejected message to mismatch member ).*)/,
   ],
-  // The line does not show which of the two hashes is correct.
+  // Do not blame the peer: the line does not show which of the two hashes is correct.
   [
     ({ why = "" }) => failureEvent("hashMismatch")({ why }),
     "found different hash values from remote peer",
@@ -365,7 +365,8 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     "leadership transfer finished",
     /^(?<from>\w+) finished leadership transfer from \w+ to (?<to>\w+)/,
   ],
-  // A member starts serving clients once a leader has accepted its first request.
+  // These lines imply a leader: a member serves clients only after its first proposal has been
+  // committed.
   [
     () => ({ kind: "healthy" }),
     "ready to serve client requests",
@@ -533,7 +534,10 @@ const stringOrNull = (value: unknown): string | null => (typeof value === "strin
 /** Tests whether text is a member id in Raft's hexadecimal format. */
 export const isHexMemberId = (text: string): boolean => /^[0-9a-f]{1,16}$/.test(text);
 
-/** Maps each zap field to the value that it provides. If several do, the lowest rank wins. */
+/**
+ * Maps each zap field to the value that it provides. If several fields provide the same value, the
+ * one with the lowest rank wins.
+ */
 const valueByField = new Map<string, { value: ValueName; rank: number }>(
   Object.entries(zapFieldsByValue).flatMap(([value, names]) =>
     names.map((name, rank) => [name, { value: value as ValueName, rank }] as const),

@@ -27,7 +27,10 @@ const errorKeywords = new RegExp(
   "i",
 );
 
-/** These errors occur on healthy members or concern a single client. */
+/**
+ * Matches errors that are ignored, because healthy members log them too or they concern only a
+ * single client.
+ */
 const harmlessPattern = new RegExp(
   '^(?:read-only range )?request "|' +
     "token|ignor|deprecated|recommended|unrecogni[sz]ed|found invalid|unsupported|shadowed|default|avoid queries|" +

@@ -14,7 +14,10 @@ export interface HashicorpMemberLine {
   readonly resolveId: (text: string) => string;
 }
 
-/** The terms of campaign lines. Before 1.0 no line has a term, so campaigns are counted instead. */
+/**
+ * The term of each line that has one. hashicorp/raft logs no terms before 1.0, so for those
+ * versions the term is inferred by counting campaigns.
+ */
 export type TermsByLogRecord = ReadonlyMap<LogRecord, number>;
 
 export function inferCampaignTerms(records: readonly HashicorpRecord[]): TermsByLogRecord {
@@ -118,7 +121,7 @@ export function findLeaderContactFailures(
       record.timestamp === null ? [] : [{ record, ms: record.timestamp.ms }],
     )
     .toSorted((a, b) => a.ms - b.ms);
-  // Vault logs its timeouts too, but triples them while it starts.
+  // Prefer the lease that Vault logs. Take the last one, as Vault triples its timeouts at startup.
   const leaseNs = records.findLast(({ hashicorp }) => hashicorp.kind === "raftConfig")?.hashicorp
     .values.lease;
   const steps = Math.max(
@@ -138,7 +141,10 @@ export function findLeaderContactFailures(
   };
 }
 
-/** A candidate retries after one to two election timeouts, and the products configure whole seconds. */
+/**
+ * Estimates the election timeout from the shortest wait before a campaign. A server waits for one
+ * to two timeouts, and the products configure whole seconds, so the wait is rounded down.
+ */
 function estimateElectionMs(records: readonly HashicorpRecord[]): number | null {
   const timerLines = records.filter(({ hashicorp }) =>
     ["configuration", "candidate", "electionTimeout", "heartbeatTimeout"].includes(hashicorp.kind),
@@ -164,6 +170,8 @@ function estimateElectionMs(records: readonly HashicorpRecord[]): number | null 
   return multiplier >= 1 && multiplier <= maxRaftMultiplier ? multiplier * 1000 : null;
 }
 
-/** Returns how long the peer of a "failed to contact" line was silent. JSON logs give nanoseconds. */
+/**
+ * Returns how long the peer of a "failed to contact" line was silent. JSON logs give nanoseconds.
+ */
 export const parseSilenceMs = ({ hashicorp: { values } }: HashicorpRecord): number =>
   Number(values.took) / 1e6 || (parseGoDurationMs(values.took ?? "") ?? 0);

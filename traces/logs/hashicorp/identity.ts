@@ -1,4 +1,6 @@
-/** Resolves the IDs, addresses and Serf names in log lines to servers, whose addresses can change. */
+/**
+ * Resolves the IDs, addresses and Serf names in log lines to servers, whose addresses can change.
+ */
 
 import { groupToMap } from "../../util/group.ts";
 import { parseRaftServerList } from "./lines.ts";
@@ -10,7 +12,7 @@ type ServerLogLines = readonly HashicorpLine[];
 interface ServerIdentities {
   /** Returns the id of the server that wrote a log, or null if it is unknown. */
   readonly findWriter: (stream: ServerLogLines) => string | null;
-  /** Returns the server that has a host name or file name as its ID or gossip name, or null. */
+  /** Returns the server whose ID or gossip name matches a host name or file name, or null. */
   readonly findByName: (name: string | null) => string | null;
   /** Returns the id for an id, address or name in the given line of a stream. */
   readonly resolveId: (stream: ServerLogLines, lineIndex: number, text: string) => string;
@@ -40,7 +42,8 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
       if (name !== undefined) aliasSets.join([id, name]);
     }
   }
-  // Without the lines that list the servers, a gossip name is matched to a Raft address by its host.
+  // Without the lines that list the servers, a gossip name is matched to a Raft address by its
+  // host.
   for (const stream of streams) {
     if (stream.some(({ kind }) => kind === "serverAdded")) continue;
     for (const {
@@ -59,7 +62,9 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
       aliasSets.join([...ids, name]);
     }
   }
-  /** Prefers a server's latest id, then its name, then its address. */
+  /**
+   * Returns the canonical alias of a server: its latest id, or else its name, or else its address.
+   */
   const canonicalize = (alias: string): string => {
     const all = aliasSets.get(alias);
     const id = all.find((other) => !names.has(other) && !isHostAndPort(other));
@@ -107,10 +112,13 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
   };
 }
 
-/** Tests whether two processes identify themselves, and have no ID, name or address in common. */
+/**
+ * Tests whether two logs are certainly from different servers: both name their writer, and they
+ * have no ID, name or address in common.
+ */
 export function areDifferentServers(a: ServerLogLines, b: ServerLogLines): boolean {
   const [first, second] = [findWriterAliases(a), findWriterAliases(b)];
-  // An address alone may have changed, and a name cannot be compared with an ID.
+  // Require a name on both sides: addresses can change, and a name cannot be compared with an ID.
   const hasName = (aliases: readonly string[]): boolean =>
     aliases.some((alias) => !isHostAndPort(alias) && !isUuid(alias));
   return hasName(first) && hasName(second) && !first.some((alias) => second.includes(alias));
@@ -186,7 +194,10 @@ function bindOnlyUnreachablePeer(stream: ServerLogLines): readonly AddressBindin
   return isHostAndPort(alias) ? [] : [{ lineIndex: 0, address, alias }];
 }
 
-/** Consul's leader announces itself as soon as it leads. */
+/**
+ * Returns the writer's name if it became Consul's leader, because a new leader announces its own
+ * name on the next line.
+ */
 const findAnnouncedName = (stream: ServerLogLines): string | undefined =>
   stream.find(
     ({ kind }, at) => kind === "leaderAnnounced" && stream[at - 1]?.kind === "leadershipAcquired",
@@ -242,7 +253,7 @@ function findWriterAliases(stream: ServerLogLines): readonly string[] {
     ...((kind === "nodeId" || kind === "raftConfig" || kind === "votedForSelf") && id !== undefined
       ? [id]
       : []),
-    // The address may have belonged to another server earlier.
+    // Skip ids that the writer contacts as peers: its address may once have been another server's.
     ...parseRaftServerList(servers).flatMap((server) =>
       (own.has(server.address) || own.has(server.id)) && !peers.has(server.id) ? [server.id] : [],
     ),
@@ -277,8 +288,8 @@ function findUncontactedServer(
 }
 
 /**
- * Returns the writer's Serf name. Without its address, that is the first member that Serf reports
- * after a start, unless a peer joined at the same moment.
+ * Returns the writer's Serf name. If the writer's address is unknown, this takes the first member
+ * that Serf reports after a start, unless a peer joined at the same moment.
  */
 function findOwnSerfName(stream: ServerLogLines, own: ReadonlySet<string>): string | null {
   const servers = stream.flatMap((line) =>
@@ -287,7 +298,8 @@ function findOwnSerfName(stream: ServerLogLines, own: ReadonlySet<string>): stri
   if (own.size > 0) return servers.findLast(({ address }) => own.has(address))?.id ?? null;
   const start = stream.findIndex(({ kind }) => kind === "configuration");
   if (start === -1) return null;
-  // Consul joins its WAN pool first, under a name with the datacenter appended.
+  // Match only known server names, to skip Consul's earlier join of the WAN pool, which uses a name
+  // with the datacenter appended.
   const isJoin = ({ kind, values }: HashicorpLine): boolean =>
     kind === "memberJoined" && servers.some(({ id }) => id === values.name);
   const first = stream.findIndex((line, i) => i > start && isJoin(line));

@@ -1,4 +1,6 @@
-/** Parses the log lines of hashicorp/raft, Consul, Nomad and Vault that are relevant to elections. */
+/**
+ * Parses the log lines of hashicorp/raft, Consul, Nomad and Vault that are relevant to elections.
+ */
 
 import { logFieldAsText } from "../structured-fields.ts";
 import type { ServerProduct } from "../products.ts";
@@ -15,7 +17,10 @@ export interface HashicorpLine {
 /** The fields of a line, as strings. */
 export type HashicorpLineFields = Readonly<Partial<Record<keyof typeof logKeysByField, string>>>;
 
-/** The log keys that hold each field, since hashicorp/raft 1.1.2. Older lines embed the value in the message. */
+/**
+ * The log keys that hold each field, since hashicorp/raft 1.1.2. Older lines embed the value in the
+ * message.
+ */
 const logKeysByField = {
   leader: ["leader-address", "last-leader-addr", "last-leader", "leader"],
   leaderId: ["leader-id", "last-leader-id"],
@@ -206,7 +211,7 @@ const wordingsByKind = {
     /==> Error starting agent: /,
   ],
   other: [
-    // A sealed Vault server logs little else, and this line dates its banner.
+    // A sealed Vault server logs little else, so its banner takes its timestamp from this line.
     "Initializing version history cache for core",
     /\bgithub\.com\/hashicorp(?:-forge\/bbolt|\/(?:raft|nomad\/nomad|consul\/agent|vault))\b/,
   ],
@@ -228,7 +233,10 @@ const repetitiveKinds: ReadonlySet<HashicorpLineKind> = new Set([
   "error",
   "other",
 ]);
-/** Tests whether a line recurs for as long as a peer is unreachable. */
+/**
+ * Tests whether a line is of a kind that can repeat indefinitely, such as a failure to reach a
+ * peer.
+ */
 export const isRepetitiveHashicorpLine = ({ kind }: HashicorpLine): boolean =>
   repetitiveKinds.has(kind);
 
@@ -297,7 +305,7 @@ export function parseHashicorpLine(text: string, fields: Fields | null): Hashico
   const message =
     isJson && keyed.error !== undefined ? `${messageText}: ${keyed.error}` : messageText;
   const values = { ...keyed, ...found.values, message, ...(own === undefined ? {} : { own }) };
-  // A truncated list would look like a smaller cluster.
+  // Discard a truncated server list, which would look like a smaller cluster.
   if (/^\[(?!\]|.*\}\])/.test(values.servers ?? "")) delete values.servers;
   const product = identifyProduct(
     `${formatJsonField(fields?.["@module"]) ?? ""}: ${modulePrefix}${messageText.slice(0, 40)}`,

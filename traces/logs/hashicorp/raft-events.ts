@@ -82,14 +82,20 @@ const collectServerIds = (lines: readonly HashicorpMemberLine[]): ReadonlySet<st
 /** The start-up stage of etcd's newRaft line. */
 const startStage = 3;
 
-/** Vault creates a new Raft instance in the same process each time it is unsealed. */
+/**
+ * Tests whether each start of Raft implies a new process. That is not so for Vault, which creates a
+ * new Raft instance in the same process each time it is unsealed.
+ */
 const startsRaftOncePerProcess = (lines: readonly HashicorpMemberLine[]): boolean =>
   !lines.some(
     ({ record: { hashicorp } }) =>
       hashicorp.kind === "processStarted" && hashicorp.product === "Vault",
   );
 
-/** A new Vault server creates its first Raft instance long after it starts. */
+/**
+ * Tests whether a configuration line is from a new Vault server that joins a cluster. That happens
+ * long after the process starts, so the line does not mark a start.
+ */
 const isVaultJoin = ({ product, values }: HashicorpLine): boolean =>
   product === "Vault" && values.index === "1";
 
@@ -125,7 +131,8 @@ function inferInitialLeadership(
   const findPeer = ({ values: { peer = "" } }: HashicorpLine): string =>
     resolveId(parseRaftServerList(peer)[0]?.id ?? peer);
   const peer = findPeer(hashicorp);
-  // A former leader can still log one failed append and one failed heartbeat.
+  // Require three failures, because a former leader can still log one failed append and one failed
+  // heartbeat.
   if (hashicorp.kind === "replicationFailed")
     failedRequestCounts.set(peer, (failedRequestCounts.get(peer) ?? 0) + 1);
   if (!leaderOnlyKinds.has(hashicorp.kind) && (failedRequestCounts.get(peer) ?? 0) < 3) return [];
@@ -218,7 +225,7 @@ function translateConfigurationChange(
     voters: selectIds(true),
     learners: selectIds(false),
   });
-  // JSON logs have the command's number.
+  // JSON logs give the command as a number, and 3 stands for RemoveServer.
   if ((values.command !== "RemoveServer" && values.command !== "3") || values.peer === undefined)
     return [configuration];
   return [
@@ -333,7 +340,10 @@ function translateLeadershipLoss(
   return translateFollowerLine(line, state);
 }
 
-/** Translates the start of a campaign. One that no timeout precedes is a leadership transfer. */
+/**
+ * Translates the start of a campaign. A campaign that no timeout precedes is taken to be a
+ * leadership transfer.
+ */
 function translateCandidateLine(
   { resolveId, record }: HashicorpMemberLine,
   state: HashicorpTranslationState,
@@ -398,7 +408,7 @@ function follow(
   ];
 }
 
-/** The line lacks the peer's term, so the lowest possible term is used. */
+/** Translates "peer has newer term". The line omits that term, so the lowest possible is used. */
 function translateNewerTerm(
   line: HashicorpMemberLine,
   { id: node, term }: HashicorpTranslationState,
@@ -436,8 +446,8 @@ function translateVoteRejection(
 
 /**
  * Infers the leaders that a follower had until its next role change. A follower logs nothing while
- * it receives heartbeats, so it is assumed to follow each leader that is elected in that time. If it
- * then times out, it names the leader that it lost.
+ * it receives heartbeats, so it is assumed to follow each leader that is elected in that time. If
+ * it then times out, it names the leader that it lost.
  */
 function inferFollowedLeaders(
   { record }: HashicorpMemberLine,

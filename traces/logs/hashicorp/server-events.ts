@@ -78,7 +78,8 @@ function translateOtherLine(
   } = record.hashicorp;
   switch (kind) {
     case "unknownPeer":
-      // If the leader lost contact, autopilot's removal is a consequence and not the cause.
+      // If the leader lost contact with a peer, Autopilot probably removed that peer as a result,
+      // so do not report the rejection as a cause.
       return state.contactFailures.byPeer.size > 0
         ? []
         : [{ kind: "failure", errorKind: "unknownPeer", message, member: resolveId(from) }];
@@ -108,7 +109,8 @@ function translateOtherLine(
     case "notVoter":
       return [{ kind: "unclassifiedError", message }];
     case "uninitialized":
-      // Every new Vault server logs this until it has data.
+      // Every new Vault server logs this until it has data, so it counts as an error only if the
+      // log ends here.
       return index === state.lines.length - 1 && state.lastRoleKind === null
         ? [{ kind: "unclassifiedError", message }]
         : [];
@@ -136,7 +138,7 @@ function describeLoopbackPeer(
 function findPeerAlias({ hashicorp: { kind, values } }: HashicorpRecord): string {
   const alias = kind === "voteRequested" ? values.from : values.peer;
   if (alias?.startsWith("{") !== true) return alias ?? values.name ?? "";
-  // The line may end within the braces.
+  // Fall back to a looser match, because the line may be truncated inside the braces.
   return parseRaftServerList(alias)[0]?.id ?? /^\S+ (\S+) /.exec(alias)?.[1] ?? "a peer";
 }
 
@@ -211,7 +213,7 @@ function translateContactFailure(
   if (isFirst && lateMs > leaseMs / 2 && missesOthers())
     return [{ kind: "heartbeatLate", lateMs: unanswered.silenceMs, to: peer }];
   const hasRecovered = isFirst && (all[position + 1]?.ms ?? Infinity) >= ms + 2 * leaseMs;
-  // A leader that steps down stops checking.
+  // A leader that steps down stops logging failures, so their end does not imply a recovery.
   const stepsDown = lines
     .slice(index, index + maxLinesToStepDown)
     .some((line) => ["lostQuorum", "newerTerm"].includes(line.record.hashicorp.kind));

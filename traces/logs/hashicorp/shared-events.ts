@@ -32,7 +32,8 @@ export function listSharedHashicorpEvents(
         if (isNonVoter(resolveId(peer))) add(`added ${resolveId(peer)}`, true);
         break;
       case "memberJoined":
-        // Two new servers discover each other once. After a restart, only one of them logs it.
+        // Use only the first meeting of two new servers, which both log. After a restart, only one
+        // side logs the join.
         if (isFirstProcess && !seenPeers.has(resolveId(name)))
           add(`met ${[member, resolveId(name)].sort().join(" ")}`, true);
         seenPeers.add(resolveId(name));

@@ -27,7 +27,9 @@ const productsByRaftPort: ReadonlyMap<string, ServerProduct> = new Map([
   ["8201", "Vault"],
 ]);
 
-/** Returns the HashiCorp product that wrote most lines, or null if no line is from hashicorp/raft. */
+/**
+ * Returns the HashiCorp product that wrote most lines, or null if no line is from hashicorp/raft.
+ */
 export function detectHashicorpProduct(logs: readonly ParsedLogFile[]): ServerProduct | null {
   const records = logs.flatMap((log) => log.records).filter(isHashicorpRecord);
   if (records.length === 0) return null;
@@ -196,7 +198,7 @@ function groupByServer(streams: readonly Stream[]): {
   const identities = resolveServerIdentities(parsed.map(({ lines }) => lines));
   const byWriter = groupToMap(parsed, ({ first, lines, i }) => {
     const { origin, pid, location } = first;
-    // The name of a file cannot stand for each of the servers in it.
+    // If a file contains the logs of several servers, its name does not identify the later ones.
     const isConcatenated = pid === null && parsed[i - 1]?.first.location.file === location.file;
     return (
       identities.findWriter(lines) ??

@@ -13,7 +13,7 @@ import type { LogObservations } from "./observations.ts";
 import { formatLocalDate, formatTimeOfDay } from "./timestamps.ts";
 
 export interface LogAnalysis extends LogObservations {
-  /** The timelines of all members, sorted by start time. */
+  /** The fault periods of all members, sorted by start time. */
   readonly faults: readonly MemberFaultPeriod[];
   readonly tenures: readonly LeaderTenure[];
   readonly outages: readonly LeaderOutage[];
@@ -39,7 +39,9 @@ export function analyzeLogHistory(history: LogHistory): LogAnalysis {
   };
 }
 
-/** Replaces control characters, so that text from a log cannot break a line or control a terminal. */
+/**
+ * Replaces control characters, so that text from a log cannot break a line or control a terminal.
+ */
 export const sanitizeToSingleLine = (text: string): string =>
   text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ").trim();
 

@@ -23,8 +23,8 @@ export interface HistoryEvent {
   /** The event's index in the merged order. */
   readonly position: number;
   /**
-   * Milliseconds since the first line, strictly increasing in the order. A line without a timestamp,
-   * or with an earlier one, comes just after its predecessor.
+   * Milliseconds since the first line, strictly increasing in the order. A line without a
+   * timestamp, or with an earlier one, comes just after its predecessor.
    */
   readonly timeMs: number;
 }
@@ -102,7 +102,10 @@ function buildQueue(member: MemberHistory, clocks: ClockSkewEstimate): readonly 
   });
 }
 
-/** Merges queues. If the head of one waits for a line in another queue, that queue goes first. */
+/**
+ * Merges the members' queues. A line that receives a message is held back until the line that sent
+ * the message has been placed.
+ */
 function mergeQueues(
   queues: readonly (readonly QueuedLine[])[],
   senderByLine: CausallyOrderedEvents["senderByLine"],
@@ -139,7 +142,10 @@ interface Candidate {
   readonly isFree: boolean;
 }
 
-/** Prefers a line whose sender is already placed. If there is none, the logs are contradictory. */
+/**
+ * Tests whether `a` goes before `b`. A line that is not waiting for its sender goes first. If all
+ * lines are waiting, the logs contradict each other and timestamps decide.
+ */
 function isBefore(a: Candidate, b: Candidate): boolean {
   if (a.isFree !== b.isFree) return a.isFree;
   if (a.head.rank !== b.head.rank) return a.head.rank < b.head.rank;

@@ -22,7 +22,7 @@ export interface SharedLogEvent {
   readonly isUnique: boolean;
 }
 
-/** The most that two members normally differ in logging one event, given precise timestamps. */
+/** How far apart two members normally log the same event, at most, given precise timestamps. */
 export const sharedEventToleranceMs = 600;
 
 /** Only this many lines per member and key are paired, which bounds the work for a long log. */
@@ -38,7 +38,7 @@ interface OffsetSample {
 
 /**
  * Returns the milliseconds to add to each member's timestamps to put them on the clock of the
- * majority. Members whose events establish nothing are omitted.
+ * majority. Members whose offset cannot be determined are omitted.
  */
 export function alignMemberClocks(events: readonly SharedLogEvent[]): Map<string, number> {
   const logs = new Map(
@@ -51,7 +51,8 @@ export function alignMemberClocks(events: readonly SharedLogEvent[]): Map<string
   if (first === undefined) return new Map();
   const offsets = new Map([[first, 0]]);
   const samples = new Map([...logs.keys()].map((member) => [member, [] as OffsetSample[]]));
-  // Members are aligned one at a time, the best supported first, against all that are aligned.
+  // Align one member at a time against all those already aligned, starting with the member whose
+  // offset has the most support.
   for (let latest = first; ;) {
     samples.delete(latest);
     for (const [member, own] of samples)
@@ -113,7 +114,9 @@ function measureSupport(samples: readonly OffsetSample[]): number {
 /** Only this many of the latest samples are tried as the offset. */
 const maxCandidateOffsets = 200;
 
-/** Returns the best supported offset, preferring `defaultMs`, or null if the samples establish none. */
+/**
+ * Returns the best supported offset, preferring `defaultMs`, or null if the samples establish none.
+ */
 function estimateOffset(
   samples: readonly OffsetSample[],
   defaultMs: number,

@@ -16,7 +16,10 @@ import type { SendReceiveEdge } from "./message-edges.ts";
 export interface ClockOffset {
   readonly member: string;
   readonly reference: string;
-  /** What to add to the member's timestamps. Null if it is unknown and their formats differ. */
+  /**
+   * What to add to the member's timestamps. Null if the offset is unknown and the two members use
+   * different timestamp formats.
+   */
   readonly offsetMs: number | null;
   /** Half the width of the possible range, or null if it is unbounded. */
   readonly uncertaintyMs: number | null;
@@ -83,7 +86,10 @@ export function estimateClockSkew(
   };
 }
 
-/** hashicorp/raft logs were already aligned when they were translated. */
+/**
+ * Returns the offsets that shared events imply. For hashicorp/raft, they were already computed when
+ * the logs were translated.
+ */
 function findAlignedOffsets({ product, members }: LogHistory): ReadonlyMap<string, number> {
   if (product === "etcd") return alignMemberClocks(members.flatMap(listSharedEtcdEvents));
   return new Map(
@@ -93,7 +99,10 @@ function findAlignedOffsets({ product, members }: LogHistory): ReadonlyMap<strin
   );
 }
 
-/** Both ends log a new stream, and all connected members log a new term and its leader. */
+/**
+ * Lists the events that several etcd members log at nearly the same time: a new stream, logged at
+ * both ends, and a new leader, logged by every connected member.
+ */
 function listSharedEtcdEvents({ id: member, raft, server }: MemberHistory): SharedLogEvent[] {
   const events: SharedLogEvent[] = [];
   const isNew = server.some(
@@ -119,7 +128,10 @@ function listSharedEtcdEvents({ id: member, raft, server }: MemberHistory): Shar
   return events;
 }
 
-/** Returns the timestamp format of most of a member's lines. Other formats cannot be compared with it. */
+/**
+ * Returns the timestamp format of most of a member's lines. Other formats cannot be compared with
+ * it.
+ */
 function findMainBasis({ raft, server }: MemberHistory): TimestampCompleteness | null {
   const bases = (raft.length > 0 ? raft : server).flatMap(
     ({ timestamp }) => timestamp?.basis ?? [],
@@ -127,7 +139,10 @@ function findMainBasis({ raft, server }: MemberHistory): TimestampCompleteness |
   return maxBy([...groupToMap(bases, (basis) => basis)], ([, all]) => all.length)?.[0] ?? null;
 }
 
-/** An upper bound on a message's apparent delay. Its real delay is positive. */
+/**
+ * An upper bound on a message's receive timestamp minus its send timestamp. The real delay is
+ * positive, so this bounds the offset between the two clocks.
+ */
 interface Delay {
   readonly from: string;
   readonly to: string;
@@ -144,7 +159,9 @@ function measureDelay(
   return [{ from, to, ms: arrived.ms + arrived.resolutionMs - sent.ms }];
 }
 
-/** Returns the most by which each clock can be behind the reference, as a shortest path of delays. */
+/**
+ * Returns the most by which each clock can be behind the reference, as a shortest path of delays.
+ */
 function boundOffsets(reference: string, delays: readonly Delay[]): ReadonlyMap<string, number> {
   const shortest = new Map<string, Delay>();
   for (const delay of delays) {
@@ -152,7 +169,7 @@ function boundOffsets(reference: string, delays: readonly Delay[]): ReadonlyMap<
     if (delay.ms < (shortest.get(pair)?.ms ?? Infinity)) shortest.set(pair, delay);
   }
   const bounds = new Map([[reference, 0]]);
-  // Bellman-Ford: a shortest path visits no member twice, unless the timestamps are contradictory.
+  // Bellman-Ford. The rounds are limited because contradictory timestamps form a negative cycle.
   for (let rounds = new Set(delays.map(({ from }) => from)).size; rounds > 0; rounds -= 1) {
     for (const { from, to, ms } of shortest.values()) {
       const bound = (bounds.get(to) ?? Infinity) + ms;

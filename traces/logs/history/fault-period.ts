@@ -1,4 +1,4 @@
-/** The entries of a member's timeline. */
+/** Types for the periods in which a member was down, paused or unreachable. */
 
 import type { NetworkError } from "../network-errors.ts";
 import type { HistoryEvent } from "./causal-order.ts";
@@ -6,7 +6,8 @@ import type { TimeInterval } from "./intervals.ts";
 
 /**
  * Why a member was down. `killed`: it exited without logging a shutdown. `restarted`: its log shows
- * a restart, but not how the previous process ended. `refused`: only its peers' errors show that it was down.
+ * a restart, but not how the previous process ended. `refused`: only its peers' errors show that it
+ * was down.
  */
 export type MemberDownReason =
   | "stopped"
@@ -37,7 +38,7 @@ export type MemberFaultState =
   /** Peers could not reach it. It may have been down, paused or partitioned. */
   | { readonly state: "unknown"; readonly reporters: readonly string[] };
 
-/** A time in which a member did not take part in the cluster. */
+/** A period in which a member did not take part in the cluster. */
 export type MemberFaultPeriod = TimeInterval &
   MemberFaultState & {
     readonly member: string;
@@ -50,7 +51,7 @@ export type MemberFaultPeriod = TimeInterval &
   };
 
 /**
- * `confirmed`: a line states it, or the member's own log and a peer's agree. `likely`: it is the usual
- * explanation and no line contradicts it. `unknown`: several explanations fit.
+ * `confirmed`: a line states it, or the member's own log and a peer's agree. `likely`: it is the
+ * usual explanation and no line contradicts it. `unknown`: several explanations fit.
  */
 export type DiagnosisCertainty = "confirmed" | "likely" | "unknown";

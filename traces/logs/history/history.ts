@@ -26,7 +26,9 @@ export interface MemberHistory {
   readonly id: string;
   /** etcd's version if the log has it, such as "3.1.4"; otherwise a range, such as "3.1-3.2". */
   readonly version: string | null;
-  /** Whether a line states the version, the wording of the lines implies it, or an option sets it. */
+  /**
+   * Whether a line states the version, the wording of the lines implies it, or an option sets it.
+   */
   readonly versionFrom: "line" | "wording" | "option" | null;
   readonly settings: LoggedServerSettings;
   /** The processes in order. The first may have started before the log. */
@@ -79,7 +81,9 @@ export interface HistoryLine {
   readonly process: number;
   /** The line's position among all Raft and server lines of its member. */
   readonly order: number;
-  /** True if the member did not write this line: it was deduced from its silence and another log. */
+  /**
+   * True if the member did not write this line: it was deduced from its silence and another log.
+   */
   readonly inferred?: boolean;
   /** The message alone, without the logger's prefix. */
   readonly text: string;
@@ -96,8 +100,8 @@ export interface ServerLogLine extends HistoryLine {
 }
 
 /**
- * When a line was written: within [ms, ms + resolutionMs). Two timestamps can be compared if they belong to one
- * member and have the same `basis`.
+ * When a line was written: within [ms, ms + resolutionMs). Two timestamps can be compared if they
+ * belong to one member and have the same `basis`.
  */
 export interface LogTimestamp {
   /** Unix milliseconds, if there is a date. A missing year is taken as 1972, a leap year. */
@@ -112,7 +116,9 @@ export interface LogTimestamp {
 export type TimestampCompleteness =
   "instant" | "local" | "localWithoutYear" | "timeOfDay" | "uptime";
 
-/** The meaning of a line that is not from the Raft library: peers, disk, heartbeats or the process. */
+/**
+ * The meaning of a line that is not from the Raft library: peers, disk, heartbeats or the process.
+ */
 export type ServerLogEvent =
   | { readonly kind: "version"; readonly version: string }
   | { readonly kind: "name"; readonly name: string }
@@ -164,7 +170,9 @@ export type ServerLogEvent =
   | { readonly kind: "stopping" }
   /** A Consul, Nomad or Vault server is waiting for peers or for its unseal keys. */
   | { readonly kind: "notBootstrapped" | "sealed" | "unsealed" }
-  /** Derived from all logs: what to add to the writer's timestamps to put them on the common clock. */
+  /**
+   * Derived from all logs: what to add to the writer's timestamps to put them on the common clock.
+   */
   | { readonly kind: "clockOffset"; readonly offsetMs: number }
   /** A Vault leader has taken the HA lock. Until then it serves no requests. */
   | { readonly kind: "active" }

@@ -113,7 +113,10 @@ interface Choice {
   readonly member: string;
 }
 
-/** Returns the first line of each term, with every other line that contradicts it. */
+/**
+ * Returns a pair for each line that contradicts the first line of its term: that first line, and
+ * the contradicting one.
+ */
 function findConflicts(
   choices: readonly LineValue<Choice>[],
 ): readonly (readonly [LineValue<Choice>, LineValue<Choice>])[] {
@@ -205,10 +208,10 @@ function checkLine(
 /**
  * Returns the lines of a term change that a crash legitimately undid.
  *
- * etcd logs "became candidate at term 3" when it takes the step, and persists the term afterwards but
- * before it sends messages (etcdserver/raft.go, `start`). A process that is killed in between restarts
- * at term 2. This applies only if the term change was the last step of a process that did not shut
- * down cleanly, and no peer received a message with that term.
+ * etcd logs "became candidate at term 3" when it takes the step, and persists the term afterwards
+ * but before it sends messages (etcdserver/raft.go, `start`). A process that is killed in between
+ * restarts at term 2. This applies only if the term change was the last step of a process that did
+ * not shut down cleanly, and no peer received a message with that term.
  */
 function findUnpersistedLines(
   member: MemberHistory,

@@ -23,16 +23,21 @@ import {
 import type { LogObservations } from "./observations.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
-/** A time in which a leader could serve. It ends at the fault, not when the members notice it. */
+/**
+ * A period in which a leader could serve. It ends when the leader fails, not when the other members
+ * notice.
+ */
 export interface LeaderTenure extends TimeInterval {
   readonly leader: string;
   readonly term: number | null;
   readonly first: HistoryEvent;
 }
 
-/** A time without a stable leader. */
+/** A period without a stable leader. */
 export interface LeaderOutage extends TimeInterval {
-  /** Earlier than `startMs` if no log shows when the outage began; -Infinity if there is no bound. */
+  /**
+   * Earlier than `startMs` if no log shows when the outage began; -Infinity if there is no bound.
+   */
   readonly earliestStartMs: number;
   readonly previous: LeaderTenure | null;
   readonly next: LeaderTenure | null;
@@ -93,8 +98,8 @@ export function findLeaderTenures(
 export const unnamedLeaderId = "an unnamed server";
 
 /**
- * A follower of hashicorp/raft that does not campaign has a leader. Where the log that would show that
- * leader is missing, this adds a tenure for it.
+ * A follower of hashicorp/raft that does not campaign has a leader. Where the log that would show
+ * that leader is missing, this adds a tenure for it.
  */
 function addUnloggedTenures(
   logged: readonly LeaderTenure[],
@@ -105,7 +110,7 @@ function addUnloggedTenures(
   const tenures = [...logged];
   for (const [member, { leaderless, events }] of summaries) {
     for (const [i, { endedSilently, endMs: silentMs, first }] of leaderless.entries()) {
-      // A server that has not started Raft is silent too.
+      // Silence implies a leader only if the server had started Raft.
       if (!endedSilently || findLastUpToTime(events, silentMs)?.line.source !== "raft") continue;
       const loss = leaderless[i + 1];
       const lastLineMs = findLastUpToTime(
@@ -162,13 +167,19 @@ function isAnyLogMissing(
   );
 }
 
-/** A running member without a leader keeps logging, so such a log was copied before the others. */
+/**
+ * Tests whether a member's log ends before `timeMs` while the member has no leader. A running
+ * member without a leader keeps logging, so such a log was collected earlier than the others.
+ */
 const hasLogEndedWithoutLeader = (summary: MemberLogSummary | undefined, timeMs: number): boolean =>
   summary !== undefined &&
   summary.leaderless.some(isIntervalOngoing) &&
   summary.events.at(-1)!.timeMs < timeMs;
 
-/** A leader serves once its followers have accepted it. Vault must also take its HA lock. */
+/**
+ * Returns when a leader began to serve: once its followers had accepted it or, for Vault, once it
+ * had taken the HA lock.
+ */
 function findServiceStart(
   { leader, startMs, endMs, first }: LeaderTenure,
   { serverEvents, electionEvents, electionMs }: LogObservations,
@@ -198,7 +209,7 @@ function beginsTenure(
 ): boolean {
   const current = earlier.at(-1);
   if (kind === "elected") {
-    // While Vault initializes, it elects itself in a temporary Raft instance.
+    // Ignore the election that Vault holds in a temporary Raft instance while it initializes.
     const next = observations.summaries
       .get(leader)
       ?.leaderless.find(({ startMs }) => startMs > event.timeMs);
@@ -216,11 +227,13 @@ function beginsTenure(
     start.startMs > current.startMs + observations.electionMs
   )
     return true;
-  // Terms decide, not clocks. Followers of hashicorp/raft do not log theirs.
+  // For etcd, order leaders by term rather than by time. Followers of hashicorp/raft do not log
+  // their term, so the heuristics below are needed.
   if (observations.profile.library === "etcd" && term !== null && current.term !== null)
     return term > current.term && (kind !== "initial" || leader !== current.leader);
   if (kind !== "followed") return kind === "elected";
-  // Followers learn of an election a moment after the winner has logged it.
+  // Followers learn of an election a moment after the winner has logged it, so a claim this soon
+  // does not begin a new tenure.
   if (
     current.first.member.id === current.leader &&
     event.timeMs - current.startMs < observations.electionMs / 2
@@ -241,7 +254,8 @@ function beginsTenure(
     )
   )
     return leader !== current.leader || current.first.member.id === leader;
-  // The claim ends a campaign that began after the last line of the leader's log.
+  // Accept a claim that ends a campaign if the named leader's own log ends before that campaign,
+  // and so could not show the election.
   const campaign = observations.leaderless.find(({ next }) => next?.event === event);
   if (
     campaign?.isStart === false &&
@@ -251,13 +265,13 @@ function beginsTenure(
     findFirstAfterTime(listEventsLoggedBy(observations, leader), campaign.startMs) === undefined
   )
     return true;
-  // A leader's own log shows its elections, so this claim refers to an earlier one.
+  // The leader's own log would show a new election, so this claim refers to an earlier tenure.
   if (earlier.some((tenure) => tenure.leader === leader && tenure.first.member.id === leader))
     return false;
   return leader !== current.leader || (term ?? 0) > (current.term ?? 0);
 }
 
-/** @param tenure - Extends to the next election. */
+/** Returns when a tenure ended. On entry, `tenure.endMs` is the start of the next tenure. */
 function findTenureEnd(
   tenure: LeaderTenure,
   observations: LogObservations,
@@ -281,21 +295,24 @@ function findTenureEnd(
     const isFatal =
       fault.state === "down" ||
       (fault.state === "paused" && lostMs <= fault.endMs + 2 * electionMs);
-    // A stopping etcd leader keeps serving while it tries to hand over.
+    // Use the exit time, because a stopping etcd leader keeps serving while it tries to hand over.
     const exitMs = fault.state === "down" && profile.library === "etcd" ? fault.exitMs : undefined;
     if (isFatal) endMs = Math.min(endMs, exitMs ?? fault.startMs);
   }
-  // A leader that a message deposed before anyone was elected was running and reachable until then.
+  // A leader that was deposed by a message before its successor was elected was still running and
+  // reachable, so its tenure lasts until then.
   if (stepDown !== undefined && !stepDown.isStart && !lostQuorum) return endMs;
 
-  // A follower's timeout dates a failure that nothing else shows, unless the follower itself was at fault.
+  // If no line shows when the leader failed, infer the time from a follower's election timeout.
+  // Skip followers that were faulty themselves.
   const lastSignMs =
     findLastUpToTime(summaries.get(leader)?.events ?? [], endMs - (stepDown?.isStart ? 1 : 0))
       ?.timeMs ?? -Infinity;
   const timeout = losses.find((loss) => {
     if (loss.member === leader || loss.isStart || loss.startMs < lastSignMs - 2 * electionMs)
       return false;
-    // With slightly different clocks, the end of the previous term may appear to follow the election.
+    // With slightly different clocks, the end of the previous term may appear to follow the
+    // election.
     if (loss.startMs < tenure.startMs + electionMs / 2 && loss.lostLeader !== leader) return false;
     if (loss.endMs === loss.startMs && loss.next !== null) return false;
     if (loss.next?.leader === leader && loss.endMs < tenure.endMs) return false;
@@ -376,10 +393,11 @@ function describeOutage(
     ),
   ];
   const overlapping = allFaults.filter((fault) => {
-    // A member without a log is only missed once its connections time out.
+    // If a member's log is missing, its failure shows only when its peers' connections time out.
     const isNoticedLate = fault.state === "unknown" && fault.member === previous?.leader;
     const delayMs = isNoticedLate ? profile.reportDelayMs : electionMs;
-    // A leader that was replaced and never stepped down was already dead, however late that shows.
+    // A leader that was replaced without ever stepping down must already have exited, even if the
+    // logs show the exit only much later.
     const isUnseenExit =
       fault.state === "down" &&
       (fault.reason === "killed" || fault.reason === "restarted") &&
@@ -401,8 +419,8 @@ function describeOutage(
       startMs,
     ),
   );
-  // Slow syncs and heartbeats cannot account for an outage in which a majority is down, or for one that
-  // goes on long after them.
+  // Slow syncs and heartbeats cannot account for an outage in which a majority is down, or for one
+  // that goes on long after them.
   const isStall = (fault: MemberFaultPeriod): boolean =>
     fault.state === "paused" && fault.reason !== "silent";
   const outlastsStalls = overlapping.every(
@@ -451,7 +469,8 @@ function describeOutage(
       fault.reason === "sealed"
     )
       continue;
-    // Only a member that kept running can date an unlogged exit. Without one, it may have followed the leader's last line.
+    // Only a member that kept running can show when an unlogged exit happened. Without such a
+    // member, the exit may have come right after the leader's last line.
     const lastLineMs =
       findLastUpToTime(
         listEventsLoggedBy(observations, fault.member),
@@ -482,9 +501,11 @@ function describeOutage(
     );
     if (!hasSurvivor && !wasNoticed) earliestStartMs = Math.min(earliestStartMs, lastLineMs);
   }
-  // A member can only win with a current log, so no other leader has committed anything without it.
+  // If the winner's own log shows the election, treat the outage as cluster-wide. The winner holds
+  // every committed entry, so no unseen leader can have committed anything without it.
   const isElectionLogged = next !== null && next.first.member.id === next.leader;
-  // Members that lacked a leader at different times say nothing about the cluster.
+  // Count only members that lacked a leader near the start of the outage. Members that lacked one
+  // at different times do not prove that the quorum was lost.
   const onset = { startMs, endMs: Math.min(gap.endMs, startMs + staleLogTimeouts * electionMs) };
   const unavailable = [
     ...leaderless
@@ -504,7 +525,10 @@ function describeOutage(
   };
 }
 
-/** Returns true if the voters other than `unavailable` are too few to elect a leader at the given time. */
+/**
+ * Returns true if the voters other than `unavailable` are too few to elect a leader at the given
+ * time.
+ */
 function leavesNoQuorum(
   unavailable: readonly string[],
   { history, summaries }: LogObservations,
@@ -526,10 +550,15 @@ function leavesNoQuorum(
   return size - new Set(unavailable.filter(isVoter)).size < quorumSize(size);
 }
 
-/** A log that ends this many election timeouts before the others says nothing about the final state. */
+/**
+ * A log that ends this many election timeouts before the others says nothing about the final state.
+ */
 const staleLogTimeouts = 10;
 
-/** The followers of Nomad and Vault do not log a new leader, so an old mention of one proves nothing. */
+/**
+ * Tests whether the leader may have changed without a trace in these logs. The followers of Nomad
+ * and Vault do not log a new leader, so an old mention does not prove who leads now.
+ */
 function mayHaveChangedSilently(
   { leader }: LeaderTenure,
   { profile, summaries, claims, lastMs, electionMs }: LogObservations,
@@ -555,7 +584,8 @@ export function findFinalLeader(
       )
       .map(({ member }) => member),
   );
-  // A leader that has just lost its quorum has not yet had the time to step down.
+  // A leader that has just lost its quorum has not stepped down yet, but no longer counts as
+  // leader.
   const hasJustLostQuorum =
     leavesNoQuorum([...unavailable], observations, faults) &&
     faults.some(

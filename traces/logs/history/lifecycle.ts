@@ -1,4 +1,6 @@
-/** Finds the periods in which a member's own log, or a configuration change, shows that it was down. */
+/**
+ * Finds the periods in which a member's own log, or a configuration change, shows that it was down.
+ */
 
 import { groupToMap } from "../../util/group.ts";
 import { isRaftHistoryEvent } from "./causal-order.ts";
@@ -36,7 +38,10 @@ function showsExistingData({ line }: HistoryEvent): boolean {
   );
 }
 
-/** Recognizes a shutdown whose signal line is missing: before it exits, etcd stops its peers and Vault seals itself. */
+/**
+ * Recognizes a shutdown whose signal line is missing: before it exits, etcd stops its peers and
+ * Vault seals itself.
+ */
 function findShutdown(
   lines: readonly HistoryEvent[],
   isRestarted: boolean,
@@ -90,7 +95,8 @@ export function findProcessExitPeriods(
     const exit =
       lines.find((event) => exitReasonOf(event) !== undefined) ??
       findShutdown(lines, restart.length > 0);
-    // An excerpt may begin within a start, and a filtered log lacks startup and shutdown lines alike.
+    // A missing shutdown line does not always mean a kill: an excerpt may begin partway through a
+    // start, and a filtered log lacks startup and shutdown lines alike.
     const isFragment = i === 0 && !member.processes[0]?.begins && !lines.some(isRaftHistoryEvent);
     if (isFragment && exit === undefined && !processes[1]?.some(showsExistingData)) continue;
     const isFiltered =
@@ -117,7 +123,8 @@ export function findProcessExitPeriods(
         evidence: [exit, ...restart],
       });
     } else if (exit !== undefined) {
-      // Panics and reboot markers have no timestamp of their own.
+      // Panics and reboot markers have no timestamp, so use the time at which a peer noticed the
+      // exit.
       const startMs = (exit.ms === null ? (notice ?? exit) : exit).timeMs;
       periods.push({
         ...down,
@@ -149,7 +156,10 @@ export function findProcessExitPeriods(
   return periods;
 }
 
-/** Returns the first report after which no reporter heard from the member until its restart. */
+/**
+ * Returns the first report that the member was unreachable, among those whose reporter did not hear
+ * from it again before its restart.
+ */
 function findFirstReport(
   member: string,
   fromMs: number,
@@ -159,14 +169,18 @@ function findFirstReport(
   const lasting = sliceByTime(reports, fromMs, restartMs).filter(
     ({ peer, recoveredMs }) => peer === member && recoveredMs >= restartMs,
   );
-  // Timeouts may belong to an earlier fault, or to the reporter's own.
+  // Prefer closed or refused connections, because a timeout may be due to an earlier fault or to a
+  // fault of the reporter.
   return (
     lasting.find(({ error }) => error?.reason === "closed" || error?.reason === "refused") ??
     lasting.find(({ error }) => error !== null)
   );
 }
 
-/** Returns the periods in which a running Vault server was sealed. A sealed server does not run Raft. */
+/**
+ * Returns the periods in which a running Vault server was sealed. A sealed server does not run
+ * Raft.
+ */
 export function findVaultSealedPeriods(
   { member, events }: MemberLogSummary,
   { serverEvents }: LogObservations,
@@ -203,8 +217,8 @@ export function findVaultSealedPeriods(
 /**
  * Returns a period for each member that was removed from the configuration.
  *
- * Counter-evidence: Autopilot removes servers that have already failed, so such a removal is an effect
- * and not a fault of its own. A member that is elected or replicated to later is a member again.
+ * Removals by Autopilot of servers that had already failed are skipped, because they are an effect
+ * of that failure. A period ends if the member later leads or is replicated to again.
  */
 export function findMemberRemovalPeriods(observations: LogObservations): MemberFaultPeriod[] {
   const { serverEvents, profile, reports, claims, electionMs } = observations;
@@ -238,7 +252,7 @@ export function findMemberRemovalPeriods(observations: LogObservations): MemberF
     const returns = claims
       .filter(({ leader, kind }) => leader === member && kind !== "initial")
       .map(({ event }) => event);
-    // etcd never reuses a member ID.
+    // Only with hashicorp/raft can a removed peer reconnect; etcd never reuses a member ID.
     if (profile.library === "hashicorp")
       returns.push(...serverEvents("peerActive").filter(({ line }) => line.event.peer === member));
     const endMs =
@@ -267,7 +281,7 @@ export function findMemberRemovalPeriods(observations: LogObservations): MemberF
       evidence: [event],
     })),
   );
-  // A member is removed once, by whichever came first.
+  // If a member was both removed and excluded by a forced recovery, keep only the earlier period.
   const all = [...periods, ...forced].sort(compareByStartTime);
   return all.filter((period, i) =>
     all.slice(0, i).every((other) => other.member !== period.member || !isIntervalOngoing(other)),

@@ -39,7 +39,8 @@ const plannedTransfer = defineCauseDetector({
   kind: "plannedTransfer",
   priority: "network",
   detect({ raftEvents, serverEvents, outages, faults, electionMs, profile }) {
-    // hashicorp/raft logs no transfer. It is inferred from a campaign that no timeout precedes.
+    // With hashicorp/raft, a transfer is usually inferred from a campaign that no timeout precedes,
+    // so it is less certain.
     const certainty = profile.library === "etcd" ? "confirmed" : "likely";
     const requests = [
       ...raftEvents("startedElectionForTransfer").map((event) => ({
@@ -115,8 +116,9 @@ const rejoinerWithHigherTerm = defineCauseDetector({
   priority: "trigger",
   detect: detectPerOutage(
     (outage, events, { raftEvents, electionEvents, faults, electionMs, summaries, profile }) => {
-      // Counter-evidence: a leader that was itself unavailable meets the higher term of a regular election.
-      // Likewise, the survivor of a lost quorum raises its term through no fault of its own.
+      // Do not blame a rejoining member if a known fault explains the higher term. A leader that
+      // was itself unavailable returns to the higher term of a regular election, and a member that
+      // outlives its quorum raises its term by campaigning in vain.
       const stepDowns = filterElectionEventsByKind("deposed", events);
       const [first] = stepDowns;
       if (
@@ -145,8 +147,9 @@ const rejoinerWithHigherTerm = defineCauseDetector({
             fault.startMs < outage.startMs &&
             intervalsOverlap(fault, outage, profile.reportDelayMs),
         );
-        // Every election raises the term by one, so that alone does not identify a disruptive server.
-        // A deposed leader or a voter passes on a term that another member raised.
+        // Every election raises the term by one, so only a larger jump identifies a disruptive
+        // server. Even then, the sender may be a deposed leader or a voter that merely passes on a
+        // term that another member raised.
         const mayBeRelayed =
           from === outage.previous?.leader ||
           filterElectionEventsByKind(
@@ -167,7 +170,8 @@ const rejoinerWithHigherTerm = defineCauseDetector({
             campaignedAlone ? "confirmed" : "likely",
           );
       }
-      // The rejoining member's own log shows a leader with a much lower term.
+      // Otherwise, look for the rejoin in the member's own log: it ignores messages from a leader
+      // whose term is at least two lower.
       const ignored = sliceByTime(
         raftEvents("lowerTerm"),
         outage.startMs - electionMs,
@@ -221,7 +225,7 @@ const staleCandidate = defineCauseDetector({
   kind: "staleCandidate",
   priority: "election",
   detect({ electionEvents, outages, summaries, electionMs }) {
-    // Rejected pre-votes have no term, and disrupt nobody.
+    // Skip rejected pre-votes, whose `term` is null: they do not disrupt the cluster.
     const rejections = filterElectionEventsByKind("rejected", electionEvents).filter(
       ({ hasStaleLog: isBehind, term }) => isBehind && term !== null,
     );
@@ -236,7 +240,8 @@ const staleCandidate = defineCauseDetector({
           outage?.faults.some(({ certainty }) => certainty !== "unknown")
         )
           return [];
-        // Counter-evidence: a member that had a leader until the outage only fell behind during it.
+        // Do not blame a candidate that had a leader until the outage began: its stale log is a
+        // result of the outage, not the cause.
         const hadLeader =
           candidate === outage?.previous?.leader ||
           summaries

@@ -41,9 +41,9 @@ function lookUpError(
 }
 
 /**
- * Returns the errors of a kind, with one detection for each time that a member failed. The first error
- * is the reason, and those that follow before the member has recovered repeat it. The errors of a
- * member that was removed afterwards no longer matter, and are omitted.
+ * Returns one detection for each time that a member failed with an error of this kind. The first
+ * error gives the reason; further errors before the member recovers count as the same failure.
+ * Members that were removed afterwards are omitted, because their errors no longer matter.
  */
 export function detectLoggedErrors(kind: FatalErrorKind, analysis: LogAnalysis): ErrorDetection[] {
   const lines = [...analysis.serverEvents("failure"), ...analysis.serverEvents("panic")]
@@ -68,7 +68,9 @@ export function detectLoggedErrors(kind: FatalErrorKind, analysis: LogAnalysis):
   });
 }
 
-/** Tests whether a member was removed from the cluster after the given time, and has not returned. */
+/**
+ * Tests whether a member was removed from the cluster after the given time, and has not returned.
+ */
 export const wasRemovedAfter = (member: string, timeMs: number, { faults }: LogAnalysis): boolean =>
   faults.some(
     (fault) =>
@@ -118,7 +120,7 @@ const fatalError = defineCauseDetector({
       ...found,
       certainty: "unknown" as const,
     })),
-    // A refused change and a failed join follow from unreachable members, if the logs show any.
+    // If the logs show failed connections, those explain a failed join, so it is not reported too.
     ...(analysis.faults.some(({ error }) => error != null)
       ? []
       : detectLoggedErrors("peersUnavailable", analysis)),
@@ -137,7 +139,10 @@ const fatalError = defineCauseDetector({
   advise: (found, context) => (hasRecovered(found, context) ? [] : errorTexts.advise(found)),
 });
 
-/** Healthy servers log errors too, so these count only where the logs show neither an election nor a peer's fault. */
+/**
+ * Reports an unclassified error. Healthy servers log errors too, so one is reported only if the
+ * logs show neither an election nor a peer's fault.
+ */
 const otherError = defineCauseDetector({
   kind: "unknown",
   priority: "error",

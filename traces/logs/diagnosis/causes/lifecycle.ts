@@ -1,4 +1,4 @@
-/** Causes in the life of a process: exits, restarts, seals and the first start. */
+/** Causes related to the process lifecycle: exits, restarts, Vault seals and the first start. */
 
 import { formatLogTimeOfDay } from "../../history/analysis.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
@@ -23,7 +23,7 @@ type DownPeriod = Extract<MemberFaultPeriod, { state: "down" }>;
 const listDownPeriods = ({ faults }: LogAnalysis): DownPeriod[] =>
   faults.filter((fault) => fault.state === "down");
 
-/** Singular and plural predicates. */
+/** How to describe each kind of exit, for one member and for several. */
 const exitDescriptions: Record<MemberDownReason, readonly [string, string]> = {
   stopped: ["was shut down", "were shut down"],
   killed: ["exited without logging a shutdown", "exited without logging a shutdown"],
@@ -39,7 +39,7 @@ const exitDescriptions: Record<MemberDownReason, readonly [string, string]> = {
   ],
 };
 
-/** Restarts that are further apart are separate operations. */
+/** The longest pause between two restarts that belong to the same rolling restart. */
 const maxRollingPauseMs = 600_000;
 
 /** Finds runs of orderly restarts that cover every available member, one at a time. */
@@ -69,13 +69,16 @@ function findRollingRestarts(
   return runs;
 }
 
-/** An orderly leader has a successor before it exits. After a kill, an election timeout passes first. */
+/**
+ * Tests whether a leader transferred its leadership before it exited. If so, it has a successor
+ * almost at once; after a kill, an election timeout passes first.
+ */
 function hasHandedOver(
   { member, startMs, exitMs = startMs, error }: DownPeriod,
   { previous, next, ...outage }: LeaderOutage,
   { electionMs }: LogAnalysis,
 ): boolean {
-  // Once its peers find it gone, the missing member matters more than the handover.
+  // If the member has since refused connections, report it as down rather than as a transfer.
   return (
     error?.reason !== "refused" &&
     previous?.leader === member &&
@@ -111,7 +114,8 @@ const memberDown = defineCauseDetector({
         return { ...found, reason: reasons.size === 1 ? [...reasons][0]! : null };
       }),
     ].map((found) => {
-      // A log that merely begins with a start shows no fault, and a crash is reported by its error.
+      // Two cases are ranked as "planned", below real faults: a log that merely begins with a
+      // start, which shows no fault, and a crash, which the detectors of logged errors report.
       const isLogStart = found.reason === "restarted";
       const outages =
         found.outages?.filter(
@@ -265,7 +269,7 @@ const bootstrap = defineCauseDetector({
         interval.first.line.process <= (interval.first.member.raft[0]?.process ?? 0) &&
         beginsWithFirstStart(interval.first.member),
     );
-    // Counter-evidence: members that keep campaigning are not simply starting up.
+    // If the members keep campaigning without success, this is more than a normal first start.
     if (
       outage.next === null &&
       lastMs - outage.startMs > 2 * electionMs &&

@@ -1,4 +1,6 @@
-/** Causes in the cluster's configuration: removals, wrong member lists, cluster IDs and addresses. */
+/**
+ * Causes in the cluster's configuration: removals, wrong member lists, cluster IDs and addresses.
+ */
 
 import type { HistoryEvent } from "../../history/causal-order.ts";
 import { isIntervalOngoing, intervalsOverlap, sliceByTime } from "../../history/intervals.ts";
@@ -51,7 +53,7 @@ const memberRemoved = defineCauseDetector({
           found.outages?.filter(
             ({ previous }) => previous === null || previous.leader === period.member,
           ) ?? [];
-        // A removal is complete unless the member is started again with its old data.
+        // A removal is an ongoing problem only if the member was started again with its old data.
         const isRestarted = analysis.summaries
           .get(period.member)
           ?.leaderless.some((interval) => interval.isStart && isIntervalOngoing(interval));
@@ -75,8 +77,9 @@ const memberReplaced = defineCauseDetector({
 });
 
 /**
- * Counter-evidence: a member that is starting or stopping does not know its peers, and a caller that
- * any member exchanges messages with, or misses, belongs to the cluster.
+ * Reports a caller that is not in the configuration. Two cases are excluded: the rejecting member
+ * was starting or stopping, and so did not know its peers; or some member talks to the caller or
+ * reports it as unreachable, which shows that it belongs to the cluster.
  */
 const unknownPeer = defineCauseDetector({
   kind: "memberRemoved",
@@ -120,7 +123,8 @@ const unknownPeer = defineCauseDetector({
 const wrongInitialCluster = defineCauseDetector({
   kind: "wrongInitialCluster",
   priority: "data",
-  // etcd also rejects a correct member list if it cannot resolve the names in it.
+  // etcd also rejects a correct member list if it cannot resolve the names in it, so do not blame
+  // the list while name resolution is failing.
   detect: (analysis) =>
     analysis.faults.some(
       (fault) => isIntervalOngoing(fault) && fault.error?.reason === "noSuchHost",
@@ -174,7 +178,7 @@ const clusterIdMismatch = defineCauseDetector({
   },
   describe: ({ members }, { who }) =>
     `${who}${members.length > 1 ? "" : " and its peers"} have different cluster IDs and reject each other.`,
-  // The larger side may be a new, empty cluster.
+  // Do not advise keeping the larger side: it may be a new, empty cluster.
   advise: () => [
     createSafeAdvice(
       "fixInitialCluster",
@@ -200,7 +204,8 @@ const addressesChanged = defineCauseDetector({
     );
     const moved = new Set(starts.map(({ member }) => member.id));
     const voters = starts[0]?.line.event.servers.filter(({ isVoter }) => isVoter).length ?? 0;
-    // Counter-evidence: while a quorum keeps its addresses, the leader updates those of the others.
+    // New addresses are harmless while a quorum keeps its old ones, because the leader then updates
+    // the configuration.
     if (
       voters - moved.size >= quorumSize(voters) &&
       (analysis.leader.state === "leads" || moved.size < analysis.summaries.size)
@@ -214,7 +219,7 @@ const addressesChanged = defineCauseDetector({
     `${who} started at ${chooseSingularOrPlural(members, "a new address", "new addresses")}, but the Raft configuration still had the old ${chooseSingularOrPlural(members, "one", "ones")}.`,
   advise(found, { history, leader, profile, who, formatNames }) {
     if (!isIntervalOngoing(found)) return [];
-    // The other servers may be healthy, and a forced configuration would end that.
+    // Advise peers.json only if there is certainly no leader: it could break a healthy cluster.
     if (leader.state !== "none")
       return [
         createSafeAdvice(

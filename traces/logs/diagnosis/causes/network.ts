@@ -133,7 +133,7 @@ const unreachable = defineCauseDetector({
     ).map((found) => ({
       ...found,
       peers: found.members,
-      // Counter-evidence against a partition: a running member would have logged it too.
+      // A partitioned member keeps logging, so silence suggests that it was paused or down instead.
       isSilent:
         found.error?.reason !== "certificate" &&
         found.periods.every(
@@ -175,7 +175,10 @@ const unreachable = defineCauseDetector({
   },
 });
 
-/** A voter that ignores a candidate for more than a timeout has a leader that the candidate does not hear. */
+/**
+ * Detects a candidate that cannot hear the leader. Voters ignore its requests for an election
+ * timeout or longer, which shows that they still have a leader.
+ */
 const unheardLeader = defineCauseDetector({
   kind: "linkLost",
   priority: "symptom",
@@ -234,7 +237,8 @@ const rejectedConnections = defineCauseDetector({
       peers.length > 0 ||
       error.problem === "wrongPeerName" ||
       (leader.state !== "leads" && !isLocal && faults.length === 0);
-    // A rejected client explains no fault of a member, except that a failing local probe gets it stopped.
+    // A rejected client cannot cause a member's fault, with one exception: a local health probe
+    // that fails gets the member stopped or restarted.
     const isRelevant =
       isPeer ||
       faults.every(
@@ -271,7 +275,7 @@ const clockDrift = defineCauseDetector({
   kind: "none",
   priority: "symptom",
   detect({ serverEvents, faults }) {
-    // A probe that a fault has delayed looks like a clock difference.
+    // Ignore drift warnings if there was a fault, because a delayed probe looks like clock drift.
     const lines = faults.length > 0 ? [] : serverEvents("clockDrift");
     return createDetectionFromLines(
       lines.map(({ line }) => line.event.peer),

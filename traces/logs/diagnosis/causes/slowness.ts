@@ -16,7 +16,10 @@ import type { CauseDetection } from "../cause.ts";
 
 const listPauses = ({ faults }: LogAnalysis) => faults.filter((fault) => fault.state === "paused");
 
-/** A member that resumes may campaign at once and depose the leader. That outage is due to the pause. */
+/**
+ * Attributes to a pause the outages that a member causes when it resumes, campaigns at once and
+ * deposes the leader.
+ */
 function addOutagesOnResume<Found extends CauseDetection>(
   found: Found,
   { outages, electionEvents, electionMs }: LogAnalysis,

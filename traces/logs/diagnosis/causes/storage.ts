@@ -12,7 +12,10 @@ import {
 import type { CauseTextContext, CauseDetection } from "../cause.ts";
 import { detectLoggedErrors, wasRemovedAfter } from "./errors.ts";
 
-/** Logs rarely prove that the other members hold everything, so the operator must check before emptying anything. */
+/**
+ * Advises replacing a member's data. Logs rarely prove that the other members hold all the data, so
+ * the advice tells the operator to check that before deleting anything.
+ */
 function adviseReplacement(
   _: CauseDetection,
   { who, history, profile }: CauseTextContext,
@@ -99,7 +102,7 @@ const diskFull = defineCauseDetector({
 const quotaExceeded = defineCauseDetector({
   kind: "outOfSpace",
   priority: "data",
-  // The alarm survives elections and restarts.
+  // The NOSPACE alarm survives elections and restarts, so treat it as ongoing.
   detect: (analysis) =>
     detectLoggedErrors("noSpace", analysis).map((found) => ({ ...found, endMs: Infinity })),
   describe: () => "The database reached its quota, after which it accepts only reads and deletes.",

@@ -1,4 +1,7 @@
-/** What is reported when no cause is found. The ranking drops an outage's entry if another finding explains it. */
+/**
+ * Fallback findings for symptoms without a known cause. The ranking drops the fallback for an
+ * outage if another finding explains that outage.
+ */
 
 import { findLogEventAtTime } from "../../history/analysis.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
@@ -31,7 +34,7 @@ const unexplainedOutage = defineCauseDetector({
       ).map((found) => ({
         ...found,
         outage,
-        // An excerpt that begins with the end of an election does not show an outage.
+        // Logs that merely begin in the last moments of an election do not prove an outage.
         severity:
           outage.previous === null && outage.endMs - outage.startMs <= analysis.electionMs
             ? ("warning" as const)
@@ -50,7 +53,10 @@ const unexplainedOutage = defineCauseDetector({
   ],
 });
 
-/** etcd gives a request five seconds plus two election timeouts, so failures trail their cause. */
+/**
+ * How long after its cause a request may fail. etcd times out a request after five seconds plus two
+ * election timeouts.
+ */
 const requestTimeoutMs = 10_000;
 
 /** Returns the lines that no outage, fault or start accounts for. */
