@@ -70,7 +70,7 @@ const readSampleLog = (): { readonly name: string; readonly text: string } => ({
   text: readFileSync(join(root, "test", "traces", "logs", "samples", "incident.txt"), "utf8"),
 });
 
-/** Permissive licences, which require only that their text is distributed with the code. */
+/** The licences that a bundled package may have. They only require us to ship their text. */
 const allowedLicences = [
   "MIT",
   "ISC",
@@ -106,7 +106,7 @@ export async function buildPackage(): Promise<void> {
   writeLicences(await bundleEntryPoints(dist));
   await writeViewerBundles(dist);
   writeFileSync(join(dist, "quorate.html"), await renderFileDropPage(readSampleLog()));
-  // `quorate incident` reads this log.
+  // Ship the sample log as a file too, because `quorate incident` reads it at run time.
   writeFileSync(join(dist, readSampleLog().name), readSampleLog().text);
   execFileSync("npx", ["tsc", "--project", ".ci/tsconfig.types.json"], {
     cwd: root,

@@ -210,7 +210,8 @@ export async function check(config: ModelConfig, options: CheckOptions = {}): Pr
 /** Validates an inline variant like a file, even if it lacks the `format` field. */
 function toVariant(variant: ModelConfig["variant"]) {
   if (typeof variant === "string") return resolveVariant(variant);
-  // A bare step function or an imported namespace gets the error that describes a module.
+  // Treat a bare step function or an imported namespace as a module too, so that the error message
+  // explains what a module must look like.
   if ("step" in Object(variant) || typeof variant === "function" || "variant" in Object(variant))
     return loadVariantModuleObject(variant as VariantModule, (base) => resolveVariant(base).rules);
   return parseVariantDocument(variant as VariantFile, "variant");
@@ -236,7 +237,10 @@ function createContext({ signal, onProgress, ...limits }: SearchOptions): Search
 
 export interface OddsConfig
   extends InitialStateOptions, Partial<FaultBudgets>, Pick<ModelConfig, "variant"> {
-  /** Durations for which to compute the probability of taking at least that long. Default: [13]. */
+  /**
+   * For each of these durations, the probability that recovery takes at least that long is
+   * computed. Default: [13].
+   */
   readonly atLeastSeconds?: readonly number[];
   /** The maximum number of states for each tick order. */
   readonly maxStates?: number;

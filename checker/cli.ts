@@ -42,7 +42,8 @@ const standardStreams: OutputStreams = {
 };
 
 /**
- * Writes to standard output. Node's file stream ignores partial writes, as on a full disk, so a file is written directly, in a loop that ends when all bytes are written or a write fails.
+ * Writes to standard output. If that is a file, Node's stream would ignore a partial write, such as
+ * on a full disk. So we write to the descriptor until all bytes are written or a write fails.
  */
 function print(text: string): void {
   const stdout: Writable = process.stdout;

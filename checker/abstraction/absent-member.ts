@@ -6,10 +6,11 @@
  *
  * 1. **Without time** (`timing-automaton.ts`), we compute every possible state of each member. Any member
  *    may tick or take a client's write, the absent member may restart, and a message that has been sent
- *    may arrive any number of times. The sets are separated by the members' logs, so the absent member's
- *    log may be stale by any number of the writes. A *suspicious* transition is not followed: a panic, a
- *    campaign, a change of term, or another member changing its role or granting a pre-vote. So the sets
- *    cover every real execution up to its first suspicious transition. The absent member must have no such transition.
+ *    may arrive any number of times. States are collected separately for each combination of logs,
+ *    so the absent member may have missed any number of the writes. A *suspicious* transition is
+ *    not followed: a panic, a campaign, a change of term, or another member changing its role or
+ *    granting a pre-vote. So these states cover every real execution up to its first suspicious
+ *    transition. The absent member must have no such transition.
  * 2. Erasing logs, commit indexes and flow control from the other members' transitions gives a small
  *    nondeterministic *timing automaton*.
  * 3. **With time**, the explorer runs that automaton on the exact model's clocks and channels. Only
@@ -57,10 +58,10 @@ interface AbsentMemberProof {
   readonly explored: ClusterSearchResult;
 }
 
-/** This limit stops the attempt if the step function has an unbounded counter, and so no fixed point. */
+/** Give up after this many node states: with an unbounded counter there is no fixed point. */
 const maxNodes = 50_000;
 
-/** In the timed search, a suspicious edge is encoded as a step into the next term. */
+/** The timed search encodes a suspicious edge as a term change, which this invariant detects. */
 const noSuspiciousEdge: ClusterInvariant = {
   name: "NoSuspiciousEdge",
   kind: "safety",
@@ -91,7 +92,8 @@ export async function verifyAbsentMemberCannotDisrupt(
   );
   if (!startsHealthy(exact.initial[0].localStates, absent - 1)) return null;
 
-  // A forwarded write that the network duplicates is appended twice.
+  // A forwarded write that the network duplicates is appended twice, so each duplicate counts
+  // towards the bound on writes.
   const { proposals } = scenario.budgets;
   const automaton = new MemberTimingAutomaton(
     exact,
@@ -108,7 +110,8 @@ export async function verifyAbsentMemberCannotDisrupt(
         return null;
     }
   } catch (error) {
-    // The input may be unreachable. If it is not, the exact search reports the error.
+    // The module may have failed on an input that only the over-approximation produces. If the
+    // input can really occur, the exact search reports the error.
     if (error instanceof VariantModuleError) return null;
     throw error;
   }
@@ -128,7 +131,10 @@ export async function verifyAbsentMemberCannotDisrupt(
   return { memberName: exact.members[absent - 1]!.name, automaton, explored };
 }
 
-/** Tests whether all faults hit one member, and the others run on a timed network with only writes. */
+/**
+ * Tests whether the proof applies: only one member is a fault target, delay and clock skew are
+ * bounded, and there are no link faults, leader transfers or reads.
+ */
 function hasOneFaultyMember({ scenario, searchConfig: { network } }: ModelSetup): boolean {
   const { targets, members, broken, flappingLinks, budgets } = scenario;
   const isTimed =
@@ -143,7 +149,10 @@ function hasOneFaultyMember({ scenario, searchConfig: { network } }: ModelSetup)
   );
 }
 
-/** Tests whether all members are fixed voters in one term, and all but the absent one are connected and include the leader. */
+/**
+ * Tests whether the cluster starts with a fixed membership, one term and no messages in flight, and
+ * whether the other members are up, connected and include the leader.
+ */
 function startsHealthy(members: readonly Member[], absent: number): boolean {
   const others = members.toSpliced(absent, 1);
   const leader = others.find(({ node }) => node.role === "leader");
@@ -180,7 +189,7 @@ function buildTimedCluster(
     undefined,
     {
       ...exact.steps,
-      // Any value between 0 and 1 offers both kinds of tick.
+      // Any value strictly between 0 and 1 enables both the expiring and the non-expiring tick.
       expiryProbability: () => 0.5,
       outcomes,
     },
@@ -198,7 +207,7 @@ function buildTimedCluster(
     ],
     transitions: (processIndex, member) => {
       const timedTransitions = timed.transitions(processIndex, member);
-      // A proposal stands for every input that is not timed.
+      // All untimed inputs share the same edges, so one proposal action can represent them all.
       const action = { kind: "propose", member: member.node.id, draws: "open" } as const;
       const untimed = outcomes(member.node, action).map((outcome) =>
         createMemberTransition(action, processIndex, member, outcome, noSideEffects),

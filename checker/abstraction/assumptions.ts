@@ -67,7 +67,10 @@ export function findAssumptionBrokenByTransition(
   return isSameOutcome(protocol, opposite, step) ? null : "erasedState";
 }
 
-/** Returns the opposite extreme of an abstract node: its timer is reset and its whole log is in flight. */
+/**
+ * Returns the node with a freshly reset timer and its whole log in flight. An abstract node is the
+ * opposite extreme, so comparing the two shows whether the erased fields affect a step.
+ */
 export function withTimerResetAndLogInFlight(node: NodeState): NodeState {
   const last = lastIndex(node.log);
   return {
@@ -102,7 +105,10 @@ function listFlowControlStates(leader: NodeState): NodeState[] {
   });
 }
 
-/** Checks that a tick of `concrete`, at either end of its timer, has no effect or the same as on `node`. */
+/**
+ * Ticks `concrete` with its timer just reset and with it about to expire. Each tick must either
+ * have no effect or have the same outcome as a tick of the abstract `node`.
+ */
 function auditTicks(
   protocol: ProtocolUnderTest,
   node: NodeState,
@@ -176,7 +182,7 @@ export function findAssumptionBrokenByNode(
 ): TermSearchAssumption | null {
   const { rules, step } = protocol;
   const peers = listPeerIds(node, rules);
-  // A vote from a peer that has not voted yet is the one that could be miscounted.
+  // Prefer a sender that has not voted yet, because only a new vote could be miscounted.
   const sender = peers.find((peer) => node.votes.every(({ from }) => from !== peer)) ?? peers[0]!;
 
   const preVotes = listProbes(node, sender, abstractCurrentTerm).filter(
@@ -264,7 +270,10 @@ export function forceNodeToCampaign(
   return last;
 }
 
-/** Tests whether a step sends only ambient messages, and ends in `node` or in its state after a restart. */
+/**
+ * Tests whether the search may ignore a step: it sends only messages that are assumed to be in
+ * flight anyway, and either leaves `node` unchanged or has the effect of a restart.
+ */
 function isInert(protocol: ProtocolUnderTest, node: NodeState, step: RaftStepResult): boolean {
   if (step.panic !== null || !step.sent.every(isAssumedInFlight)) return false;
   const after = eraseTimersAndFlowControl(step.node, protocol.rules);

@@ -23,7 +23,9 @@ import type { TermBoundaryState } from "./term-search.ts";
 export interface AsyncSafetyRequest {
   /** A cluster with empty logs on an asynchronous network that reorders. Traces start from it. */
   readonly setup: ModelSetup;
-  /** The invariants for which counterexamples are wanted. All ten are always checked. */
+  /**
+   * The invariants that need counterexamples. The search checks all safety invariants regardless.
+   */
   readonly properties: readonly ClusterInvariant[];
   readonly maxEntries: number;
   readonly step: (node: NodeState, input: NodeInput, rules: RaftRules) => RaftStepResult;
@@ -130,7 +132,10 @@ function createProtocol(
   };
 }
 
-/** Tries appends of unlimited size first. Some violations, such as Figure 8, need one entry per append. */
+/**
+ * Searches for a real execution that confirms a suspected violation. It tries appends of unlimited
+ * size first, then one entry per append, which Figure 8 of the Raft paper needs.
+ */
 function findTrace(
   request: AsyncSafetyRequest,
   local: MemberClosureCache,

@@ -37,7 +37,10 @@ interface CounterexampleTermGoal {
   readonly boundary: TermBoundaryState;
   /** The positions of the members that may campaign. */
   readonly candidates: readonly number[];
-  /** The number of abstract transitions to the goal, by state key. Other states cannot reach it. */
+  /**
+   * The distance to the goal in abstract transitions, by state key. A state that is missing here
+   * cannot reach the goal.
+   */
   readonly distances: ReadonlyMap<string, number>;
   /** The commit indexes that later terms need; null in the last term, which ends in the violation. */
   readonly minCommits: readonly LogIndex[] | null;
@@ -67,7 +70,8 @@ export function planCounterexampleTerms(
       );
     };
 
-    // A boundary has the highest possible commit indexes. Keep only what the goal depends on.
+    // A boundary records the highest possible commit indexes. Lower them while the goal stays
+    // reachable, so that earlier terms need not commit more than necessary.
     let { replicas } = boundary;
     for (const [i, replica] of boundary.replicas.entries()) {
       while (replicas[i]!.commit > 0) {
@@ -88,7 +92,7 @@ export function planCounterexampleTerms(
   return goals;
 }
 
-/** The first goal may be an artifact of the abstraction, so this many more states are examined. */
+/** How many more states to examine after the first goal state, which may be spurious. */
 const statesAfterGoal = 200;
 
 function findGoals(
@@ -106,7 +110,10 @@ function findGoals(
   return goals;
 }
 
-/** Chooses the designated leader, or else the members that hold a vote in `goal`, and at least two. */
+/**
+ * Chooses who may campaign: the designated leader in a single-leader search, and otherwise the
+ * members that received a vote in `goal`, padded to at least two.
+ */
 function chooseCandidates(local: MemberClosureCache, goal: AbstractStateInTerm): number[] {
   if (local.isSingleLeader) return [0];
   const votes = goal.nodes.map((set) => local.nodesIn(set)[0]!.vote);
@@ -286,8 +293,8 @@ export class ConcreteCounterexampleSearch {
 }
 
 /**
- * Orders the search as in weighted A*. Counting the steps taken lets it leave a dead end near the
- * goal; restarts cost more because they cause most dead ends.
+ * Orders the search as in weighted A*. The cost includes the steps taken, so that the search
+ * abandons a dead end near the goal. Restarts cost extra, because they cause most dead ends.
  */
 function estimateCost({ schedule }: Execution, distance: number): number {
   const restarts = schedule.filter(({ kind }) => kind === "restart").length;

@@ -64,7 +64,7 @@ export function createInvariantBitmask(
   );
 }
 
-/** Nodes of one member that share a core, and the messages sent on the way to them. */
+/** States of one member that share a core (see `coreOf`), and the messages sent to reach them. */
 interface NodeGroup {
   readonly core: number;
   readonly nodes: InternedSetId;
@@ -85,7 +85,10 @@ export interface MemberStateClosure extends NodeGroup {
 interface LocalTransition {
   readonly target: number;
   readonly sent: readonly number[];
-  /** The observation of a new leader whose first entry exceeds the bound. It is checked but not explored. */
+  /**
+   * Set if a new leader's first entry exceeds the bound on log length. The invariants are checked
+   * on this observation of the leader, but its successors are not explored.
+   */
   readonly overflow?: number;
   readonly violated: InvariantBitmask;
 }
@@ -93,7 +96,7 @@ interface LocalTransition {
 /** This limit stops the search if the step function has an unbounded counter. */
 const maxNodesPerClosure = 5000;
 
-/** Raft's invariants do not read the environment. */
+/** A placeholder for the shared state, which the safety invariants never read. */
 const shared = { campaigns: 0, stepDowns: 0 };
 
 /** Tests whether a member's step, or its new state together with `others`, violates an invariant. */
@@ -148,7 +151,10 @@ export class MemberClosureCache {
     readonly isSingleLeader: boolean,
   ) {}
 
-  /** Returns the id of the part of a node that the search branches on. */
+  /**
+   * Returns the id of a node's core: its log and, unless the search has a single leader, its vote.
+   * The search keeps nodes with different cores apart and merges the rest.
+   */
   coreOf({ log, vote }: Pick<NodeState, "log" | "vote">): number {
     return this.#coreIds.idOf(`${this.isSingleLeader ? noNode : vote} ${logEntriesKey(log)}`);
   }
@@ -233,7 +239,10 @@ export class MemberClosureCache {
     return { replica: { log, commit }, observations };
   });
 
-  /** State invariants read neither ids nor votes, and distinguish only leaders from other roles. */
+  /**
+   * Interns what the state invariants can see of a node. They ignore ids and votes, and treat all
+   * non-leaders alike, so these fields are normalized to reduce the number of pairs to check.
+   */
   readonly #observe = memoizeByIds((id) => {
     const node = this.#nodes[id]!;
     this.#markExercised([observe(node)]);
@@ -303,7 +312,8 @@ export class MemberClosureCache {
       transitions.push({ target: id, sent, violated: 0 });
     }
     if (node.role === "leader" && protocol.isBuiltIn) {
-      // If heartbeats depend on flow control, this finds a counterexample and not just a failed audit.
+      // Also tick with the whole log in flight. If heartbeats depend on flow control, the search
+      // then finds a counterexample instead of only reporting a broken assumption.
       const tick = protocol.step(withTimerResetAndLogInFlight(node), expiringTickInput);
       transitions.push(this.#record(id, expiringTickInput, tick));
     }

@@ -68,7 +68,7 @@ export function recordScheduleAsTrace(
   return null;
 }
 
-/** Tests whether the message of a delivery is delivered again later, which requires a duplicate. */
+/** Tests whether a later step delivers the same message, so that the network must duplicate it. */
 function isDeliveredAgain(schedule: readonly CounterexampleStep[], position: number): boolean {
   const [key, ...later] = schedule
     .slice(position)

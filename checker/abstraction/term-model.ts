@@ -54,11 +54,12 @@ export function createIncomingMessage(
 }
 
 /**
- * Erases timers, flow control, pre-votes and rejected votes. In the result, the election timer and
- * the lease of a member that does not lead have expired.
+ * Erases timers, flow control, pre-votes and rejected votes. A non-leader ends up with an expired
+ * election timer and an expired lease.
  */
 export function eraseTimersAndFlowControl(node: NodeState, rules: RaftRules): NodeState {
-  // This is the hottest function of the search, and V8 copies faster if the literal overrides nothing.
+  // This is the search's hottest function. Copy first and assign afterwards, because V8 is faster
+  // at a plain spread than at one that overrides fields.
   const copy = { ...node };
   copy.timeout = rules.electionTick;
   copy.timeoutOpen = true;
@@ -129,7 +130,8 @@ export function listMessagesAssumedInFlight(node: NodeState, rules: RaftRules): 
   const peers = listPeerIds(node, rules);
   const sender = peers[0]!;
   return [
-    // In etcd 3.1, a member that enters a term takes the sender for the leader.
+    // Try every peer as the sender, because in etcd 3.1 a member that learns of a new term from a
+    // message records its sender as the leader.
     ...peers.map((peer) =>
       createIncomingMessage(node, peer, "MsgAppResp", { term: abstractCurrentTerm }),
     ),

@@ -39,9 +39,10 @@
  * of the timer, and a leader's ticks and responses at every position of flow control. `termEntry` and
  * `inertMessages` are checked on every node at both extremes, with one message of each kind.
  *
- * Three things are only argued, from the code in `model/raft`: these samples, and the contents of
- * ambient and rival messages, are representative; terms are only compared and incremented; and
- * member ids are only tested for equality. For other code the search finds bugs but proves nothing.
+ * Three things are not checked, but only argued from `model/raft`: these samples, and the
+ * contents of ambient and rival messages, are representative; terms are only compared and
+ * incremented; and member ids are only tested for equality. For other code the search finds bugs
+ * but proves nothing.
  */
 
 import { noIndex, noNode, noTerm } from "../../model/raft/ids.ts";
@@ -141,7 +142,7 @@ export function* exploreSingleTerm(
 
 /** A breadth-first search over boundaries. */
 export class TermByTermSearch {
-  /** The number of distinct states in each term searched so far, summed. */
+  /** The total number of abstract states in all terms searched so far. */
   states = 0;
   /** The largest number of terms on the path to a state. */
   depth = 0;

@@ -87,7 +87,7 @@ export class MemberTimingAutomaton {
     });
   }
 
-  /** The distinct nodes found so far, of all members. */
+  /** The distinct node states found so far, across all members. */
   get nodes(): readonly NodeState[] {
     return this.#nodes;
   }
@@ -219,7 +219,8 @@ export class MemberTimingAutomaton {
     { step, result: { node, campaigns, isElected } }: StepOutcome,
   ): boolean {
     if (node === null || node.term !== before.term || campaigns > 0 || isElected) return true;
-    // The bound on writes is valid only if every proposal comes from a client.
+    // The bound on writes assumes that every proposal comes from a client, so it is suspicious for
+    // a member to send a proposal other than by forwarding one.
     const mayForward = isProposal(input) && node.role !== "leader";
     if (step.sent.filter(({ type }) => type === "MsgProp").length > (mayForward ? 1 : 0))
       return true;

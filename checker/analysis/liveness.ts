@@ -37,7 +37,8 @@ export type AlwaysEventuallyResult =
  * The result is `stuck` if there is no such cycle, but some state reaches neither a good state nor
  * a time edge without faults. That is a deadlock or a Zeno execution.
  *
- * In a partial graph, frontier states count as good, so both results are sound.
+ * In a partial graph, frontier states count as good, so neither `violated` nor `stuck` is ever
+ * spurious.
  */
 export function checkAlwaysEventually(
   graph: StateGraph,

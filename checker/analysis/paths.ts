@@ -145,7 +145,7 @@ export interface LassoSearchOptions {
   readonly isPreferred?: ((state: number) => boolean) | undefined;
 }
 
-/** Only this many required edges, the nearest to the initial state, are tried. */
+/** How many required edges to try as the basis of a cycle, nearest to the initial state first. */
 const maxCandidates = 64;
 
 /** Finds a short lasso whose cycle contains a required edge. Returns null if there is none. */

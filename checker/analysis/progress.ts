@@ -69,7 +69,10 @@ export interface ProgressFindings {
   readonly stableStates: number;
 }
 
-/** The bounds that can hide behaviour. All others are part of the scenario or network. */
+/**
+ * The bounds that truncate a search, and so can hide behaviour. Any other bound defines the
+ * scenario or the network, so hitting it does not weaken a verdict.
+ */
 export const searchBoundNames = ["capacity", "campaigns", "farGap"] as const;
 export type SearchBoundName = (typeof searchBoundNames)[number];
 
@@ -230,7 +233,8 @@ function findWorstCaseForMetric(
 }
 
 /**
- * Returns weights of 1 for step-downs that an unelectable member forces on a leader with a quorum.
+ * Returns weights that count disruptions: step-downs of a leader that has a quorum, forced by a
+ * member that could not win an election.
  */
 function createDisruptionWeights(graph: StateGraph, explored: ClusterSearchResult): EdgeWeights {
   return (edge, source) => {

@@ -77,7 +77,8 @@ class Tarjan {
   /** Completed states fill this array from the front. Tarjan's stack grows from the back. */
   readonly #order: Int32Array<ArrayBuffer>;
   /**
-   * The DFS path and the next edge of each state on it. A state known not to be a root is inverted.
+   * The DFS path and the next edge of each state on it. A state that is known not to be the root of
+   * a component is stored as `~state`.
    */
   readonly #path: Int32Array<ArrayBuffer>;
   readonly #nextEdge: Int32Array<ArrayBuffer>;

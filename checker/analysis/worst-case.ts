@@ -14,7 +14,7 @@ export type EdgeWeights = Uint8Array | ((edge: number, source: number) => number
 
 export interface WorstCaseOptions {
   readonly weights: EdgeWeights;
-  /** Edges that leave a flagged state have weight 0. */
+  /** Flags the states whose outgoing edges count as weight 0, such as the stable states. */
   readonly until: Uint8Array | null;
   /**
    * Weights count only up to an execution's last edge with one of these label bits, and not at all
@@ -43,8 +43,9 @@ export const createEdgeWeightsForLabels = (labelBits: number): Uint8Array =>
 /**
  * Returns the maximum weight of any finite or infinite execution from the initial state.
  *
- * It is unbounded exactly if an edge of positive weight lies within one component, and so on a
- * cycle. Otherwise it is a longest path in the acyclic graph of components.
+ * The maximum is unbounded if and only if an edge of positive weight lies within a strongly
+ * connected component, and therefore on a cycle. Otherwise it is the weight of a longest path in
+ * the acyclic graph of components.
  *
  * For the time to a stable leader, `weights` counts time, `until` flags the stable states, and
  * `endsWith` is the election bit. Time in stable states and after the last election is then
@@ -162,8 +163,8 @@ function computeMaxWeightFrom(
 }
 
 /**
- * Finds the shortest path of maximum weight, by breadth-first search over the edges that attain
- * their source's value.
+ * Finds the path with the fewest edges among those of maximum weight. The breadth-first search
+ * follows only edges after which the maximum is still attainable.
  */
 function findShortestWitness(
   { states, edgeLabels }: StateGraph,

@@ -55,7 +55,7 @@ function replayPrefix(
   return replayed.states.at(-1) ?? machine.initial;
 }
 
-/** The fault budgets after the branch, if the user enables faults. */
+/** The fault budgets that apply once the user branches off the trace with faults enabled. */
 const branchBudgets = createUniformBudgets(2);
 const branchLosses = 3;
 

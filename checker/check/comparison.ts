@@ -68,7 +68,7 @@ export async function computeProgressRow(
   );
   const [{ progress, explored }] = analyses;
   note("odds");
-  // The Markov chain needs term normalization, which a module may have ruled out.
+  // Skip the odds if a variant module has ruled out term normalization: the Markov chain needs it.
   const canNormalize =
     variant.rules.module === undefined || searchConfig.reductions.termNormalization;
   const hasTime = explored.stopReason !== "time" && !context.isInterrupted();
@@ -168,7 +168,10 @@ const addSearchStatistics = (
   depth: Math.max(row.depth, ...searches.map(({ depth }) => depth)),
 });
 
-/** A table cannot qualify its figures, so it shows odds only if they are exact for the row's own network. */
+/**
+ * Returns the odds if they are exact for the row's network, and otherwise null. A table cell has no
+ * room for the caveats that approximate odds need.
+ */
 function computeExactOdds(setup: ModelSetup): RecoveryTimeOdds | null {
   const { network } = overrideSearchConfig(defaultSearchConfig, syncNetworkOverrides);
   if (!isJsonEqual(setup.searchConfig.network, network)) return null;

@@ -38,8 +38,8 @@ export function createUnreducedStateMachine(cluster: ClusterTransitionSystem): S
 }
 
 /**
- * Normalizes the state of permanently crashed members. Their terms and logs fall ever further
- * behind, so a livelock would otherwise never repeat a state.
+ * Gives permanently crashed members the term, log and commit index of a running member. Otherwise
+ * they would fall ever further behind, and a livelock would never repeat a state.
  */
 function normalizeCrashedMembers(
   cluster: ClusterTransitionSystem,

@@ -24,9 +24,10 @@ const faultsOfAbsentMember = [
 ];
 
 /**
- * Tries to decide the requested properties that follow from a leader that never changes.
+ * Tries to prove that the leader never changes, which decides some of the requested properties.
  *
- * @returns A section in which they all hold, or null if the exact search has to decide them.
+ * @returns A report section in which those properties hold, or null if the exact search has to
+ *   decide them.
  */
 export async function evaluateAbsentMember(
   requestedSetup: ModelSetup,

@@ -39,7 +39,7 @@ export function createAsyncNetworkSetup(
  * Checks safety on every network. If the rules break an assumption of the search, every invariant is
  * unknown. For a variant module the search only looks for violations, so a run that finds none has no results.
  *
- * @returns The section, and whether the argument behind the search applies to the variant.
+ * @returns The report section, and whether the search's soundness argument applies to the variant.
  */
 export async function evaluateAsyncSafety(
   request: Omit<AsyncSafetyRequest, "step">,
@@ -98,7 +98,10 @@ export async function evaluateAsyncSafety(
   return { section, isApplicable: obstacle === null };
 }
 
-/** Returns the variant's step function. A module needs concrete timeouts; the shortest suffices, because clock drift is unbounded. */
+/**
+ * Returns the variant's step function. A variant module needs concrete timeouts, so it always gets
+ * the shortest one. That loses no executions, because clock drift is unbounded.
+ */
 function selectStep(variant: RaftVariant): AsyncSafetyRequest["step"] {
   const moduleStep = ensureVariantModuleLoaded(variant);
   if (moduleStep === null) return stepNodeUnfrozen;
@@ -110,7 +113,11 @@ function selectStep(variant: RaftVariant): AsyncSafetyRequest["step"] {
     );
 }
 
-/** Explains why a search without suspected violations does not verify safety, or returns null if it does. */
+/**
+ * Explains why the search cannot prove safety for these rules: they break an assumption or come
+ * from a variant module. Returns null otherwise, and also if a violation is suspected or a module's
+ * search stopped early, because the verdicts already say so.
+ */
 function describeObstacle(variant: RaftVariant, outcome: AsyncSafetyOutcome): string | null {
   const { suspected, brokenAssumption, stopReason, states } = outcome;
   if (suspected.length > 0) return null;

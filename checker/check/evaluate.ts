@@ -74,7 +74,8 @@ export async function evaluateProperties(
 ): Promise<Pick<CheckReport, "results" | "explorations">> {
   if (setup.variant.rules.module === undefined)
     return await runPlan(setup, requested, parentContext, write, pool);
-  // The searches of a module stay on this thread, where they share its audited transitions.
+  // Run a variant module's searches on this thread, so that they share the transitions that have
+  // already been computed and audited.
   return await withModuleSafeguards(setup, parentContext, async (model, context, note) => {
     const found = await runPlan(model, requested, context, write);
     const [first, ...others] = found.results;
@@ -306,7 +307,8 @@ function buildInvariantResult(
     trace === null && isComplete ? findInvariantVacuity(property, explored, relevant) : null;
   let verdict: Verdict = isComplete ? "holds" : "unknown";
   if (vacuity !== null) verdict = "vacuous";
-  // The timeout budget is part of the model for read properties. For all others it truncates the search.
+  // For read properties, the budget of timer expiries is part of the model. For any other property
+  // it truncates the search, so the absence of a violation proves nothing.
   if (searchConfig.network.timers === "free" && property.kind !== "reads") verdict = "unknown";
   if (trace !== null) verdict = "violated";
   const notes = [

@@ -38,7 +38,8 @@ export function rejectIneffectiveOptions(
   };
   for (const [name, problem] of findUnusableBudgets(setup)) {
     const count = budgets[name] ?? 0;
-    // Without free timers, timeouts and heartbeats are unlimited, so a limit of 0 would be ignored too.
+    // Reject even a limit of 0 on expiries or heartbeats: when clocks drive the timers, neither is
+    // counted, so the limit would be silently ignored.
     const isTimerLimit =
       (name === "expiries" || name === "heartbeats") && budgets[name] !== undefined;
     if ((count > 0 || isTimerLimit) && count !== inherited[name]) reject(name, problem);
@@ -86,11 +87,12 @@ export function findUnusableBudgets({
     flappingLinks = [],
     unlimitedFaults = false,
   } = scenario;
-  // A module does not affect which members are up, and its restart is checked when it is searched.
+  // Build the initial state without the variant module, which does not affect which members are up.
+  // The search checks later how the module handles a restart.
   const { module, ...rules } = { ...variant.rules, ...clusterSettingsOf(scenario) };
   const members = createInitialState(rules, scenario, searchConfig).localStates;
   const targets = members.filter(({ node }) => scenario.targets.includes(node.id));
-  // A member that is about to be added starts without spending a restart.
+  // A member that is about to be added can start even if the restart budget is 0.
   const mayStart =
     budgets.restarts > 0 ||
     (scenario.steps !== undefined && scenario.targets.includes(scenario.members));

@@ -6,13 +6,16 @@ import { startSearchClock } from "./search-context.ts";
 import type { SearchContext } from "./search-context.ts";
 import type { ModelSetup } from "./setup.ts";
 
-/** Most reductions are off for a module, and a counter without a cap has infinitely many states. */
+/**
+ * The default state limit for a variant module. Its search might otherwise never end, because most
+ * reductions are off and the module may have an unbounded counter.
+ */
 const defaultMaxStates = 3_000_000;
 
 /**
- * Runs `search`. A module gets a default state limit unless the user has set a limit. If it breaks
- * an assumption of term normalization, everything is searched again with concrete terms and a bound
- * on election rounds, and `search` receives a note for the report.
+ * Runs `search`. A module gets a default state limit unless the user has set a limit. If the module
+ * breaks an assumption of term normalization, everything is searched again with concrete terms and
+ * a bound on election rounds, and `search` receives a note for the report.
  */
 export async function withModuleSafeguards<T>(
   setup: ModelSetup,

@@ -36,13 +36,19 @@ import { createModelCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 
 export interface OddsOptions {
-  /** The durations, in seconds, whose tail probability to report. Defaults to the incident's. */
+  /**
+   * The durations, in seconds, whose tail probability to report. Default:
+   * `incidentDurationSeconds`.
+   */
   readonly atLeast?: readonly number[] | undefined;
   /** The state limit for each tick order. */
   readonly maxStates?: number | undefined;
 }
 
-/** The time for which the incident's cluster had no stable leader. */
+/**
+ * How long the cluster had no stable leader during the etcd 3.1.4 outage that is logged in
+ * test/traces/logs/samples/incident.txt.
+ */
 export const incidentDurationSeconds = 13;
 
 /** Tests whether every figure is exact, up to rounding. */
@@ -62,7 +68,8 @@ export function listUnscheduledFaults({ budgets, steps, unlimitedFaults }: Scena
 }
 
 /**
- * Resolves the options of `odds`. A budget has no probability, so an option can only set it to 0.
+ * Resolves the options of `odds`. The model assigns no probability to faults or client requests, so
+ * an option may set their budgets only to 0.
  *
  * @throws UsageError if an option is invalid or has no effect, or the scenario allows faults.
  */
@@ -185,7 +192,10 @@ interface ChainSolution {
   readonly approximations: readonly string[];
 }
 
-/** An election timeout too large to solve quickly is scaled up from this one, in ticks. */
+/**
+ * The election timeout, in ticks, that is solved and then scaled up if the requested timeout has
+ * too many states.
+ */
 const scalingBaseTicks = 12;
 
 /**
@@ -249,7 +259,10 @@ function solveAllOrders(
   };
 }
 
-/** Returns the default state limit per tick order. Five members have 120 orders instead of 6. */
+/**
+ * Returns the default state limit per tick order. It is lower for larger clusters, because five
+ * members have 120 tick orders where three have 6.
+ */
 const defaultMaxStates = (members: number): number => (members > 3 ? 4_000 : 14_000);
 
 /** Returns all orderings of distinct items. */
@@ -267,7 +280,10 @@ const listOddsAssumptions = (orders: number): readonly string[] => [
   "The peers of a member that has just restarted connect immediately.",
 ];
 
-/** The chain's schedule keeps the clocks together, so their skew needs no bound. */
+/**
+ * Creates the cluster for the Markov chain. Clock skew needs no bound here, because the chain ticks
+ * every member once per round.
+ */
 function createChainCluster(setup: ModelSetup): ClusterTransitionSystem {
   const oneEntryPerAppend = sendsSingleEntries(setup);
   return createModelCluster({

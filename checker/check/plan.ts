@@ -28,13 +28,19 @@ export interface PlannedSearch extends RequestedProperties {
 /** Symmetry is sound, because safety invariants compare members only with each other or with their earlier state. */
 const withSafetyReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true, abstraction: "safety" });
-/** Counters do not refer to members, so symmetry is sound. No abstraction is known to be. */
+/**
+ * Symmetry is sound, because counters do not refer to members. No abstraction is enabled, because
+ * none is known to preserve the counts.
+ */
 const withCounterReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true });
 /** Symmetry is sound, because the read property compares log indexes and refers to no particular member. */
 const withReadReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true, abstraction: "reads" });
-/** Symmetry is off, because a cycle of representatives may return with its members permuted. */
+/**
+ * Symmetry is off, because a cycle in the symmetry-reduced graph may correspond to an execution
+ * that ends with the members permuted, and so is not a cycle.
+ */
 export const withProgressReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: false, abstraction: "progress" });
 
@@ -49,15 +55,18 @@ const enableReductions = (
     ...(searchConfig.reductions.abstraction === "none" && { abstraction: "none" }),
   });
 
-/** A trace shows concrete states, and a violation in an abstraction must be confirmed without it. */
+/** Disables abstraction, to record a trace or to confirm a violation found in abstract states. */
 export const withoutAbstraction = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, { abstraction: "none" });
 
-/** Partial-order reduction can add needless steps, so the shortest counterexample is sought without it. */
+/** Disables partial-order reduction, which can add needless steps to a counterexample. */
 export const withoutPartialOrder = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, { por: false });
 
-/** The over-approximations and random walks step through concrete states, with no bound on campaigns. */
+/**
+ * Disables term normalization, partial-order reduction, symmetry and abstraction, without adding a
+ * bound on campaigns. The over-approximating searches and random walks need concrete states.
+ */
 export const withConcreteStates = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, {
     termNormalization: false,
@@ -67,8 +76,9 @@ export const withConcreteStates = (searchConfig: SearchConfig): SearchConfig =>
   });
 
 /**
- * A Markov chain chooses the next step itself, so it needs every interleaving. Normalized states do not
- * record how many entries a member lacks, so appends of single entries need concrete indexes.
+ * Selects the reductions for a Markov chain. Partial-order reduction is off, because the chain has
+ * its own schedule. With one entry per append, term normalization is off too, because a normalized
+ * state does not record how many entries a member lacks.
  */
 export const withMarkovChainReductions = (
   searchConfig: SearchConfig,
@@ -125,7 +135,7 @@ export function planSearches(
     { progress: progress.filter((property) => !catchUp.includes(property)) },
     withProgressReductions(searchConfig),
   );
-  // The progress abstraction would merge stable clusters whose logs differ.
+  // Check catch-up without the progress abstraction, which merges stable states whose logs differ.
   add({ progress: catchUp }, withoutAbstraction(withProgressReductions(searchConfig)));
   // A counter multiplies the number of states, so each gets its own search.
   for (const property of properties) {

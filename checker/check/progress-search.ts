@@ -19,16 +19,25 @@ export interface ProgressAnalysis extends FinishedSearch {
   readonly progress: ProgressFindings;
 }
 
-/** Smaller graphs are explored completely, which takes about a second and yields the shortest lasso. */
+/**
+ * The number of states at which a growing graph is first analyzed. A smaller graph is explored
+ * completely first, which takes about a second and yields a shorter lasso.
+ */
 const firstCheckpointStates = 50_000;
 
 /** Checkpoints are spaced geometrically, so together they cost about as much as the final analysis. */
 const nextCheckpoint = (states: number): number => states * (states < 1_000_000 ? 2 : 4);
 
-/** Up to this size, the search continues after a lasso with a constant leader, to find a clearer one with failed elections. */
+/**
+ * Below this many states, a lasso in which the leader never changes does not end the search,
+ * because a lasso with failed elections would be a clearer counterexample.
+ */
 const livelockSearchStates = 1_000_000;
 
-/** The share of the time for the requested network, if a search of a stricter one may follow. */
+/**
+ * The fraction of the time limit spent on the requested network. The rest is reserved for a second
+ * search on a stricter network.
+ */
 const requestedNetworkShare = 0.8;
 
 class AnalysisAborted extends Error {}
@@ -70,7 +79,10 @@ export async function runProgressAnalyses(
   return [primary, await searchAndAnalyze({ ...setup, searchConfig }, context, undecided)];
 }
 
-/** Returns the analysis of the requested network, unless only the stricter one refutes the finding. */
+/**
+ * Returns the analysis of the stricter network if it refutes the property, and otherwise that of
+ * the requested network.
+ */
 export function selectAnalysisForFinding(
   name: ProgressPropertyName,
   [primary, stricter]: readonly ProgressAnalysis[],
@@ -80,9 +92,9 @@ export function selectAnalysisForFinding(
 }
 
 /**
- * Stops at the first checkpoint at which every finding is refuted. A time limit or an interrupt also aborts a
- * running analysis. The findings of the previous checkpoint are reported then: they remain valid, because the
- * graph only grows.
+ * Explores the graph and analyzes it at each checkpoint, stopping early once every property is
+ * refuted. If a time limit or an interrupt aborts an analysis, the findings of the previous
+ * checkpoint are reported. They remain valid, because the graph only grows.
  */
 async function searchAndAnalyze(
   setup: ModelSetup,

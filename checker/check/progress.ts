@@ -112,7 +112,10 @@ function decideProperty(
   return { verdict: "holds", worst, reason: `at most ${formatMetric(worst)}`, evidence };
 }
 
-/** Withholds findings that are vacuous, that rely on omitted executions, or whose path has no concrete execution. */
+/**
+ * Withholds findings that are vacuous, that an execution missing from the model could contradict,
+ * or whose path has no concrete execution.
+ */
 export function withholdUnsupportedFindings(
   findings: ProgressFindings,
   search: FinishedSearch,
@@ -148,7 +151,8 @@ const noConcretePath = "no concrete execution follows the path";
 const maxWarmUpIterations = 8;
 
 /**
- * Records the trace of a finding, with a lasso's cycle repeated twice. Returns null if term normalization made the path spurious.
+ * Records the trace of a finding. The trace of a lasso ends with two iterations of its cycle.
+ * Returns null if term normalization made the path spurious.
  */
 function recordFindingTrace(
   { setup, cluster, explored }: FinishedSearch,

@@ -66,7 +66,7 @@ export async function runRandomWalks(
     walksStarted += 1;
     takenSteps += path.length;
     onWalk(walksStarted, takenSteps);
-    // Signals arrive only between turns of the event loop.
+    // Yield to the event loop, so that Ctrl-C can be handled.
     await new Promise((resolve) => setImmediate(resolve));
   }
   return { walks: walksStarted, steps: takenSteps, found, stopReason };
@@ -195,7 +195,10 @@ const listIndexPairs = (count: number): readonly (readonly number[])[] =>
     Array.from({ length: second }, (_unused, first) => [first, second]),
   ).flat();
 
-/** Pairs are tried up to this length; the effort grows with its square. */
+/**
+ * The longest counterexample from which pairs of actions are removed. The number of pairs grows
+ * quadratically with its length.
+ */
 const maxLengthForPairs = 40;
 
 /**

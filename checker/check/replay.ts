@@ -170,7 +170,10 @@ function keepsTicking(cluster: ClusterTransitionSystem, from: MachineState): boo
   return lastTick > maxSteps / 2;
 }
 
-/** Removes the time label from steps in stable states. Identifying a stable state requires a search. */
+/**
+ * Removes the time label from steps taken in stable states. This is slow, because it takes a search
+ * to decide whether a state is stable.
+ */
 const removeStableTime = (
   stepLabels: readonly number[],
   cluster: ClusterTransitionSystem,
@@ -293,7 +296,7 @@ function computeMetric(
   }
 }
 
-/** Checks that a witness has the count that its reason states. */
+/** Describes how a witness's actual count differs from the one in its `reason`, or returns null. */
 function findCountMismatch(
   { analysis }: ProgressProperty,
   reason: string,

@@ -1,5 +1,7 @@
 /**
- * Turns user input into the models to check. The command line, the library and sweeps all use this module, so they share one schema and one set of defaults. An option takes effect or is a usage error.
+ * Turns user input into the models to check. The command line, the library and sweeps all use this
+ * module, so they share one schema and one set of defaults. An option that would have no effect is
+ * a usage error.
  */
 
 import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
@@ -45,7 +47,8 @@ export const pickModelOptions = (options: object): ModelOptions =>
 /**
  * Validates the options and applies them to the variant and the scenario.
  *
- * @param defaults - A command's own defaults. They override the scenario and need not take effect.
+ * @param defaults - A command's own defaults. They override the scenario but, unlike `options`, are
+ *   not rejected if they have no effect.
  * @throws UsageError if an option is unknown, malformed, contradictory or without effect.
  */
 export function resolveModelOptions(

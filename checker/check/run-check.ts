@@ -22,19 +22,25 @@ export interface PlannedCheck extends CheckRequest {
   readonly asyncSafety?: {
     readonly setup: ModelSetup;
     readonly maxEntries: number;
-    /** The exact search checks safety only if this search does not apply to the rules. */
+    /**
+     * If true, the exact search checks safety only if the term-by-term search does not apply to the
+     * variant's rules.
+     */
     readonly replacesExact: boolean;
-    /** A violation ends the check, because the user has not named any other property. */
+    /** Whether a violation ends the whole check. This is so if the user named no properties. */
     readonly stopsOnViolation: boolean;
   };
 }
 
-/** Two entries suffice for every mutant, including Figure 8 of the Raft paper. */
+/** Two log entries expose every mutant's bug, including the one in Figure 8 of the Raft paper. */
 const defaultMaxEntries = 2;
 
 const timingOptions = ["tickMs", "electionTick", "electionTimeout"];
 
-/** Any other option describes faults, bounds or reductions of the exact search. */
+/**
+ * The options with which the term-by-term search can replace the exact one. Any other option sets
+ * faults, bounds or reductions, which only the exact search honours.
+ */
 const asyncSafetyOptions = ["network", "delay", "members", "preVote", ...timingOptions];
 
 /**
@@ -115,7 +121,8 @@ export async function runCheck(
       sections.push(section);
     }
     if (isViolated && asyncSafety.stopsOnViolation) return sections;
-    // If the argument does not apply to these rules, the exact search may still find a violation.
+    // If the term-by-term search does not apply to these rules, leave the invariants to the exact
+    // search, which may still find a violation.
     if (isViolated || (asyncSafety.replacesExact && isApplicable)) removeDecided(section);
   }
 
@@ -136,7 +143,7 @@ export async function runCheck(
       return write(trace, verdict);
     };
     const found = await evaluateProperties(setup, remaining, context, saveTrace, pool);
-    // Parallel searches end in any order.
+    // Parallel searches finish in any order, so sort the counterexamples to match the results.
     const order = found.results.map(({ property }) => property);
     counterexamples.sort((a, b) => order.indexOf(a.property) - order.indexOf(b.property));
     sections.push({

@@ -60,7 +60,8 @@ export const workerResourceLimits = (): ResourceLimits => ({
 const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 48) * 2 ** 20;
 
 /**
- * V8 collects before the heap grows halfway to its limit, so a heap this full is mostly live data.
+ * The fraction of the heap limit at which a search stops. V8 collects garbage before using half of
+ * the remaining headroom, so a heap this full is mostly live data.
  */
 const heapShare = 0.85;
 
@@ -191,7 +192,8 @@ export function formatSearchProgress({
 const repeatedSignalWindowMs = 500;
 
 /**
- * Runs searches with progress on standard error. The first Ctrl-C aborts the signal: searches stop, and the command prints its partial results. The second one ends the process.
+ * Runs searches with progress on standard error. The first Ctrl-C aborts the signal: searches stop,
+ * and the command prints its partial results. A second Ctrl-C ends the process.
  */
 export async function runInterruptibleSearch<Result>(
   options: SearchLimitOptions & { readonly quiet: boolean },

@@ -105,7 +105,7 @@ export function buildModelSetup(
       `${variant.name}: reads on the async network abstract from timers, which is not checked for a variant module; use --network sync or --delay N.`,
     );
   }
-  // This rule identifies hashicorp/raft, whose read protocol is not modeled.
+  // Only hashicorp/raft has free-running timers. Reject reads for it: they are not modeled.
   const allRules = [variant.rules, ...Object.values(scenario.memberOverrides ?? {})];
   if (
     allRules.some(({ followerTimer }) => followerTimer === "freeRunning") &&
@@ -274,7 +274,7 @@ function buildSearchConfig(given: SearchConfigOverrides, { expiries }: FaultBudg
     given.termNormalization === false ? defaultMaxCampaignsWithoutNormalization : null;
   const skew = given.skew ?? (given.delay === "async" ? "async" : 1);
   const config = overrideSearchConfig(defaultSearchConfig, { maxCampaigns, ...given, skew });
-  // Free timers bound the number of timeouts, so they are used only if that bound was stated.
+  // Free timers may expire at any time, but only `expiries` times, so they need that budget.
   const hasFreeTimers = given.delay === "async" && skew === "async" && expiries !== undefined;
   return hasFreeTimers ? overrideSearchConfig(config, { timers: "free" }) : config;
 }

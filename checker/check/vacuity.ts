@@ -74,7 +74,8 @@ function findWithheldVerdict(
   ) {
     return { verdict: "unknown", reason: "all members can be down, and time is not counted then" };
   }
-  // A partitioned member that may not campaign cannot tick, and bounded skew then stops every clock.
+  // A partitioned member that has used up `soloCampaigns` cannot tick, and bounded skew then stops
+  // every other clock. Unless the partition heals, this can hide violations.
   const { budgets, targets, unlimitedFaults, cluster = [] } = setup.scenario;
   const isolated = cluster.flatMap(({ condition }, i) => (condition === "isolated" ? [i + 1] : []));
   const hasEnoughHeals =
@@ -97,8 +98,8 @@ function findWithheldVerdict(
 }
 
 /**
- * Tests whether a state is reachable after which no tick can complete. No timeout expires there, so
- * any leader would appear to be stable.
+ * Tests whether the cluster can reach a state from which time never advances. No timeout expires
+ * there, so any leader would appear to be stable.
  */
 function hasTimelock({ graph }: ClusterSearchResult): boolean {
   if (graph === null) return false;
@@ -106,7 +107,7 @@ function hasTimelock({ graph }: ClusterSearchResult): boolean {
   return checkAlwaysReachable(graph, canTick, { excludedLabels: 0 }).kind === "violated";
 }
 
-/** Returns the notes that qualify a verdict where timeouts are budgeted instead of timed. */
+/** Returns the caveats for a model in which a budget, not a clock, limits the timer expiries. */
 export function describeTimeoutBudgets({
   scenario: { budgets },
   searchConfig,

@@ -41,7 +41,7 @@ export interface BugsCommandOptions {
 /** The result of one known bug's scenario under one variant. */
 export interface KnownBugResult {
   readonly knownBug: KnownBug;
-  /** Whether the variant is the bug's fix. */
+  /** Whether this result is for the variant that has the fix. */
   readonly isFix?: boolean;
   readonly result: PropertyResult;
   readonly summary: CheckConfigurationSummary;

@@ -46,7 +46,7 @@ interface Network {
   readonly options: ModelOptions;
 }
 
-/** Models that count ticks have far more states, so they get one read and a short timeout. */
+/** Timed networks have far more states, so they are limited to one read and a short timeout. */
 const timedOptions = { scenario: "reads", electionTick: 3, reads: 1, readRetries: 0 } as const;
 
 const networks: readonly Network[] = [
@@ -154,7 +154,10 @@ function rejectOtherOptions(
   }
 }
 
-/** Returns the variant with each read mode. etcd's library rejects lease reads without CheckQuorum. */
+/**
+ * Returns the variant and, if it has CheckQuorum, a copy with lease reads. etcd's library rejects
+ * lease reads without CheckQuorum.
+ */
 const listReadModes = (variant: RaftVariant): readonly RaftVariant[] =>
   usesLeaseReads(variant) || !variant.rules.checkQuorum
     ? [variant]

@@ -148,7 +148,8 @@ async function runComparison(
         for (const line of formatTextTables(finishedRows(unprinted.shift() ?? []))) out(line);
       }
     };
-    // Start with the last and the first built-in variant, which take longest.
+    // Start each group's last job first. Of the default variants, the last and the first take
+    // longest, so they should not be left until the end.
     const ordered = groupByNetwork(jobs).flatMap((subset) => [
       ...subset.slice(-1),
       ...subset.slice(0, -1),
@@ -211,7 +212,10 @@ async function runRowJobs(
     if (parts.length < listSearchesOfRow(job).length) onRow(assembleRow(job, parts));
 }
 
-/** The searches of a module stay on one thread, where they share its audited transitions. */
+/**
+ * Lists the searches that make up a row. A variant module gets a single job, so that its searches
+ * share the transitions that have already been computed and audited.
+ */
 const listSearchesOfRow = ({ setup }: AnalysisJob): readonly string[] =>
   setup.variant.rules.module === undefined ? ["progress", "safety"] : ["compare"];
 

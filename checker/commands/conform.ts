@@ -21,7 +21,7 @@ interface Counts {
   readonly differences: number;
 }
 
-/** Prints the first mismatch of each trace, then the totals. Returns 1 if there is any, else 0. */
+/** Prints the first mismatch of each trace, then the totals. Returns 1 on any mismatch, else 0. */
 export async function runConformCommand(
   paths: readonly string[],
   out: (line: string) => void,

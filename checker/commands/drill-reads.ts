@@ -20,7 +20,7 @@ interface StaleReadDrillOptions {
 
 export interface StaleReadDrillResult {
   readonly text: string;
-  /** 1 if a read was stale, 3 if no run could have shown that, otherwise 0. */
+  /** 1 if a read was stale, 3 if no write succeeded in any run (inconclusive), otherwise 0. */
   readonly exitCode: number;
   readonly histories: readonly (readonly ClientHistoryEntry[])[];
 }

@@ -70,7 +70,7 @@ export async function runDrillCommand(
   validateDrillTiming(heartbeatMs, electionMs);
   const program = inspectEtcdBinary(options.etcd);
   const { fault } = options;
-  // A drill takes a while, so the directory is checked first.
+  // Check that the output directory is writable now, rather than after a long drill.
   if (folder !== undefined) {
     withWriteErrors(() => {
       ensureDirectory(folder);
@@ -115,7 +115,10 @@ export async function runDrillCommand(
   return rows.some(isStaleReadCheckInconclusive) ? 3 : 0;
 }
 
-/** Runs the stale read drill. Returns 1 if a linearizable read was stale. */
+/**
+ * Runs the stale read drill. Returns 1 if a linearizable read was stale, 3 if the drill was
+ * inconclusive, and otherwise 0.
+ */
 async function runReadDrill(
   program: EtcdBinary,
   options: DrillCommandOptions,
@@ -342,7 +345,8 @@ export function inspectEtcdBinary(path: string): EtcdBinary {
       `--etcd ${path}: is not an etcd executable: --version printed no etcd version.`,
     );
   }
-  // Servers run in their own directory. A bare name is looked up in PATH.
+  // Make a relative path absolute, because each server runs in its own directory. Leave a bare name
+  // to be looked up in PATH.
   const absolute = path.includes("/") ? resolve(path) : path;
   if (/^3\.([1-9]|\d\d)\./.test(version)) return { path: absolute, version };
   throw new UsageError(`--etcd ${path}: is version ${version}; a drill needs 3.1 or newer.`);

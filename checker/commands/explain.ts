@@ -30,7 +30,10 @@ export interface ExplainCommandOptions {
   readonly member: readonly string[];
   /** The version to assume for members whose logs do not state it. */
   readonly etcdVersion?: string;
-  /** Whether to compute the model's predictions. Defaults to the value of `full`. */
+  /**
+   * Whether to compute the model's predictions. By default, the effect of the advice is predicted,
+   * and the odds of each episode are added only with `full`.
+   */
   readonly model?: boolean;
   readonly quiet: boolean;
 }
@@ -152,13 +155,16 @@ async function ownHistory(
   );
 }
 
-/** Longer lines are hard to read. */
+/** The maximum width of the summary, even on a wider terminal. */
 const widest = 100;
 
 const shortLines = (explanation: Explanation): readonly string[] =>
   renderDiagnosisSummary(explanation, Math.min(getTerminalWidth(), widest), terminalColors.bold);
 
-/** Which predictions to compute: the effect of the advice, and the slower odds of each episode. */
+/**
+ * Which predictions to compute: `gain` is the effect of the recommended settings, and `episodes`
+ * the odds of each episode in the logs, which take longer to compute.
+ */
 interface ModelUse {
   readonly gain: boolean;
   readonly episodes: boolean;
@@ -171,7 +177,7 @@ export const explainHistoryWithOdds = (
   progress: ProgressReporter,
 ): Explanation =>
   explainHistory(history, {
-    // Five members take ten times as long.
+    // Predict the effect only for three members, because five take ten times as long.
     effectModel: gain
       ? (query) => (query.members === 3 ? oddsFor(query, gainStatesMax) : null)
       : null,
@@ -206,7 +212,10 @@ function createRejoinModel(progress: ProgressReporter): RejoinOddsProvider {
 /** Above these limits, computing the odds takes too long. */
 const electionTickMax = 20;
 const statesOfFive = 2_000;
-/** The state limit per tick order. With three members it takes under two CPU seconds. */
+/**
+ * The state limit per tick order for predicting the effect of the advice. It keeps a prediction for
+ * three members under two CPU seconds.
+ */
 const gainStatesMax = 900;
 
 function oddsFor(

@@ -43,7 +43,7 @@ export interface ReplayCommandOptions {
   readonly variant?: string;
 }
 
-/** Replays a trace and checks its property again. Returns 0 if it conforms and 1 if not. */
+/** Replays a trace and rechecks its property. Returns 0 if the model confirms the trace, else 1. */
 export async function runReplayCommand(
   path: string,
   out: (text: string) => void,

@@ -1,6 +1,6 @@
 /**
- * The formats of `export --to`. The command line needs only their names, so each imports its code when
- * used.
+ * The formats of `export --to`. Each exporter imports its code on demand, because the command line
+ * needs only names and descriptions at startup.
  */
 
 import type { Trace } from "../../traces/schema/documents.ts";

@@ -11,10 +11,16 @@ export interface LiveLogSource {
   readonly onStart: NonNullable<LogReadOptions["onStart"]>;
 }
 
-/** Input that ends within this time is a finished log, for which only the final diagnosis is printed. */
+/**
+ * The delay before the first update. Input that ends sooner is treated as a complete log, and gets
+ * only the final diagnosis.
+ */
 const firstUpdateMs = 3000;
 const updateIntervalMs = 250;
-/** Each update analyzes all retained lines. Waiting this many times as long bounds its share of the CPU. */
+/**
+ * The minimum pause after an update, as a multiple of that update's duration. Each update analyzes
+ * all retained lines, so updates could otherwise take up the whole CPU.
+ */
 const backoffFactor = 10;
 
 /**

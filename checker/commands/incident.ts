@@ -22,7 +22,10 @@ export interface IncidentCommandOptions {
   readonly quiet: boolean;
 }
 
-/** The incident's log is a test sample in the repository, and is next to the bundle in the installed package. */
+/**
+ * The log of the etcd 3.1.4 outage. It is a test sample in the repository, and is shipped next to
+ * the bundle in the installed package.
+ */
 const incidentLogPath = fileURLToPath(
   new URL(
     isRunningFromSource ? "../../test/traces/logs/samples/incident.txt" : "incident.txt",

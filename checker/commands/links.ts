@@ -45,10 +45,13 @@ export interface LinksCommandOptions {
 }
 
 const defaultElectionTick: Readonly<Record<number, number>> = { 3: 10, 5: 5 };
-/** A state must fit into one number, which limits the timeout. */
+/**
+ * The longest election timeout for each cluster size. The analysis packs all timers into one
+ * number, which a longer timeout would overflow.
+ */
 const maxElectionTick: Readonly<Record<number, number>> = { 3: 50, 5: 7 };
 
-/** The number of the initial leader (scenarios.ts). */
+/** The member that leads initially in the leader-crash scenario (scenarios.ts). */
 const leader = 3;
 
 /** Prints the table, and returns exit code 3 if a search was incomplete or interrupted, otherwise 0. */
@@ -192,7 +195,7 @@ function analyzePattern(
   const nameOf = (processIndex: number): string =>
     defaultMemberIdentities(members)[processIndex]?.name ?? "";
   const quorumConnected = findQuorumConnectedMembers(localStates);
-  // Winning an election and remaining leader both require responses from a majority.
+  // If no member is connected to a quorum, none can become or remain leader, so skip the search.
   const found =
     quorumConnected.length === 0
       ? {

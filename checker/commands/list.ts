@@ -12,7 +12,7 @@ import { wrapText } from "../../traces/util/format.ts";
 import { UsageError } from "../usage-error.ts";
 import { traceExporters } from "./exporters.ts";
 
-/** Variants that only switch options of a release. */
+/** Variants that differ from an etcd release only in its options, such as etcd-3.1.4+prevote. */
 const combinations = etcdVariants.filter(({ name }) => name.includes("+"));
 const switches = ["termNormalization", "por", "symmetry", "abstraction"];
 

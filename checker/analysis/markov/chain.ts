@@ -14,7 +14,7 @@ import type { TickOutcome } from "./schedule.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 
 export interface MarkovChainBuilder {
-  /** Builds the chain for one tick order. `isTruncated` is true if it exceeds the state limit. */
+  /** Builds the chain for one tick order. `isTruncated` means that it exceeded the state limit. */
   readonly build: (order: readonly number[]) => MarkovChain & { readonly isTruncated: boolean };
   /** Returns the bounds that canonicalization hit. If there are any, probabilities are inexact. */
   readonly boundHits: () => readonly string[];

@@ -4,7 +4,10 @@
 
 import { meanBy, sum, sumBy } from "es-toolkit";
 
-/** A sparse distribution, sorted by ticks, with the probability mass that has no finite time. */
+/**
+ * A sparse distribution of recovery times, sorted by ticks. Executions that never stabilize or were
+ * truncated have no time, and are accounted for separately.
+ */
 export interface TickDistribution {
   readonly pairs: readonly (readonly [ticks: number, probability: number])[];
   readonly neverStableProbability: number;
@@ -43,14 +46,14 @@ export const toTickDistribution = ({
   truncatedProbability,
 });
 
-/** Tests whether every execution terminates and none was truncated. */
+/** Tests whether, up to rounding, every execution stabilizes and none was truncated. */
 export const isCompleteDistribution = ({
   neverStableProbability,
   truncatedProbability,
 }: Omit<TickDistribution, "pairs">): boolean =>
   neverStableProbability <= probabilityTolerance && truncatedProbability <= probabilityTolerance;
 
-/** Returns the mean, or null if some executions never terminate or were truncated. */
+/** Returns the mean, or null if some executions never stabilize or were truncated. */
 export const computeMeanTicks = (distribution: TickDistribution): number | null =>
   isCompleteDistribution(distribution)
     ? sumBy(distribution.pairs, ([ticks, probability]) => ticks * probability)
@@ -148,7 +151,10 @@ export interface MarkovChain {
 export interface MarkovTransition {
   readonly to: number;
   readonly probability: number;
-  /** The expected number of elections in this round. If it is positive, an election is certain. */
+  /**
+   * The expected number of elections in this round. Outcomes with and without an election are never
+   * merged, so a positive value means that at least one election occurs.
+   */
   readonly elections: number;
   readonly campaigns: number;
   readonly stepDowns: number;

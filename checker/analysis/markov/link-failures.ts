@@ -121,8 +121,8 @@ function findWorstCaseTicks({ graph, lengths }: TickRoundGraph): StabilizationTi
 const maxRounds = 10_000;
 const negligibleProbability = 1e-12;
 /**
- * The mean ignores truncated executions, so it is reported only if their probability is at most
- * this.
+ * The largest probability of truncation at which the mean is still reported. The mean ignores
+ * truncated executions, so it would be misleading beyond this.
  */
 const maxTruncatedProbability = 1e-3;
 
@@ -228,7 +228,7 @@ export function markUnreachableMembersDown(members: readonly Member[]): readonly
 /**
  * Creates a test for stability between ticks, when no message is in flight. A cluster is stable if
  * its leader has two-way links to a majority, and every member linked to it follows it and will not
- * time out before the next heartbeat. This condition is invariant:
+ * time out before the next heartbeat. Once this condition holds, it holds forever:
  *
  * - A member ticks at most twice between heartbeats, so no follower times out and the leader passes
  *   every quorum check.

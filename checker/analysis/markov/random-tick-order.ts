@@ -383,7 +383,7 @@ function createOutcomeCache(
     codeMaps.set(key, codeMap);
     return codeMap;
   };
-  // A larger id would make `pack` exceed 2^53 and merge distinct states.
+  // Treat larger ids as out of bounds: `pack` would exceed 2^53 and merge distinct states.
   const maxUntimedId = Math.floor(Number.MAX_SAFE_INTEGER / timers.length ** processCount) - 1;
   const outcomeCache = new Map<number, readonly EncodedTickOutcome[]>();
   return (untimed, processIndex, regionBits) => {

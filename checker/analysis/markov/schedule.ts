@@ -37,7 +37,10 @@ export function tickAndDeliverAll(
   return tickMember(cluster, start, processIndex).flatMap((branch) => deliverAll(cluster, branch));
 }
 
-/** Performs the tick advance of restarted members and delivers all resulting messages. */
+/**
+ * Fast-forwards the election ticks of restarted members, as etcd does once their peers connect, and
+ * delivers all resulting messages.
+ */
 export function connectRestartedMembers(
   cluster: ClusterTransitionSystem,
   members: readonly Member[],
@@ -169,7 +172,7 @@ function deliverAll(cluster: ClusterTransitionSystem, branch: Branch): readonly 
   );
 }
 
-/** Caches the member for each step result, so that equal members are identical objects. */
+/** Reuses one member object per step result, so that caches keyed by object identity get hits. */
 const memberCache = new WeakMap<object, Member>();
 
 /** Steps one member. If timeouts are drawn eagerly, each draw is an equally likely branch. */

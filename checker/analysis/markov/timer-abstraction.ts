@@ -125,8 +125,8 @@ export function createTimerAbstraction(
 }
 
 /**
- * Resets a member's timer. It also clears the votes, because no response is in flight between
- * ticks.
+ * Resets a member's timer and clears its vote tally. No response is in flight between ticks, so the
+ * tally can no longer decide an election.
  */
 const toUntimedMember = memoizeByObject((member: Member): Member => {
   const { node, ...others } = withTimer(member, resetTimer);
@@ -210,7 +210,7 @@ export function concretizeTimer(
   if (after.timeout === referenceElectionTick)
     return createUndrawnTimer(electionTick, elapsed, electionTick);
   if (!after.isOpen) return { elapsed, timeout: before.elapsed + 1, isOpen: false };
-  // If the timer passes its lower bound without expiring, the bound rises.
+  // If the timer reaches the lower bound of its undrawn timeout without expiring, raise the bound.
   const hasPassedBound = before.isOpen && elapsed > 0 && elapsed >= before.timeout;
   return hasPassedBound
     ? createUndrawnTimer(elapsed + 1, elapsed, electionTick)
