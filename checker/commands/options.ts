@@ -124,7 +124,7 @@ export const collectRepeatedOption = (
 
 const parseCount = createIntegerParser(0);
 
-/** Creates `--format`; the first name is the default. */
+/** Creates the `--format` option. The first of `names` is its default. */
 export const createFormatOption = (
   subject: string,
   ...names: readonly [string, ...string[]]
@@ -169,7 +169,7 @@ export const addModelOptions = (command: Command): Command =>
       .option("--loss <n>", searchOptionDescriptions.loss, parseCount),
   );
 
-/** Adds the same options, with lists allowed for those that a comparison can vary. */
+/** Like `addModelOptions`, but the options that a comparison can vary accept several values. */
 export const addMultiValueModelOptions = (command: Command): Command =>
   addFaultOptions(
     addInitialStateOptions(command)
@@ -257,7 +257,10 @@ const addFaultOptions = (command: Command): Command => {
   return addReductionOptions(command);
 };
 
-/** Reductions are on wherever they are sound. Their switches are documented by `list reductions` only. */
+/**
+ * Adds the flags that switch reductions on or off. They are hidden from `--help`, because each
+ * reduction is on by default wherever it is sound; `quorate list reductions` documents them.
+ */
 function addReductionOptions(command: Command): Command {
   command.addOption(new Option("--timeouts <when>").choices(["lazy", "eager"]).hideHelp());
   for (const name of ["term-normalization", "por", "symmetry", "abstraction"]) {

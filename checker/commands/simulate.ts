@@ -195,7 +195,10 @@ function resolveSimulationModel(name: string, options: SimulateCommandOptions): 
   return { ...setup, searchConfig: withConcreteStates(setup.searchConfig) };
 }
 
-/** Returns the named invariants. The default is safety, and linearizability if clients read. */
+/**
+ * Returns the named invariants. If none is named, returns the safety invariants, plus
+ * LinearizableReads if the scenario has reads.
+ */
 function resolveSimulatedProperties(
   names: readonly string[],
   setup: ModelSetup,

@@ -71,7 +71,10 @@ function createShutdownSignal(): AbortSignal {
   return abort.signal;
 }
 
-/** Runs `sweep`. Returns 1 for a violation, 3 for an unknown result, and 0 otherwise. */
+/**
+ * Runs `sweep`. Returns the exit code: 2 if a job failed with a usage error, else 1 for a
+ * violation, else 3 for a missing or unknown result, else 0.
+ */
 export async function runSweepCommand(
   path: string,
   options: SweepCommandOptions,
@@ -168,7 +171,7 @@ const isViolated = (result: SweepJobResult): boolean =>
     : result.format === "quorate-report" &&
       result.results.some(({ verdict }) => verdict === "violated");
 
-/** Tests whether the job's own command would exit with 3. */
+/** Tests whether a result is inconclusive, so that the equivalent command would exit with 3. */
 function isUndecided(result: SweepJobResult): boolean {
   switch (result.format) {
     case "quorate-comparison":

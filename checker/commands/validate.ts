@@ -34,7 +34,7 @@ export interface ValidateCommandOptions {
   readonly out?: string;
   /** In milliseconds. */
   readonly heartbeatInterval?: number;
-  /** The limit for each episode. */
+  /** The maximum number of states to search for each episode. */
   readonly maxStates?: number;
 }
 
@@ -142,7 +142,10 @@ async function writeMatchingTraces(
   return matches;
 }
 
-/** Names the election lines for which no trace is searched, or returns null if there are none. */
+/**
+ * Returns a note about the election lines outside every episode, which no trace covers, or null if
+ * there are none.
+ */
 function describeSkippedLines(history: LogHistory, episodes: readonly LogEpisode[]): string | null {
   const skipped = listLinesOutsideEpisodes(history, episodes);
   const place = skipped.at(-1)?.line.location;
@@ -196,8 +199,8 @@ function resolveTimers(
 }
 
 /**
- * Returns the verdict on the given variant, or the likeliest one, and which other variants explain
- * all lines.
+ * Validates the logs against the given variant or, for "auto", against the likely variant that
+ * matches them best. The report also lists the other variants that match at least as well.
  */
 export function validateAgainstVariants(
   history: LogHistory,

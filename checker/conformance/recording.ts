@@ -151,7 +151,7 @@ const header = Type.Object({
   /** The messages that are initially in flight, numbered from 1. */
   inFlight: Type.Optional(Type.Array(message)),
 });
-/** The first line of a trace. */
+/** The first line of each trace in a recording: the configuration and the initial states. */
 export type RecordingHeader = InferReadonly<typeof header>;
 
 /** The result of an action on a node. After a panic, `after` and `sent` are absent. */
@@ -284,7 +284,9 @@ function validateAction(
   return line;
 }
 
-/** Returns the rules of a library version, or null if it is not modeled. */
+/**
+ * Returns the rules of a version of etcd's Raft library, or null if that version is not modeled.
+ */
 export function findRulesForLibraryVersion(version: string): VersionRules | null {
   const known = [
     [/^3\.1\.4$/, etcd314Rules],

@@ -69,7 +69,7 @@ function addMessage(cluster: ReplayState, message: Message): number {
 /**
  * Creates a replayer for the trace that begins with `header`.
  *
- * @param rules - Defaults to those of the recorded version.
+ * @param rules - The rules to replay with. They default to the rules of the recorded version.
  */
 export function createRecordingReplayer(
   header: RecordingHeader,

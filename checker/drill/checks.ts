@@ -38,10 +38,11 @@ import { electionTickOf } from "./servers.ts";
 import type { EtcdServerSettings } from "./servers.ts";
 
 /**
- * State limits by expected result. A livelock is found early, but a bound needs a complete search.
+ * The state limit of a search, by whether its worst case is expected to be bounded. A small search
+ * finds a livelock, but proving a bound requires a complete search.
  */
 const maxStates = { unbounded: 400_000, bounded: 3_000_000 } as const;
-/** If a search takes longer than this, its bounds are reported as unknown. */
+/** A search stops after this time, and the worst cases that it has not decided are unknown. */
 const maxSeconds = 60;
 
 /**
@@ -104,7 +105,10 @@ function createWorstCaseLookup(
   return (metric) => worst.find(({ name }) => name === metric)?.worst ?? null;
 }
 
-/** The tolerance of a measured time, in ticks. The clocks of real members are not in phase. */
+/**
+ * How far a measured time may differ from the model's, in ticks, because real members do not tick
+ * in phase.
+ */
 const toleranceTicks = 1;
 /** A measurement with a lower probability than this is taken to contradict the model. */
 const minProbability = 1e-5;

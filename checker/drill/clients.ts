@@ -211,8 +211,8 @@ export function countClientOperationOutcomes(history: readonly ClientHistoryEntr
 }
 
 /**
- * Tests whether the clients lacked a successful write or read, so that a stale read could not have
- * been detected.
+ * Tests whether no write or no linearizable read succeeded, in which case the absence of stale
+ * reads proves nothing.
  */
 export const isStaleReadCheckInconclusive = ({
   clients,

@@ -37,11 +37,16 @@ interface DrillClusterOptions {
   readonly onProgress: (message: string) => void;
 }
 
-/** A cluster uses a few percent of a core. This leaves enough headroom for timely heartbeats. */
+/**
+ * How many clusters run at once on each core. A cluster uses only a few percent of a core, so
+ * heartbeats are still sent on time.
+ */
 const clustersPerCore = 4;
-/** The request timeout, in election timeouts. It is longer than an election. */
+/** The timeout of a client request, in election timeouts. It lets a request outlast an election. */
 const clientTimeouts = 4;
-/** This limits the length of the logs, and so the time that validation takes. */
+/**
+ * The maximum number of runs on one cluster. It keeps the logs short enough to validate quickly.
+ */
 const runsPerCluster = 20;
 
 /** Runs each task `options.runs` times. Returns one result per cluster, in order of completion. */

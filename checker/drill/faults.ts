@@ -43,7 +43,7 @@ const createPauseScenario = (pauseTicks: number): ScenarioFile => ({
 
 /** Followers receive a heartbeat every tick, so a pause of half a timeout causes no campaign. */
 const shortPauseTicks = (electionTick: number): number => Math.floor(electionTick / 2);
-/** This pause exceeds every randomized election timeout. */
+/** A pause of two timeouts exceeds every randomized timeout, so some follower campaigns. */
 const longPauseTicks = (electionTick: number): number => 2 * electionTick;
 
 export const drillFaults: Readonly<Record<DrillFaultName, DrillFault>> = {

@@ -12,7 +12,10 @@ export const ksTestSignificanceLevel = 0.01;
 /** With fewer runs, the critical value exceeds 0.3 and the test has little power. */
 export const minRunsForKsTest = 30;
 
-/** Overload affects long runs more often than short ones, so excluding many would bias the test. */
+/**
+ * The largest fraction of runs that may be excluded because the machine was overloaded. Overload
+ * affects long runs more often than short ones, so excluding more would bias the test.
+ */
 const maxOverloadedFraction = 0.1;
 
 export interface ComparableDrillRuns {
@@ -26,7 +29,8 @@ export interface ComparableDrillRuns {
 
 /**
  * Selects the runs that match the model's scenario, in which the partitioned member returns with a
- * stale log and at most one term ahead. A real member may have campaigned twice.
+ * stale log and at most one term ahead. A real member may campaign twice while it is partitioned;
+ * such runs are excluded, as are those on an overloaded machine.
  */
 export function selectComparableDrillRuns({
   fault,

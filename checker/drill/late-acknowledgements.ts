@@ -13,11 +13,11 @@ import { waitForStableLeader, waitForClusterCondition } from "./nemesis.ts";
 import type { TrafficInterceptor } from "./proxy.ts";
 import type { DrillCluster, EtcdServerSettings } from "./servers.ts";
 
-/** This wait allows exactly one retry of the ReadIndex request (etcd's `readIndexRetryTime`). */
+/** Long enough for exactly one retry of the ReadIndex request (etcd's `readIndexRetryTime`). */
 const retryWaitMs = 750;
-/** This wait allows a server to pass a client's read to Raft. */
+/** Long enough for a server to pass a client's read to Raft. */
 const readWaitMs = 30;
-/** This wait allows the leader to process the released messages. */
+/** Long enough for the old leader to process the released messages. */
 const deliveryWaitMs = 150;
 
 interface HeldMessage {
@@ -91,7 +91,7 @@ function hasReadIndex(bytes: Buffer): boolean {
 /** An upper bound on the size of a MsgReadIndex, which is a few dozen bytes. */
 const maxReadIndexBytes = 1024n;
 
-/** Runs the schedule once and returns the client history, which may contain a stale read. */
+/** Makes one attempt to provoke the stale read of etcd#20418, and returns the client history. */
 export async function attemptStaleReadOnCluster(
   cluster: DrillCluster,
   delayer: MessageDelayer,

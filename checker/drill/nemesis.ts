@@ -16,11 +16,17 @@ const nsPerMs = 1e6;
 /** Thrown when a server exits unexpectedly or the cluster stops making progress. */
 export class DrillClusterError extends Error {}
 
-/** A member without a leader campaigns within this many election timeouts. */
+/**
+ * How long the logs must show no election for a leader to count as stable, in election timeouts. A
+ * member without a leader would campaign within that time.
+ */
 const quietTimeouts = 2;
 /** The drill gives up waiting after this many election timeouts. */
 const maxWaitTimeouts = 100;
-/** This wait lets a new term reach the disk, but is too short for a second campaign. */
+/**
+ * How long to wait after a campaign is logged, in heartbeat intervals: long enough for the new term
+ * to reach the disk, but too short for a second campaign.
+ */
 const persistHeartbeats = 2;
 /** A killed member stays down for this many election timeouts, so that its messages drain. */
 const downtimeTimeouts = 1;
@@ -37,7 +43,8 @@ interface FaultContext {
 }
 
 /**
- * Waits for a stable leader, injects the fault and measures the result. A cluster can be reused.
+ * Waits for a stable leader, injects the fault and measures the recovery. It may be called
+ * repeatedly on the same cluster.
  *
  * @throws DrillClusterError if the cluster does not recover.
  */
@@ -59,7 +66,7 @@ export async function injectFaultAndMeasureRecovery(
   const duringFault = await injectFault(context, injected);
   const healed = fault.recovery === "never" ? injected : await healFault(context);
   eventLoopDelay.disable();
-  // A paused leader logs late heartbeats even on an idle machine.
+  // Late heartbeats indicate overload, unless the fault itself paused the leader.
   const hadLateHeartbeat =
     fault.target !== "leader" &&
     serverEvents.slice(eventsBefore).some(({ kind }) => kind === "heartbeatLate");
@@ -92,7 +99,7 @@ async function injectFault(
       `${follower} to campaign`,
       () => count(campaignKind) > 0,
     );
-    // etcd logs a new term before it persists it.
+    // etcd logs a new term before persisting it, so killing the member now could lose the term.
     await sleep(persistHeartbeats * heartbeatMs);
   } else await sleep(duration(electionTickOf(settings)) * heartbeatMs);
   return {
@@ -114,7 +121,7 @@ async function healFault({
   if (fault.recovery === "restarts") {
     await cluster.kill(follower);
     await network.reboot(follower);
-    // Randomize the phase of its clock relative to the other members.
+    // The random delay varies the phase of the follower's ticks relative to the other members.
     await sleep(downtimeTimeouts * electionMs + Math.random() * heartbeatMs);
   }
   const healed: LogCursor = { lineIndex: raftLines.length, ms: Date.now() };
@@ -135,7 +142,7 @@ async function healFault({
   const restartLine = findRestartLine();
   if (restartLine === undefined) return healed;
   // In the model, peers connect immediately. From 3.1.13 on, a server advances its timer only after
-  // they connect, so the measurement starts there.
+  // they connect, so the measurement starts at that advance.
   const tickAdvance = serverEvents.findLast(
     ({ kind, member }) => kind === "tickAdvance" && member === follower,
   );
@@ -180,7 +187,10 @@ export async function waitForStableLeader(
   return findLeader(cluster.raftLines, 0)!;
 }
 
-/** Returns the current leader, or null if there is none or an election was logged in `quietMs`. */
+/**
+ * Returns the current leader, or null if there is none or an election was logged within the last
+ * `quietMs` milliseconds.
+ */
 function findLeader(
   raftLines: readonly ObservedRaftLine[],
   quietMs: number,

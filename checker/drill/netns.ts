@@ -12,7 +12,10 @@ import type { ChildProcess } from "node:child_process";
 import { drillMemberNames } from "./network.ts";
 import type { DrillNetwork } from "./network.ts";
 
-/** A network of namespaces, which also supports any member names and overlapping partitions. */
+/**
+ * A network of namespaces. Unlike a plain `DrillNetwork`, it accepts arbitrary member names and can
+ * disconnect several members at once.
+ */
 export interface NamespaceNetwork extends DrillNetwork {
   readonly addressOf: (member: string) => string;
   readonly commandOn: (member: string, command: readonly string[]) => readonly string[];
@@ -93,7 +96,7 @@ async function createHosts(
       inNamespace(member, `ip link set eth0 ${state}`),
     ]);
   };
-  /** Toggles a member's interface, or the isolation of two bridge ports. */
+  /** Cuts or restores all links of a member (via its interface), or one link (via the bridge). */
   const setLinks = ([member, other]: BrokenLink, isUp: boolean): Promise<void> =>
     run(
       other === null

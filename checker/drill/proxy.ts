@@ -147,7 +147,7 @@ function forwardResponses(
   member.on("end", () => caller.end());
 }
 
-/** This exceeds the size of any HTTP header that etcd sends. */
+/** The proxy stops looking for the end of an HTTP header here. etcd's headers are all smaller. */
 const maxHeaderBytes = 16_384;
 
 /** Reads the HTTP header, then calls back with the caller's id and the bytes consumed. */

@@ -1,6 +1,7 @@
 /**
- * Starts and controls the three etcd servers of a drill. It cannot affect other servers: it signals
- * only its own child processes, and keeps data and sockets in its own temporary folder.
+ * Starts and controls the three etcd servers of a drill. A drill cannot affect other etcd servers
+ * on the machine: it signals only its own child processes, and keeps data and sockets in its own
+ * temporary folder.
  */
 
 import { spawn } from "node:child_process";
@@ -109,7 +110,8 @@ export async function createDrillCluster(
         (member) => join(folder, peerSocket(member)),
         intercept,
       );
-  // Nothing is awaited below, so the caller has the cluster before a signal handler can run.
+  // Do not await below: the caller must receive the cluster before a signal handler can run, or the
+  // handler could not close it.
   const removeFolder = createSelfCleaningFolder(folder);
   const token = `quorate-drill-${randomUUID()}`;
   let isClosed = false;
@@ -180,7 +182,7 @@ export function createSelfCleaningFolder(folder: string): () => void {
     env: { ...process.env, FOLDER: folder },
     stdio: ["pipe", "ignore", "ignore"],
   });
-  // If there is no shell, starting a server reports the error.
+  // Ignore a missing shell here; the error is reported when a server is started.
   watchdog.on("error", () => undefined).unref();
   mkdirSync(join(folder, "logs"), { recursive: true, mode: 0o700 });
   return () => {
@@ -270,7 +272,10 @@ const watchdogScript = `
 exec "$@" 3<&-
 `;
 
-/** Matches a fatal error. etcd may print its usage text after such a line. */
+/**
+ * Matches a fatal error. Such a line is reported instead of the last one, because etcd may print
+ * its usage text afterwards.
+ */
 const fatalLinePattern = /"level":"(fatal|panic)"|not defined|invalid value|\b(fatal|panic)\b/i;
 
 /** Runs `command` in `folder`, and passes each line of its output to the callback. */

@@ -23,8 +23,8 @@ interface FoundViolation<LocalState, Shared> {
 }
 
 /**
- * The batch size while most queries miss the kernel's cache. A full batch would then take about a
- * second and delay interrupts.
+ * The batch size after a batch in which many queries missed the kernel's cache. Such queries are
+ * slow, so a full batch would take about a second and delay interrupts.
  */
 const smallBatchSize = 256;
 
@@ -275,7 +275,8 @@ export class BreadthFirstSearch<
       layout.newStateParentsAddress >>> 2,
       (layout.newStateParentsAddress >>> 2) + newStateCount,
     );
-    // Initial states keep -1, because nothing has been expanded when they are collected.
+    // Convert positions in the batch to state ids. The parent of an initial state stays -1, because
+    // `expanded` is still 0 when those states are collected.
     for (let i = 0; i < newStateCount; i += 1) parents[i] = (parents[i] as number) + this.expanded;
     this.#parents.append(parents);
   }

@@ -6,8 +6,9 @@ export class Interner<Value> {
   readonly #values: (Value | undefined)[];
 
   /**
-   * @param keyOf - Must return equal keys exactly for equal values.
-   * @param onNew - Called before a value is added. It may throw to reject the value, but must not add another.
+   * @param keyOf - Must return the same key for two values if and only if they are equal.
+   * @param onNew - Called before a value is added. It may throw to reject the value, but must not
+   *   add another.
    * @param values - The values by id. Interners that share this array assign distinct ids.
    */
   constructor(

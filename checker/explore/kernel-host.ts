@@ -24,7 +24,7 @@ export class IdOverflowError extends Error {
   }
 }
 
-/** Violated properties are reported as a bit set in a 32-bit integer. */
+/** The number of properties is limited because the violated ones are reported as a 32-bit set. */
 const maxProperties = 30;
 
 /** Maps the counters of a transition list in the kernel's memory to their names. */
@@ -45,7 +45,9 @@ export class WasmKernelHost<
   Observation,
   SharedObservation,
 > {
-  /** This memory is marked as shared only so that V8 does not count it as part of the heap. */
+  /**
+   * No other thread uses this memory. It is shared so that V8 does not count it toward the heap.
+   */
   readonly memory = new WebAssembly.Memory({
     initial: layout.initialWasmMemoryPages,
     maximum: 2 ** 16,
@@ -389,9 +391,9 @@ export class WasmKernelHost<
   }
 
   /**
-   * Removes an aborted batch from the counters. It repeats the batch, which aborts at the same
-   * point, to measure its contribution, and then subtracts both attempts. This avoids saving all
-   * counters before every batch.
+   * Removes an aborted batch from the counters. To measure what the batch added, this method
+   * repeats it (it aborts at the same point), and then subtracts both attempts. This avoids saving
+   * all counters before every batch.
    */
   discountAbortedBatch(repeat: () => void): void {
     const before = this.readCounters();

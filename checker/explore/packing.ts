@@ -16,7 +16,7 @@ export interface StateBitLayout {
 }
 
 const maxIdsPerWord = 4;
-/** No id of a local or shared state needs more bits than this. */
+/** The widest id of a local or shared state that can be requested from `chooseStateBitLayout`. */
 export const maxInternedIdBits = 22;
 
 /**

@@ -1,6 +1,4 @@
-/**
- * Computes successors directly, without packing or caching. Traces are built with these functions.
- */
+/** Computes successors in TypeScript, without the kernel's packing or caching, to build traces. */
 
 import type {
   ProcessTransition,
@@ -198,7 +196,7 @@ export const canonicalizeState = <
   state: GlobalState<LocalState, Shared>,
 ): GlobalState<LocalState, Shared> => listCanonicalForms(system, state)[0] ?? state;
 
-/** Returns the canonical form of a state, followed by the alternative form if it is ambiguous. */
+/** Returns the canonical form of a state, followed by a second one if the choice is ambiguous. */
 export function listCanonicalForms<
   LocalState,
   Shared,

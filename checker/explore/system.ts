@@ -22,7 +22,7 @@ export interface TransitionSystem<
    * equal.
    */
   readonly localStateKey: (localState: LocalState) => string;
-  /** An optional shorter key, valid only for this system instance. */
+  /** A shorter alternative to `localStateKey`. Keys of different systems are not comparable. */
   readonly compactLocalStateKey?: (localState: LocalState) => string;
   readonly sharedKey: (shared: Shared) => string;
   readonly messageKey: (message: Message) => string;
@@ -48,7 +48,8 @@ export interface TransitionSystem<
   /** Maps equivalent states to one representative. Null disables this. */
   readonly canonical: StateCanonicalizer<LocalState, Shared> | null;
   /**
-   * Returns the part of a local state that properties read. They run once per distinct observation.
+   * Returns the part of a local state that properties read. Their results are cached by
+   * observation, so a smaller observation means fewer evaluations.
    */
   readonly observe: (processIndex: number, localState: LocalState) => Observation;
   readonly observeShared: (shared: Shared) => SharedObservation;
@@ -66,8 +67,9 @@ export interface GlobalState<LocalState, Shared> {
 export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
   readonly transitions: readonly ProcessTransition<LocalState, Action, Message, SharedEffect>[];
   /**
-   * The index of a transition that is an ample set by itself, or null. It is invisible to
-   * properties and commutes with every step that can precede it, so the search takes it alone.
+   * The index of a transition that is an ample set by itself, or null. Such a transition is
+   * invisible to properties and commutes with every step that can precede it, so the search
+   * explores no other transition from the state (partial-order reduction).
    */
   readonly ample: number | null;
   /** One bound name for each transition that a bound prevented. */
@@ -121,7 +123,7 @@ export interface StateCanonicalizer<LocalState, Shared = unknown> {
   ) => StateRelabelling<LocalState, Shared> | null;
   /**
    * All process permutations except the identity. They preserve the set of signatures, and are used
-   * only to concretize paths.
+   * only to turn a path of canonical states into a real execution.
    */
   readonly symmetries?: readonly StateRelabelling<LocalState, Shared>[];
 }

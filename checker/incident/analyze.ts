@@ -1,4 +1,7 @@
-/** Runs the searches behind `quorate incident`. */
+/**
+ * Runs the searches behind `quorate incident`, which analyzes the etcd 3.1.4 outage logged in
+ * test/traces/logs/samples/incident.txt ("the incident").
+ */
 
 import { basename } from "node:path";
 
@@ -25,18 +28,18 @@ export interface IncidentCheckResult extends Pick<CheckReport, "results" | "expl
 }
 
 export interface RejoinCheckResult extends IncidentCheckResult {
-  /** Null if the command was interrupted first. */
+  /** The distribution of the recovery time, or null if the command was interrupted. */
   readonly odds: RecoveryTimeOdds | null;
 }
 
 export interface IncidentAnalysis {
   readonly episode: LogEpisode;
   readonly reproduction: EpisodeReproduction;
-  /** The incident's version from the post-reboot state. */
+  /** The results for etcd 3.1.4, starting just after the partitioned member has rebooted. */
   readonly withoutPreVote: RejoinCheckResult;
   /** The same version and state, with PreVote enabled. */
   readonly withPreVote: RejoinCheckResult;
-  /** The first release with a --pre-vote flag, from before the partition. */
+  /** The results for etcd 3.4 (the first with --pre-vote), starting before the partition. */
   readonly prevention: IncidentCheckResult;
 }
 
@@ -95,7 +98,10 @@ export async function analyzeIncident(
   }
 }
 
-/** Checks PreVote from before the partition, with delayed messages and a write that mn-1 may miss. */
+/**
+ * Checks whether PreVote prevents the outage if it is enabled before the partition. Messages may be
+ * delayed, and the partitioned member (mn-1) may miss a write.
+ */
 async function checkPrevention(context: SearchContext): Promise<IncidentCheckResult> {
   const setup = buildModelSetup("etcd-3.4+prevote", {
     scenario: "partition",
@@ -135,7 +141,7 @@ async function checkSetup(
   return { ...report, setup, traces };
 }
 
-/** Makes a trace independent of where quorate is installed. */
+/** Removes the folders from a trace's log paths, which depend on where quorate is installed. */
 function stripDirectories(trace: Trace): Trace {
   if (trace.history === undefined) return trace;
   const lines = trace.history.lines.map((line) => ({ ...line, file: basename(line.file) }));

@@ -1,4 +1,4 @@
-/** Summarizes the analysis of the incident for both the terminal and the HTML report. */
+/** Summarizes the analysis of the etcd 3.1.4 outage for the terminal and the HTML report. */
 
 import type { PropertyResult, Trace } from "../../traces/schema/documents.ts";
 import { formatTimeOfDay } from "../../traces/logs/history/timestamps.ts";

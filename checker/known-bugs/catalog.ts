@@ -1,6 +1,6 @@
 /**
- * Published bugs of Raft and its implementations. Each has the buggy and the fixed rules, a
- * scenario that triggers it, and the property that it violates.
+ * Published bugs of Raft and its implementations. Each entry gives the buggy rules, the fix if
+ * there is one, a scenario that triggers the bug, and the property that the bug violates.
  */
 
 import type { NodeId } from "../../model/raft/ids.ts";

@@ -24,7 +24,10 @@ import type {
   StepFunctionCall,
 } from "./step-call.ts";
 
-/** The searches of one command share most transitions. The cache is emptied at this size. */
+/**
+ * The size at which the cache of transitions is emptied. The cache outlives a search, because the
+ * searches of one command share most transitions.
+ */
 const maxCachedTransitions = 50_000;
 
 /**
@@ -65,7 +68,8 @@ export function createAuditedModuleTransitions(
       );
     }
     assertRepeatable(call);
-    // State outside of `node` may change slowly, so a much older call is repeated as well.
+    // Hidden state may change too slowly for an immediate repeat to show it, so also repeat a much
+    // older call.
     earlierCalls.push(call);
     assertRepeatable(earlierCalls[earlierCalls.length >> 1]!);
     if (normalizedFromTerm === null) return;
@@ -98,7 +102,7 @@ export function createAuditedModuleTransitions(
       throw new VariantModuleError(file, problem, overdrawn);
     }
     const groups = groupCallsIgnoringTimeout(calls);
-    // The audited call and its probes vary with the transition, but not with the order of a search.
+    // Derive the seed from the transition, so that the audit does not depend on the search order.
     const seed = createHash("sha256").update(transition).digest().readUInt32BE();
     for (const group of groups)
       audit(group[seed % group.length]!, options.normalizedFromTerm, seed >>> 8);
@@ -119,7 +123,8 @@ export function createAuditedModuleTransitions(
     restart(node, advance, rules) {
       const options = { timeouts: "lazy", normalizedFromTerm: null } as const;
       const [branch, ...others] = branches(node, { kind: "restart", advance }, rules, options);
-      // No invariant sees this step, so it must not lose persistent state.
+      // This restart precedes the initial state, so no invariant would notice if it lost persistent
+      // state.
       const keepsState = (["term", "vote", "commit", "log"] as const).every((field) =>
         isJsonEqual(node[field], branch?.step.node[field]),
       );

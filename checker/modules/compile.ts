@@ -35,7 +35,7 @@ export function compileVariantModule(file: string): {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
     throw new UsageError(`${file}: no such file; expected a variant module.`);
   }
-  // Loaded on demand, so that commands without a module do not pay for it.
+  // Load esbuild on demand, so that commands without a variant module start faster.
   const esbuild = createRequire(import.meta.url)("esbuild") as typeof Esbuild;
   const folder = dirname(path);
   try {

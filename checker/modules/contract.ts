@@ -46,7 +46,7 @@ export function createContractCheckedStep(
   }
 
   return (before, input, rules) => {
-    // A crash clears all other volatile state.
+    // A restart resets these two fields. The preceding crash cleared all other volatile state.
     const volatile =
       input.kind === "restart"
         ? { own: initialOwn, pendingConfIndex: noIndex }
@@ -99,8 +99,9 @@ function describeStepFailure(error: unknown, location: string): string {
 }
 
 /**
- * Returns the built-in step with a cache of one delivery. A module is called for each timeout and
- * draw in turn, and when the built-in rules handle a message, they only copy one of those values.
+ * Returns the built-in step, which caches the result of the last message delivery. A module is
+ * called once for each possible timeout and draw. The built-in handling of a message does not
+ * depend on those values, so the cached result is reused with only its timeout replaced.
  */
 function createBaseStep(): ConcreteStepFunction {
   let last: StepFunctionCall | undefined;

@@ -1,8 +1,9 @@
 /**
  * Loads variants that are code: a module's file, an object given to the API, or etcd's library.
  *
- * Only names that the user gave may be passed to the functions that load. Traces and queued jobs
- * hold a hash, which `ensureVariantModuleLoaded` looks up among the modules that are already loaded.
+ * Loading a variant runs its code, so load only names that the user gave. Traces and queued jobs
+ * are untrusted and hold only a hash, which `ensureVariantModuleLoaded` looks up among the modules
+ * that are already loaded.
  */
 
 import { basename } from "node:path";
@@ -45,7 +46,10 @@ type ResolveBase = (name: string) => VersionRules;
 const loadedSteps = new Map<string, ConcreteStepFunction>();
 const objectHashes = new WeakMap<object, string>();
 
-/** Node copies environment data to every worker thread that is started afterwards. */
+/**
+ * The key of a module's source in the environment data, which Node copies to every worker thread
+ * that is started afterwards.
+ */
 const sourceKey = (hash: string) => `quorate module ${hash}`;
 
 const libraryName = /^etcd-library(?<preVote>\+prevote)?(?::(?<folder>.+))?$/;

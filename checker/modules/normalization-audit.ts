@@ -29,7 +29,10 @@ import type { ConstantsToProbe } from "./source-constants.ts";
 import { VariantModuleError, describeFirstDifference, stepResultKey } from "./step-call.ts";
 import type { ConcreteStepFunction, StepFunctionCall } from "./step-call.ts";
 
-/** A module breaks an assumption of term normalization. A search can start again without it. */
+/**
+ * Thrown when a module breaks an assumption of term normalization. The caller may repeat the search
+ * without that reduction.
+ */
 export class TermNormalizationError extends VariantModuleError {
   /** The broken assumption, as a clause. */
   readonly reason: string;
@@ -105,7 +108,7 @@ export function auditTermNormalization(
       sent: renumbered.sent.map(split.message),
     };
     const isSame = stepResultKey(actual) === stepResultKey({ ...expected, events: result.events });
-    // A draw that only the probe reads has values that the search never tries.
+    // The probe must not read more draws than the original call: the search would not vary them.
     if (isSame && actual.drawn <= result.drawn) continue;
     const difference = describeFirstDifference({ ...actual, events: [] }, expected);
     const reason = `the module depends on the values of terms or indexes (at term ${probe.node.term}, ${difference})`;

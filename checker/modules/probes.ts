@@ -5,18 +5,27 @@ import { uniqBy } from "es-toolkit";
 import { resizeGapsBetweenPoints } from "./renumber.ts";
 import type { ConstantsToProbe } from "./source-constants.ts";
 
-/** The distinct live terms and log indexes of a transition, each in ascending order. */
+/**
+ * The distinct live terms and log indexes of a transition, each in ascending order. A term is live
+ * unless it is older than the terms of both the node and the delivered message.
+ */
 interface TermsAndIndexes {
   readonly terms: readonly number[];
   readonly indexes: readonly number[];
 }
 
-/** Shorter gaps keep their length. Normalization makes a long gap about 2^20. */
+/**
+ * The length from which a gap counts as long, and so is resized by probes. Normalization sets long
+ * gaps to about 2^20 and leaves short ones unchanged.
+ */
 const minLongGap = 1000;
 /** The shortest distance that normalization replaces by a long gap. */
 const shortestGap = 3;
 const hugeGap = 2 ** 33;
-/** If the constants of a module need more probes, each transition gets a different sample. */
+/**
+ * The maximum number of probes per transition for a module's constants. If they need more, each
+ * transition gets a different sample.
+ */
 const maxConstantProbes = 32;
 
 /**

@@ -1,4 +1,7 @@
-/** Detects impurity that repeating a call would miss because its effect is rare. */
+/**
+ * Detects a module's use of clocks, randomness and mutable top-level variables. Repeating a call is
+ * not enough, because these may only rarely change the result.
+ */
 
 import nodeCrypto from "node:crypto";
 

@@ -22,7 +22,10 @@ export const logIndexFieldNames: ReadonlySet<string> = new Set([
 /** The fields of nodes and messages that hold terms. */
 export const termFieldNames: ReadonlySet<string> = new Set(["term", "logTerm"]);
 
-/** Copies `value`, applying `map` to the numbers in `fields`. A module's own state is kept. */
+/**
+ * Copies `value`, applying `map` to the numbers in `fields`. A module's own state (`own`) is left
+ * unchanged.
+ */
 export function mapNumericFields<T>(
   value: T,
   fields: ReadonlySet<string>,

@@ -15,7 +15,7 @@ const commentOrString = /\/\/.*|\/\*[\s\S]*?\*\/|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'
 const numericLiteral = /(?<![\w$.])(?:0x[\da-f_]+|\d[\d_]*(?:\.\d+)?(?:e\d+)?)/gi;
 const indexName = /applied|commit|hint|index|inflights|last|match|next|snapshot/i;
 
-/** Probes add up several values, and the sum must remain a safe integer. */
+/** Larger constants are ignored: a probe adds up several, and the sum must be a safe integer. */
 const maxConstant = 2 ** 45;
 
 /**

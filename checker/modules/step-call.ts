@@ -12,7 +12,7 @@ export type InputWithChosenTimeouts = InputWithoutTimeoutDraws & {
   readonly draws: readonly number[];
 };
 
-/** A step function that neither takes nor returns an open timeout. */
+/** A step function whose election timeouts are single values, never ranges of undrawn values. */
 export type ConcreteStepFunction = (
   node: NodeState,
   input: InputWithChosenTimeouts,
@@ -27,7 +27,10 @@ export interface StepFunctionCall {
   readonly result: RaftStepResult;
 }
 
-/** A module broke its contract. The message names its file, the input and the member's state. */
+/**
+ * Thrown when a module breaks its contract. The message gives the module's file, the input and the
+ * member's state.
+ */
 export class VariantModuleError extends UsageError {
   constructor(
     file: string,
@@ -40,8 +43,8 @@ export class VariantModuleError extends UsageError {
 }
 
 /**
- * Returns a string that is equal for two results exactly if no search can tell them apart. The
- * texts of log lines and panics are left out.
+ * Returns a key that two results share if and only if no search can tell them apart. The texts of
+ * log lines and panics are left out.
  */
 export function stepResultKey({ node, sent, events, panic, readStates }: RaftStepResult): string {
   if (panic !== null) return "panic";

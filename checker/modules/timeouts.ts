@@ -1,5 +1,5 @@
 /**
- * Lazy election timeouts for code that knows only concrete ones.
+ * Supports lazily drawn election timeouts for variant modules, which see only concrete values.
  *
  * The explorer represents a timeout that has not mattered yet as a range of equally likely values.
  * A module is run for every value in that range and for every new draw. Results that differ only in
@@ -38,7 +38,10 @@ export function callStepForAllTimeouts(
     return { node, input, rules, result: step(node, input, rules) };
   }
 
-  /** The first `fixed` draws of `call` are chosen; the others still have their lowest value. */
+  /**
+   * Repeats `call` for every value of each draw that it reads after the first `fixed`. In `call`
+   * itself, those draws have their lowest value.
+   */
   function varyDraws(call: StepFunctionCall, fixed: number, probability: number): void {
     if (fixed >= Math.min(call.result.drawn, maxDraws)) {
       calls.push({ ...call, probability });

@@ -1,6 +1,7 @@
 /**
  * Raft's safety properties (Raft §5, Figure 3) and the invariants that they depend on. An entry is
- * identified by its index and term. For a crashed member, they apply to its persistent state.
+ * identified by its index and term. For a crashed member, the properties apply to its persistent
+ * state.
  */
 
 import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
@@ -9,8 +10,8 @@ import type { RaftLog } from "../../model/raft/node.ts";
 import type { Member, MemberObservation } from "../../model/cluster/member.ts";
 
 /**
- * What an invariant observes. The kind, never the name, determines which reductions are sound for
- * it.
+ * Classifies an invariant by what it observes, which determines the reductions that are sound for
+ * it. Do not infer this from the invariant's name.
  */
 export type InvariantKind = "safety" | "reads" | "counter" | "user";
 
@@ -288,7 +289,8 @@ export const linearizableReads: ClusterInvariant = {
     );
   },
   checkTransition: null,
-  // Under one undisputed leader, even a protocol without any read check returns fresh data.
+  // Require members in different terms: under one undisputed leader, even a protocol that never
+  // confirms leadership returns fresh data.
   relevant: ({ shared, localStates }) =>
     shared.reads?.hasRead === true &&
     hasPair(localStates, (a, b) => a.up && b.up && a.term !== b.term),
@@ -356,8 +358,8 @@ export const findFirstLogConflict = (a: RaftLog, b: RaftLog, to: number): LogOve
 /* Predicates for progress properties. */
 
 /**
- * Tests whether the sender of a deposing message is disruptive: its log is too stale to win an
- * election (Raft §5.4.1), while the leader had a connected, up-to-date quorum.
+ * Tests whether a member whose message deposed the leader is disruptive: its log is too stale to
+ * win an election (Raft §5.4.1), while the leader had a connected, up-to-date quorum.
  */
 export function isDisruptiveServer(members: readonly Member[], sender: number): boolean {
   const quorum = Math.floor(members.length / 2) + 1;
@@ -399,14 +401,17 @@ function votersFor(
   return members.filter(({ node }) => voters.has(node.id));
 }
 
-/** Tests whether all members that can reach a working leader, even indirectly, follow it. */
+/**
+ * Tests whether a leader has a quorum, and all members that can reach it, even indirectly, follow
+ * it.
+ */
 export const isLeaderFollowedByAll = (members: readonly Member[]): boolean =>
   holdsForReachableMembers(
     members,
     ({ node }, { node: own }) => node.lead === own.id && node.term === own.term,
   );
 
-/** Tests whether all members that can reach a working leader have its entire log. */
+/** Tests whether a leader has a quorum, and all members that can reach it have its entire log. */
 export const isLogReplicatedToAll = (members: readonly Member[]): boolean =>
   holdsForReachableMembers(members, (member, leader) => {
     const [memberEnd, leaderEnd] = [lastEntryOf(member), lastEntryOf(leader)];

@@ -131,7 +131,10 @@ export const selectDefaultPropertyNames = ({ delay, skew }: NetworkModel): reado
 export interface ProgressProperty {
   readonly name: string;
   readonly description: string;
-  /** The analysis that decides the property. A `max` of null allows any finite value. */
+  /**
+   * The analysis that decides the property. A worst case may be at most `max`, or any finite value
+   * if `max` is null.
+   */
   readonly analysis: WorstCaseMetric | LivenessPropertyName;
   readonly max: number | null;
 }

@@ -66,7 +66,7 @@ export function buildCheckSummary(
   };
 }
 
-/** Names the budgeted faults and client requests that complete searches never took. */
+/** Names the faults and client requests that the budgets allow but that no execution contains. */
 function listUnspentBudgets(
   setup: ModelSetup,
   explorations: readonly SearchStatistics[],
@@ -94,7 +94,9 @@ function listUnspentBudgets(
 /**
  * Describes the model, network, bounds and faults of a setup.
  *
- * @param checksProgress - Whether a liveness property or a worst case is checked; these assume fairness. */
+ * @param checksProgress - Whether a liveness property or a worst case is checked. Both assume
+ *   fairness.
+ */
 export function describeAssumptions(setup: ModelSetup, checksProgress: boolean): CheckAssumptions {
   const { scenario } = setup;
   const names = createUnreducedStateMachine(createModelCluster(setup)).members.map(
@@ -291,7 +293,10 @@ export const describeBoundsAndFaults = ({
   Excluded: excludedFaults.join(", "),
 });
 
-/** Formats the assumptions below a table. A field whose value differs is printed once per value, with the entries that have it. */
+/**
+ * Formats the assumptions below a table. If the entries disagree on a field, each of its values is
+ * printed with the labels of the entries that have it.
+ */
 export function formatTableAssumptions(entries: readonly LabeledAssumptions[]): string[] {
   const names = uniq(entries.flatMap(({ fields }) => Object.keys(fields)));
   return names.flatMap((name) => {

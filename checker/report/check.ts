@@ -188,7 +188,10 @@ function formatStatistics(
   ];
 }
 
-/** Explains how far a liveness verdict depends on the network model, without claiming a result for another one. */
+/**
+ * Notes that a liveness verdict applies only to the network model that was checked, and suggests
+ * another to check.
+ */
 function formatNetworkNote({
   summary,
   results,

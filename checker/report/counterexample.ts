@@ -135,7 +135,7 @@ function abbreviateEvent(
   return withoutPeriod(summarizeEvents([fact]));
 }
 
-/** Describes the effects of a step that can matter although etcd logs nothing about them. */
+/** Describes the effects of a step that etcd does not log, such as a lost message or a commit. */
 function describeSilentEffects(timelineStep: TimelineStep, includesLogs: boolean): string[] {
   const { member, traceStep, events } = timelineStep;
   const details: string[] = [];

@@ -53,8 +53,9 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
 }
 
 /**
- * Tests whether a verdict is the expected one. A property without an explicit expectation is expected to hold. Few scenarios exercise all safety
- * invariants, so one of those may also be vacuous.
+ * Tests whether a verdict is the expected one. A property without an explicit expectation is
+ * expected to hold. A safety invariant may also be vacuous, because few scenarios exercise all of
+ * them.
  */
 export function hasExpectedVerdict(result: PropertyResult): boolean {
   const { verdict, expected } = result;

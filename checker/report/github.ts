@@ -4,7 +4,10 @@ import type { CheckReport, PropertyResult } from "../../traces/schema/documents.
 import { formatCheckSummary } from "./assumptions.ts";
 import { hasExpectedVerdict, summarizeVerdicts, isInconclusiveVerdict } from "./expectations.ts";
 
-/** Emits an error per unexpected verdict (a warning if it is unknown), then a notice with totals and bounds. */
+/**
+ * Emits an error per unexpected verdict (a warning if it is unknown or vacuous), then a notice with
+ * totals and bounds.
+ */
 export function formatGithubAnnotations({ results, checks = [] }: CheckReport): string {
   const unexpected = results.filter((result) => !hasExpectedVerdict(result));
   const totals = `${summarizeVerdicts(results)}; ${unexpected.length} not as expected`;
@@ -28,7 +31,7 @@ function formatAnnotation({
   if (reason !== undefined) lines.push(reason);
   if (expected !== undefined) lines.push(`expected: ${expected}`);
   if (trace !== undefined) lines.push(`trace: ${trace}`);
-  // A comma or a colon would end the title.
+  // Escape commas and colons too, because either would end the title.
   const title = escapeData(`quorate: ${property} ${verdict} (${variant}, ${scenario})`)
     .replaceAll(":", "%3A")
     .replaceAll(",", "%2C");

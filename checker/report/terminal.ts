@@ -5,7 +5,8 @@ import pc from "picocolors";
 const { stdout } = process;
 
 /**
- * Colours are enabled only on a terminal. By default, picocolors also enables them if `CI` is set.
+ * Colors are enabled only on a terminal. This overrides picocolors' default, which would also color
+ * redirected output whenever `CI` is set.
  */
 export const terminalColors = pc.createColors(stdout.isTTY === true && !process.env["NO_COLOR"]);
 

@@ -151,7 +151,10 @@ export async function runAnalysisJob(
   };
 }
 
-/** Names a folder after the network settings, which a trace's file name does not include. */
+/**
+ * Names a folder after the network and timer settings. A trace's file name omits them, so jobs that
+ * differ only in those settings would otherwise overwrite each other's traces.
+ */
 const traceFolderName = ({ searchConfig, scenario }: ModelSetup): string =>
   sanitizeFileName(
     `${formatNetworkLabel(searchConfig)}, election tick ${scenario.electionTick}`.replaceAll(

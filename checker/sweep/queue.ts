@@ -42,7 +42,10 @@ export const createRedisQueueExecutor =
     const queue = new Queue<AnalysisJob, JobOutcome>(sourceVersion, connectionOptions(url));
     logConnectionChanges(queue, log);
     let hasNoWorker = false;
-    /** The jobs that this sweep has seen unfinished. Any other result was left by an earlier sweep. */
+    /**
+     * The jobs that this sweep has seen unfinished. The result of any other job was left by an
+     * earlier sweep, so that job is run again if it failed or was cut short.
+     */
     const seenUnfinished = new Set<AnalysisJob>();
     const poll = async (waiting: readonly AnalysisJob[]): Promise<readonly AnalysisJob[]> => {
       const queued = await Promise.all(waiting.map(({ id }) => queue.getJob(id)));
@@ -162,7 +165,7 @@ const connectionOptions = (url: string) => ({
   prefix: "quorate",
 });
 
-/** Logs each disconnection and reconnection once. The client itself reports every retry. */
+/** Logs each disconnection and reconnection once, although the client emits an error per retry. */
 function logConnectionChanges(client: BullMQ.QueueBase, log: (text: string) => void): void {
   let isDisconnected = false;
   client.on("error", ({ message }: Error) => {

@@ -82,7 +82,7 @@ interface JobThread {
   readonly end: () => Promise<void>;
 }
 
-/** The `workerData` of a job thread. The parent sets `interrupted[0]` to 1 to stop it. */
+/** The `workerData` of a job thread. The parent sets `interrupted[0]` to 1 to stop the search. */
 export interface JobThreadData extends AnalysisJobOptions {
   readonly interrupted: Int32Array;
 }

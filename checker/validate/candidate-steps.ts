@@ -1,7 +1,7 @@
 /**
- * Lists the steps that could have printed a log line. A candidate step consists of an input and of
- * what the log reveals about the member's preceding state. The caller runs the model to see whether
- * the step really prints the line.
+ * Lists the steps that could have printed a log line. A candidate step consists of an input and
+ * whatever the log reveals about the member's preceding state. The caller runs the model to see
+ * whether the step really prints the line.
  */
 
 import { noNode } from "../../model/raft/ids.ts";
@@ -16,7 +16,7 @@ import type { ExpectedLogLine } from "./expected-lines.ts";
 /** An input to the member whose log is being matched. */
 export type MemberStepInput = Extract<NodeInput, { readonly kind: "tick" | "deliver" | "restart" }>;
 
-/** A step that may have printed a log line. The name is unrelated to the Raft role. */
+/** A step that may have printed a log line. "Candidate" does not refer to the Raft role here. */
 export interface CandidateStep {
   readonly precondition: StepPrecondition;
   readonly input: MemberStepInput;
@@ -150,7 +150,10 @@ function takeStepLines(
   return end === -1 ? rest : rest.slice(0, end);
 }
 
-/** This limit covers a campaign, which prints one line per peer, in a cluster of seven members. */
+/**
+ * The most lines that one step can print. It allows for a campaign, which prints one line per peer,
+ * in a cluster of seven members.
+ */
 const maxLinesPerStep = 16;
 
 interface StepEvidence {
@@ -191,7 +194,7 @@ function collectEvidence(
     },
     lead,
     voteResponse,
-    // A later tally belongs to a campaign that this step starts.
+    // Search only the first two lines: a later tally belongs to a campaign that this step starts.
     tally: step.slice(0, 2).find(({ kind }) => kind === "tally"),
     restart: find("newRaft"),
     follower: find("becameFollower"),
@@ -318,7 +321,7 @@ function listVoteResponseSteps(
         };
   const type = isPreVote ? "MsgPreVoteResp" : "MsgVoteResp";
   const role: Role = isPreVote ? "preCandidate" : "candidate";
-  // A granted pre-vote carries the request's term or, before etcd 3.4, the voter's own term.
+  // A granted pre-vote carries the request's term or, before etcd 3.3, the voter's own term.
   const offsets = isPreVote && isGranted ? [1, 0] : [0];
   return offsets.map((offset) => ({
     precondition: { term, ...voteCounts, roles: [role], responder: from },

@@ -1,5 +1,5 @@
 // A capped analogue of the backoff that apache/kafka#19747 replaces: each consecutive lost campaign
-// adds one election timeout, up to two. The counter is state that etcd does not have.
+// adds one election timeout, up to two. etcd has no such counter, so it is kept in `own`.
 
 import type { VariantModule } from "quorate";
 

@@ -1,4 +1,4 @@
-// After etcd-io/raft#140: heartbeats carry the leader's full commit index.
+// Based on etcd-io/raft#140: heartbeats carry the leader's full commit index.
 
 import type { VariantModule } from "quorate";
 

@@ -1,5 +1,5 @@
-// After etcd-io/raft#140 and #139: heartbeats carry the full commit index, and a follower uses it
-// only if its own log ends in the leader's term.
+// Based on etcd-io/raft#140 and #139: heartbeats carry the full commit index, and a follower uses
+// it only if its own log ends in the leader's term.
 
 import type { VariantModule } from "quorate";
 

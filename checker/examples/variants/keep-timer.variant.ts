@@ -1,4 +1,4 @@
-// After etcd-io/raft#167: rejecting a vote request does not reset the election timer.
+// Based on etcd-io/raft#167: rejecting a vote request does not reset the election timer.
 
 import type { VariantModule } from "quorate";
 

@@ -1,4 +1,4 @@
-// After etcd-io/raft#169: a member that loses a campaign waits one election timeout longer.
+// Based on etcd-io/raft#169: a member that loses a campaign waits one election timeout longer.
 
 import type { VariantModule } from "quorate";
 

@@ -1,4 +1,4 @@
-// After tikv/raft-rs#361: if the logs are equal, a member does not vote for a candidate of lower
+// Based on tikv/raft-rs#361: if the logs are equal, a member does not vote for a candidate of lower
 // priority. Here the priority is the member id.
 
 import type { VariantModule } from "quorate";
@@ -12,7 +12,8 @@ export const variant: VariantModule = {
     const isTie =
       (type === "MsgVote" || type === "MsgPreVote") && logTerm === end.term && index === end.last;
     if (!isTie || from > node.id) return base(node, input, rules);
-    // base() rejects a candidate whose log looks shorter. The log lines keep the real index.
+    // Make the candidate's log look shorter, so that base() rejects it. Then restore the real index
+    // in the log lines.
     const result = base(node, { ...input, message: { ...input.message, index: index - 1 } }, rules);
     const events = result.events.map((event) =>
       "messageIndex" in event ? { ...event, messageIndex: index } : event,

@@ -1,4 +1,4 @@
-// After tikv/raft-rs#420: of two pre-candidates with equal logs, only the one with the higher id
+// Based on tikv/raft-rs#420: of two pre-candidates with equal logs, only the one with the higher id
 // gets the pre-vote of the other.
 
 import type { VariantModule } from "quorate";

@@ -1,4 +1,4 @@
-// After lni/dragonboat#92: member 1 votes and acknowledges entries, but never campaigns.
+// Based on lni/dragonboat#92: member 1 votes and acknowledges entries, but never campaigns.
 
 import type { VariantModule } from "quorate";
 
@@ -6,7 +6,8 @@ export const variant: VariantModule = {
   extends: "etcd-3.4+prevote",
   step(node, input, rules, base) {
     if (node.id !== 1 || input.kind !== "tick") return base(node, input, rules);
-    // Its lease still expires. The cap keeps the number of states finite.
+    // The timer still advances, so that the witness's leader lease expires. The cap keeps the
+    // number of states finite.
     const electionElapsed = Math.min(node.electionElapsed + 1, rules.electionTick);
     return { node: { ...node, electionElapsed }, sent: [], events: [] };
   },

@@ -43,7 +43,10 @@ function compileKernel(words: number, folder: string): Buffer {
   return readFileSync(binary);
 }
 
-/** Returns the first line of `wasm.generated.ts`. Its source hash detects a stale build cheaply. */
+/**
+ * Returns the first line of `wasm.generated.ts`. The line contains a hash of the kernel's sources,
+ * so that a test can detect a stale build without compiling.
+ */
 export function computeKernelSourceHashHeader(): string {
   const hash = createHash("sha256");
   for (const name of ["kernel.ts", "layout.ts", "package.json"])

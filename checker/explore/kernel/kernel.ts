@@ -23,7 +23,7 @@ let hasCanonical: bool = false;
 let hasProperties: bool = false;
 let keepsGraph: bool = false;
 
-/** The current expansion has found this many new states and edges. */
+/** The numbers of new states and of edges that the current expansion has found. */
 export let newStateCount: i32 = 0;
 export let emittedEdgeCount: i32 = 0;
 let visitedCount: i32 = 0;
@@ -274,7 +274,10 @@ function transitionListOf(localState: i32): usize {
   return cached != 0 ? cached : queryHost(layout.listTransitionsQueryCode, localState, 0);
 }
 
-/** Takes the first ample transition. Returns false if there is none or a bound prevents it. */
+/**
+ * Takes the first transition that is an ample set by itself (partial-order reduction). Returns
+ * false if there is none or a bound prevents it.
+ */
 function takeAmpleTransition(source: i32): bool {
   for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
     const ample = load<i32>(
@@ -315,7 +318,7 @@ function countBoundHit(bound: i32): void {
   store<i64>(counter, load<i64>(counter) + 1);
 }
 
-/** Applies a transition's shared effect and messages, then restores the working state. */
+/** Emits the successors that a transition produces. The working state is restored afterwards. */
 function takeTransition(processIndex: i32, transition: usize, source: i32): void {
   const localState = loadId(layout.workingStateAddress, processIndex);
   const shared = loadId(layout.workingStateAddress, processCount);
@@ -347,7 +350,10 @@ function takeTransition(processIndex: i32, transition: usize, source: i32): void
   storeId(layout.workingStateAddress, processCount, shared);
 }
 
-/** Delivers the messages between two addresses, and branches on the outcomes of each. */
+/**
+ * Delivers the messages stored from address `message` up to `end`, and emits a successor for each
+ * combination of their outcomes.
+ */
 function deliverMessages(message: usize, end: usize, source: i32, label: i32, violated: i32): void {
   if (message == end) return emitSuccessor(layout.workingStateAddress, source, label, violated);
   const to = load<i32>(message);

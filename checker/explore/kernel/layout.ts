@@ -1,7 +1,7 @@
 /**
  * The memory layout of the WebAssembly kernel, shared by TypeScript and AssemblyScript. Addresses,
- * offsets and sizes are in bytes. Regions are far apart, because untouched pages use no physical
- * memory.
+ * offsets and sizes are in bytes. Each region is reserved at its maximum size, which is cheap
+ * because untouched pages use no physical memory.
  */
 
 export const maxProcessesPerState = 16;
@@ -18,8 +18,8 @@ export const boundHitCountersAddress = 0x0001_2000;
 export const maxBoundHitCounters = 512;
 
 /**
- * A relabelling record holds the index of the bound that it hits plus one (0 for none), a process
- * permutation, and the id of its alternative (0 for none).
+ * A relabelling record holds a bound (0 if it hits none, otherwise the bound's index plus 1), a
+ * process permutation, and the id of the alternative relabelling (0 for none).
  */
 export const relabellingRecordsAddress = 0x1b00_0000;
 export const relabellingRecordBytes = 128;
@@ -63,7 +63,7 @@ export const maxSuccessorsPerState = 0x0001_0000;
 export const guardCacheAddress = 0x01a0_0000;
 export const guardCacheSideLength = 1024;
 
-/** A shared state's record holds its view for `receive` and the id of its observation. */
+/** A shared state's record holds the result of `TransitionSystem.view` and its observation's id. */
 export const sharedStateRecordsAddress = 0x0200_0000;
 export const sharedStateRecordBytes = 8;
 export const sharedStateViewOffset = 0;

@@ -34,8 +34,9 @@ interface BuiltDriver {
 }
 
 /**
- * Builds the driver in a temporary copy of the library, and lets it verify that it can save and
- * restore all of the library's state. Verified binaries are kept in the user's cache folder.
+ * Builds the driver in a temporary copy of the library, and runs its self-test, which checks that
+ * the driver saves and restores all of the library's state. Verified binaries are kept in the
+ * user's cache folder.
  *
  * @param folder - The `raft` folder of etcd 3.4. It is only read.
  * @throws UsageError if Go or the library is missing, if a search could not explore a patch, or if

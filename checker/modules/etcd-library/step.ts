@@ -42,8 +42,9 @@ import { UsageError } from "../../usage-error.ts";
 const libraryVersion = "3.4.23";
 
 /**
- * The library stores every entry, and a normalized log has millions. A run of more than
- * `maxExactGap` entries that no index in the state points into is therefore shortened.
+ * The library stores every entry, but term normalization stretches a log to millions of entries. A
+ * run of more than `maxExactGap` entries that no index in the state points into is therefore
+ * shortened.
  */
 const maxExactGap = 32;
 const shortenedGap = 5;
@@ -98,7 +99,10 @@ export function createEtcdLibraryStep(
 /** The rules that are options of the library or behavior of its server. */
 const configurableRules = ["checkQuorum", "preVote", "readOnly", "restartTicks", "repeatedRead"];
 
-/** A scenario can give a member the rules of another version, which the library would ignore. */
+/**
+ * Throws if a member has rules that differ from etcd 3.4 and cannot be configured. A scenario can
+ * set such rules, but the library would silently ignore them.
+ */
 function rejectOtherRules(name: string, rules: RaftRules): void {
   for (const rule of Object.keys({ ...requiredRuleDefinitions, ...optionalRuleDefinitions })) {
     const key = rule as keyof VersionRules;
