@@ -1,6 +1,9 @@
 /** Classifies the connection errors of Go's `net` and `crypto/tls` packages. */
 
-/** Most specific first. When a peer fails in several ways, the first match describes it. */
+/**
+ * The reasons and their patterns, most specific first. If a peer fails in several ways, the
+ * earliest reason in this list is reported.
+ */
 const reasonPatterns = [
   [
     "certificate",
@@ -13,7 +16,8 @@ const reasonPatterns = [
     "timeout",
     /timeout|timed out|deadline exceeded|did not properly respond|^Get .*request canceled/i,
   ],
-  // A stopping etcd forgets its peers before it closes its port, and answers that it cannot find them.
+  // "failed to find local node" counts as closed: a stopping etcd forgets its peers before it
+  // closes its port, and gives this answer in the meantime.
   ["closed", /EOF|failed to find local node/],
   ["reset", /reset by peer|broken pipe|connection aborted/],
   ["canceled", /(?:context|request) canceled|transport shutdown/],

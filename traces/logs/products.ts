@@ -3,14 +3,17 @@
 export interface ProductProfile {
   readonly name: ServerProduct;
   readonly library: "etcd" | "hashicorp";
-  /** True if the diagnosis has not met the accuracy bar on real servers (see the README). */
+  /**
+   * True if the diagnosis of this product has not met the accuracy target on real servers (see
+   * test/integration/incidents/README.md).
+   */
   readonly experimental: boolean;
   readonly defaultElectionMs: number;
   /** Typical time from a leader's failure to the first campaign, in election timeouts. */
   readonly detectionTimeouts: number;
   /** Typical time from losing its quorum to a leader's step-down, in election timeouts. */
   readonly stepDownTimeouts: number;
-  /** A leader that is lost again within this many election timeouts does not end an outage. */
+  /** How long a new leader must last for an outage to count as over, in election timeouts. */
   readonly stableTimeouts: number;
   /** How long after a connection fails the error may be logged: the transport's timeout plus a margin. */
   readonly reportDelayMs: number;

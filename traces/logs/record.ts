@@ -17,7 +17,7 @@ export interface LogRecord {
   readonly text: string;
   readonly parsed: ParsedRaftLine | null;
   readonly event: ServerLogEvent | null;
-  /** Null for a line of etcd. */
+  /** The parsed hashicorp/raft line, or null for an etcd line. */
   readonly hashicorp: HashicorpLine | null;
   readonly pid: number | null;
   /** The pod, container or host, if one is named. */
@@ -28,7 +28,7 @@ export interface LogRecord {
   readonly group: string | null;
   /** The start-up stage of the line, or null. */
   readonly stage: number | null;
-  /** The versions that log in this format, if it shows that. */
+  /** The etcd release that the line's format implies, such as "3.5", or null. */
   readonly family: string | null;
   /** See `HistoryLine.inferred`. */
   readonly inferred?: boolean;
@@ -39,6 +39,6 @@ export interface ParsedLogFile {
   readonly report: FileParseReport;
   /** The number of lines in etcd's own format. */
   readonly etcdLineCount: number;
-  /** Other programs that may have written these lines, with how many lines there are. */
+  /** The number of lines that appear to come from each unsupported Raft implementation. */
   readonly foreignLineCounts: ReadonlyMap<string, number>;
 }

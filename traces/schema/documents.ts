@@ -139,8 +139,8 @@ const worstCaseSchema = Type.Union([countSchema, Type.Literal("unbounded"), Type
   description: 'a non-negative integer, "unbounded", or null if the search was incomplete',
 });
 /**
- * The worst case over all executions, or null if the search was incomplete or a bound could hide
- * it.
+ * The worst case over all executions. It is null if the search was incomplete, or if a bound may
+ * have cut off a worse execution.
  */
 export type WorstCaseValue = Static<typeof worstCaseSchema>;
 
@@ -221,8 +221,8 @@ const checkSummarySchema = strictObject({
   network: searchConfigFieldSchemas.network,
   bounds: searchConfigFieldSchemas.bounds,
   /**
-   * If this is set, the check covers more executions than `scenarioSettings`, `network` and `bounds`
-   * allow. `assumptions` describes them.
+   * If this is set, the check covers more executions than `scenarioSettings`, `network` and
+   * `bounds` allow. `assumptions` describes the executions that it covers.
    */
   method: methodSchema,
   /** The maximum number of entries per log, which is the only bound of the term-by-term search. */
@@ -278,7 +278,10 @@ const comparisonRowSchema = strictObject({
   stableLeaderReachable: verdictSchema,
   meanSeconds: nullableNumberSchema,
   p99Seconds: nullableNumberSchema,
-  /** The probability that recovery takes 13 seconds or more. */
+  /**
+   * The probability that recovery takes 13 seconds or more, as in the etcd 3.1.4 outage in
+   * test/traces/logs/samples/incident.txt.
+   */
   probabilityAtLeast13s: Type.Unsafe<number | null>({
     description: "a probability from 0 to 1, or null",
     type: ["number", "null"],
@@ -294,7 +297,10 @@ const comparisonRowSchema = strictObject({
   steps: optional(textSchema),
   /** The number of times that a member with a stale log deposes a leader that has a quorum. */
   disruptions: worstCaseSchema,
-  /** The worst cases that are null because nothing that they count can occur. */
+  /**
+   * The names of the worst-case fields that are null because the event that they count cannot
+   * occur.
+   */
   vacuous: Type.Array(nameSchema),
   /** The reductions that each search applied (`quorate list reductions`). A search that did not run is absent. */
   appliedReductions: strictObject({
@@ -402,7 +408,7 @@ export const recoveryTimeOddsSchema = createDocumentSchema(
       }),
     ),
     /**
-     * The mean and the quantiles are null if too much probability was truncated to determine them.
+     * The mean and the quantiles are null if `truncatedProbability` is too high to determine them.
      */
     meanTicks: nullableNumberSchema,
     medianTicks: nullableNumberSchema,
@@ -447,7 +453,7 @@ const citedLineSchema = strictObject({
   text: textSchema,
 });
 
-/** The result of searching for an execution that prints one episode of the logs. */
+/** The result of searching for a model execution that reproduces one episode of the logs. */
 const episodeMatchSchema = strictObject({
   /** The member whose restart begins the episode, or null. */
   restarted: nullableNameSchema,
@@ -611,7 +617,10 @@ const simulationResultSchema = strictObject({
   verdict: stringEnum("violated", "unknown"),
   /** The seed of the first walk that violated the property, or null if none did. */
   seed: nullableCountSchema,
-  /** The length of that walk up to the violation. `depth` is its length after shrinking. */
+  /**
+   * The length of that walk up to the violation. `depth` is the length of the shrunk
+   * counterexample.
+   */
   walkSteps: nullableCountSchema,
 });
 export type SimulatedPropertyResult = InferReadonly<typeof simulationResultSchema>;

@@ -47,7 +47,7 @@ const drillRun = Type.Object({
   timeToStableMs: Type.Number({ description: "a non-negative number", minimum: 0 }),
   /** The number of campaigns that the member started while it was partitioned. */
   soloCampaigns: countSchema,
-  /** True if its peers accepted writes during the partition. */
+  /** True if the partitioned member's peers accepted writes during the partition. */
   wroteDuringPartition: Type.Boolean(),
   /**
    * True if CPU or disk contention delayed the leader or the drill, which amounts to an extra
@@ -72,8 +72,8 @@ const drillPrediction = Type.Object({
   maxElections: predictedBound,
   maxStepDowns: predictedBound,
   /**
-   * The bound on a synchronous network. The other bounds assume delivery before the receiver's next
-   * tick.
+   * The maximum number of step-downs on a synchronous network. The other bounds assume only that a
+   * message is delivered before the receiver's next tick.
    */
   maxStepDownsSync: predictedBound,
   maxTicks: predictedBound,

@@ -68,9 +68,10 @@ const causeFields = {
 };
 
 /**
- * The cluster's time without a stable leader, or null if the logs show none. It lasted from `minMs` to
- * `maxMs` (null: no upper bound), to within two election timeouts. `durationMs` is null if no log shows
- * when it began. An ongoing outage is measured up to the last line.
+ * The period in which the cluster had no stable leader, or null if the logs show none. Its duration
+ * is between `minMs` and `maxMs` (null: no upper bound), give or take two election timeouts.
+ * `durationMs` is null if no log shows when it began. An ongoing outage is measured up to the last
+ * line.
  */
 const outage = Type.Union([
   strictObject({ durationMs: amountOrNull, minMs: amount, maxMs: amountOrNull, ongoing: flag }),
@@ -99,7 +100,10 @@ const answer = strictObject({
   settledBy: list(text),
   /** All findings in ranking order. The first is the cause. */
   findings: list(strictObject({ ...causeFields, outage, message: text, evidence: list(evidence) })),
-  /** True if the diagnosis of this product has not met the accuracy bar on real servers. */
+  /**
+   * True if the diagnosis of this product has not met the accuracy target on real servers (see
+   * test/integration/incidents/README.md).
+   */
   experimental: flag,
   otherCauses: list(kind),
   /** The recommended actions, most useful first. */

@@ -251,7 +251,7 @@ export const actionSchema = Type.Unsafe<ClusterAction>(
 
 /**
  * The fields that a trace represents differently from the model. Members appear by name, or as null
- * for none. An optional field changes to null when it is removed.
+ * for none. When a step removes an optional field, the trace records its new value as null.
  */
 interface DisplayFields {
   readonly vote: string | null;
@@ -266,8 +266,8 @@ interface DisplayFields {
   /** The number of messages in the member's inbox. */
   readonly inbox: number;
   /**
-   * The member's broken links. Messages to `to` are dropped, and so are those from it unless
-   * `oneWay` is set.
+   * The member's broken links. Messages to the peer `to` are dropped, and so are messages from that
+   * peer unless `oneWay` is set.
    */
   readonly broken?: readonly { readonly to: string; readonly oneWay: boolean }[] | null;
 }

@@ -41,8 +41,8 @@ export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets>
   /** Default: "sync", or "async" in the scenario "reads". */
   readonly network?: "sync" | "async";
   /**
-   * The maximum message delay, in ticks of the receiver. It is an alternative to `network`, and
-   * accepts the same values too.
+   * The maximum message delay, in ticks of the receiver. Use it instead of `network`; it also
+   * accepts "sync" and "async".
    */
   readonly delay?: number | "sync" | "async";
   /** The delivery order on each link. Default: "fifo". */

@@ -95,7 +95,8 @@ export const stringEnum = <const Values extends readonly string[]>(...values: Va
 export const verdictSchema = stringEnum("holds", "violated", "unknown", "vacuous");
 
 /**
- * Timing statistics are the only part of a report that differs between two runs of the same search.
+ * Timing statistics. They are kept in a separate field because they are the only part of a report
+ * that differs between two runs of the same search.
  */
 export const runTimingsSchema = Type.Record(
   Type.String(),

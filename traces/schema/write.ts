@@ -42,8 +42,8 @@ export function writeFileAtomic(directory: string, name: string, text: string): 
 }
 
 /**
- * Creates a directory and its parents. Node's `recursive` option hangs in directories such as
- * /proc.
+ * Creates a directory and its parents. This avoids the `recursive` option of `mkdirSync`, which
+ * hangs under directories such as /proc.
  */
 export function ensureDirectory(directory: string): void {
   if (existsSync(directory)) return;

@@ -18,7 +18,7 @@ import type {
   TimelineStep,
 } from "./timeline.ts";
 
-/** Builds the timeline of logs, accumulating the state that their lines reveal. */
+/** Builds a timeline from logs, accumulating the member state that their lines reveal. */
 export function buildLogTimeline({
   members,
   initial,
@@ -275,7 +275,7 @@ function buildArrows(
         classifyDelivery(entry.arrow, timelineStep, traceStep.action.kind === "lose"),
       );
     }
-    // A message to a member that is down, or over a broken link, never reaches the inbox.
+    // If the receiver's inbox did not grow, the message was dropped: the receiver or link is down.
     for (const message of traceStep?.sent ?? []) {
       const entry = send(message, index);
       const [queuedBefore = 0, queuedAfter = 0] = [before, after].map(

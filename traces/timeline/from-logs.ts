@@ -205,7 +205,8 @@ const isRaftStartupKind = (kind: RaftLineKind): boolean =>
   kind === "newRaft" || kind === "becameFollower";
 
 /**
- * Returns true if the step adopted a higher term from member `id`, other than by a vote request.
+ * Returns true if the step adopted a higher term from member `id` without granting or rejecting a
+ * vote.
  */
 const adoptsTermFrom = (group: StepLogLines, id: string): boolean =>
   group.some(

@@ -70,7 +70,8 @@ export function orderStepsCausally(
     stacks.set(step.member, stack);
     for (const { line } of step.group) stepByLine.set(line, step);
   }
-  // This maps "SENDER TYPE RECEIVER" to the latest step that sent such a message, until it is received.
+  // Maps "SENDER TYPE RECEIVER" to the latest step that sent such a message. The entry is removed
+  // when the message is received.
   const inFlight = new Map<string, PendingStep>();
 
   const findCause = ({ receipt }: PendingStep): PendingStep | undefined =>
@@ -104,7 +105,8 @@ export function orderStepsCausally(
     const heads = [...stacks.values()].flatMap((stack) => stack.slice(-1));
     heads.sort((a, b) => a.group[0].position - b.group[0].position);
     const enabled = heads.filter((head) => findCause(head)?.index !== null);
-    // If every step is blocked, a pairing by timestamps was wrong or the logs contradict each other.
+    // If every step is blocked, a pairing by timestamps was wrong or the logs contradict each
+    // other. Take the earliest step anyway, preferring one that respects the causal order.
     const step = enabled.find((head) => findSender(head)?.index !== null) ?? enabled[0] ?? heads[0];
     if (step === undefined) return ordered;
 

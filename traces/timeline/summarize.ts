@@ -80,7 +80,7 @@ function groupEvents(steps: readonly TimelineStep[], maxGapMs: number): readonly
     const { index, events } = step;
     const current = groups.at(-1);
     const timeMs = step.timeMs ?? 0;
-    // A message that was delayed by more than `maxGapMs` starts a new group.
+    // A step that comes more than `maxGapMs` after the previous one always starts a new group.
     if (
       current === undefined ||
       timeMs > current.endMs + maxGapMs ||
@@ -144,7 +144,7 @@ export function summarizeEvents(events: readonly TimelineEvent[]): string {
   return `${[...new Set([first, ...mergeClauses(others)])].join("; ")}.`;
 }
 
-/** Returns true for a membership change that the same member follows with another one. */
+/** Returns true for a membership change that a later one on the same member supersedes. */
 const isSuperseded = (event: TimelineEvent, events: readonly TimelineEvent[]): boolean =>
   event.kind === "reconfigured" &&
   events.findLast(({ kind, member }) => kind === event.kind && member === event.member) !== event;
@@ -326,7 +326,10 @@ export function describeTraceAction(
     : `${member} ignores ${message}${duplicateClause}`;
 }
 
-/** Returns true for a message from a stale leader. The response deposes it, but is not logged. */
+/**
+ * Returns true for an append or heartbeat from a stale leader. Such a delivery is described
+ * explicitly, because a response would depose that leader and is not logged.
+ */
 const isFromStaleLeader = (
   { type, term }: Pick<Message, "type" | "term">,
   state: PartialMemberState,

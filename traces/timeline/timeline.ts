@@ -72,9 +72,7 @@ export interface MessageArrow {
   readonly sendStep: number;
   /** True if no log line records the send, so that `sendStep` is an estimate. */
   readonly isSendInferred: boolean;
-  /**
-   * The index of the step that delivers or loses it, or null if it is still in flight at the end.
-   */
+  /** The index of the step that delivers or loses the message, or null if it remains in flight. */
   readonly endStep: number | null;
   readonly outcome: "delivered" | "ignored" | "lost" | "dropped" | "inFlight";
   /** True for a heartbeat, append or response that does not affect the election. */

@@ -227,7 +227,10 @@ function describeProgress(peer: PeerProgress, nameOf: MemberNameLookup): string 
   return `${nameOf(id)}: match ${match}, next ${next}, ${flags.join(", ")}${inFlightClause}`;
 }
 
-/** Replaces member numbers with names, and omits fields that are zero, false or empty. */
+/**
+ * Converts a message to the trace format: member numbers become names, and fields that are zero,
+ * false or empty are omitted.
+ */
 export function toTraceMessage(message: Message, nameOf: MemberNameLookup): TraceMessage {
   const { type, from, to, reject, entries, context, ...counts } = message;
   const nonZero = Object.entries(counts).filter(([, count]) => count !== 0);

@@ -9,7 +9,9 @@ export function formatList(items: readonly string[]): string {
     : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
 }
 
-/** This limit is high enough for a list to name every member of a large cluster. */
+/**
+ * The number of items after which a list is cut short. It covers every member of a large cluster.
+ */
 const maxListedNames = 9;
 
 /** Formats a count with a regular noun: "1 tick", "3 ticks". */

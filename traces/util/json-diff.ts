@@ -16,7 +16,10 @@ interface JsonDifference {
 export const isJsonEqual = (left: unknown, right: unknown): boolean =>
   findJsonDifference(left, right) === null;
 
-/** Returns the first difference in the key order of `right`, or null if the values are equal. */
+/**
+ * Returns the first difference, or null if the values are equal. Keys are visited in the order in
+ * which `right` has them.
+ */
 export function findJsonDifference(left: unknown, right: unknown): JsonDifference | null {
   if (left === right) return null;
   if (Array.isArray(left) && Array.isArray(right)) return findArrayDifference(left, right);

@@ -29,7 +29,7 @@ export function OverviewChart({
   onSelect,
 }: ChartProps) {
   const scale = useMemo(() => createTimeScale(timeline, isNarrow ? 3.5 : 9), [timeline, isNarrow]);
-  // Only the cursor moves when the selection changes.
+  // Memoize the strips, because only the cursor moves when the selection changes.
   const strips = useMemo(
     () => (
       <>

@@ -117,7 +117,10 @@ export function ExecutionViewer({ data, tools }: ViewProps) {
 type Tab = "Summary" | "Step" | "Explore";
 type Navigation = ReturnType<typeof useNavigation>;
 
-/** Holds the selected step, the active tab and the search. Logs start at the main finding. */
+/**
+ * Holds the selected step, the active tab and the search. For logs, the step of the main finding is
+ * selected initially.
+ */
 function useNavigation(timeline: ExecutionTimeline, finding: Explanation["finding"]) {
   const last = timeline.steps.length - 1;
   const first = useMemo(

@@ -175,7 +175,10 @@ export interface FileWithRelativePath {
 const listChosenFiles = (files: FileList): readonly FileWithRelativePath[] =>
   [...files].map((file) => ({ name: file.webkitRelativePath || file.name, file })).toSorted(byName);
 
-/** Lists dropped files recursively. The browser invalidates `items` at the first await. */
+/**
+ * Lists dropped files recursively. `items` must be read before the first await, because the browser
+ * invalidates it when the drop handler returns.
+ */
 async function listDroppedFiles({
   items,
   files,

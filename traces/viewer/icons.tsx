@@ -42,7 +42,7 @@ const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
 /** The kinds of event that have an icon, most important first. */
 export const eventKindsWithIcons = Object.keys(icons) as TimelineEventKind[];
 
-/** Returns the distinct icons of these events, most important first. */
+/** Returns the distinct kinds among these events that have an icon, most important first. */
 export const selectIconsForEvents = (
   events: readonly TimelineEvent[],
 ): readonly TimelineEventKind[] =>
@@ -80,8 +80,8 @@ export function EventBadge({ kind }: { kind: TimelineEventKind }) {
 }
 
 /**
- * Terms cycle through these colours. A test checks that neighbours stay distinct under each colour
- * vision deficiency.
+ * Terms cycle through these colours. A test checks that consecutive colours can be told apart with
+ * each type of colour blindness.
  */
 export const termColours = [
   "#0072b2",

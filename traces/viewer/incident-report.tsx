@@ -35,7 +35,7 @@ export interface IncidentReport {
     readonly text: string;
     readonly command?: string;
   }[];
-  /** The execution that produces the log, or null if none was found. */
+  /** The model execution that reproduces the log, or null if none was found. */
   readonly matching: IncidentReportTrace | null;
   /** The worst case with PreVote, or null if the search was incomplete. */
   readonly preVote: IncidentReportTrace | null;
@@ -159,7 +159,7 @@ interface Track {
   readonly timeline: ExecutionTimeline;
   /** The step at which the outage starts. Earlier events are not counted. */
   readonly firstStep: number;
-  /** The time on the timeline's own clock that is drawn at 0. */
+  /** The time, on the timeline's own clock, that corresponds to 0 on the shared axis. */
   readonly originMs: number;
   readonly links: readonly PageLink[];
 }

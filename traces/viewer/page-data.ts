@@ -122,7 +122,7 @@ function buildTraceHeader(trace: Trace, options?: ReportPageOptions): PageHeader
   const detail = reason.replace(`${property}: `, "");
   const startsWithName = members.some(({ name }) => detail.startsWith(name));
   let finding = `${startsWithName ? detail : upperFirst(detail)}.`;
-  // The title of a trace that was matched against logs does not mention the property.
+  // Name the property here, because the title of a trace that was matched against logs omits it.
   if (trace.history !== undefined && trace.kind === "counterexample")
     finding = `The execution violates ${property}: ${detail}.`;
   const texts = options?.description === undefined ? [finding] : [options.description, finding];

@@ -121,7 +121,7 @@ async function renderDocument(
   ].join("\n");
 }
 
-/** Returns a Content Security Policy that allows only this script and its workers. */
+/** Returns a Content Security Policy under which only `script` and its workers can run. */
 function buildSecurityPolicy(script: string): string {
   const hash = createHash("sha256").update(script, "utf8").digest("base64");
   return [
@@ -136,7 +136,6 @@ function buildSecurityPolicy(script: string): string {
 }
 
 /** A section of the page that lists known bugs. */
-
 export interface KnownBugEntry {
   /** The bug's name, which is also the anchor of its section. */
   readonly name: string;

@@ -182,7 +182,7 @@ function LeadShape({ span: { from, to, value }, x, geometry, y }: LaneShapeProps
   return <path class={isFalse ? "lead false" : style} d={`M${side} ${top}V${bottom}`} />;
 }
 
-/** The fraction of the distance to the receiver that an arrow covers. */
+/** For each outcome, the fraction of the distance to the receiver that the arrow covers. */
 const reachByOutcome: Readonly<Record<MessageArrow["outcome"], number>> = {
   delivered: 1,
   ignored: 1,

@@ -139,7 +139,10 @@ export function StepListView({
   );
 }
 
-/** Scrolls to a row. On load only the list scrolls, so that the summary stays visible. */
+/**
+ * Scrolls to a row. Until the URL names a step, only the list scrolls and not the page, so that the
+ * summary stays visible.
+ */
 function scrollToRow(row: Element | null): void {
   const steps = row?.closest(".timeline");
   if (row === null || steps == null) return;

@@ -25,23 +25,29 @@ export type RaftLineInterpretations = Map<
   RaftLineInterpretation & { readonly stateBefore: PartialMemberState }
 >;
 
-/** A time in which one process knew no leader. It has zero length if one leader directly replaced another. */
+/**
+ * A period in which one process knew no leader. It has zero length if one leader directly replaced
+ * another.
+ */
 export interface LeaderlessInterval extends TimeInterval {
   readonly member: string;
   readonly first: HistoryEvent;
-  /** True if it began because the process started. */
+  /** True if the interval began with a process start, not with the loss of a leader. */
   readonly isStart: boolean;
   readonly termBefore: number;
-  /** The lines with which the member's election timer expired. */
+  /** The lines that show the member's election timer expiring. */
   readonly campaigns: HistoryEvent[];
   endMs: number;
   lostLeader: string | null;
   next: LoggedLeaderClaim | null;
-  /** True if the member stopped campaigning, so it found a leader that no line names. */
+  /**
+   * True if the member stopped campaigning, which implies that it found a leader without logging
+   * it.
+   */
   endedSilently: boolean;
 }
 
-/** A line that names a leader, which may be its writer. */
+/** A line that names a leader. The leader may be the member that wrote the line. */
 export interface LoggedLeaderClaim {
   readonly leader: string;
   readonly term: number | null;
@@ -50,7 +56,7 @@ export interface LoggedLeaderClaim {
   readonly kind: "elected" | "followed" | "initial";
 }
 
-/** A line in which a member fails to reach a peer. */
+/** A line in which a member reports that it cannot reach a peer. */
 export interface UnreachablePeerReport {
   readonly reporter: string;
   readonly peer: string;
@@ -65,16 +71,19 @@ export interface UnreachablePeerReport {
 
 export interface MemberLogSummary {
   readonly member: MemberHistory;
-  /** The lines that the member really wrote. Each proves that it was running. */
+  /** The member's lines, excluding inferred ones. Each proves that the member was running. */
   readonly events: readonly HistoryEvent[];
   readonly electionEvents: readonly LoggedElectionEvent[];
   readonly leaderless: readonly LeaderlessInterval[];
   readonly claims: readonly LoggedLeaderClaim[];
   readonly reports: readonly UnreachablePeerReport[];
-  /** The lines in which it heard from each peer. */
+  /** For each peer, the lines that show that the member heard from that peer. */
   readonly contacts: ReadonlyMap<string, readonly HistoryEvent[]>;
   readonly isVoter: boolean;
-  /** True if its log ends in the follower state of hashicorp/raft, which does not log finding a leader. */
+  /**
+   * True if the member runs hashicorp/raft and its log ends with it as a follower. That library
+   * does not log finding a leader, so the member may have one.
+   */
   readonly isSilentFollower: boolean;
 }
 
@@ -88,11 +97,20 @@ export interface MemberLogSummaryContext {
   readonly lastMs: number;
 }
 
-/** A voter without a leader keeps campaigning. After this many silent timeouts, lines are missing. */
+/**
+ * A voter without a leader keeps campaigning. If it logs no Raft line for this many election
+ * timeouts, assume that it found a leader and that the line is missing.
+ */
 const maxSilentTimeouts = 30;
-/** A follower of hashicorp/raft logs nothing when it finds a leader. Without one it campaigns sooner than this. */
+/**
+ * A hashicorp/raft follower logs nothing when it finds a leader. Assume that it has one if it has
+ * not campaigned for this many election timeouts.
+ */
 export const maxSilentFollowerTimeouts = 4;
-/** Vault triples its timeouts until it first hears a leader. */
+/**
+ * The same limit for a Vault server that has just started. It is higher because Vault triples its
+ * timeouts until it first hears from a leader.
+ */
 const maxSilentVaultStartTimeouts = 7;
 
 /** Builds a summary by reading one member's events in order. */
@@ -243,7 +261,7 @@ export class MemberLogSummarizer implements MemberLogSummary {
     const { timeMs } = event;
     this.electionEvents.push({ ...electionEvent, event, timeMs });
     if (electionEvent.kind !== "follows" || electionEvent.lead === null) return;
-    // A leader without a log is known from its followers.
+    // If the leader's own log does not show its election, infer the election from this follower.
     const { lead, term } = electionEvent;
     if (term > this.#startTerm && !this.#context.wonTerms.has(`${term} ${lead}`))
       this.electionEvents.push({
@@ -278,7 +296,8 @@ export class MemberLogSummarizer implements MemberLogSummary {
   #follow(claim: LoggedLeaderClaim, previous: string | null): void {
     const { leader, event } = claim;
     if ((this.#state.lead ?? leader) !== leader) this.#loseLeader(event, previous);
-    // A leader promotes a server that joined as a non-voter, and only the leader logs that.
+    // Only the leader logs the promotion of a non-voter, so assume that a server that follows a
+    // leader has become a voter.
     if (this.#context.profile.library === "hashicorp") this.isVoter = true;
     const interval = this.#openInterval;
     if (interval !== null) {
@@ -291,7 +310,10 @@ export class MemberLogSummarizer implements MemberLogSummary {
     this.#hearFrom(leader, event);
   }
 
-  /** Handles a line that only leaders write, in a log that lacks the election. */
+  /**
+   * Handles a line that only leaders write. If no earlier line has shown who leads, the member must
+   * have been elected before its log begins.
+   */
   #actAsLeader(event: HistoryEvent): void {
     if (this.#state.lead !== undefined) return;
     const leader = this.member.id;
@@ -301,7 +323,8 @@ export class MemberLogSummarizer implements MemberLogSummary {
 
   #closeIfSilent(nowMs: number): void {
     const interval = this.#openInterval;
-    // A non-voter of hashicorp/raft may have been promoted, which it does not log.
+    // A hashicorp/raft server does not log its own promotion, so an apparent non-voter may
+    // campaign.
     const mayCampaign = this.isVoter || (this.isSilentFollower && !this.#isWaitingForPeers);
     if (interval === null || !mayCampaign) return;
     const lastMs = this.#lastRaftEvent?.timeMs ?? interval.startMs;

@@ -71,7 +71,8 @@ export function findMemberFaultPeriods(observations: LogObservations): MemberFau
   }
   add(listRuns().flatMap((run) => inferDown(run, observations)));
   add(findPartitionedPeriods(observations, periods));
-  // A member that resumes reports timeouts of its own, which its pause explains.
+  // Filter each run again, because a pause found earlier in this loop also explains the timeouts
+  // that the paused member reports when it resumes.
   for (const run of listRuns())
     add(
       inferPause(
@@ -95,7 +96,10 @@ export function findMemberFaultPeriods(observations: LogObservations): MemberFau
     .sort(compareByStartTime);
 }
 
-/** A removed member is expected to stop, and is no longer missed. */
+/**
+ * Ends a fault period when its member is removed, because a removed member is expected to stop. A
+ * period that starts less than an election timeout before the removal, or later, is dropped.
+ */
 function clipAtRemoval(
   period: MemberFaultPeriod,
   removals: readonly MemberFaultPeriod[],
@@ -113,7 +117,7 @@ function clipAtRemoval(
     : [{ ...period, endMs: removal.startMs, endsWithRemoval: true }];
 }
 
-/** A connection that is open again within this time was merely replaced. */
+/** A connection that is reopened within this time counts as a routine reconnection, not a fault. */
 const reconnectMs = 500;
 
 function dropHarmlessReports({
@@ -142,10 +146,11 @@ function dropHarmlessReports({
     if (lastContactMs === -Infinity)
       return recoveredMs === Infinity || !(newMembers.has(reporter) || newMembers.has(peer));
     if (timeMs - lastContactMs > profile.reportDelayMs) return true;
-    // A request that times out now was sent before the last contact.
+    // Ignore a timeout so soon after a contact: the request was sent before that contact.
     if (profile.library === "hashicorp")
       return error?.reason !== "timeout" && (error?.reason !== "noRoute" || error.isLocal);
-    // etcd's prober reports its latest result, which may predate a reconnection.
+    // etcd's prober reports its latest result, which may predate a reconnection. Ignore such a
+    // report unless a connection to the peer has been closed since.
     const isReconnection = sliceByTime(
       summaries.get(reporter)!.contacts.get(peer) ?? [],
       timeMs - profile.reportDelayMs,
@@ -161,7 +166,10 @@ function dropHarmlessReports({
   });
 }
 
-/** Returns the reports that a fault accounts for: those about its member, and those by it. */
+/**
+ * Returns the reports that a fault explains: those about the faulty member, and those that it
+ * logged itself.
+ */
 function listReportsExplainedBy(
   period: MemberFaultPeriod,
   reports: readonly UnreachablePeerReport[],
@@ -189,7 +197,10 @@ function listReportsExplainedBy(
   });
 }
 
-/** Splits reports into runs about one peer, during which no reporter heard from it. */
+/**
+ * Groups reports into runs. A run consists of consecutive reports about one peer, with no contact
+ * with that peer between them.
+ */
 function groupIntoRuns(
   reports: readonly UnreachablePeerReport[],
   { electionMs }: LogObservations,
@@ -232,7 +243,10 @@ function describeRun(run: readonly UnreachablePeerReport[]) {
   };
 }
 
-/** When a process exits, its kernel closes its connections and refuses new ones. A broken link times out. */
+/**
+ * Infers that a peer is down from closed or refused connections. The kernel closes the connections
+ * of a process that exits and refuses new ones, whereas a broken link causes timeouts.
+ */
 function inferDown(
   run: readonly UnreachablePeerReport[],
   observations: LogObservations,
@@ -243,7 +257,8 @@ function inferDown(
   const isBeforeLog = run[0]!.timeMs < logStartMs - observations.profile.reportDelayMs;
   const lastLineMs = isBeforeLog ? -Infinity : own.at(-1)!.timeMs;
   const first = run.findIndex(({ error, timeMs, event }) => {
-    // hashicorp/raft pools connections, and may find one closed long after a restart.
+    // A closed connection is evidence only for etcd. hashicorp/raft pools its connections, and may
+    // find one closed long after the peer has restarted.
     const isStreamClosed =
       error?.reason === "closed" &&
       observations.profile.library === "etcd" &&
@@ -272,7 +287,10 @@ function inferDown(
   ];
 }
 
-/** A voter that neither answers nor campaigns is not running. */
+/**
+ * Infers that a peer was paused if requests to it timed out while its own log was silent. A voter
+ * that was merely partitioned would have logged campaigns.
+ */
 function inferPause(
   run: readonly UnreachablePeerReport[],
   observations: LogObservations,
@@ -301,7 +319,8 @@ function inferPause(
   )
     return [];
   if (period.error !== null && period.error.reason !== "timeout") return [];
-  // Counter-evidence: the member missed its accuser first, so it was running and the accuser was not.
+  // Counter-evidence: the member had already reported each of its reporters as unreachable, so it
+  // was running and the fault is more likely theirs.
   const accusers = new Set(run.map(({ reporter }) => reporter));
   const earlier = sliceByTime(
     summaries.get(period.member)!.reports,
@@ -309,7 +328,8 @@ function inferPause(
     period.startMs - electionMs,
   );
   if ([...accusers].every((id) => earlier.some(({ peer }) => peer === id))) return [];
-  // The followers of a paused leader time out long before their connections do.
+  // The followers of a paused leader campaign long before their connections time out, so their loss
+  // of the leader dates the pause more precisely.
   const loss = observations.leaderless.find(
     (interval) =>
       interval.lostLeader === period.member &&
@@ -330,7 +350,8 @@ function inferPause(
         evidence: [...period.evidence, resume],
       },
     ];
-  // An etcd member always logs its broken streams when it resumes.
+  // An etcd member always logs its broken streams when it resumes. Without such a line, do not
+  // infer a pause.
   if (
     profile.library === "etcd" ||
     !summaries.get(period.member)?.isVoter ||
@@ -338,7 +359,8 @@ function inferPause(
   )
     return [];
   if (!isIntervalOngoing(period)) return [{ ...paused, certainty: "likely", durationMs: null }];
-  // hashicorp/raft logs nothing when a follower answers again before a request has timed out.
+  // hashicorp/raft logs no recovery if a follower answers again before a request times out. So
+  // unless a request has failed, assume that the pause has ended.
   if (resume === undefined && period.error !== null) return [];
   const endMs = Math.min(
     resume?.timeMs ?? Infinity,
@@ -355,7 +377,8 @@ function inferUnreachable(
   const isStale = ({ error, event }: UnreachablePeerReport): boolean =>
     event.line.event.kind !== "peerUnhealthy" &&
     (error === null || error.reason === "closed" || error.reason === "reset");
-  // Old connections break when they are next used. The peer's own log would show a real fault.
+  // A stale connection fails when it is next used, which is not a fault. Ignore such errors if the
+  // peer's own log covers this time, because that log would show a real fault.
   if (
     (listEventsLoggedBy(observations, period.member)[0]?.timeMs ?? Infinity) < period.startMs &&
     run.every(isStale) &&
@@ -430,7 +453,8 @@ export function buildMemberTimeline(
     spans.push(mayBeRunning ? { ...period, state: "unknown" } : period);
   }
   const own = listEventsLoggedBy(observations, member);
-  // Silence means that a member runs only if its peers' errors could be attributed to it.
+  // A member counts as running after its last line only because no peer reports it as unreachable.
+  // That does not hold if some reports may refer to it under another ID.
   const mayBeUnidentified =
     !own.some(isRaftHistoryEvent) &&
     faults.some((fault) => !observations.summaries.has(fault.member));

@@ -1,15 +1,18 @@
-/** Matches each line that receives a message with the lines of the member that sent it. */
+/** Matches each line that logs a received message with the sender's lines for that message. */
 
 import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
 
-/** A message from one member's line to another's. */
+/** A message, with the sender's and the receiver's log lines for it. */
 export interface SendReceiveEdge {
   readonly from: string;
   /** The lines that may have sent the message, in order. Identical messages can be repeated. */
   readonly sent: readonly RaftLogLine[];
   readonly to: string;
   readonly received: RaftLogLine;
-  /** True if the receiver logged the message's term, which proves that it followed the first of `sent`. */
+  /**
+   * True if the receiver logged the message's term, which proves that `received` happened after the
+   * first line of `sent`.
+   */
   readonly isCertain: boolean;
 }
 
@@ -81,13 +84,14 @@ function identifyReceivedMessage(own: string, { parsed }: RaftLogLine): Receipt 
       return { from, key: `${isLeaderMessageType(type) ? "lead" : "term"} ${term}` };
     }
     case "leaseNotExpired": {
-      // A member that ignores a request prints its own term, not the request's.
+      // The line shows the receiver's term, not the request's, so match by the candidate's last
+      // entry.
       const { type, from, messageLogTerm, messageIndex } = parsed.fields;
       return { from, key: `request ${type} ${own} ${messageLogTerm}/${messageIndex}` };
     }
     case "castVote":
     case "rejectedVote": {
-      // A pre-vote is answered at the voter's own term, whatever the request's.
+      // For a pre-vote the line shows the voter's term, not the request's, so it cannot be matched.
       const { type, from, term } = parsed.fields;
       return type === "MsgVote" ? { from, key: `request MsgVote ${own} ${term}` } : null;
     }

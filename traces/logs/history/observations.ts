@@ -95,7 +95,9 @@ export function collectLogObservations(history: LogHistory): LogObservations {
   };
 }
 
-/** Sets the times of the contacts before and after each of a member's reports. */
+/**
+ * For each of a member's reports, records when it last heard from the peer and when it next did.
+ */
 function setReportContactTimes(
   { member, reports, contacts }: MemberLogSummary,
   summaries: readonly MemberLogSummary[],
@@ -118,7 +120,10 @@ function setReportContactTimes(
   }
 }
 
-/** Every follower reports the election of a leader that has no log. The first report is kept. */
+/**
+ * Keeps only the first event for each election. If the leader's log is missing, its election is
+ * inferred once from each follower.
+ */
 function dropRepeatedElections(events: readonly LoggedElectionEvent[]): LoggedElectionEvent[] {
   const seen = new Set<string>();
   return events.filter((event) => {

@@ -43,7 +43,8 @@ export function findPartitionedPeriods(
     const isQuorumLoss = sliceByTime(summary.electionEvents, startMs, startMs).some(
       ({ kind }) => kind === "lostQuorum",
     );
-    // In a minority of two, one member may only ever vote for the other.
+    // Repeated votes also count: in a minority of two, one member may never campaign and only vote
+    // for the other.
     const votes = filterElectionEventsByKind(
       "granted",
       sliceByTime(summary.electionEvents, startMs, endMs),
@@ -68,7 +69,8 @@ export function findPartitionedPeriods(
             intervalsOverlap(period, { startMs: report.timeMs, endMs: report.timeMs }, electionMs),
         ),
     );
-    // A member that has just started or resumed campaigns until the leader reconnects to it.
+    // A member that has just started or resumed campaigns until the leader reconnects to it, so its
+    // campaigns alone do not indicate a partition.
     const isReturning =
       interval.isStart ||
       wasPausedBeforeCampaign(interval, observations) ||
@@ -77,7 +79,7 @@ export function findPartitionedPeriods(
           period.startMs < startMs &&
           intervalsOverlap(period, { startMs, endMs: startMs }, 2 * electionMs),
       );
-    // The peers of a new member may take a while to start.
+    // The peers of a new member may still be starting, so errors must last longer to count.
     const isFirstStart = interval === summary.leaderless[0] && beginsWithFirstStart(summary.member);
     const minErrorMs = isFirstStart ? profile.reportDelayMs : electionMs;
     const lastingErrors = errors.filter(
@@ -121,8 +123,9 @@ const blockedReasons: ReadonlySet<NetworkReason | null | undefined> = new Set([
 ] as const);
 
 /**
- * Where no side has a quorum, a member is still identified if its host has no route at all, or if it
- * gets no answer from a host that refuses another member's connections at the same time.
+ * Returns a line that shows a fault in the member's own network, which works even if no side has a
+ * quorum. Either its host has no route at all, or it gets no answer from a host that is refusing
+ * another member's connections at the same time.
  */
 function findOwnNetworkFault(
   { reports }: MemberLogSummary,
@@ -144,7 +147,10 @@ function findOwnNetworkFault(
   )?.event;
 }
 
-/** Returns true if peers had missed the member for so long before its campaign that it cannot have been running. */
+/**
+ * Returns true if peers had not heard from the member for so long before its campaign that it must
+ * have been paused. A running member would have campaigned sooner.
+ */
 function wasPausedBeforeCampaign(
   { member, startMs, lostLeader }: LeaderlessInterval,
   observations: LogObservations,
@@ -157,7 +163,8 @@ function wasPausedBeforeCampaign(
   const missed = sliceByTime(reports, silentSinceMs, startMs).filter(
     ({ peer, recoveredMs }) => peer === member && recoveredMs > startMs - electionMs,
   );
-  // A timeout is logged long after the peer's last message. A missed heartbeat states how long ago that was.
+  // A timeout is logged long after the last message, so prefer an unanswered heartbeat, whose line
+  // states how long the silence has lasted.
   const latest =
     missed.findLast(({ event }) => event.line.event.kind === "heartbeatUnanswered") ??
     missed.find(({ error }) => error?.reason === "timeout");
@@ -192,7 +199,7 @@ function findLeaderWitness(
       (interruption) => interruption.startMs < span.endMs && interruption.endMs > span.startMs,
     );
 
-  // A member that was unreachable before its log begins cannot vouch for that time.
+  // If `other` was unreachable before its log begins, its log is no evidence for that time.
   const wasUnreachable = (report: UnreachablePeerReport): boolean =>
     report.peer === other.member.id && report.recoveredMs > startMs;
   if (
@@ -201,7 +208,8 @@ function findLeaderWitness(
   )
     return undefined;
 
-  // Either a leader was elected without the member, and did not reach it for a whole timeout.
+  // Case 1: a leader was elected without the member, and did not reach it for 1.5 election
+  // timeouts.
   for (const { event, leader, kind } of other.claims) {
     const span = { startMs: event.timeMs, endMs: event.timeMs + 1.5 * electionMs };
     // A follower of hashicorp/raft names its leader at arbitrary times, not when it is elected.
@@ -230,7 +238,7 @@ function findLeaderWitness(
       return event;
   }
 
-  // Or `other` kept its leader for longer than it would have needed to notice a failure.
+  // Case 2: `other` kept its leader for longer than it would have needed to notice a failure.
   const leader = other.claims.findLast(
     ({ event, kind }) => kind === "initial" || event.timeMs < startMs,
   )?.leader;
@@ -242,7 +250,8 @@ function findLeaderWitness(
   ).find(({ peer, error, event, recoveredMs }) => {
     if (peer !== member) return false;
     if (profile.library === "etcd") return blockedReasons.has(error?.reason);
-    // A server that rejoins spreads its suspicions of healthy servers by gossip, which they soon refute.
+    // A server that rejoins gossips that healthy servers have failed, which they soon refute.
+    // Ignore such a report if it was refuted before the interval began.
     const isGossip = error === null && event.line.event.kind === "peerInactive";
     return !isGossip || recoveredMs > startMs;
   });

@@ -137,7 +137,7 @@ function computeStateDelta(
   }
 }
 
-/** These lines imply that there is no leader, even if the log begins during a campaign. */
+/** These lines imply that the member has no leader, even if the log does not show it losing one. */
 const leaderlessLineKinds: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
   "startingElection",
   "sentVoteRequest",
@@ -223,7 +223,8 @@ function extractElectionEvent(
       return interpretLeaderLine(line.fields, context);
     case "lostLeader":
     case "forgotLeader":
-      // The lost leader is already implied, unless the member was told to forget it.
+      // Skip a "lost leader" line if an earlier line or the member's own step-down already implies
+      // it.
       if (line.kind === "lostLeader" && (stateBefore.lead === null || line.fields.lead === member))
         return null;
       return { kind: "follows", member, lead: null, term: line.fields.term };
@@ -273,8 +274,8 @@ function interpretBecameFollower(
 }
 
 /**
- * Interprets a raft.node leader line. A member's own election counts only if it was not logged
- * before.
+ * Interprets an "elected leader" or "changed leader" line of raft.node. If the member names itself,
+ * the line counts as an election only if no "became leader" line preceded it.
  */
 function interpretLeaderLine(
   { lead, term }: FieldsOf<"electedLeader">,
@@ -287,8 +288,9 @@ function interpretLeaderLine(
 }
 
 /**
- * Before 3.3.0 a member takes the sender of any message of a higher term for the leader, unless the message
- * asks for a vote (raft.go `Step`; fixed by 58b98c6a1). raft.node then logs it like a real leader.
+ * Tests whether the member follows a leader that was never elected. Before etcd 3.3.0, a member
+ * treats the sender of any higher-term message other than a vote request as the leader (raft.go
+ * `Step`; fixed by 58b98c6a1), and raft.node logs that sender like a real leader.
  */
 function isFalseLead(
   lead: string,
@@ -310,7 +312,10 @@ const leaderChangeKinds: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
 ]);
 const maxLinesToCause = 20;
 
-/** Interprets a vote response or a change to the log. Returns null for other lines. */
+/**
+ * Interprets the handling of a vote request, a restored snapshot or an out-of-range commit index.
+ * Returns null for other lines.
+ */
 function interpretOtherLine(line: ParsedRaftLine, member: string): ElectionEvent | null {
   const isPreVote = "type" in line.fields && line.fields.type === "MsgPreVote";
   switch (line.kind) {

@@ -19,7 +19,7 @@ export interface LoggedSlowOperation {
   readonly event: HistoryEvent;
 }
 
-/** etcd warns after 100 ms, which is too short to affect elections. */
+/** Shorter applies are ignored: etcd warns after 100 ms, which is too short to affect elections. */
 const slowApplyMs = 1000;
 
 export function listSlowOperations({ events }: MemberLogSummary): LoggedSlowOperation[] {
@@ -37,7 +37,10 @@ export function listSlowOperations({ events }: MemberLogSummary): LoggedSlowOper
   return operations;
 }
 
-/** Returns the stalls that the member measured itself and that were long enough to cause an election. */
+/**
+ * Returns the stalls that the member measured itself and that lasted at least half an election
+ * timeout.
+ */
 export function findSelfReportedStalls(
   summary: MemberLogSummary,
   { electionMs }: LogObservations,
@@ -57,7 +60,8 @@ export function findSelfReportedStalls(
     );
     const endMs = group[0]!.event.timeMs;
     const startMs = endMs - durationMs;
-    // A pause also stretches any sync in progress. A process that only waits for its disk keeps logging.
+    // A paused process also reports a slow sync if one was in progress. Tell the two apart by the
+    // log: a process that is only waiting for its disk keeps logging.
     const isSilent =
       durationMs > pauseThresholdInElectionTimeouts * electionMs &&
       summary.events[0]!.timeMs < startMs &&
@@ -105,7 +109,8 @@ export function findPausesFromLateStepDowns(
         event.member !== member.id &&
         event.term > (observations.interpretations.get(stepDown.line)?.stateBefore.term ?? 0),
     );
-    // Without a quorum the others elect nobody, but a running leader would have noticed that as soon as they did.
+    // If the others had no quorum, there is no successor. Their campaigns are then the evidence: a
+    // running leader would have stepped down at about the time that they began.
     const lostQuorum = sliceByTime(
       observations.electionEvents,
       stepDown.timeMs,

@@ -2,7 +2,9 @@
 
 import type { LogTimestamp } from "./history.ts";
 
-/** The year of a timestamp that has none. A leap year contains every possible date. */
+/**
+ * The year assumed for a timestamp that has none. It is a leap year, so that 29 February is valid.
+ */
 const placeholderYear = 1972;
 
 const time = String.raw`(?<hour>\d\d?):(?<minute>\d\d):(?<second>\d\d)(?:[.,](?<fraction>\d{1,9}))?`;
@@ -46,7 +48,9 @@ export function extractTimestamps(text: string): {
   return { timestamps, rest };
 }
 
-/** Limits the search to a server, a container runtime and a collector. */
+/**
+ * A line has at most one timestamp each from the server, a container runtime and a log collector.
+ */
 const maxTimestampsPerLine = 3;
 
 /** Parses a field that holds a formatted or Unix time. Returns null for anything else. */
@@ -160,7 +164,7 @@ function buildMonthNames(): Map<string, number> {
   return names;
 }
 
-/** Tests whether a timestamp has a four-digit year. */
+/** Tests whether a timestamp's year fits in four digits, which the formatting functions assume. */
 const isInRange = ({ ms }: LogTimestamp): boolean => ms > -62e12 && ms < 253e12;
 
 /** Formats the local time of day in whole seconds, or returns null if there is none. */

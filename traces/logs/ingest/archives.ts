@@ -37,7 +37,7 @@ export function createArchiveExtractor(name: string, visitor: ArchiveVisitor): B
   };
 }
 
-/** The number of bytes needed to detect a format. The magic number of tar is at offset 257. */
+/** The number of bytes needed to detect a format, including tar's magic number at offset 257. */
 const headLength = 512;
 
 function createFormatDetector(
@@ -346,7 +346,7 @@ function looksLikeText(chunk: Uint8Array): boolean {
   return controlBytes * 3 <= head.length;
 }
 
-/** Strips carriage returns and terminal colours. */
+/** Strips a trailing carriage return and ANSI escape sequences. */
 function stripTerminalCodes(text: string): string {
   const trimmed = text.endsWith("\r") ? text.slice(0, -1) : text;
   // eslint-disable-next-line no-control-regex

@@ -85,7 +85,7 @@ function searchText(
     if (prefix !== "") searchPlainText(prefix, [...wrappers, object.value], results);
   }
   if (results.length > count) return true;
-  // The entire line was an unrelated object.
+  // The entire line was a JSON object without a known message, so do not search it as plain text.
   if (from === text.length && findJsonObjectStart(text, 0) === 0) return false;
   const pairs = parseKeyValueLine(text);
   if (pairs !== null) {
@@ -216,7 +216,10 @@ function searchUnclassifiedError(
   return true;
 }
 
-/** Tests for an error matched only by keywords. Another start position may match more precisely. */
+/**
+ * Tests for an error that was matched only by keywords. Such a match is a fallback, because parsing
+ * from another offset may give a more precise event.
+ */
 const isKeywordMatch = ({ text, events: [event] }: ExtractedLogMessage): boolean =>
   event?.kind === "failure" && event.member === null && event.message === text;
 
@@ -297,7 +300,7 @@ function listStartOffsets(text: string): readonly number[] {
     .map(({ index, 0: marker }) => from + index + marker.length);
 }
 
-/** Matches a brace and a quote in any supported escaping. */
+/** Matches the start of a JSON object: an opening brace and a quote, which may be escaped. */
 const jsonObjectStart = /\{\s*(?:\\*"|&quot;|&#34;|“)/g;
 
 /** Returns the position of the next JSON object, or -1. */

@@ -126,7 +126,7 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
   };
 }
 
-/** Events that are logged once at start-up and stay relevant. */
+/** Events that are logged only at start-up, and are therefore kept when old records are dropped. */
 const persistentEventKinds: ReadonlySet<string> = new Set([
   "version",
   "name",
@@ -135,7 +135,10 @@ const persistentEventKinds: ReadonlySet<string> = new Set([
 ]);
 const maxPersistentRecords = 1000;
 
-/** Drops the oldest records, so that a live log can be followed indefinitely. */
+/**
+ * Drops the older half of a file's records, except for persistent events, so that a live log can be
+ * followed indefinitely.
+ */
 function dropOldestRecords({ records, count }: ParserState, budget: LogRecordBudget): void {
   const oldest = records.splice(0, Math.ceil(records.length / 2));
   const kept = oldest
@@ -223,7 +226,7 @@ function processIrrelevantLine(state: ParserState, text: string): void {
 
 const maxIrrelevantLineLength = 4000;
 
-/** Parses a section heading that a user or `tail` has added. */
+/** Returns the member named by a section heading that a user or `tail` has added, or null. */
 function parseHeading(text: string): string | null {
   const title = headingPatterns
     .map((pattern) => pattern.exec(text)?.[1])
@@ -250,7 +253,7 @@ const etcdLinePattern = new RegExp(
 const isEtcdLine = (text: string): boolean =>
   etcdLinePattern.test(text) && !etcd04Pattern.test(text);
 
-/** etcd 0.4 used a different Raft library. */
+/** Matches a line of etcd 0.4, which is unsupported because it used a different Raft library. */
 const etcd04Pattern = /\[etcd\] \w{3} +\d+ [\d:.]+ [A-Z]+ +\| /;
 
 /** Tests for an etcd line that systemctl or less truncated to the width of the terminal. */
@@ -331,7 +334,7 @@ function detectUnsupportedProgram(line: string): string | null {
   return unsupportedPrograms.find(({ pattern }) => pattern.test(line))?.name ?? null;
 }
 
-/** Lifecycle events are rare, so they are never sampled. */
+/** Lifecycle events are rare, so every one of them is kept. */
 const unsampledEventKinds: ReadonlySet<string> = new Set([
   "version",
   "name",

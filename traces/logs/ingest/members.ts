@@ -97,7 +97,10 @@ function listLocationKeys({ origin, location }: LogRecord): readonly string[] {
   return name === null ? [] : [`at ${name}`];
 }
 
-/** Logs are treated as interleaved, not concatenated, above this many writer changes per member. */
+/**
+ * If the writer changes more than this many times per member, the members' logs are treated as
+ * interleaved rather than concatenated.
+ */
 const maxWriterChanges = 3;
 
 /**
@@ -114,7 +117,7 @@ function inferWriters(records: readonly LogRecord[]): readonly (string | null)[]
   const owners: (string | null)[] = [];
   let current: string | null = null;
   for (const { owner, stage } of records) {
-    // Start-up lines belong to the next member that is named.
+    // A start-up line that names no writer belongs to the next member that is named.
     if (owner !== null || stage !== null) current = owner;
     owners.push(current);
   }

@@ -65,7 +65,7 @@ function parsePidFromFields(fields: StructuredLogFields): number | null {
   return /^\d{1,9}$/.test(pid) && !launcherPattern.test(program) ? Number(pid) : null;
 }
 
-/** Infers the version range from a line's caller field. */
+/** Infers the etcd release, such as "3.5", from a line's caller field, or returns null. */
 function inferReleaseFromCaller(text: string): string | null {
   const caller = /(?:^|")(raft|etcdserver|v3@v3\.6[.\d]*)\/([a-z_]+)\.go:/.exec(text);
   if (caller === null) return null;
@@ -90,7 +90,7 @@ function inferNameFromFields(fields: StructuredLogFields): string | null {
         search(child as StructuredLogFields, childPath, depth + 1);
       } else if (typeof child === "string") {
         const rank = nameKeys.findIndex((pattern) => pattern.test(childPath));
-        // An address identifies a peer, not the writer.
+        // Skip a value with a port: it is the address of a peer, not the name of the writer.
         const name = rank === -1 || /:\d+$/.test(child) ? null : inferMemberNameFromPath(child);
         if (name !== null && !names.has(rank)) names.set(rank, name);
       }
@@ -116,7 +116,7 @@ function inferNameFromPrefix(text: string): string | null {
   return numbered ?? etcdNames[0] ?? names[0] ?? null;
 }
 
-/** Distinguishes a user's prose from a log prefix by four consecutive plain words. */
+/** Tests for prose that a user added, as opposed to a log prefix: four lowercase words in a row. */
 const isSentence = (text: string): boolean => /(?:(?<![\w.:/-])[a-z]+ ){4}/.test(text);
 
 const maxPrefixLength = 1000;

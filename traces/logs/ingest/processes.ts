@@ -115,12 +115,12 @@ function containsAllLines(first: MemberLogRecords, second: MemberLogRecords): bo
   return i === raftRecords.length;
 }
 
-/** All time zones differ by a multiple of this. */
+/** Time zones differ by multiples of 15 minutes, so timestamps are compared modulo this. */
 const zoneStepMs = 15 * 60_000;
 
 /**
- * Tests whether two timestamps may be of one line. The text alone does not show that, because a
- * pre-candidate repeats identical lines for as long as it has no quorum.
+ * Tests whether two timestamps may belong to copies of the same line. Equal text is not enough,
+ * because a pre-candidate repeats identical lines for as long as it has no quorum.
  */
 function mayBeSameTime(a: LogTimestamp | null, b: LogTimestamp | null): boolean {
   if (a === null || b === null || (a.basis === "uptime") !== (b.basis === "uptime")) return true;
@@ -129,7 +129,7 @@ function mayBeSameTime(a: LogTimestamp | null, b: LogTimestamp | null): boolean 
   return Math.min(differenceMs, zoneStepMs - differenceMs) <= toleranceMs;
 }
 
-/** A journal stamps a line a little later than the server does. */
+/** How much later than the server's own timestamp the journal's timestamp of a line may be. */
 const maxJournalDelayMs = 500;
 
 const minLinesWithoutTimeCheck = 4;
@@ -171,7 +171,7 @@ function countTermDecreases(records: readonly LogRecord[]): number {
 
 /** Tests for reverse chronological order, which log stores often use. */
 export function isLogNewestFirst(records: readonly LogRecord[]): boolean {
-  // A few lines are out of order in any log, and banners have no timestamp.
+  // Compare all forward and backward steps in time, because any log has a few lines out of order.
   const stepsMs: number[] = [];
   let previous: LogTimestamp | null = null;
   for (const { timestamp } of records) {
@@ -312,7 +312,9 @@ const isBeforeStages = ({ event, stage }: LogRecord): boolean =>
 
 const preambleMs = 300;
 
-/** Returns the index at which a start begins, including the lines logged before its first stage. */
+/**
+ * Returns the index of the first record of a process, which may precede its first start-up stage.
+ */
 function includePreamble(records: readonly LogRecord[], start: number): number {
   const startMs = records[start]?.timestamp?.ms ?? Infinity;
   const isPreamble = ({ event, timestamp, stage }: LogRecord): boolean => {
@@ -331,8 +333,9 @@ function includePreamble(records: readonly LogRecord[], start: number): number {
 const startupLineKinds = new Set(["becameFollower", "switchedConfiguration", "otherConfiguration"]);
 
 /**
- * Returns the index of the first Raft line of a start. The library logs one configuration and its
- * term before `newRaft`. Any earlier configuration lines belong to the previous process.
+ * Returns the index of the first Raft line of a process. Before `newRaft`, the library logs one
+ * "switched to configuration" line and one "became follower" line. Any earlier configuration lines
+ * belong to the previous process.
  */
 function findFirstStartupRaftLine(records: readonly LogRecord[], newRaft: number): number {
   const kindAt = (i: number): string | undefined => records[i]?.parsed?.kind;

@@ -220,7 +220,7 @@ function buildHistory(
       server,
     };
   });
-  // Some etcd lines identify a peer only by its host.
+  // Some etcd lines name a peer by its host; do not mistake a host for a member ID.
   const isMember = product === null ? isHexMemberId : () => true;
   const [cluster = [], ...others] = groupIntoClusters(
     members.filter(({ raft, server }) => raft.length + server.length > 0),
@@ -325,7 +325,8 @@ function groupIntoClusters(
   }
   const countRaftLines = (group: readonly MemberHistory[]): number =>
     sumBy(group, ({ raft }) => raft.length);
-  // Two groups are separate clusters only if each has its own leader.
+  // A group of fewer than three IDs with no leader and no known size is too little evidence of a
+  // separate cluster, so it joins the largest one.
   const hasLeader = ({ raft }: MemberHistory): boolean =>
     raft.some(({ parsed }) => /^(?:elected|changed)Leader/.test(parsed.kind));
   const fragments = clusters.filter(
@@ -389,7 +390,8 @@ function inferEtcdClusterSize(members: readonly MemberHistory[]): number | null 
   let pending = 0;
   let quorum = 0;
   for (const { parsed } of members.flatMap(({ raft }) => raft)) {
-    // During start-up, members are added one at a time, and the log may end before the last one.
+    // During start-up, members are added one at a time, and the log may end before the last one. So
+    // a configuration counts as complete only once another kind of line follows it.
     if (parsed.kind === "switchedConfiguration" || parsed.kind === "otherConfiguration") {
       pending = parsed.fields.voters.filter((id) => id !== "0").length;
     } else if (pending > 0 && parsed.kind !== "becameFollower") {
@@ -403,7 +405,8 @@ function inferEtcdClusterSize(members: readonly MemberHistory[]): number | null 
     if (parsed.kind === "tally" && "quorum" in parsed.fields)
       quorum = Math.max(quorum, parsed.fields.quorum);
   }
-  // A restarted member replays its changes, so a later line may extend the last complete configuration.
+  // A restarted member replays its membership changes, so a configuration at the end of the log may
+  // supersede the last complete one. Use it unless it has only one voter.
   if (configured > 0) return pending > 1 ? pending : configured;
   const campaignVoters = Math.max(0, ...members.map(countCampaignVoters));
   if (campaignVoters > 0) return campaignVoters;
@@ -417,7 +420,8 @@ function inferEtcdClusterSize(members: readonly MemberHistory[]): number | null 
 function inferHashicorpClusterSize(members: readonly MemberHistory[]): number | null {
   const sizes = members.flatMap(({ raft }) =>
     raft.map(({ parsed }) => {
-      // A server that joins as a non-voter is not told of later changes in any line.
+      // A server that joins as a non-voter does not log later changes, so ignore a configuration
+      // that does not include the server itself.
       if (parsed.kind === "newRaft")
         return parsed.fields.peers.includes(parsed.fields.node) ? parsed.fields.peers.length : 0;
       if (parsed.kind === "switchedConfiguration") return parsed.fields.voters.length;

@@ -3,10 +3,14 @@
 import type { HistoryLine, LogTimestamp, MemberHistory } from "../history/history.ts";
 import type { ParsedLogFile } from "../record.ts";
 
-/** Timestamps without a year are parsed as dates of a leap year. */
+/**
+ * A year has 366 days here, because timestamps without a year are parsed as dates in a leap year.
+ */
 const yearMs = 366 * 86_400_000;
 
-/** Moves dates without a year into the next year if the logs run from December into January. */
+/**
+ * If logs without years run from December into January, moves January to June into the next year.
+ */
 export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
   const findMonth = (timestamp: LogTimestamp | null): number | null =>
     timestamp?.basis === "localWithoutYear" ? new Date(timestamp.ms).getUTCMonth() : null;

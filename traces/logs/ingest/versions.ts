@@ -40,9 +40,9 @@ function inferVersionRange(records: readonly LogRecord[]): string | null {
 }
 
 /**
- * Tests for a direct change of leader from the member itself to another, which implies a version
- * before 3.3. Those versions took the sender of any higher-term message except a vote request for
- * the leader.
+ * Tests for a direct change of leader from the member itself to another, which suggests a version
+ * before 3.3. Those versions treated the sender of any higher-term message other than a vote
+ * request as the leader.
  */
 const reportsFalseLeader = ({ parsed }: LogRecord): boolean =>
   parsed?.kind === "changedLeader" && parsed.fields.from === parsed.fields.node;
