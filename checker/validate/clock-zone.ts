@@ -1,7 +1,8 @@
 /**
  * A set of assignments to a few time variables, represented by an upper bound on each pairwise
  * difference. This is the difference bound matrix of timed automata (Dill, 1989). The bounds are
- * always kept tight, so emptiness and inclusion can be read directly from them.
+ * always kept in canonical form (as tight as possible), so emptiness and inclusion can be tested by
+ * comparing entries.
  */
 export class ClockZone {
   private readonly size: number;

@@ -1,6 +1,7 @@
 /**
- * Splits a history into episodes. etcd logs neither client writes nor heartbeats, so the quiet time
- * between two episodes cannot be reconstructed, and each episode is reproduced on its own.
+ * Splits a history into episodes: the periods from a restart or disruption until the members agree
+ * on a leader again. etcd logs neither client writes nor heartbeats, so the quiet time between two
+ * episodes cannot be reconstructed, and each episode is reproduced on its own.
  */
 
 import { asNodeId } from "../../model/raft/ids.ts";
@@ -33,7 +34,8 @@ export const electionLineKinds: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A member's Raft state as far as its log shows it. Members are hexadecimal IDs, or "0" for none.
+ * A member's Raft state as far as its log shows it. `vote` and `lead` are hexadecimal member IDs,
+ * or "0" for none.
  */
 export interface LoggedMemberState {
   readonly term?: number;
@@ -52,7 +54,9 @@ export interface EpisodeMember extends MemberSeenInLogs {
   readonly lines: readonly EpisodeLine[] | null;
   /** The state shown by the member's earlier lines. */
   readonly stateBefore: LoggedMemberState;
-  /** The Raft lines of this member's restart. It is empty unless that restart begins the episode. */
+  /**
+   * The Raft lines of this member's restart if that restart begins the episode; otherwise empty.
+   */
   readonly restartLines: readonly ExpectedLogLine[];
   /** Whether the episode is followed in this member's log by more lines, a restart, or nothing. */
   readonly followedBy: "lines" | "restart" | "nothing";
@@ -69,18 +73,24 @@ export interface LogEpisode {
   readonly members: readonly EpisodeMember[];
 }
 
-/** The kinds of line that can start a disruption: a campaign, a failed quorum check or a transfer. */
+/**
+ * The kinds of line that can start a disruption: a campaign, a failed quorum check or a transfer.
+ */
 const triggerKinds = new Set(["startingElection", "quorumNotActive", "startedElectionForTransfer"]);
 
-/** The maximum difference that is assumed between two clocks if no message bounds it. */
+/** The cap on the uncertainty of a clock's estimated offset, however loosely messages bound it. */
 const maxClockErrorMs = 1000;
 
-/** A late response belongs to the preceding election, unless nothing was logged for this long. */
+/**
+ * After a silence this long, any election line may start a new episode. After a shorter one, a line
+ * such as a late vote response still belongs to the preceding episode.
+ */
 const quietMs = 5000;
 
 /**
- * Returns the episodes in which a member restarts or a leader changes, in order. If there are none,
- * returns those with failed campaigns only. The bootstrap of a new cluster is not an episode.
+ * Returns the episodes in which a member restarts, or a leader is elected or loses its quorum, in
+ * order. If there are none, returns those with failed campaigns only. The bootstrap of a new
+ * cluster is not an episode.
  */
 export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
   const { all, clocks } = computeCausalOrder(history);
@@ -105,7 +115,8 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
     const latestTerm = Math.max(
       ...cursors.map(({ state: { term = 0, lead = "0" } }) => (lead === "0" ? 0 : term)),
     );
-    // A member whose process logs nothing more may have stopped, so its view of the leader is ignored.
+    // A member whose process logs nothing more may have stopped, so its view of the leader is
+    // ignored.
     const states = cursors
       .filter((cursor) => classifyNextLine(cursor) === "lines")
       .map(({ state }) => state);
@@ -113,8 +124,8 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
       ({ term, lead = "0" }) => lead !== "0" && lead === states[0]?.lead && term === latestTerm,
     );
   };
-  // A line about a pre-vote or a lease lacks the request's term, so with coarse timestamps it can be
-  // ordered before the campaign that caused it.
+  // A voter's line about a pre-vote or a lease lacks the request's term, so with coarse timestamps
+  // it can be sorted before the campaign that caused it. The episode must then begin at that line.
   const precedesItsRequest = ({ kind, fields }: ExpectedLogLine, ms: number | null): boolean => {
     if (ms === null || (fields["type"] !== "MsgPreVote" && kind !== "leaseNotExpired"))
       return false;
@@ -187,7 +198,8 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
         !previousPrecededRequest &&
         membersAgreeOnLeader()
       ) {
-        // From etcd 3.5 on, a transfer prints two trigger lines in one step.
+        // From etcd 3.5 on, a transfer prints two trigger lines in one step; keep them in one
+        // episode.
         if (current[i]!.lines.at(-1)?.kind !== "startedElectionForTransfer") finishEpisode();
       }
       previousPrecededRequest = precedesRequest;
@@ -240,8 +252,8 @@ const isBootstrap = (episode: LogEpisode): boolean =>
   findRestartedMember(episode)?.stateBefore.term === 0;
 
 /**
- * Returns true if `lines[i]` belongs to a restart. The Raft library prints "became follower" and then
- * "newRaft" when it starts, but an excerpt may omit the second line.
+ * Returns true if `lines[i]` belongs to a restart. The Raft library prints "became follower" and
+ * then "newRaft" when it starts, but an excerpt may omit the second line.
  */
 function isRestartLine(lines: readonly ExpectedLogLine[], i: number, history: LogHistory): boolean {
   const expected = lines[i]!;

@@ -26,7 +26,7 @@ export interface MemberSeenInLogs {
   readonly name: string;
   /** The hexadecimal ID, or "" if no line mentions this member. */
   readonly id: string;
-  /** The lines to validate, or null if the log was not provided. The member is then unconstrained. */
+  /** The lines to validate. Null if the log was not provided, so the member may do anything. */
   readonly lines: readonly ExpectedLogLine[] | null;
   /** The number of Raft lines whose kind is not in `validatedLineKinds`. */
   readonly ignored: number;
@@ -68,7 +68,7 @@ export const validatedLineKinds: ReadonlySet<string> = new Set([
 export function listMembersSeenInLogs(
   history: Pick<LogHistory, "members" | "absent"> & Partial<Pick<LogHistory, "clusterSize">>,
 ): readonly MemberSeenInLogs[] {
-  // A member without a known ID has no Raft lines.
+  // Skip members whose ID is unknown: they have no Raft lines to validate.
   const named = [...history.members, ...history.absent].filter(({ id }) =>
     /^[0-9a-f]{1,16}$/.test(id),
   );
@@ -106,8 +106,9 @@ const listConfiguredIds = ({ parsed }: RaftLogLine): readonly string[] =>
     : [];
 
 /**
- * Returns true if the member wins with only its own vote. Any other cluster is assumed to have at least
- * three members.
+ * Tests whether the member wins an election with only its own vote, which reveals a single-member
+ * cluster. Without such evidence, a cluster of unknown size is assumed to have at least three
+ * members.
  */
 const isSoleVoter = ({ raft }: MemberHistory): boolean =>
   raft.some(
@@ -163,9 +164,9 @@ export function parseMembershipLine(
 }
 
 /**
- * Lists the possible memberships at the start of a member's log: the recipients of its vote
- * requests before its first configuration line, and each compatible configuration in any log. The
- * entry `undefined` means that all members vote.
+ * Lists the possible memberships at the start of a member's log: the member plus the recipients of
+ * its vote requests before its first configuration line, and each configuration in any log whose
+ * voters include all of those. The entry `undefined` means that all members vote.
  */
 export function listPossibleInitialMemberships(
   { node, lines }: MemberSeenInLogs,
@@ -181,7 +182,8 @@ export function listPossibleInitialMemberships(
     node,
     ...requests.map((line) => nodeOf(getStringLogField(line, "to"))),
   ]);
-  // At startup, members are added one at a time, so only the last consecutive configuration counts.
+  // At startup, members are added one at a time, so use only the last of a run of configuration
+  // lines.
   const finalConfigurations = members.flatMap(({ lines: all }) =>
     (all ?? []).filter((line, i) => isConfiguration(line) && !isConfiguration(all?.[i + 1])),
   );
@@ -238,8 +240,9 @@ export function withMembership(node: NodeState, membership: Membership | undefin
 }
 
 /**
- * Adds to a node's log a committed but unapplied change that results in the membership `to`. If more
- * than one change is needed, the lines of the earlier ones are missing and `isKnown` is false.
+ * Adds to a node's log a committed but unapplied change that results in the membership `to`. If
+ * that takes more than one change, the server log must lack the lines for the earlier changes, and
+ * `isKnown` is false.
  */
 export function withPendingConfChange(
   node: NodeState,
@@ -261,7 +264,7 @@ export function withPendingConfChange(
 
 /**
  * Returns the single-member change between two memberships, or null if they differ in several
- * members. For equal memberships, it returns a change that adds an existing voter.
+ * members. For equal memberships, it returns a no-op change that adds an existing voter.
  */
 function findSingleChange(from: Membership, to: Membership): ConfChange | null {
   const changeKindFor = ({ voters, learners }: Membership, id: NodeId): ConfChange["kind"] => {

@@ -1,12 +1,12 @@
 /**
  * Searches the cluster model for an execution that prints the lines of an episode.
  *
- * A step is explored only if it prints its member's next lines or prints nothing, at a time that the
- * timestamps allow. The search starts with a synchronous network and no faults, and then allows one
- * more deviation from that at a time, as in delay-bounded scheduling (Emmi, Qadeer and Rakamarić,
- * 2011). When it stops matching new lines, it raises the bound and resumes the lower bounds in a later
- * pass, so a trace has few deviations but not always the fewest. The search is incomplete: a trace may
- * exist even if none is found.
+ * A step is explored only if it prints its member's next lines or prints nothing, at a time that
+ * the timestamps allow. The search starts with a synchronous network and no faults, and then allows
+ * one more deviation from that at a time, as in delay-bounded scheduling (Emmi, Qadeer and
+ * Rakamarić, 2011). If the search stops matching new lines, it moves on to the next bound, and
+ * returns to the unfinished lower bounds in a later pass. As a result, a trace has few deviations
+ * but not always the fewest. The search is incomplete: a trace may exist even if none is found.
  */
 
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
@@ -64,7 +64,10 @@ interface GuidedSearchResult {
 /** The search counts deviations itself, so the model's budgets must never run out. */
 const unlimited = 1_000_000;
 
-/** The network and bounds of the search. Links are FIFO, so that inboxes keep the order of sending. */
+/**
+ * The network and bounds of the search. Links are FIFO, so that inboxes record the send order and a
+ * reordered delivery can be counted as a deviation.
+ */
 export const guidedSearchConfig: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
   delay: "async",
   skew: "async",
@@ -73,8 +76,8 @@ export const guidedSearchConfig: SearchConfig = overrideSearchConfig(defaultSear
 });
 
 /**
- * The maximum number of election timeouts without a matched line. A member without a leader logs a
- * campaign within two.
+ * How long an execution may go without matching a line, in election timeouts. Waiting longer is
+ * pointless, because a member without a leader logs a campaign within two timeouts.
  */
 const maxSilentTimeouts = 3;
 
@@ -82,12 +85,15 @@ const maxSilentTimeouts = 3;
 const maxStatesWithoutProgress = 10_000;
 const maxStatesWithoutProgressAfterDeviation = 1500;
 
-/** A pass of the search allows this many more deviations than its best execution has. */
+/**
+ * How much the deviation bound grows with each pass. A pass also extends its bound to this many
+ * deviations beyond any execution that matches more lines than all earlier ones.
+ */
 const deviationsPerPass = 4;
 
 /**
- * The maximum number of client writes that are tried in order to reach a logged index. Writes do not
- * count as deviations, so without a limit they could use up the whole state budget.
+ * The maximum number of client writes that are tried in order to reach a logged index. Writes do
+ * not count as deviations, so without a limit they could use up the whole state budget.
  */
 const maxWritesPerTerm = 2000;
 
@@ -100,7 +106,9 @@ export class LogGuidedSearch {
   private readonly timing: EpisodeTimingConstraints;
   private readonly scenario: Scenario;
   private readonly cluster: ClusterTransitionSystem;
-  /** The index of the member whose failure most likely began the episode, or null if none failed. */
+  /**
+   * The index of the member whose failure most likely began the episode, or null if none failed.
+   */
   private readonly suspectedMember: number | null;
   /** The highest index that a line mentions for each term. Client writes are tried up to it. */
   private readonly lastIndexByTerm = new Map<number, number>();
@@ -196,7 +204,7 @@ export class LogGuidedSearch {
   private enqueueRoots(): void {
     const { scenario } = this;
     const isRejoin = findRestartedMember(this.episode) !== undefined;
-    // The leader's election timer is varied only if the leader's first line depends on it.
+    // Try every initial value of the leader's election timer only if its first line depends on it.
     const leader = this.episode.members.find((_, i) => scenario.cluster?.[i]?.role === "leader");
     const isTimerLogged = ["leaseNotExpired", "quorumNotActive"].includes(
       leader?.lines?.[0]?.kind ?? "",
@@ -213,7 +221,8 @@ export class LogGuidedSearch {
       this.enqueue(1, 1, () =>
         this.createRoot({ ...scenario, cluster: undoLatestWrites(cluster) }, 0),
       );
-      // A server with a large database starts ticking well after Raft has logged its restart.
+      // A server with a large database starts ticking long after Raft has logged its restart, so
+      // also try an unbounded startup delay, at the cost of two deviations.
       if (isRejoin) this.enqueue(2, 0, () => this.createRoot({ ...scenario, cluster }, Infinity));
     }
   }
@@ -238,8 +247,8 @@ export class LogGuidedSearch {
       const enqueueSuccessor = (transition: MemberTransition, cost: number | null): void => {
         const printed = cost === null ? null : this.countMatches(node, i, transition);
         if (cost === null || printed === null) return;
-        // Few faults are possible in the initial state and they often cause the episode, so they are
-        // tried before the other steps that print nothing.
+        // In the initial state, try crashes and partitions before other steps that print nothing:
+        // there are only a few of them, and one of them often causes the episode.
         const priorityBoost =
           node.previous === null && (transition.kind === "crash" || transition.kind === "isolate")
             ? 1
@@ -276,8 +285,8 @@ export class LogGuidedSearch {
   }
 
   /**
-   * Returns the number of deviations from a healthy synchronous cluster that a transition adds, or null
-   * if the transition should not be explored.
+   * Returns the number of deviations from a healthy synchronous cluster that a transition adds, or
+   * null if the transition should not be explored.
    */
   private countDeviations(
     node: GuidedSearchNode,
@@ -296,7 +305,8 @@ export class LogGuidedSearch {
           return null;
         const isAhead = localStates.some(({ up }, j) => up && node.ticks[j]! < node.ticks[i]!);
         const awaitsPeers = member.pendingAdvanceTicks > 0 && !member.isolated;
-        // Periodic ticks keep their order, unless two phases are within the jitter of each other.
+        // Members normally tick in the same order in every round. Jitter can swap two ticks that
+        // are close together, so ticking out of turn is allowed but counts as a deviation.
         const isOutOfTurn =
           isAhead || (node.ticks[i]! > 0 && node.tickOrder.find((j) => localStates[j]!.up) !== i);
         const lacksFault = this.suspectedMember !== null && node.previous === null;
@@ -311,7 +321,8 @@ export class LogGuidedSearch {
       case "crash": {
         const hasLoggedAll = followedBy !== "lines" && node.cursors[i] === (lines?.length ?? 0);
         if (!hasLoggedAll || member.isolated) return null;
-        // After the first tick, a late or lost message is a more likely cause of silence than a crash.
+        // After the first tick, a late or lost message is a more likely cause of silence than a
+        // crash.
         return isStart ? faultCost : 3;
       }
       case "propose": {
@@ -324,7 +335,10 @@ export class LogGuidedSearch {
     }
   }
 
-  /** Tests whether the next line of some member reports a message to or from member `i`. */
+  /**
+   * Tests whether some member's next line shows a message to or from member `i`, in which case `i`
+   * may have to reconnect now.
+   */
   private expectsContact({ cursors }: GuidedSearchNode, i: number): boolean {
     const { members } = this.episode;
     // The partition of the suspected member does not heal before the first line is matched. No
@@ -343,8 +357,8 @@ export class LogGuidedSearch {
   }
 
   /**
-   * Returns how many of the member's next lines a transition prints, or null if it prints a different
-   * line or panics.
+   * Returns how many of the member's next lines a transition prints, or null if it prints a
+   * different line or panics.
    */
   private countMatches(
     node: GuidedSearchNode,
@@ -356,7 +370,7 @@ export class LogGuidedSearch {
     if (transition.localState.panic !== null) return null;
     if (lines === null) return 0;
     const events = transition.events.filter(({ kind }) => electionLineKinds.has(kind));
-    // Before 3.4, etcd sends vote requests in the random order of a Go map.
+    // Before 3.4, etcd sends vote requests in Go's random map order, so accept them in any order.
     const requests = events.filter(({ kind }) => kind === "sentVoteRequest");
     for (const [count, event] of events.entries()) {
       const line = lines[node.cursors[i]! + count];
@@ -407,8 +421,9 @@ export class LogGuidedSearch {
 
 /**
  * Returns the index of the member whose failure most likely began the episode, or null if no
- * failure is needed. If no peer responds to the first campaign before the candidate campaigns again,
- * the candidate is assumed to be partitioned. Otherwise the leader is assumed to have failed.
+ * failure is needed. If no peer responds to the first campaign before the candidate campaigns
+ * again, the candidate is assumed to be partitioned. Otherwise the leader is assumed to have
+ * failed.
  */
 function findSuspectedMember(episode: LogEpisode, { cluster = [] }: Scenario): number | null {
   const leader = cluster.findIndex(({ role }) => role === "leader");

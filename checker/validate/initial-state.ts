@@ -71,8 +71,9 @@ export function deriveEpisodeInitialState(episode: LogEpisode): InitialMemberSpe
 }
 
 /**
- * Returns the state before the leader's latest client writes, so that they can be in flight during
- * the episode. The leader and its followers then have the same log.
+ * Rewinds the cluster to before the leader's latest client writes, so that the search can replay
+ * them and have them in flight during the episode. The leader and its running followers get the
+ * same log. Returns `cluster` unchanged if that is impossible.
  */
 export function undoLatestWrites(
   cluster: readonly InitialMemberSpec[],
@@ -94,7 +95,7 @@ export function undoLatestWrites(
   );
 }
 
-/** Returns the last log entry of a member for each line of the episode that reports one, in order. */
+/** Lists each report of a member's last Raft entry in the episode's lines, restart lines first. */
 export function listLoggedLastEntries(
   episode: LogEpisode,
 ): (LogEnd & { readonly member: string })[] {
@@ -118,7 +119,9 @@ export function listLoggedLastEntries(
   );
 }
 
-/** Builds a log that ends at `end` and shares as much as possible with the older logs in `sorted`. */
+/**
+ * Builds a log that ends at `end` and shares as much as possible with the older logs in `sorted`.
+ */
 function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
   const runs = [{ term: end.term, last: end.last }];
   for (const { term, last } of sorted.toReversed()) {
@@ -134,7 +137,7 @@ function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
 
 /**
  * Infers the state of a member whose log is missing. If the episode begins with a MsgAppResp of a
- * higher term from that member, it had already campaigned in that term.
+ * higher term from that member, the member is assumed to have already campaigned in that term.
  */
 function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode): LoggedMemberState {
   const [first] = listEpisodeLines(episode);
@@ -143,7 +146,10 @@ function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode):
   return isReply ? { term: getNumericLogField(first, "messageTerm"), vote: id, lead: "0" } : {};
 }
 
-/** Fills the gaps in `member.stateBefore` from the first lines of the episode that reveal each field. */
+/**
+ * Fills the gaps in `member.stateBefore` from the first lines of the episode that reveal each
+ * field.
+ */
 function inferFromLaterLines({ lines, stateBefore }: EpisodeMember): LoggedMemberState {
   let { term, vote, lead } = stateBefore;
   for (const line of lines ?? []) {

@@ -29,9 +29,7 @@ interface MatchedStep {
   /** The member's state after the step. */
   readonly state: InferredMemberState;
   readonly previous: MatchedStep | null;
-  /**
-   * Describes the first line that the step prints but the log lacks. It is null if no line is missing.
-   */
+  /** The first line that the step prints but the log lacks, or null if no line is missing. */
   readonly nearMiss: RejectedCandidateStep | null;
 }
 
@@ -68,8 +66,8 @@ export interface LogMatchContext {
 const maxStatesPerLine = 8;
 
 /**
- * Returns the number of lines that may be missing from a log: two, plus 4% of its length. This leaves a
- * margin for a log shipper that drops 2% of the lines.
+ * Returns the number of lines that may be missing from a log: two, plus 4% of its length. This
+ * leaves a margin for a log shipper that drops 2% of the lines.
  */
 const maxMissingLines = (lines: number): number => 2 + Math.floor(lines / 25);
 
@@ -190,8 +188,9 @@ function addToFrontier(frontier: Map<number, SearchNode[]>, lastStep: MatchedSte
 }
 
 /**
- * Returns the state before the last step, if there is one. etcd logs a step before persisting it,
- * so a member that is killed in between restarts as if the step had not happened.
+ * Returns the state before the last step, if there is one, as a candidate for a restart. etcd logs
+ * a step before persisting it, so a member that is killed in between restarts as if the step had
+ * not happened.
  */
 function undoLastStep({ state, lastStep }: SearchNode): readonly SearchNode[] {
   const persisted = lastStep?.previous?.state;
@@ -200,8 +199,8 @@ function undoLastStep({ state, lastStep }: SearchNode): readonly SearchNode[] {
 }
 
 /**
- * If a campaign reveals different voters than the known membership, returns a state with those voters
- * and counts the unlogged change as a missing line.
+ * If a campaign reveals different voters than the known membership, returns a state with those
+ * voters and counts the unlogged change as a missing line.
  */
 function assumeMembershipChange(
   { state, lastStep }: SearchNode,
@@ -245,7 +244,9 @@ const stateKeyOf = ({ node, knowledge }: InferredMemberState): string => {
   return [knowledge, term, vote, lead, role, responses, commit, voters, learners].join(" ");
 };
 
-/** Runs a candidate step on the model and compares its output with the lines from `lineIndex` on. */
+/**
+ * Runs a candidate step on the model and compares its output with the lines from `lineIndex` on.
+ */
 function tryStep(
   { state, lastStep, isUnpersisted }: SearchNode,
   { precondition, input }: CandidateStep,
@@ -283,7 +284,8 @@ function tryStep(
   if (match.missing > maxMissingLinesPerStep || match.to === lineIndex) return mismatch;
   const isKnown = result.node.term !== node.term || isRestart;
   const membership = precondition.pendingMembership ?? result.node.log.base.membership;
-  // Only a restart proves that a commit index was persisted.
+  // A crash can lose a recent commit index, so keep the old value as the lower bound. Only a
+  // restart shows which commit index was persisted.
   const nextNode = isRestart ? result.node : { ...result.node, commit: from.node.commit };
   const after: InferredMemberState = {
     node: withMembership(nextNode, membership),
@@ -312,7 +314,9 @@ const resetVolatileState = ({
   missing,
 });
 
-/** Fills in the message fields that the log does not show, so that the member accepts the message. */
+/**
+ * Fills in the message fields that the log does not show, so that the member accepts the message.
+ */
 function completeInput(input: MemberStepInput, node: NodeState): MemberStepInput {
   if (input.kind !== "deliver") return input;
   const { message } = input;
@@ -328,7 +332,9 @@ function completeInput(input: MemberStepInput, node: NodeState): MemberStepInput
 interface LineMatch {
   readonly to: number;
   readonly missing: number;
-  /** The first event that the log lacks, or null. The log agrees with the step up to `agreementEnd`. */
+  /**
+   * The first event that the log lacks, or null. The log agrees with the step up to `agreementEnd`.
+   */
   readonly mismatchedEvent: RaftEvent | null;
   readonly agreementEnd: number;
 }
@@ -355,7 +361,7 @@ export function matchEventsToLines(
     const line = lines[to];
     if (line === undefined || (to > lineIndex && line.beginsProcess && event.kind !== "newRaft"))
       break;
-    // etcd 3.1 sends vote requests in the random order of a Go map.
+    // Before 3.4, etcd sends vote requests in Go's random map order, so accept them in any order.
     const candidates = event.kind === "sentVoteRequest" ? voteRequests : [event];
     const matchIndex = candidates.findIndex((event) => eventMatchesLogLine(event, line, members));
     if (matchIndex !== -1) {

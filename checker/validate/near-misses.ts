@@ -60,7 +60,9 @@ function describeGuard(
   return `${explanation === null ? "" : `${explanation}; `}it prints "${printed}" instead`;
 }
 
-/** The rules that are varied to find a value under which the step would print the line. */
+/**
+ * The rule values to try, one at a time, to find out which rule keeps a step from printing a line.
+ */
 const ruleAlternatives: Readonly<
   Partial<Record<keyof VersionRules, readonly VersionRules[keyof VersionRules][]>>
 > = {
@@ -146,7 +148,7 @@ export function findCrossLogContradictions(
       const term = getNumericLogField(line, "term");
       const isVote = line.kind === "castVote" && line.fields["type"] === "MsgVote";
       if (isVote) recordFirstLine(votes, `${id} ${term}`, getStringLogField(line, "from"), line);
-      // A candidate votes for itself.
+      // A candidate votes for itself without printing a "cast vote" line.
       if (line.kind === "becameCandidate") recordFirstLine(votes, `${id} ${term}`, id, line);
       if (line.kind === "sentVoteRequest" && line.fields["type"] === "MsgVote")
         recordFirstLine(requests, `${id} ${term}`, formatLogEnd(line, "logTerm", "index"), line);
@@ -181,7 +183,7 @@ export function findCrossLogContradictions(
     const conflicting = [...(leaders.get(leaderTerm) ?? [])].find(
       ([leader]) => leader !== (isMessage ? from : id),
     );
-    // If two members became leader of one term, the later line is the contradiction.
+    // If two members became leader of one term, blame the later of the two lines.
     if (
       conflicting === undefined ||
       (!isMessage && timestampMsOf(conflicting[1]) > timestampMsOf(line))

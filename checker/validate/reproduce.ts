@@ -20,7 +20,9 @@ import type { GuidedSearchLimits, GuidedSearchNode } from "./guided-search.ts";
 import { deriveEpisodeInitialState } from "./initial-state.ts";
 import { EpisodeTimingConstraints } from "./timing.ts";
 
-/** The cluster's heartbeat interval, and its election timeout in heartbeats. */
+/**
+ * The cluster's heartbeat interval (one tick) in milliseconds, and its election timeout in ticks.
+ */
 export type TimerSettings = Pick<Scenario, "tickMs" | "electionTick">;
 
 /** The default limit on the states of one episode's search. */
@@ -29,7 +31,9 @@ export const defaultMaxStatesPerEpisode = 50_000;
 /** The result of searching for an execution that prints the lines of an episode. */
 export interface EpisodeReproduction {
   readonly match: Omit<EpisodeMatchSummary, "trace">;
-  /** An execution that prints all lines of the episode, or else the longest prefix that was found. */
+  /**
+   * An execution that prints all lines of the episode, or else the longest prefix that was found.
+   */
   readonly trace: Trace;
 }
 
@@ -142,7 +146,9 @@ function locateMatchedLines({ members }: LogEpisode, nodes: readonly GuidedSearc
     );
 }
 
-/** Returns the smallest fault budgets and the strictest network that allow a sequence of actions. */
+/**
+ * Returns the smallest fault budgets and the strictest network that allow a sequence of actions.
+ */
 function findStrictestSetup(
   variant: RaftVariant,
   searchScenario: Scenario,
@@ -183,7 +189,9 @@ function findStrictestSetup(
   throw new Error("the execution that matches the logs cannot be replayed");
 }
 
-/** Returns the steps that take the actions from the initial state, or null if one is not enabled. */
+/**
+ * Returns the steps that take the actions from the initial state, or null if one is not enabled.
+ */
 function takeActions(
   machine: StateMachine,
   actions: readonly ClusterAction[],
@@ -200,7 +208,9 @@ function takeActions(
   return path;
 }
 
-/** Records an execution as a counterexample to the largest bound on election rounds that it exceeds. */
+/**
+ * Records an execution with `rounds` election rounds as a violation of `ElectionRounds:<rounds-1>`.
+ */
 function recordRoundsCounterexample(
   baseSetup: ModelSetup,
   actions: readonly ClusterAction[],

@@ -3,8 +3,8 @@
  *
  * Each member ticks periodically with an unknown phase, and writes timestamps from a clock with an
  * unknown constant offset. Every tick and every matched line bounds the difference between the
- * current time and one of these unknowns. A clock zone represents all solutions of these constraints
- * symbolically. All times are integer milliseconds.
+ * current time and one of these unknowns. A clock zone represents all solutions of these
+ * constraints symbolically. All times are integer milliseconds.
  */
 
 import type { ExpectedLogLine } from "./expected-lines.ts";
@@ -42,8 +42,8 @@ export class EpisodeTimingConstraints {
   }
 
   /**
-   * Returns the zone before the first step. If a restart begins the episode, the execution starts at
-   * most `startupMs` after it.
+   * Returns the zone before the first step. If a restart begins the episode, the execution starts
+   * at most `startupMs` after it.
    */
   initialZone(startupMs: number): ClockZone {
     const zone = ClockZone.unconstrained(2 + 2 * this.members.length);
@@ -53,7 +53,8 @@ export class EpisodeTimingConstraints {
       for (const [j, peer] of this.members.slice(0, i).entries()) {
         const offsetMs = clockOffset.estimateMs - peer.clockOffset.estimateMs;
         const uncertaintyMs = clockOffset.errorMs + peer.clockOffset.errorMs;
-        // The tolerance absorbs a small error, and a fixed offset keeps the number of zones low.
+        // Treat the offset as exact if the jitter tolerance already covers its uncertainty. This
+        // keeps the number of zones low.
         const errorMs = uncertaintyMs <= this.toleranceMs ? 0 : uncertaintyMs;
         zone.constrain(clockZero(i), clockZero(j), offsetMs - errorMs, offsetMs + errorMs);
       }
@@ -95,8 +96,9 @@ export class EpisodeTimingConstraints {
   /**
    * Picks one solution of an execution's final zone, with clocks close to their estimated offsets.
    *
-   * @param positions - The initial position and the position after each step.
-   * @returns The time of each step since the start, and each timestamped member's clock at the start.
+   * @param positions - The progress at the start and after each step.
+   * @returns The time of each step since the start, and each timestamped member's clock at the
+   *   start.
    */
   solve(
     finalZone: ClockZone,

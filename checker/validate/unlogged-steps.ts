@@ -1,6 +1,6 @@
 /**
  * Infers what happened to a member between two lines of its log. Appends, commits and ticks are not
- * logged, so any that the next line requires are assumed. Changes of term, vote, leader
+ * logged, so the validator assumes as many as the next line requires. Changes of term, vote, leader
  * and role are logged, so each one that has to be assumed counts as a missing line.
  */
 
@@ -142,9 +142,8 @@ function advanceToTerm(
 /**
  * Returns the Raft log that the precondition requires, or the reason why it is impossible.
  *
- * A log never becomes less up to date, because entries are replaced only by those of a
- * later leader. A restart, however, recovers only persisted entries, which include the committed
- * ones.
+ * A log never becomes less up to date, because entries are replaced only by those of a later
+ * leader. The exception is a restart, which may lose unpersisted entries, but never committed ones.
  */
 function inferLog(
   node: NodeState,
@@ -198,7 +197,8 @@ function inferLoggedFields(
     role === "candidate" || role === "leader" ? node.id : (precondition.vote ?? node.vote);
   if (node.vote !== noNode && vote !== node.vote)
     return `it has already voted in term ${node.term}`;
-  // Before etcd 3.3, a member may follow a false leader until it hears from the real one.
+  // Before etcd 3.3, a member may mistake any sender of a higher term for the leader, so the leader
+  // that it knows can change within a term.
   const isLeaderCertain = knowledge === "complete" && rules.higherTermLead === "leadersOnly";
   const lead = inferLeader({ ...node, role, vote }, isLeaderCertain, precondition);
   if (lead === null) return `it follows another leader in term ${node.term}`;
@@ -236,7 +236,9 @@ function inferRole(
   return roles.find(isPossible) ?? null;
 }
 
-/** Returns the leader that the member must know before the step, or null if that is contradictory. */
+/**
+ * Returns the leader that the member must know before the step, or null if that is contradictory.
+ */
 function inferLeader(
   node: NodeState,
   isLeaderCertain: boolean,
@@ -254,7 +256,7 @@ function inferLeader(
   return isDifferentLeader && isLeaderCertain ? null : lead;
 }
 
-/** Returns a candidate's own vote and as many other responses as the precondition counts. */
+/** Returns a candidate's own vote, plus enough assumed responses to reach the logged counts. */
 function inferVotes(
   { id, role, votes, log }: NodeState,
   { voteCounts: loggedCounts, responder, needsOneMoreVote }: StepPrecondition,
@@ -281,7 +283,10 @@ function inferVotes(
   return [...received, ...ballots].toSorted((a, b) => a.from - b.from);
 }
 
-/** Sets the timers and a leader's replication progress, whose changes are never logged. */
+/**
+ * Sets the timers and a leader's replication progress to values that allow the step. No validated
+ * line records their changes, so this never counts as a missing line.
+ */
 function withTimers(
   node: NodeState,
   precondition: StepPrecondition,

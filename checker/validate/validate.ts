@@ -187,8 +187,8 @@ const defaultElectionTick = 10;
 const defaultTickMs = 100;
 
 /**
- * Returns the election timeout in ticks: the logged setting or etcd's default, raised if a logged
- * lease has more ticks remaining.
+ * Returns the election timeout in ticks: the logged setting or etcd's default, raised if a "lease
+ * is not expired" line reports more remaining ticks than that.
  */
 export function inferElectionTick({ members }: Pick<LogHistory, "members">): number {
   const logged = members.map(({ settings }) => settings);
@@ -218,7 +218,8 @@ export function rankLikelyVariants({ members }: Pick<LogHistory, "members">): re
   const namesOf = (versions: readonly (string | null)[]): readonly string[] =>
     versions.flatMap((version) => selectVariantForEtcdVersion(version, settings) ?? []);
   const names = loggedVersion === null ? [] : namesOf([loggedVersion]);
-  // Other programs use the Raft library without CheckQuorum.
+  // Without a logged version, the logs may also come from another program that embeds the Raft
+  // library and leaves CheckQuorum off, so try "raft-basic" last.
   const all =
     names.length > 0 ? names : [...namesOf([inferredVersion, ...fallbackVersions]), "raft-basic"];
   return [...new Set(all)];

@@ -29,7 +29,10 @@ export const clusterActionKinds = [
 
 /** One step of a trace: what happens, and at which member. */
 export type ClusterAction =
-  /** `fires` decides whether an undrawn timeout expires on this tick. It is false if irrelevant. */
+  /**
+   * `fires` says whether an undrawn timeout expires on this tick; it is false if there is no
+   * choice.
+   */
   | {
       readonly kind: "tick";
       readonly member: NodeId;
@@ -81,7 +84,7 @@ export type ClusterAction =
       readonly advance: number;
       readonly draws: TimeoutDraws;
     }
-  /** One tick of a restarted server's tick advance. No time passes. */
+  /** One of the ticks by which etcd fast-forwards a restarted member's timer. No time passes. */
   | {
       readonly kind: "advance";
       readonly member: NodeId;

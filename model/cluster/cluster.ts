@@ -44,8 +44,8 @@ import {
 import type { Scenario } from "./scenarios.ts";
 
 /**
- * Creates the transition system without reductions, which reductions/compose.ts adds. Member `n`
- * has process index `n - 1`.
+ * Creates the transition system without reductions; reductions/compose.ts adds them. Member `n` has
+ * process index `n - 1`.
  */
 export function createUnreducedCluster(
   name: string,
@@ -141,8 +141,9 @@ const isUnlimited = (budget: BudgetKind, { unlimitedFaults }: Scenario): boolean
   unlimitedFaults === true && (budget === "partitions" || budget === "heals");
 
 /**
- * Adds a message to the receiver's inbox, or drops it if the receiver is down or the link is cut. A
- * synchronous network does not wait for a paused member to read its messages.
+ * Adds a message to the receiver's inbox, or drops it if the receiver is down or the link is cut.
+ * Messages to a paused member are queued but not counted as in flight, so that a synchronous
+ * network does not wait for them.
  */
 function receive(
   member: Member,

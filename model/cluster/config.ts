@@ -18,7 +18,10 @@ export interface NetworkModel {
   readonly dup: number;
   /** The maximum difference between the clocks of running members, in ticks. */
   readonly skew: number | "async";
-  /** Ticks are not counted, and timers expire at any time within their budgets (free-timers.ts). */
+  /**
+   * With "free", ticks are not counted: a timer may expire at any time, as often as the `expiries`
+   * and `heartbeats` budgets allow (free-timers.ts).
+   */
   readonly timers?: "free";
 }
 
@@ -46,12 +49,13 @@ export interface ReductionOptions {
   /** Partial-order reduction: deliveries that commute with all other steps are taken first. */
   readonly por: boolean;
   /**
-   * Merges states that differ only by a permutation of members. If absent, the search plan decides.
+   * Merges states that differ only by a permutation of members. If absent, it is chosen per search
+   * from the properties being checked.
    */
   readonly symmetry?: boolean;
   /**
-   * Merges states that this class of properties cannot distinguish. If absent, the search plan
-   * decides.
+   * Merges states that this class of properties cannot distinguish. If absent, it is chosen per
+   * search from the properties being checked.
    */
   readonly abstraction?: "progress" | "safety" | "reads" | "none";
 }
@@ -64,8 +68,8 @@ export interface SearchConfig {
 }
 
 /**
- * Without term normalization a livelock has infinitely many states, so campaigns get this default
- * bound.
+ * The default bound on campaigns when term normalization is off. Without a bound, a livelock would
+ * then have infinitely many states.
  */
 export const defaultMaxCampaignsWithoutNormalization = 4;
 
@@ -90,8 +94,8 @@ const groupOfField = {
 } as const satisfies Record<keyof SearchConfigOverrides, keyof SearchConfig>;
 
 /**
- * Copies the three groups of `base`, which may be a trace or a result, and replaces the given
- * fields.
+ * Returns a copy of `base` with the given fields replaced. Only `network`, `bounds` and
+ * `reductions` are copied, so `base` may be a larger object such as a trace or a result.
  */
 export function overrideSearchConfig(
   base: SearchConfig,
@@ -181,7 +185,7 @@ export interface FaultBudgets {
   readonly heartbeats?: number;
 }
 
-/** Returns budgets that allow each fault, and client writes, `count` times. */
+/** Returns budgets that allow `count` of each fault, of client writes and of leader transfers. */
 export const createUniformBudgets = (count: number): FaultBudgets => ({
   crashes: count,
   restarts: count,
@@ -200,9 +204,9 @@ export const defaultSearchConfig: SearchConfig = {
 };
 
 /**
- * The steps with which an operator replaces a member. Each is taken as soon as a leader accepts it.
- * The new member is added either as a voter, or as a learner that is promoted once it has caught
- * up. The old member is removed.
+ * The steps with which an operator replaces a member. Each can be taken once a leader would accept
+ * it. The new member is added either as a voter, or as a learner that is promoted once it has
+ * caught up. The old member is removed.
  */
 export const memberReplacementSteps = ["add", "learner", "promote", "remove"] as const;
 export type MemberReplacementStep = (typeof memberReplacementSteps)[number];

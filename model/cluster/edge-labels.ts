@@ -7,7 +7,7 @@ export const edgeLabelBits = {
   campaign: 1,
   /** A member became leader. */
   election: 2,
-  /** A leader stepped down, although it had neither crashed nor lost contact with a quorum. */
+  /** A leader stepped down for a reason other than a crash or a failed quorum check. */
   stepDown: 4,
   /** The slowest clock advanced: one tick has passed for every member that is up. */
   time: 8,

@@ -19,7 +19,10 @@ export interface ClusterEnvironment {
   readonly clients?: ClientReadState;
 }
 
-/** The history that linearizability depends on. Log indexes order all writes. */
+/**
+ * The part of the client history that is needed to check linearizability. Log indexes suffice,
+ * because the log orders all writes.
+ */
 export interface ClientReadState {
   /** The highest commit index of any member. Writes up to it may have been acknowledged. */
   readonly committed: LogIndex;
@@ -45,7 +48,7 @@ const budgetKinds = [
   ...Object.keys(faultBudgetDescriptions),
 ] as readonly BudgetKind[];
 
-/** The budgets that exist only in scenarios with reads. */
+/** The optional budgets, for client reads and for free timers. */
 const readBudgetKinds = Object.keys(readBudgetDescriptions) as readonly BudgetKind[];
 
 /** The budgets whose transitions are labelled as faults. */
@@ -67,15 +70,15 @@ export const clusterBoundNames = [
   "farGap",
 ] as const;
 
-/** The bound names of a scenario with reads. */
+/** The bound names of a scenario with client reads or free timers. */
 export const clusterBoundNamesWithReads = [...clusterBoundNames, ...readBudgetKinds] as const;
 
 /** The change that a member's transition makes to the environment. */
 export interface SharedEffect {
   readonly processIndex: number;
   /**
-   * The effect on the member's clock. With "waits" it is unchanged, but a synchronous network must
-   * be empty first, as for a tick.
+   * The effect on the member's clock. "waits" leaves the clock unchanged but, like a tick, is
+   * enabled on a synchronous network only when no message is in flight.
    */
   readonly clock: "ticks" | "stops" | "starts" | "waits" | null;
   readonly spends: BudgetKind | null;
@@ -165,7 +168,8 @@ export function applySharedEffect(
   if (searchConfig.bounds.maxCampaigns !== null && campaigns > searchConfig.bounds.maxCampaigns) {
     return { shared: null, refusedBy: "campaigns" };
   }
-  // A member may restart at any time, but a new one waits for a synchronous network to drain.
+  // A crashed member may restart at any time, but a new member starts only once a synchronous
+  // network has drained.
   const isFirstStart = sharedEffect.clock === "starts" && spends === null;
   const waits = sharedEffect.clock === "ticks" || sharedEffect.clock === "waits" || isFirstStart;
   if (searchConfig.network.delay === "sync" && waits && environment.inFlight > 0) {
@@ -197,7 +201,7 @@ export function applySharedEffect(
   };
 }
 
-/** Tests whether no read is pending or possible, so that none can be stale. */
+/** Tests whether no read is pending and the read budget is spent, so no stale read can follow. */
 const areReadsFinished = ({ floors }: ClientReadState, { reads }: RemainingBudget): boolean =>
   reads === 0 && floors.every((floor) => floor === noIndex);
 

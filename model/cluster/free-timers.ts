@@ -1,10 +1,10 @@
 /**
  * Abstracts timers away (`network.timers`) in safety searches with unbounded delay and clock skew.
  *
- * A member can then tick any number of times before anything else happens. Its timer is independent
- * of the others, and every timer state is reachable again: a follower's timeout may expire
- * immediately, its lease may expire without the timeout, and a leader may check its quorum before
- * anyone has responded. An active lease only delays a response, as a slow message would.
+ * In such a search, a member can tick any number of times before anything else happens, so the
+ * exact value of its timer does not limit what it can do next: a follower's election timeout may
+ * expire immediately, its lease may expire without a timeout, and a leader may check its quorum
+ * before anyone has responded. An active lease only delays a response, as a slow message would.
  *
  * One state therefore represents all timer states. Budgets bound the number of timeouts and
  * heartbeats.
@@ -18,11 +18,12 @@ import type { BudgetKind } from "./environment.ts";
 import { nodeStateKey } from "./member.ts";
 import type { Member } from "./member.ts";
 
-/** A tick that has an effect. */
+/** A tick on which an election timer or a heartbeat timer expires. */
 interface TimerExpiry {
   readonly member: Member;
   /**
-   * Whether a timeout expires. If so, a leader fails its quorum check; if not, it sends heartbeats.
+   * Whether the election timer expires. For a leader, true means that it fails its quorum check,
+   * and false that it sends heartbeats.
    */
   readonly fires: boolean;
   readonly spends: BudgetKind;

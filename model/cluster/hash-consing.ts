@@ -23,8 +23,8 @@ export const createHashConsTables = (): HashConsTables => ({
 });
 
 /**
- * Returns the tables that all relabellings of one search use. They are freed with its
- * configuration.
+ * Returns the tables that all relabellings of one search share. They are garbage collected together
+ * with the search's `SearchConfig`.
  */
 export const hashConsTablesFor = memoizeByObject<SearchConfig, HashConsTables>(
   createHashConsTables,

@@ -52,7 +52,7 @@ export interface StepSummary {
   readonly messages: MemberTransition["messages"];
   readonly campaigns: number;
   readonly isElected: boolean;
-  /** Whether a leader stepped down although it had an active quorum. */
+  /** Whether a leader stepped down for a reason other than a failed quorum check. */
   readonly isDeposed: boolean;
   /** Whether the member applied its own removal, which stops its server. */
   readonly isRemoved: boolean;
@@ -78,7 +78,8 @@ export function summarizeStep(
 /**
  * Tests whether a step applied the member's own removal.
  *
- * Differs from etcd: the server then stops immediately instead of one second later.
+ * Differs from etcd: in the model a removed member stops immediately, whereas etcd's server stops
+ * one second later.
  */
 const appliesOwnRemoval = ({ applied = noIndex }: NodeState, node: NodeState): boolean =>
   node.applied !== undefined &&
@@ -223,8 +224,8 @@ export function crashMember(member: Member): Member {
 }
 
 /**
- * Differs from etcd: volatile state is cleared at the crash instead of the restart, so that crashed
- * members with equal persistent state are equal.
+ * The model clears volatile state at the crash rather than at the restart, so that crashed members
+ * with the same persistent state count as one state.
  */
 const clearedVolatileState = {
   lead: noNode,

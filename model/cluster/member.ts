@@ -44,7 +44,9 @@ function createInterner<Value extends object>(
   });
 }
 
-/* Two values have the same key if and only if they are equal. */
+/*
+ * Two values have the same key if and only if they are equal, ignoring numbers in panic messages.
+ */
 
 /** Requires an entry for every field, so that a new field cannot be left out of the key. */
 type FieldKeys<Value> = {
@@ -166,7 +168,8 @@ export interface Member {
   /** If the member is paused, the number of ticks that it will still miss. */
   readonly paused?: number | undefined;
   /**
-   * The remaining ticks of etcd's tick advance after a restart. `advancing` is set once it starts.
+   * The remaining ticks of the tick advance, with which etcd fast-forwards the election timer after
+   * a restart. `advancing` is true while those ticks are being taken.
    */
   readonly pendingAdvanceTicks: number;
   readonly advancing: boolean;
@@ -204,7 +207,8 @@ const createMemberKeyFunction = (
     pendingAdvanceTicks: String,
     advancing: String,
     peerWaitTicks: String,
-    // The numbers in a panic message are log indexes, which term normalization cannot renumber.
+    // Mask the numbers in a panic message. They are log indexes that term normalization cannot
+    // renumber, so they would keep equivalent states apart.
     panic: (panic) => JSON.stringify(panic && panic.replaceAll(/\d+/g, "N")),
     inbox: (inbox) => inbox.map(({ message, age }) => `${age}:${keyOfMessage(message)}`).join("&"),
     broken: (links) => links?.map(({ to, oneWay }) => `${oneWay ? ">" : "-"}${to}`).join(" "),
@@ -249,7 +253,8 @@ export function createCompactMemberKey({
       pendingAdvanceTicks + peerWaitTicks > 0
     )
       return generalKey(member);
-    // One UTF-16 code unit per 16 bits. The first is not a digit, unlike the start of a general key.
+    // Pack the key into 16-bit code units. It cannot collide with a general key, which starts with
+    // a digit, because `flags` is below 8.
     const flags = Number(up) + 2 * Number(isolated) + 4 * Number(advancing);
     const nodeId = node(member.node);
     const codes = [flags, nodeId >>> 16, nodeId, inbox.length];
@@ -330,8 +335,8 @@ export function canTickWithinDelayBound(member: Member, { network }: SearchConfi
 }
 
 /**
- * Returns the inbox positions that can be delivered next: the head of each FIFO channel, or each
- * distinct message.
+ * Returns the inbox positions that can be delivered next: the head of each channel if channels are
+ * FIFO, and otherwise each distinct message.
  */
 export function findDeliverableInboxPositions(
   { inbox }: Member,

@@ -53,7 +53,7 @@ export function nextReadRequest(
  * Adds to each transition its effect on the server's read state and on clients.
  *
  * @param alwaysAttachesEffect - Attaches a shared effect even to transitions that clients cannot
- *   observe.
+ *   observe, so that the environment can disable every step once all reads have finished.
  */
 export const attachClientReadEffects = (
   enabled: EnabledMemberTransitions,

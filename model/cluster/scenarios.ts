@@ -31,7 +31,7 @@ export interface NetworkLink extends BrokenLink {
   readonly from: NodeId;
 }
 
-/** Optional faults other than crashing or isolating a member. */
+/** Optional settings for link faults, pauses and partitions that never end. */
 export interface FaultConfig {
   /** Links that are cut initially. They never heal unless they are also in `flappingLinks`. */
   readonly broken?: readonly NetworkLink[];
@@ -90,7 +90,10 @@ const etcdDefaultTiming = { electionTick: 10, tickMs: 100 };
 /** The default timeout with coarser ticks, which makes the state space much smaller. */
 const coarseTiming = { electionTick: 2, tickMs: 500 };
 
-/** The term and timing of the incident. */
+/**
+ * The term and timing of "the incident", which in this file means the etcd 3.1.4 outage in
+ * test/traces/logs/samples/incident.txt.
+ */
 const incidentSettings = {
   term: 151,
   electionTick: 5,
@@ -212,7 +215,7 @@ const incidentMembers: readonly MemberIdentity[] = [
   { node: asNodeId(7), name: "sn-6", id: "f1a5c83e7290b6d4" },
 ];
 
-/** Returns default names and ids. The first three are those of the incident. */
+/** Returns default names and ids. The first three come from the logs of the etcd 3.1.4 outage. */
 export const defaultMemberIdentities = (members: number): readonly MemberIdentity[] =>
   incidentMembers.slice(0, members);
 
@@ -285,7 +288,7 @@ function initialMembers(
 ): readonly Member[] {
   const { cluster, steps } = scenario;
   const { members } = rules;
-  // If the membership can change, it is derived from the logs.
+  // If the membership can change, each member derives it from its Raft log, starting from `voters`.
   const voters = scenario.voters ?? (mayMembershipChange(scenario) ? members : undefined);
   if (cluster !== undefined) {
     const learners = members.filter((id) => voters?.includes(id) === false);
@@ -298,11 +301,13 @@ function initialMembers(
   return hasNewLeader ? started.map(resetLeaderProgress) : started;
 }
 
-/** The last log index of mn-1 in the incident, and that of the other members. */
+/**
+ * The last log indexes in the etcd 3.1.4 outage: of the rejoining mn-1, and of the other members.
+ */
 const staleIndex = 2602517;
 const freshIndex = 2603551;
 
-/** The initial leader is the third member, as in the incident. */
+/** The initial leader is the third member, as in the etcd 3.1.4 outage. */
 const leaderId = asNodeId(3);
 const rejoinerId = asNodeId(2);
 
@@ -346,7 +351,7 @@ export const initialStateDefinitions: Readonly<Record<ScenarioName, InitialState
     minTerm: 1,
     member: (id, term, settings) => replacementMember(id, term, settings, "up"),
   },
-  // A smaller cluster would have no quorum without the dead member.
+  // The size includes the new member. With fewer than 4, the dead member would leave no quorum.
   "replace-dead-member": {
     sizes: [4, 5, 6, 7],
     minTerm: 1,
@@ -619,7 +624,8 @@ const createProbingProgress = (peer: NodeId, match: LogIndex): PeerProgress => (
 });
 
 /**
- * Returns a leader's progress for itself. In 3.1 it stays in the probe state, which has no effect.
+ * Returns a leader's progress for itself. In etcd 3.1 this entry stays in the probe state, which is
+ * harmless because a leader sends nothing to itself.
  */
 const ownProgress = (id: NodeId, match: LogIndex, rules: RaftRules): PeerProgress => ({
   ...createReplicatingProgress(id, match, false),

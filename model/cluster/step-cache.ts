@@ -109,8 +109,8 @@ type RunStep = (
 const openDraws: readonly TimeoutDraws[] = ["open"];
 
 /**
- * An upper bound on the draws of one step. Each role change draws once, and a step has at most
- * three.
+ * An upper bound on the timeouts that one step draws. Each role change draws one, and a step
+ * changes role at most three times.
  */
 const maxDraws = 4;
 

@@ -51,8 +51,8 @@ export interface ClusterTransitionSystem {
   /** The configured abstraction, or "none" if that would be unsound. */
   readonly abstraction: NonNullable<SearchConfig["reductions"]["abstraction"]>;
   /**
-   * The same cluster without the normalization of members after each step, which traces are
-   * recorded from. It is absent if no such normalization applies.
+   * The same cluster, except that members are not normalized after each step. Traces are recorded
+   * from this version. Absent if no such normalization applies.
    */
   readonly unreduced?: ClusterTransitionSystem;
 }

@@ -46,8 +46,8 @@ export interface TransitionContext {
   /** Tests whether the member may crash, restart or be isolated. */
   readonly isTarget: (processIndex: number) => boolean;
   /**
-   * Tests whether an initial budget is nonzero. If it is zero, the transition is omitted and hits
-   * no bound.
+   * Tests whether an initial budget is nonzero. Transitions whose budget starts at zero are never
+   * generated, so they are not reported as blocked by a bound.
    */
   readonly hasBudget: (budget: BudgetKind) => boolean;
   readonly limitsSoloCampaigns: boolean;
@@ -170,7 +170,7 @@ function chargeSoloCampaign(transition: MemberTransition): MemberTransition {
   return { ...transition, sharedEffect: { ...sharedEffect, spends: "soloCampaigns" } };
 }
 
-/** Lists the transitions of a tick advance, which precede all others of the member. */
+/** Lists the next fast-forward ticks of a restarted member, which can do nothing else meanwhile. */
 function listTickAdvances(
   processIndex: number,
   member: Member,
@@ -251,7 +251,9 @@ function listLosses(
   });
 }
 
-/** Lists proposals at a member that knows a leader, and transfers at a leader. */
+/**
+ * Lists the proposals, leader transfers, membership changes and reads that a member can receive.
+ */
 function listClientRequests(
   processIndex: number,
   member: Member,
@@ -283,7 +285,8 @@ function listClientRequests(
           member: node.id,
           change,
         });
-  // A membership change is labelled as a fault, so stability is judged without further changes.
+  // Label membership changes as faults, so that a leader counts as stable even if a later
+  // membership change could depose it.
   const labelledAsFaults = changed.map((transition) => ({
     ...transition,
     edgeLabels: transition.edgeLabels | edgeLabelBits.fault,
@@ -319,8 +322,9 @@ function listReadRequests(
 const afterNetworkDrains = { ...noSideEffects, clock: "waits" } as const;
 
 /**
- * Returns the first of the operator's changes that this leader has not applied, if it would accept
- * one now. As in etcd, a learner is promoted only once it has caught up (`isLearnerReady`).
+ * Returns the first of the operator's changes that this leader has not applied, or null if the
+ * leader would not accept it now. As in etcd, a learner is promoted only once it has caught up
+ * (`isLearnerReady`).
  */
 function nextChange(
   node: NodeState,

@@ -19,7 +19,9 @@ export interface TimeoutBranch {
 }
 
 interface BranchOptions {
-  /** "lazy" merges results that differ only in the election timeout into ranges. */
+  /**
+   * With "lazy", results that differ only in their timeout become one, with a range of timeouts.
+   */
   readonly timeouts: "lazy" | "eager";
   /**
    * The scenario's initial term if the search normalizes terms and indexes, otherwise null. The
@@ -36,7 +38,7 @@ export interface ModuleTransitions {
     rules: RaftRules,
     options: BranchOptions,
   ) => readonly TimeoutBranch[];
-  /** Returns the state of a member that has just restarted when a scenario begins. */
+  /** Returns the initial state of a member that a scenario describes as having just restarted. */
   readonly restart: (node: NodeState, advance: number, rules: RaftRules) => NodeState;
 }
 
@@ -62,7 +64,10 @@ function startsElection({ step }: TimeoutBranch): boolean {
   return step.sent.some(({ type }) => type === "MsgVote" || type === "MsgPreVote");
 }
 
-/** Returns the probability that a tick starts an election, or 0 if it does so in every branch. */
+/**
+ * Returns the probability that a tick starts an election, or 0 if it does so in every branch,
+ * because there is then no choice to explore.
+ */
 export function sumExpiryProbability(branches: readonly TimeoutBranch[]): number {
   if (branches.every(startsElection)) return 0;
   return branches.filter(startsElection).reduce((sum, { probability }) => sum + probability, 0);

@@ -7,7 +7,8 @@ import type { MutationName, VersionRules } from "../raft/rules.ts";
 import type { ScenarioName } from "./scenarios.ts";
 
 /*
- * The etcd versions whose library was recorded, with the options that their servers use by default.
+ * The etcd versions for which the model is tested against recordings of the real Raft library. Each
+ * has the options that its server uses by default.
  */
 
 /** The rules of etcd 3.1.4, whose server always enables CheckQuorum and never enables PreVote. */
@@ -327,11 +328,14 @@ export const withLeaseReads = <Variant extends RaftVariant>(variant: Variant): V
 
 interface MutantVariant extends RaftVariant {
   readonly caughtBy: string;
-  /** A scenario in which the exact search violates `caughtBy`. It is never chosen by default. */
+  /**
+   * A scenario in which the exact search finds a violation of `caughtBy`. `check` does not select
+   * it automatically.
+   */
   readonly scenario: ScenarioName;
 }
 
-/** Mutants extend the paper's Raft, so that no extension masks their bug. */
+/** Most mutants run without CheckQuorum or a tick advance, so that neither can mask their bug. */
 const mutantBaseRules: VersionRules = { ...etcd34Rules, checkQuorum: false, restartTicks: "none" };
 
 function mutant(

@@ -111,8 +111,8 @@ type Events = Record<
   Record<"ignoredSnapshot" | "tookSnapshot", SnapshotLine> &
   Record<"restoredSnapshot" | "fastForwarded" | "restoringSnapshot", RestoringLine> &
   /**
-   * An earlier change may be pending at or before `index`, because the log is applied only up to
-   * `applied`.
+   * The leader refused a membership change: the log is applied only up to `applied`, so an earlier
+   * change may still be pending at or before `index`.
    */
   Record<"refusedChange", WithFields<"change" | "voters" | "learners" | "index" | "applied">> &
   Record<"changeNotApplied", WithFields<"term" | "count">> &

@@ -105,8 +105,9 @@ export function findFirstConflictIndex(
 }
 
 /**
- * Returns the highest index up to `index` whose term is at most `term`. The logs cannot match at
- * any higher index (log.go `findConflictByTerm`).
+ * Returns the highest index up to `index` whose term is at most `term`. A peer whose entry at
+ * `index` has term `term` cannot match this log anywhere above the result (log.go
+ * `findConflictByTerm`).
  */
 export function findConflictByTerm(log: RaftLog, index: LogIndex, term: Term): LogIndex {
   let candidate = index;

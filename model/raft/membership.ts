@@ -1,6 +1,7 @@
 /**
  * Derives the membership from applied entries (Raft dissertation §4; etcd's confchange and
- * tracker). In the dissertation, a change takes effect as soon as it is appended.
+ * tracker). etcd differs here from the dissertation, in which a change takes effect as soon as it
+ * is appended; the rule `changeTakesEffect` selects between the two.
  */
 
 import { quorumSize } from "./node.ts";

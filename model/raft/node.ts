@@ -55,7 +55,10 @@ export interface NodeState {
   /** The responses to the current campaign, sorted by member. */
   readonly votes: readonly ReceivedVote[];
   readonly leadTransferee: NodeId;
-  /** The index of the last entry that may be an unapplied membership change. It is 0 in 3.1. */
+  /**
+   * The index of the last entry that may be an unapplied membership change. A new leader sets it to
+   * its last index, or to 0 in etcd 3.1.
+   */
   readonly pendingConfIndex: LogIndex;
   readonly commit: LogIndex;
   /** The applied index. It is tracked only if the membership can change. */

@@ -1,6 +1,7 @@
 /**
  * Tracks reads that await confirmation of leadership (Raft dissertation §6.4; read_only.go). A
- * heartbeat carries the latest read, and its response confirms that read and all earlier ones.
+ * heartbeat identifies the latest read, and responses from a quorum confirm that read and all
+ * earlier ones.
  */
 
 import { quorumSize } from "./node.ts";
@@ -20,8 +21,8 @@ function updateQueue(node: WritableNode, changed: Partial<ReadIndexQueue>): void
 }
 
 /**
- * Records a read at the current commit index and returns its heartbeat context. A request with a
- * pending id is not recorded again (`addRequest`).
+ * Records a read at the current commit index and returns its heartbeat context. Unless heartbeats
+ * are numbered, a request whose ID is already pending is not recorded again (`addRequest`).
  */
 export function addReadRequest(
   node: WritableNode,

@@ -232,8 +232,9 @@ export const nonEtcdRuleDefinitions = {
     "waits",
   ),
   /**
-   * A free-running timer restarts if it expires within an election timeout of a leader's message or
-   * a granted vote. The follower therefore campaigns one to three timeouts after the last one.
+   * Messages do not reset a free-running timer. When it expires, the follower campaigns only if it
+   * has neither heard from a leader nor granted a vote for a whole election timeout; otherwise the
+   * timer starts again. The campaign thus comes one to three timeouts after the last contact.
    */
   followerTimer: rule(
     "Whether a follower's timer restarts or keeps running after a leader's message, a granted vote or a higher term.",

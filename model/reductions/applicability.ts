@@ -23,14 +23,12 @@ type SupportedValues<T> = {
   readonly [Field in Exclude<keyof T, "module">]: readonly Required<T>[Field][];
 };
 
-/**
- * The rule values of etcd's versions. The timer reductions are shown to be sound for these only.
- */
+/** The rule values of etcd's versions. The "stableTimers" argument covers only these. */
 const etcdRuleValues: SupportedValues<VersionRules> = {
   checkQuorum: [true, false],
   preVote: [true, false],
   higherTermLead: ["sender", "leadersOnly"],
-  // With "never", a member can fall arbitrarily many terms behind.
+  // "never" is excluded, because it lets a member fall arbitrarily many terms behind.
   answersOldLeader: ["checkQuorum", "checkQuorumOrPreVote", "always"],
   lowerTermPreVote: ["ignored", "rejected"],
   preVoteGrantTerm: ["voters", "requests"],
@@ -155,7 +153,7 @@ const scenarioSupport: SoundArgumentsByField<Exclude<keyof Scenario, AlwaysSuppo
   unlimitedFaults: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
   pauseTicks: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
   memberOverrides: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  // Log entries then refer to members, which breaks symmetry.
+  // With membership changes or learners, logs refer to specific members, which breaks symmetry.
   steps: ["renumbering", "partialOrder", "deadMessages"],
   voters: ["renumbering", "partialOrder", "deadMessages"],
 };
@@ -181,7 +179,7 @@ type NetworkFields = "delay" | "order" | "loss" | "dup" | "skew";
 const networkSupport: SoundArgumentsByField<
   Exclude<keyof SearchConfig["network"], NetworkFields> | "lockStep"
 > = {
-  // In lockstep, members tick in the order of their numbers.
+  // In lockstep, members tick in the order of their numbers, so they are not interchangeable.
   lockStep: ["renumbering"],
   timers: ["renumbering", "symmetry", "deadMessages"],
 };
@@ -213,12 +211,15 @@ export function isReductionApplicable(
   );
 }
 
-/** Returns the first rule whose value the argument of this reduction does not cover, or null. */
+/**
+ * Returns the first rule whose value the reduction's soundness argument does not cover, or null.
+ */
 export function findUnsupportedRule(
   reduction: SoundnessArgumentName,
   rules: VersionRules,
 ): string | null {
-  // Only the assumptions of term normalization are checked on the transitions of a module.
+  // A variant module can run any code, so it gets only term normalization, the one reduction whose
+  // assumptions are checked on each of its transitions.
   if (rules.module !== undefined && reduction !== "renumbering") return "module";
   const supported: Readonly<Record<string, readonly unknown[]>> = supportedRuleValues[reduction];
   const isUnsupported = ([name, value]: readonly [string, unknown]): boolean =>

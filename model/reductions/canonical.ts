@@ -22,9 +22,9 @@
  * such indexes keeps its length if that is below `nearGap`, and gets the length `farGap` otherwise.
  * This preserves order and adjacency, so it commutes with every step that does not create a new
  * index inside a far gap, where the true length would matter. A leader creates such indexes if it
- * keeps appending below another member's last index. The step leaves a gap slightly shorter than
- * `farGap`, which is reported as a hit of the bound "farGap", so that a verdict shows whether it
- * depends on this abstraction.
+ * keeps appending below another member's last index. Such a step leaves a gap slightly shorter than
+ * `farGap`. The search reports that as reaching the bound "farGap", so each verdict shows whether
+ * it depends on this abstraction.
  */
 
 import { permuteEnvironment } from "../cluster/environment.ts";
@@ -115,8 +115,8 @@ export function createCanonicalizer(
   if (classes.length > 0)
     return createSymmetricCanonicalizer(members, normalizesTerms ? numbered : () => "", reductions);
   if (!normalizesTerms) return null;
-  // No step reads the state of a member that stays down, and its old term would keep all later
-  // terms live. A member that has never run is not ignored, because it may still start.
+  // Ignore members that stay down: no step reads their state, and their old terms would keep all
+  // later terms live. A member that has never run is not ignored, because it may still start.
   const ignoresDown = areCrashesPermanent && searchConfig.reductions.abstraction === "progress";
   const isIgnored = ({ up, node }: Member): boolean =>
     ignoresDown && !up && node.applied !== noIndex;
@@ -145,7 +145,7 @@ function createProgressCanonicalizer(
   stableLeader: StableLeaderReduction,
   { searchConfig, rules }: CanonicalizerOptions,
 ): ClusterCanonicalizer {
-  // In 3.6, a leader uses its followers' commit indexes to decide what to send.
+  // In 3.6, what a leader sends depends on its followers' commit indexes, so those must be kept.
   const commitsAreRead = rules.commitUpdate === "ifCommitAdvances";
   const abstractsCommits =
     !commitsAreRead && searchConfig.network.order === "fifo" && searchConfig.network.loss === 0;
@@ -217,7 +217,7 @@ function createSymmetricCanonicalizer(
   const texts: string[] = [];
   const internText = memoizeByString((text) => texts.push(text) - 1);
   const parse = memoizeByString((signature) => parseSignature(signature, internText));
-  // No entry is appended in a stable cluster, so the distances between logs do not grow.
+  // No entry is appended in a stable cluster, so its signature needs no room for logs to grow.
   const stableSignature =
     normalizesTerms && stableLeader !== null
       ? createNumberingSignatureFunction("terms", false)
@@ -319,7 +319,7 @@ const withStalePreVotesDropped = (
   },
 });
 
-/** This character occurs in no signature or sort key. */
+/** Joins the parts of a signature. It occurs in none of them, so they can be split again. */
 const separator = " ";
 
 /**
@@ -374,8 +374,9 @@ function createRelabelling(
 }
 
 /**
- * Rounds a read's floor up to the next index in the state. This is exact, because the floor is only
- * compared with read indexes, which derive from indexes in the state.
+ * Renumbers the client history. A read's floor (the commit index when it was invoked) is rounded up
+ * to the nearest index in the state. This is exact, because the floor is only compared with read
+ * indexes, which derive from indexes in the state.
  */
 function renumberClients(
   environment: ClusterEnvironment,

@@ -95,7 +95,8 @@ function withFreeTimers(
 
 /**
  * For safety searches, takes ample deliveries immediately and normalizes the timers of idle
- * members. A synchronous network counts messages, so there each delivery remains a separate step.
+ * members. On a synchronous network each delivery remains a separate step, because it must update
+ * the shared count of messages in flight.
  */
 function withSafetyAbstraction(
   cluster: ClusterTransitionSystem,

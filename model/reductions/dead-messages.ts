@@ -2,7 +2,8 @@
  * Dead-message elimination. With free timers a message may be delayed indefinitely, so removing one
  * that can never have an effect removes no behaviour. The following messages are dead:
  *
- * - A message of a lower term that the receiver ignores now, because terms never decrease.
+ * - A message of a lower term that the receiver ignores now. Terms never decrease, so it will
+ *   always be ignored.
  * - The response to a read for which the server no longer waits.
  * - A response of the receiver's own term that has no effect now. Only a leader or candidate reads
  *   it, and a member that is neither cannot become one in this term. For a leader, the response

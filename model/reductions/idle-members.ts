@@ -4,10 +4,10 @@
  *
  *  1. An ample delivery (partial-order.ts) is taken immediately, as part of the step that enables
  *     it. It would be the only successor of the intermediate state, and no property can observe it.
- *  2. A random timeout may have any length from `electionTick` on, whereas etcd's are below twice
- *     that. This over-approximation includes all of etcd's executions, and no safety property reads
- *     a timer. The second search uses etcd's timeouts, so it rejects a violation that needs a
- *     longer one.
+ *  2. A random timeout may have any length from `electionTick` on, whereas etcd's timeouts are
+ *     shorter than `2 * electionTick`. This over-approximation includes all of etcd's executions,
+ *     and no safety property reads a timer. The second search uses etcd's timeouts, so it rejects a
+ *     violation that needs a longer one.
  *  3. A member without a known leader reads its timer only when it ticks. If every message arrives
  *     before the next tick, a message of a higher term, or from the leader of its term, resets the
  *     timer first.
@@ -156,7 +156,9 @@ export function clearIrrelevantTimer(member: Member, rules: RaftRules): Member {
 export const isLosslessFifo = ({ network: { loss, order } }: SearchConfig): boolean =>
   loss === 0 && order === "fifo";
 
-/** In a stable cluster, makes the first delivery ample. */
+/**
+ * In a stable cluster, marks the first delivery as ample, so only one delivery order is explored.
+ */
 export function prioritizeFirstDelivery(
   enabled: EnabledMemberTransitions,
   member: Member,
@@ -168,8 +170,8 @@ export function prioritizeFirstDelivery(
 }
 
 /**
- * Runs the rules to test that they reject a pre-vote for a shorter log, and that a campaign needs
- * other members' votes.
+ * Tests the preconditions of item 4 above by running the rules on a sample request: a pre-vote for
+ * a shorter log must be rejected, and a member's own vote must not be a quorum.
  */
 export function rejectsStalePreVotes(rules: RaftRules): boolean {
   const [voter, preCandidate] = rules.members;
@@ -196,7 +198,7 @@ export function rejectsStalePreVotes(rules: RaftRules): boolean {
 export interface LogStalenessSummary {
   readonly log: RaftLog;
   readonly term: number;
-  /** Whether the member knows no leader and has no pre-vote but its own. */
+  /** Whether the member knows no leader and has been granted no pre-vote but its own. */
   readonly isUnsupported: boolean;
   /** The lowest previous index of an append in flight, or null if there is none. */
   readonly minAppendIndex: number | null;
@@ -241,8 +243,8 @@ function isBehind({ log, term }: LogStalenessSummary, other: LogStalenessSummary
 }
 
 /**
- * Removes the pre-vote messages of stale members from a member's inbox, and resets it if it is
- * stale.
+ * Removes the pre-vote messages of stale members from a member's inbox, and, if the member itself
+ * is stale, makes it a follower with a fresh timer.
  */
 export function dropStalePreVotes(
   processIndex: number,

@@ -46,7 +46,7 @@ const responseTypes: readonly MessageType[] = [
   "MsgPreVoteResp",
 ];
 
-/** The preconditions of cases 2 and 3 above. */
+/** The preconditions of cases 2 and 3 in the comment at the top of this file. */
 export interface AmpleConditions {
   readonly areResponsesIndependent: boolean;
   readonly deliversBeforeTick: boolean;
@@ -71,7 +71,8 @@ export function findAmpleTransition(
   const mayPause = faultConfig.pauseTicks !== undefined && hasBudget("partitions");
   if (mayPause && isTarget(processIndex)) return null;
   const mayChangeMembers = changes.length > 0 && searchConfig.network.delay !== "sync";
-  // A response to a heartbeat may confirm a read that comes later (etcd#20418).
+  // Reads also rule out case 2: a heartbeat response may confirm a read that is requested after the
+  // response was sent (etcd#20418), so the order of the two matters.
   const mayReceiveRequests =
     hasBudget("proposals") || hasBudget("transfers") || hasBudget("reads") || mayChangeMembers;
   const deliversBeforeTick =

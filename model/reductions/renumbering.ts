@@ -19,7 +19,9 @@ interface TermIndexRange {
 
 /** The terms and indexes of one member and its inbox that determine the numbering. */
 export interface NumberingSignature {
-  /** All live terms if their distances are abstracted, and otherwise only the lowest. */
+  /**
+   * The live terms. Serialization keeps all of them if terms may diverge, and else only the lowest.
+   */
   readonly liveTerms: readonly number[];
   readonly extents: readonly TermIndexRange[];
   /** Where one run of entries ends and the next begins. */
@@ -59,11 +61,11 @@ export interface TermIndexRenumbering {
 
 /** A gap of at least this many indexes is far, and its exact length is discarded. */
 const nearGap = 2;
-/** The canonical length of a far gap. No near gap can grow to it. */
+/** The canonical length of a far gap. It is so large that no near gap can grow to it. */
 const farGap = 2 ** 20;
 /** No step shortens a far gap by more than this. */
 const maxShrink = 2 ** 10;
-/** The corresponding threshold for gaps between terms. */
+/** A gap of at least this many terms is far, and its exact length is discarded. */
 const nearTerms = 3;
 
 /** Serializes a signature. Members with the same effect on the numbering get equal strings. */
@@ -120,7 +122,8 @@ function parseSignature(text: string): NumberingSignature {
  *
  * @param abstractsTerms - Also merges the terms of entries; see `AbstractedLogDetail`.
  * @param isNear - Treats a far gap that has shrunk as near; see `mayBeNear`.
- * @param hasClients - Forces a numbering, because the environment holds indexes too.
+ * @param hasClients - Never returns null, because the indexes in the client history may still need
+ *   renumbering.
  */
 export function computeTermIndexRenumbering(
   signatures: readonly string[],

@@ -1,8 +1,8 @@
 /**
  * The stable-leader reduction (`reductions.abstraction`). A cluster is stable if its leader can no
  * longer change. A progress search keeps one state per stable leader. A safety search keeps the
- * logs and messages, which can still change, and discards the timers: no timeout expires, and a
- * lease only affects pre-votes that no member is waiting for.
+ * logs and messages, which can still change, and discards the timers. That is sound because no
+ * timeout expires, and a lease only affects pre-votes that no member is waiting for.
  *
  * A cluster is stable if all of the following hold:
  * - One member leads term T, and every other member follows it in T or has a message from it in
@@ -237,7 +237,7 @@ function withoutTimers(member: Member, rules: RaftRules): Member {
   return { ...member, node: { ...node, ...timer, progress } };
 }
 
-/** Tests for the marker that `withoutTimers` sets. */
+/** Tests whether `withoutTimers` has marked the member as part of a stable cluster. */
 export const isInStableCluster = ({ node }: Member, { electionTick }: RaftRules): boolean =>
   node.timeout === 2 * electionTick;
 

@@ -78,7 +78,8 @@ export interface MemberSortKey {
 }
 
 /**
- * Computes the sort key. `isFiner` adds log and messages, to break ties when timers are abstracted.
+ * Computes the sort key. With `isFiner`, it also covers the log, message types and reads, which
+ * break ties when timers are abstracted away.
  */
 export function computeMemberSortKey(
   { node, up, isolated, inbox, serverReads }: Member,
@@ -163,8 +164,8 @@ const permuteNodeId = (permutation: MemberPermutation, id: NodeId): NodeId =>
   id === noNode ? noNode : asNodeId((permutation[id - 1] ?? id - 1) + 1);
 
 /**
- * Requires every field, so that a new one must be considered here. Membership is not permuted,
- * because symmetry is off wherever it can change.
+ * Requires every field, so that adding a field fails to compile until it is handled here.
+ * Membership is not permuted, because symmetry is disabled in scenarios with membership changes.
  */
 type AllFields<T> = { readonly [Field in keyof Required<T>]: T[Field] };
 
@@ -191,7 +192,7 @@ export function createMemberPermuter(
       pendingAdvanceTicks: member.pendingAdvanceTicks,
       advancing: member.advancing,
       peerWaitTicks: member.peerWaitTicks,
-      // No panic of the library names a member.
+      // No panic message contains a member ID, so there is nothing to rename.
       panic: member.panic,
       serverReads: member.serverReads && {
         ...member.serverReads,
@@ -212,7 +213,8 @@ function permuteNode(node: NodeState, permutation: MemberPermutation): NodeState
   const permute = (id: NodeId): NodeId => permuteNodeId(permutation, id);
   const votes = node.votes.map(({ from, granted }) => ({ from: permute(from), granted }));
   const progress = node.progress.map((peer) => ({ ...peer, id: permute(peer.id) }));
-  // Variant modules, which alone set `own` and `maxTimeout`, are searched without symmetry.
+  // `own` and `maxTimeout` can be omitted: only variant modules set them, and those are searched
+  // without symmetry.
   const renamed: AllFields<Omit<NodeState, "applied" | "reads" | "own" | "maxTimeout">> = {
     id: permute(node.id),
     term: node.term,

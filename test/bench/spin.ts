@@ -1,7 +1,7 @@
 /**
- * Compares the search kernel with Spin on REJOIN-T, a model on whose state counts four checkers
- * agree. `npm run bench` runs this file; `npx tsx test/bench/spin.ts "2 3 1 3"` selects other
- * parameters.
+ * Compares the search kernel with Spin on REJOIN-T, a small model of etcd's elections whose exact
+ * state counts are known from TLC, Rumur and Spin. `npm run bench` runs this file;
+ * `npx tsx test/bench/spin.ts "2 3 1 3"` selects other parameters.
  */
 
 import { spawnSync } from "node:child_process";

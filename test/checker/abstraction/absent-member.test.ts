@@ -1,4 +1,7 @@
-/** Tests the absent-member proof, and compares it with the exact search. */
+/**
+ * Tests the proof that a partitioned or crashed ("absent") member cannot disrupt the leader, and
+ * compares its verdicts with those of the exact search.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -73,7 +76,7 @@ test("gives no proof if its preconditions fail or a limit is reached", async () 
   assert.equal(await verify(partition("etcd-3.5"), 10), null);
 });
 
-slowTest("agrees with the exact search on both sides of the timing threshold", async () => {
+slowTest("agrees with the exact search for safe and unsafe election timeouts", async () => {
   const cases: ModelOptions[] = [
     { delay: 0, electionTick: 2 },
     { delay: 0, electionTick: 3 },
@@ -97,7 +100,7 @@ slowTest("agrees with the exact search on both sides of the timing threshold", a
   }
 });
 
-slowTest("covers every state of an exact search with a write", async () => {
+slowTest("the proof covers every state of an exact search with one client write", async () => {
   const setup = partition("etcd-3.5", { proposals: 1, crashes: 0 });
   const { automaton, explored } = (await verify(setup))!;
   const nodes = new Set(automaton.nodes.map(nodeStateKey));

@@ -1,4 +1,7 @@
-/** Tests the verdicts, counterexamples and assumptions of the term-by-term search, and its use by `check`. */
+/**
+ * Tests the verdicts, counterexamples and assumptions of the term-by-term search, and its use by
+ * `check`.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -34,7 +37,7 @@ function search(request: Partial<AsyncSafetyRequest>) {
   return checkAsyncSafety({ ...defaults, ...request }, createSilentSearchContext(noSearchLimits));
 }
 
-test("runs alone on the async network, and reports its bound", async () => {
+test("the async network uses only the term-by-term search, and reports maxEntries", async () => {
   const { checks, results } = await check({ variant: "etcd-3.5", network: "async", maxEntries: 1 });
   assert.deepEqual(
     checks.map(({ method, maxEntries, complete }) => [method, maxEntries, complete]),
@@ -46,7 +49,7 @@ test("runs alone on the async network, and reports its bound", async () => {
   );
 });
 
-test("reports unknown at a limit", async () => {
+test("reports unknown when the state limit is reached", async () => {
   const { results, explorations } = await check(
     { variant: "etcd-3.5", network: "async" },
     { maxStates: 2 },
@@ -55,7 +58,7 @@ test("reports unknown at a limit", async () => {
   assert.equal(explorations[0]?.stopReason, "states");
 });
 
-test("rejects a bound on entries where it has no effect", async () => {
+test("rejects maxEntries together with a scenario, where it has no effect", async () => {
   await assert.rejects(
     check({ variant: "etcd-3.5", scenario: "rejoin", maxEntries: 3 }),
     /--max-entries has no effect/,
@@ -102,7 +105,8 @@ for (const { name, caughtBy, rules } of mutantVariants) {
   const declareTest = rules.bug === "termNotKeptOverRestart" ? test : slowTest;
   declareTest(`the default check catches ${name}, and its traces replay`, async (context) => {
     const { traces } = await check({ variant: name });
-    // From empty logs, this leader overwrites its entries when elected, before it is observed as leader.
+    // Starting from empty logs, this mutant overwrites its entries in the step that elects it.
+    // LeaderAppendOnly cannot see that step, so LeaderCompleteness catches the bug instead.
     const expected = rules.bug === "leaderOverwritesItsLog" ? "LeaderCompleteness" : caughtBy;
     assert.ok(expected in traces, `caught only by ${Object.keys(traces).join()}`);
     for (const trace of Object.values(traces)) {
@@ -116,7 +120,7 @@ test("a violation that exists only in the abstraction gives neither a proof nor 
   const outcome = await search({
     step(node, input, rules) {
       const result = stepNodeUnfrozen(node, input, rules);
-      // Real executions start in term 0, and never leave it.
+      // Keep real executions in term 0, so that only the abstraction reaches the panic below.
       if (node.term === noTerm) return { ...result, node, sent: [] };
       const panics = node.term === abstractCurrentTerm && input.kind === "propose";
       return panics ? { ...result, node, sent: [], panic: "only in the abstraction" } : result;
@@ -250,7 +254,7 @@ for (const [name, bug] of Object.entries(hiddenBugs)) {
   test(`detects the bug that ${name}`, () => assert.ok(findsProblem(bug, 1)));
 }
 
-test("checks a leader that is elected with a full log", () => {
+test("detects a bad election even if the winner's log already has maxEntries entries", () => {
   const comparesOnlyLengths: StepFunction = (node, input, rules) => {
     if (input.kind !== "deliver" || input.message.type !== "MsgVote")
       return stepNodeUnfrozen(node, input, rules);
@@ -272,7 +276,7 @@ test("invariants about leaders are vacuous if no leader is elected", async () =>
   assert.ok(names.includes("ElectionSafety") && !names.includes("VoteOncePerTerm"), names.join());
 });
 
-slowTest("every value of every rule is verified, except clearing the vote", async () => {
+slowTest("safety holds for every value of every rule except preCandidateVote=cleared", async () => {
   const { variant } = createAsyncNetworkSetup("etcd-3.5");
   const unverified: string[] = [];
   for (const [name, { values }] of Object.entries({

@@ -19,7 +19,9 @@ import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 
-/** Maps the members' logs to abstract states. A state holds the node descriptions of each member. */
+/**
+ * Maps the members' logs to abstract states. A state holds the node descriptions of each member.
+ */
 type Coverage = Map<string, Set<string>[][]>;
 
 function describeLogs(nodes: readonly NodeState[], term: number): string {
@@ -32,7 +34,10 @@ function describeLogs(nodes: readonly NodeState[], term: number): string {
   return nodes.map(({ log }) => logEntriesKey(rank(log))).join(" ");
 }
 
-/** Describes the parts of a node that the abstraction retains. Members are named by their position in `order`. */
+/**
+ * Describes the parts of a node that the abstraction retains. Members are named by their position
+ * in `order`.
+ */
 function describeNode(node: NodeState, term: number, order: readonly number[]): string {
   const { role, commit, vote, lead } = node;
   if (node.term < term) return `behind ${commit}`;
@@ -59,7 +64,8 @@ function computeCoverage(variant: string, maxEntries: number, isSingleLeader = t
       abstractCurrentTerm,
     );
     const described = members.map((nodes, i) => {
-      // With a single leader, the third member runs under the id of the second.
+      // With a single leader, the abstraction gives the third member the ID of the second, so swap
+      // the two IDs back.
       const order = isSingleLeader && i === 2 ? [1, 3, 2] : [1, 2, 3];
       return new Set(nodes.map((node) => describeNode(node, abstractCurrentTerm, order)));
     });
@@ -118,7 +124,10 @@ async function searchExactly(
   return [...distinct.values()];
 }
 
-/** Campaigns and proposals add up to at most two, which bounds the logs. */
+/**
+ * Each search allows at most two campaigns and proposals in total, so no log exceeds the two
+ * entries that the abstraction covers.
+ */
 const exactSearches: readonly (readonly [string, ModelSetupOptions])[] = [
   [
     "etcd-3.1.4",
@@ -161,7 +170,7 @@ test("covers every state of one election, but not those of a mutant", async () =
   assert.ok(!(await searchExactly("mutant:minority-quorum", options)).every(covered));
 });
 
-test("a single leader reaches the same logs as a search in which every member may lead", () => {
+test("a search with one designated leader reaches the same logs as one where any may lead", () => {
   const [single, all] = [true, false].map((isSingleLeader) => {
     const keys = computeCoverage("etcd-3.4", isSlowSuite ? 2 : 1, isSingleLeader).keys();
     return new Set([...keys].map((key) => key.split(" ").sort().join(" ")));

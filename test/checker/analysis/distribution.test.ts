@@ -124,7 +124,7 @@ test("scaling interpolates between ticks and keeps the mass at zero", () => {
   assert.equal(computeRelativeMeanError(original, buildDistribution([1])), 0);
 });
 
-test("only the last election before the goal counts", () => {
+test("measures the time until the last election before the goal state", () => {
   assert.deepEqual(solve([]), buildDistribution([1]));
   assert.deepEqual(
     solve(

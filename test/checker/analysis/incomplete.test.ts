@@ -3,7 +3,7 @@ import test from "node:test";
 
 import { check } from "../../../checker/api.ts";
 
-test("no progress property is decided by an incomplete search that found no violation", async () => {
+test("an incomplete search with no violation leaves progress properties unknown", async () => {
   const properties = [
     "EventuallyStableLeader",
     "StableLeaderReachable",

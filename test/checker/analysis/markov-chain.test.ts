@@ -75,7 +75,7 @@ function createCluster(
 const tickFirst = (...args: Parameters<typeof createCluster>) =>
   tickAndDeliverAll(createCluster(...args), buildMembers(args[0]), 0);
 
-test("a tick branches on an open timeout and delivers all resulting messages", () => {
+test("a tick branches on an undrawn timeout and delivers all resulting messages", () => {
   const expiring = { electionElapsed: 4 };
   assertApproximatelyEqual(tickFirst([expiring, leaderless, down]), [
     { probability: 0.2, campaigns: 1, elections: 1, stepDowns: 0 },
@@ -117,7 +117,7 @@ test("a free-running timer has a different distribution after contact with a lea
   assertApproximatelyEqual([expiry(2), expiry(0)], [0.4, 0.5]);
 });
 
-test("restarted members advance their ticks as soon as their peers connect", () => {
+test("restarted members fast-forward their timers as soon as their peers connect", () => {
   const connect = (...members: MemberFieldOverrides[]) =>
     connectRestartedMembers(createCluster(members), buildMembers(members));
   const restarted = { pendingAdvanceTicks: 3, lead: 0 };
@@ -132,7 +132,7 @@ test("restarted members advance their ticks as soon as their peers connect", () 
   );
 });
 
-test("the first of two timeouts decides an election", () => {
+test("of two waiting members, the one that times out first wins the election", () => {
   const waiting = { lead: 0, timeout: 2 };
   const builder = createMarkovChainBuilder(
     createCluster([waiting, waiting, down], { electionTick: 2 }),

@@ -93,7 +93,7 @@ test("computes the requested worst cases and verdicts of a complete search", () 
   assert.throws(() => analyzeProgressProperties({ ...recovery, graph: null }), /graph/);
 });
 
-test("a frontier or a search bound yields lower bounds, but an exhausted fault budget does not", () => {
+test("an incomplete search gives lower bounds, but a spent fault budget keeps verdicts", () => {
   const unknown = {
     worst: [{ worst: null, atLeast: 2 }],
     liveness: livenessPropertyNames.map((name) => ({ name, verdict: "unknown" })),

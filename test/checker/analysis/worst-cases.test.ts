@@ -170,7 +170,7 @@ test("finds the source of every edge, even if some states have no edges", () => 
   );
 });
 
-test("reports path lengths and resets between searches", () => {
+test("BfsPathFinder reports path lengths and can be reused for another search", () => {
   const pathFinder = new BfsPathFinder(buildChainGraph(10, () => 0));
   const lengths: number[] = [];
   const findStateFive: EdgeVisitor = (_edge, _source, target, length) => {
@@ -308,7 +308,7 @@ test("chooses the cycle that gives the shorter lasso", () => {
 });
 
 /**
- * This graph has a short-lived leader, a second election, and one more tick before it is stable.
+ * In this graph a leader is elected and replaced, and the second leader is stable one tick later.
  */
 const stabilizing = buildStateGraph(5, [
   [0, 1, time | election],

@@ -1,4 +1,4 @@
-/** Tests GitHub Actions annotations by parsing them again. */
+/** Tests GitHub Actions annotations by parsing the output as the Actions runner does. */
 
 import assert from "node:assert/strict";
 import test from "node:test";

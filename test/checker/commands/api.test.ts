@@ -39,7 +39,7 @@ test("check returns results, traces and search statistics", async () => {
   );
 });
 
-test("check obeys its limits and its signal, and reports progress", async () => {
+test("check stops at its state limit or when aborted, and reports progress", async () => {
   const config = { variant: "etcd-3.1.4", scenario: "rejoin" };
   const limited = await quorate.check(config, { maxStates: 5000 });
   assert.deepEqual(new Set(limited.results.map(({ verdict }) => verdict)), new Set(["unknown"]));
@@ -95,7 +95,7 @@ test("exports a trace as Markdown and as log lines", async () => {
   await assert.rejects(quorate.exportTrace(trace, "doc"), /unknown format "doc"\. Known: md/);
 });
 
-test("computes the incident's mean recovery time", () => {
+test("computes the mean recovery time of etcd 3.1.4 after a stale member rejoins", () => {
   const odds = quorate.odds({ variant: "etcd-3.1.4", atLeastSeconds: [13] });
   assert.equal((((odds.meanTicks ?? 0) * odds.tickMs) / 1000).toFixed(2), "3.72");
   assert.equal(odds.atLeast?.[0]?.ticks, 44);
