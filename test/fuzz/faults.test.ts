@@ -58,7 +58,7 @@ function createTempFolder(context: TestContext): string {
   return path;
 }
 
-/** The arguments of a check that writes a trace. */
+/** The arguments of a check that fails and writes a trace. The caller appends the output folder. */
 const failingCheck = [
   "check",
   "mutant:minority-quorum",

@@ -175,7 +175,10 @@ export function mutateJson(text: string, random: SeededRandom): string {
   return random.below(20) === 0 ? insertDeepNesting(changed, random) : restoreProtoKeys(changed);
 }
 
-/** Assignment cannot create a `__proto__` key, so a placeholder is replaced in the text. */
+/**
+ * Assignment cannot create a `__proto__` key, so mutations use the key `~proto~`, which this
+ * function renames in the serialized JSON.
+ */
 const restoreProtoKeys = (text: string): string => text.replaceAll('"~proto~":', '"__proto__":');
 
 function insertDeepNesting(text: string, random: SeededRandom): string {

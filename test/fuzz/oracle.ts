@@ -60,7 +60,7 @@ function checkError(error: string): string | null {
 
 // eslint-disable-next-line no-control-regex -- the pattern detects control characters
 const controlCharacter = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/;
-/** XML 1.0, production 2. */
+/** Matches any character that the `Char` production of XML 1.0 forbids. */
 const invalidXmlCharacter = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/u;
 
 const excerpt = (text: string): string => JSON.stringify(text.slice(0, 400));

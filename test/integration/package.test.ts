@@ -95,7 +95,7 @@ function matchesOutput(printed: readonly string[], [first, ...rest]: readonly st
   return isMatch && matchesOutput(printed.slice(1), rest);
 }
 
-test("supports HTML reports and threads, and names the packages that a queue needs", () => {
+test("exports HTML, runs worker threads, and names the packages that a Redis queue needs", () => {
   assert.match(
     quorate("export", join(repositoryRoot, "traces/examples/incident.trace.json"), "--to", "html"),
     /^exit 0\n<!doctype html>/i,

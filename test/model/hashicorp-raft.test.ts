@@ -54,7 +54,7 @@ const autopilot = fileURLToPath(
   new URL("../integration/hashicorp-raft/autopilot.json", import.meta.url),
 );
 
-test("a member that autopilot adds again may depose three leaders", async () => {
+test("a member that autopilot removes and adds back may depose three leaders", async () => {
   const config = { variant: "hashicorp-raft-1.3", scenario: autopilot };
   const { results } = await check(config, { properties: ["StepDowns:2"] });
   assert.equal(results[0]?.verdict, "violated");

@@ -113,7 +113,7 @@ for (const mutant of mutantVariants) {
   );
 }
 
-test("every mutation has a mutant, and a mutant violates every invariant except NoPanic", () => {
+test("every mutation has a mutant, and every invariant except NoPanic catches some mutant", () => {
   assert.deepEqual(
     mutantVariants.map(({ rules }) => rules.bug),
     [...mutationNames],

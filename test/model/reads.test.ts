@@ -124,7 +124,7 @@ test("reductions do not change the verdict of LinearizableReads", async () => {
   }
 });
 
-test("a patch release has the rules of its minor version, except for those that patches changed", () => {
+test("a patch release has its minor version's rules, except those changed by later patches", () => {
   const rulesOf = (name: string) => buildModelSetup(name).variant.rules;
   assert.equal(buildModelSetup("3.5.9").variant.name, "etcd-3.5.9");
   assert.deepEqual(rulesOf("etcd-3.4.45"), rulesOf("etcd-3.4"));

@@ -231,7 +231,7 @@ test("members, environments and shared effects that differ in any field have dif
   }
 });
 
-test("interned IDs and compact keys are equal exactly when the values are", () => {
+test("two values have the same interned ID or compact key exactly when they are equal", () => {
   const interners = createStateInterners();
   const compactKey = createCompactMemberKey(interners);
   const nodes = [node, ...otherNodes].map(interners.node);

@@ -16,7 +16,7 @@ import { slowTest } from "../../support/suite.ts";
 
 const context = createSilentSearchContext(resolveSearchLimits({ maxStates: 500_000 }));
 
-/** These bugs take several seconds each. */
+/** These bugs take several seconds each to reproduce, so only the slow suite checks them. */
 const slowBugs = [
   "etcd-20418-read-retry",
   "redpanda-30815-lagging-follower",
@@ -41,7 +41,7 @@ for (const bug of knownBugs) {
   });
 }
 
-test("a torn vote loses a committed entry but preserves ElectionSafety", async () => {
+test("a half-persisted vote loses a committed entry but preserves ElectionSafety", async () => {
   const bug = knownBugs.find(({ name }) => name === "hashicorp-661-torn-vote");
   assert.ok(bug !== undefined && typeof bug.start === "object");
   const start = { ...bug.start, budgets: { restarts: 1 }, targets: ["sn-2"] };
@@ -52,7 +52,7 @@ test("a torn vote loses a committed entry but preserves ElectionSafety", async (
   assert.equal(await checkProperty("ElectionSafety"), "holds");
 });
 
-slowTest("etcd 3.6 has only the bugs that have no fix", async () => {
+slowTest("etcd 3.6 is affected only by the known bugs that have no fix", async () => {
   const affected = [];
   for (const bug of knownBugs) {
     const { result } = await checkKnownBug(bug, resolveVariant("etcd-3.6"), context);
@@ -64,7 +64,7 @@ slowTest("etcd 3.6 has only the bugs that have no fix", async () => {
   );
 });
 
-test("reports a custom variant's bugs, excluding those without a fix", async () => {
+test("reports a variant's known bugs, and exits with 1 only if one of them has a fix", async () => {
   const runBugs = async (bug: string, variant: string) => {
     const lines: string[] = [];
     const options = { variant, format: "text", quiet: true } as const;

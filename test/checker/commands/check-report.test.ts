@@ -1,4 +1,6 @@
-/** The report of `check`: its defaults, its header, the counterexample table and the saved files. */
+/**
+ * The report of `check`: its defaults, its header, the counterexample table and the saved files.
+ */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -13,7 +15,7 @@ import { parseDocument } from "../../../traces/schema/read.ts";
 import { slowTest } from "../../support/suite.ts";
 import { runQuorate } from "./in-process.ts";
 
-test("finds the livelock by default, prints its cycle and saves JSON and HTML", async (context) => {
+test("by default, finds the 3.1.4 livelock, prints its cycle and saves it", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
   const { code, out } = await runQuorate(

@@ -265,7 +265,10 @@ test("an incomplete search reports unknown and exits with 3", async () => {
   assert.ok((exploration.frontier ?? 0) > 0);
 });
 
-/** A property that writes to standard error once the search is under way. The full search takes minutes. */
+/**
+ * A property that writes to standard error once the search is under way, so that the test knows
+ * when to send SIGINT. The full search takes minutes, so it cannot finish first.
+ */
 const signalingProperty = `let asked = 0;
 const checkState = () => ((asked += 1) === 500 ? (process.stderr.write("begun"), null) : null);
 export const property = { name: "Telling", description: "Nothing is wrong.", checkState };
@@ -309,7 +312,7 @@ test("checks a valid variant file and rejects an invalid one", async (context) =
   assert.match(rejected.err, /mine\.json: .*prevote/);
 });
 
-test("compare skips a permissive network after a stricter one was incomplete", async () => {
+test("compare skips a more permissive network if a stricter one was not completed", async () => {
   const limits = ["--max-states", "500", "--jobs", "1"];
   const { code, out } = await runQuorate(
     "compare",

@@ -20,7 +20,7 @@ test("reports vacuous cells as check does, and exits with 3", async () => {
   assert.match(out, /vacuous: no member is ever leader/);
 });
 
-test("exits with 3 for a library that has only lower bounds, and names each column's reductions", async () => {
+test("exits with 3 if a model gives only lower bounds; lists reductions per variant", async () => {
   const { code, out } = await compare(
     "etcd-3.5 hashicorp-raft-1.7 --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --election-tick 3",
   );

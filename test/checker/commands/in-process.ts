@@ -9,7 +9,10 @@ export interface CommandOutput {
   readonly err: string;
 }
 
-/** Runs a command and captures its output. Progress is not captured, so pass `--quiet` to suppress it. */
+/**
+ * Runs a command and captures its output. Progress is not captured, so pass `--quiet` to suppress
+ * it.
+ */
 export async function runQuorate(...args: readonly string[]): Promise<CommandOutput> {
   const output = { out: "", err: "" };
   // Tests must not write traces into the working directory.

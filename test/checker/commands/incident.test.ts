@@ -1,4 +1,7 @@
-/** `quorate incident`, the committed traces that it regenerates, and the README's table of its results. */
+/**
+ * Tests `quorate incident`, which analyzes the etcd 3.1.4 outage in samples/incident.txt. Also
+ * checks the committed traces that it regenerates, and the README's table of its results.
+ */
 
 import assert from "node:assert/strict";
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -61,12 +64,13 @@ test("incident prints the README's results on one screen, and regenerates the ex
   }
 });
 
-test("the incident's trace prints every Raft line after the reboot, and no other", async () => {
+test("the trace of the 3.1.4 outage prints exactly the Raft lines after the reboot", async () => {
   const log = join(repositoryRoot, "test/traces/logs/samples/incident.txt");
   const trace = readExample("incident.trace.json");
   assertTraceMatchesLogs(trace, await loadHistory(log));
 
-  // The first line is the restart itself. etcd 3.1 sends its vote requests in random order.
+  // Skip the first line, which is the restart itself and precedes the trace. etcd 3.1 sends its
+  // vote requests in random order, so `normalize` removes their recipients.
   const logged = [
     ...readFileSync(log, "utf8").matchAll(
       /05:51:\d\d (\S+) etcd\S+ ((?:raft\.node: )?[0-9a-f]{16} .*)/g,

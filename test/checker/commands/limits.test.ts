@@ -46,7 +46,7 @@ test("a search with one state per level stops exactly at the state limit", async
   }
 });
 
-test("a search that fits its state limit exactly is complete", async () => {
+test("a search is complete if its state limit is one more than the number of states", async () => {
   const explored = await exploreWithTestDefaults(wideSystem, {
     limits: { ...noSearchLimits, maxStates: states + 1 },
   });

@@ -41,7 +41,7 @@ async function checkChange(
   );
 }
 
-test("a follower without a link to the leader never follows it, and the lease prevents a step-down", async () => {
+test("a follower cut off from the leader campaigns forever, but cannot depose it", async () => {
   const change = { broken: ["mn-0--sn-2"] };
   const found = await checkChange("etcd-3.4", change, [
     "StepDowns",
@@ -128,7 +128,10 @@ test("rejects a malformed link and shows an example", async () => {
   await assert.rejects(ask("mn-0--1"), /links a member with itself/);
 });
 
-/** Sampled from the real library, 2,000 runs each: [mean, standard error] of the last election's tick. */
+/**
+ * The [mean, standard error] of the tick of the last election, by variant and broken links. Each
+ * pair was measured in 2,000 runs of etcd's Raft library.
+ */
 const sampled: Readonly<Record<string, readonly [number, number]>> = {
   "etcd-3.4: mn-0--sn-2,mn-1--sn-2": [7.207, 0.05486],
   "etcd-3.4: mn-0->sn-2,mn-1->sn-2": [15.152, 0.089378],
@@ -144,8 +147,9 @@ const sampled: Readonly<Record<string, readonly [number, number]>> = {
 };
 
 /**
- * Runs `quorate links` with an election timeout of 5 ticks. Asserts that each row agrees with the samples, and
- * that it stabilizes if and only if some member has two-way links to a majority.
+ * Runs `quorate links` with an election timeout of 5 ticks. Asserts that each row agrees with its
+ * entry in `sampled`, if any, and that the cluster stabilizes if and only if some member has
+ * two-way links to a majority.
  */
 async function runLinksAndCompare(...args: readonly string[]): Promise<readonly BrokenLinksRow[]> {
   const { out } = await runQuorate("links", ...args, "--election-tick", "5", "--format", "json");
@@ -167,7 +171,7 @@ async function runLinksAndCompare(...args: readonly string[]): Promise<readonly 
   return rows;
 }
 
-test("every pattern of cut links has the same outcome as in the real library", async () => {
+test("checks every pattern of cut links, and matches samples from etcd's library", async () => {
   const rows = await runLinksAndCompare("etcd-3.4", "etcd-3.4+prevote", "--one-way");
   assert.equal(rows.length, 2 * 36);
   const exact = rows.find(
@@ -181,7 +185,7 @@ test("every pattern of cut links has the same outcome as in the real library", a
   assert.ok(settling.every(({ worst }) => typeof worst === "number"));
 });
 
-test("marks stabilization as argued when the search was incomplete", async () => {
+test("marks stabilization as analytic if the search was too large to confirm it", async () => {
   const broken = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,3--4"];
   const parsed = parseDocument(
     "quorate-links",
@@ -252,7 +256,8 @@ test("Ctrl-C prints the finished patterns and exits 3", async () => {
     format: "text",
   } as const;
   const running = runLinksCommand(["etcd-3.5"], options, (line) => output.push(line));
-  // The command searches one pattern per turn of the event loop. The test runner listens for signals too.
+  // The command searches one pattern per turn of the event loop, so wait for one turn. Then call
+  // its SIGINT listener directly, because a real signal would also reach the test runner.
   await setImmediate();
   process.listeners("SIGINT").at(-1)?.("SIGINT");
   assert.equal(await running, 3);

@@ -1,4 +1,4 @@
-/** Checks the stored figures and the links of the READMEs. */
+/** Checks the golden comparisons of variants, and the commands and links in the READMEs. */
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
@@ -16,7 +16,7 @@ import { slowTest } from "../../support/suite.ts";
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
 
 for (const figure of goldenComparisons) {
-  slowTest(`recomputes the figure ${figure.name}`, async () => {
+  slowTest(`the golden comparison ${figure.name} is up to date`, async () => {
     const { rows, ...head } = readGoldenComparison(figure.name);
     const found = await computeGoldenComparison(figure);
     assert.deepEqual(
@@ -41,7 +41,7 @@ const searchSizeFields = [
   "stopReason",
 ];
 
-test("the README has exactly the two commands for set-up", () => {
+test("the README gives exactly two quick-start commands", () => {
   const commands = [...read("README.md").matchAll(/^npm ci && .*$/gm)].map(([line]) => line);
   assert.deepEqual(commands, ["npm ci && npm run incident", "npm ci && npm test"]);
 });

@@ -1,4 +1,4 @@
-/** Names and files of format version 1. */
+/** Tests how obsolete names and files in format version 1 are upgraded or rejected. */
 
 import assert from "node:assert/strict";
 import test from "node:test";

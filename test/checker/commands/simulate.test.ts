@@ -160,7 +160,10 @@ test("shrinks a violation to a minimal trace that replays", () => {
   );
   assert.ok(replayed.ok, replayed.ok ? "" : replayed.error);
 
-  /** Replays all steps but one. Returns the index of the violating step, or null if a step is disabled or none violates. */
+  /**
+   * Replays all steps but one. Returns the index of the violating step, or null if a step is
+   * disabled or none violates.
+   */
   function replayWithout(omitted: number): number | null {
     let current = machine.initial;
     for (const [number, { action }] of shrunk.entries()) {
@@ -174,7 +177,7 @@ test("shrinks a violation to a minimal trace that replays", () => {
   }
 });
 
-test("a clean simulation exits with 0, is deterministic and never reports holds", async () => {
+test("a simulation without violations exits 0, is deterministic and reports unknown", async () => {
   const options = { walks: 3, steps: 60, property: ["ElectionSafety", "NoPanic"] };
   const [first, second] = [
     await runSimulate("etcd-3.4", options),

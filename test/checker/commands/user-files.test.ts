@@ -46,7 +46,10 @@ const oneResponse = createUserProperty("OneAnswerAtATime", (members) =>
   members.some(({ inbox }) => inbox.filter(({ type }) => type === "MsgHeartbeatResp").length > 1),
 );
 
-/** Tests whether a search with this configuration finds a violation. */
+/**
+ * Tests whether a search finds a violation. It calls the explorer directly, because `check` rejects
+ * reductions for user properties.
+ */
 async function findsViolation(
   property: UserProperty,
   searchConfig: SearchConfig,
@@ -100,7 +103,7 @@ test("rejects an explicit reduction with a user property", async () => {
   }
 });
 
-test("built-in properties keep their reductions beside a user property", async () => {
+test("built-in properties keep their reductions when checked with a user property", async () => {
   const options = { properties: ["ElectionSafety", termsBelow153] };
   const { results, explorations } = await check(syncRejoin, options);
   const labels = results.map(({ property, reductions }) => [

@@ -65,7 +65,10 @@ function editSample(line: number, from: string, to: string): string {
   return lines.with(line - 1, before.replace(from, to)).join("\n");
 }
 
-/** Replays the first trace of each file. All traces of a file have the same version and settings. */
+/**
+ * Replays the first trace of each file. All traces of a file have the same version and settings, so
+ * this covers every configuration quickly.
+ */
 async function assertFirstTraces(recordings: string): Promise<void> {
   for (const file of findRecordingFiles([recordings])) {
     let replayer = null as RecordingReplayer | null;
@@ -86,7 +89,7 @@ test("the model agrees with the first trace of every recording of 3.1 and 3.4", 
 });
 
 slowTest(
-  "the model agrees with every recorded step of the library, and the README states their number",
+  "the model agrees with every recorded step of 3.1 and 3.4, and the README has the totals",
   async () => {
     const { exit, out } = await conform(olderRecordings);
     assert.equal(exit, 0, out.join("\n"));

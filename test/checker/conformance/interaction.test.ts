@@ -1,4 +1,4 @@
-/** Tests the runner of the library's interaction tests. */
+/** Tests interaction.ts, which runs the interaction tests of etcd-io/raft on the model. */
 
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -126,12 +126,12 @@ function addExpectedOutput(
   let member = args.find((word) => /^\d+$/.test(word)) ?? "";
   for (const text of expectedOutput.map((raw) => raw.trim())) {
     if (/^(ok( \(quiet\))?)?$/.test(text)) continue;
-    // The following lines belong to the receiver of the message.
+    // A `> N` heading or a delivered message names the member that prints the following lines.
     const memberPattern = name === "deliver-msgs" ? /^(dropped: )?\d+->(\d+) / : /^()> (\d+) /;
     const [, isDropped, namedMember] = memberPattern.exec(text) ?? [];
     if (namedMember !== undefined) member = isDropped ? "" : namedMember;
     if (commandsComparedVerbatim.includes(name)) {
-      // The leader's own progress depends on its next Ready.
+      // Skip the leader's own progress: it depends on Ready boundaries, which the model lacks.
       if (name !== "status" || !text.startsWith(`${member}:`))
         appendOutputLine(output, `${name} in line ${line}`, text);
     } else if (isLogLine(text))
@@ -327,7 +327,7 @@ class SimulatedCluster {
     server.unsentMessages = [...server.unsentMessages, ...sent];
   }
 
-  /** Steps a member. Committed entries are applied later, in `#ready`. */
+  /** Steps a member. Committed entries are applied later, in `#processReady`. */
   #step(id: number, input: NodeInput): void {
     this.#runOnServer(this.#getServer(id), (node, rules) => stepNode(node, input, rules, true));
   }
@@ -495,7 +495,7 @@ function parseConfChange(input: readonly string[], options: Command["options"]):
   return { kind, member: asNodeId(Number(change.slice(1))) };
 }
 
-/* Two library inputs that the model does not have are emulated here. */
+/* Emulation of ReportUnreachable and ForgetLeader, which the model does not implement. */
 
 function reportUnreachable(server: Server, peerId: number, print: (text: string) => void): void {
   const { node, rules } = server;

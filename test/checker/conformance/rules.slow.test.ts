@@ -1,4 +1,7 @@
-/** Checks that the recordings determine the value of every rule. */
+/**
+ * Checks that the recordings of etcd's Raft library cover every rule: changing a rule must make
+ * some recording fail to replay, unless the new value is listed in `exceptions`.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -185,7 +185,7 @@ test("rejects any campaign when the model predicts none", () => {
   assert.deepEqual(result, ["campaigns: at most 0", "stable within 0 ticks"]);
 });
 
-test("excludes runs with two solo campaigns or an overloaded machine", () => {
+test("excludes a run if the isolated member campaigned twice or the host was overloaded", () => {
   const twoCampaigns = { ...run, soloCampaigns: 2, stepDowns: 2, timeToStableMs: 9000 };
   assert.deepEqual(listFailedChecks([run, twoCampaigns], model), []);
   const overloaded = { ...run, stepDowns: 2, hostOverloaded: true };
@@ -333,7 +333,7 @@ test("prints a row per setting and lists the failed checks", () => {
   ]);
 });
 
-test("prints the distribution of many runs and the test's resolution", () => {
+test("prints the distribution of many runs and the smallest detectable difference", () => {
   const [row] = drill.rows;
   assert.ok(row !== undefined);
   const textOf = (runs: readonly DrillRunMeasurements[]): string =>
@@ -510,7 +510,7 @@ test("closes only the connections of a cut link", async (context) => {
   assert.deepEqual([await cut("1"), await other("3")], [null, "two"]);
 });
 
-test("closes a prober's connection once a cut link starts to use it", async (context) => {
+test("closes an anonymous connection once it is used over a cut link", async (context) => {
   const { proxies, ports } = await startFakeMembers(context, ["two"]);
   proxies.breakLinks((from) => from === "1");
   const send = openConnection(ports["two"]);
@@ -519,7 +519,7 @@ test("closes a prober's connection once a cut link starts to use it", async (con
 
 /* Clean-up. */
 
-/** Kills a process that has started a fake server, and returns the server's pid. */
+/** Starts a process that spawns a fake server, kills that process, and returns the server's pid. */
 async function killDrillWithServer(folder: string): Promise<number> {
   const script = `
     import { createSelfCleaningFolder, spawnServerWithWatchdog } from "./checker/drill/servers.ts";

@@ -1,4 +1,4 @@
-/** Checks the results that checker/examples/variants/README.md states for the seven proposals. */
+/** Checks the results that checker/examples/variants/README.md states for its example variants. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -21,7 +21,7 @@ async function worstCase(variant: string, scenario: string, options = "--network
   return [result("ElectionRounds").worst, result("TimeToStableLeader").worst];
 }
 
-test("keep-timer and loser-waits bound the rejoin, but loser-waits livelocks with a member down", async () => {
+test("keep-timer ends the livelock; loser-waits does so only if no member is down", async () => {
   const { out } = await runQuorate(
     "compare",
     variantPath("keep-timer"),
@@ -79,6 +79,6 @@ test("eager-commit makes a follower panic, and guarded-commit is safe", async ()
   );
 });
 
-test("backoff bounds the rejoin with a counter of its own", async () => {
+test("backoff, which keeps its own counter, bounds the recovery from a rejoin", async () => {
   assert.deepEqual(await worstCase(variantPath("backoff"), "rejoin"), [4, 23]);
 });

@@ -1,4 +1,6 @@
-/** Tests the contract, timeouts and hashes of variant modules, and the audit of term normalization. */
+/**
+ * Tests the contract, timeouts and hashes of variant modules, and the audit of term normalization.
+ */
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -31,7 +33,10 @@ function writeFile(text: string, name = `m${++fileCount}.variant.mjs`): string {
   return join(folder, name);
 }
 
-/** Writes a module whose step runs `body`. `r` is the built-in result, and `set` changes its node. */
+/**
+ * Writes a module whose step runs `body`. In `body`, `r` is the result of the built-in rules, and
+ * `set(fields)` returns a copy of `r` with those fields of its node replaced.
+ */
 function writeModule(body: string, preamble = ""): string {
   return writeFile(`${preamble}
     export const variant = { extends: "etcd-3.4", step(node, input, rules, base) {
@@ -179,7 +184,7 @@ test("etcd-library names the packages to install if Go is missing", (context) =>
   assert.throws(() => resolveVariant("etcd-library"), /needs Go.*apt-get install golang-go/);
 });
 
-test("a module has the odds of the built-in rules, even if it logs nothing", () => {
+test("a module that only suppresses log events has the same odds as the built-in rules", () => {
   const variant = writeModule("return { ...r, events: [] }");
   const actual = odds({ variant, electionTick: 3, preVote: true });
   const expected = odds({ variant: "etcd-3.4+prevote", electionTick: 3 });
@@ -266,7 +271,7 @@ test("the id of a job changes with the files that its module imports", () => {
   assert.equal(first, restored);
 });
 
-/** Writes a module that leaves a file behind when it is loaded. */
+/** Writes a module that creates a marker file when loaded, so that a test can detect loading. */
 function writeTripwire(): { file: string; wasLoaded: () => boolean } {
   const marker = join(folder, `loaded-${fileCount}`);
   const file = writeModule(
@@ -276,7 +281,7 @@ function writeTripwire(): { file: string; wasLoaded: () => boolean } {
   return { file, wasLoaded: () => existsSync(marker) };
 }
 
-test("a trace replays only with its own module, and never loads one", async () => {
+test("replay needs the module that recorded a trace, and never loads it implicitly", async () => {
   const file = writeModule(
     "if (r.node.role === 'candidate') return { ...r, panic: 'at ' + node.commit }",
   );
@@ -308,29 +313,32 @@ test("a trace replays only with its own module, and never loads one", async () =
   assert.deepEqual([code, tripwire.wasLoaded()], [2, false]);
 });
 
-slowTest("a job runs on a thread only if its module was loaded before", async (context) => {
-  const job = createAnalysisJob("odds", writeModule(""), { electionTick: 2 });
-  const thread = createJobThread({});
-  context.after(thread.end);
-  assert.equal((await thread.run(job)).result?.format, "quorate-odds");
+slowTest(
+  "a worker thread refuses a job whose module has not already been loaded",
+  async (context) => {
+    const job = createAnalysisJob("odds", writeModule(""), { electionTick: 2 });
+    const thread = createJobThread({});
+    context.after(thread.end);
+    assert.equal((await thread.run(job)).result?.format, "quorate-odds");
 
-  const tripwire = writeTripwire();
-  const { variant } = job.setup;
-  const forged = {
-    ...variant,
-    name: tripwire.file,
-    rules: { ...variant.rules, module: tripwire.file },
-  };
-  const { error: failed, isUsageError } = await thread.run({
-    ...job,
-    setup: { ...job.setup, variant: forged },
-  });
-  assert.match(failed!, /not loaded/);
-  assert.deepEqual([isUsageError, tripwire.wasLoaded()], [true, false]);
-});
+    const tripwire = writeTripwire();
+    const { variant } = job.setup;
+    const forged = {
+      ...variant,
+      name: tripwire.file,
+      rules: { ...variant.rules, module: tripwire.file },
+    };
+    const { error: failed, isUsageError } = await thread.run({
+      ...job,
+      setup: { ...job.setup, variant: forged },
+    });
+    assert.match(failed!, /not loaded/);
+    assert.deepEqual([isUsageError, tripwire.wasLoaded()], [true, false]);
+  },
+);
 
 slowTest(
-  "a module that changes nothing has the states of the unreduced model, and passes the audit",
+  "a no-op module has the same states as its base variant with only term normalization",
   async () => {
     for (const base of ["etcd-3.1.4+prevote", "etcd-3.6"]) {
       const config = { scenario: "rejoin", electionTick: 3 };
@@ -397,7 +405,7 @@ test("liveness is unknown if an endless exchange of messages stops time", async 
   assert.match(JSON.stringify(results), /time can stop forever/);
 });
 
-test("an endless exchange of messages has no odds, and compare leaves them out", async () => {
+test("odds rejects an endless exchange of messages, and compare omits the mean", async () => {
   const variant = writeModule(`if (input.kind === "deliver") {
       const reply = { ...input.message, from: input.message.to, to: input.message.from };
       return { node, events: [], sent: [reply, reply] };

@@ -84,8 +84,8 @@ test("models single-entry appends exactly when they affect the result", () => {
 
 test("the expiry probabilities of a free-running timer match an enumeration", () => {
   for (const electionTick of [2, 3, 5]) {
-    // The last heartbeat arrives at any tick of any period. If fewer than electionTick ticks of
-    // that period remain, another period follows.
+    // Enumerate every period of the timer, and every tick of it at which the last heartbeat may
+    // arrive. If fewer than electionTick ticks remain, the timer runs for one more period.
     const periods = Array.from({ length: electionTick }, (_, i) => electionTick + i);
     const expiries: number[] = [];
     for (const period of periods) {

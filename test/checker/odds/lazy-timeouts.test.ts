@@ -49,7 +49,10 @@ function createRejoinCluster(
 
 type Probabilities = ReadonlyMap<string, number>;
 
-/** The timeouts differ by design, and no built-in rule reads `pendingConfIndex`. */
+/**
+ * The fields that the comparison ignores. The timeouts differ by design, and `pendingConfIndex`
+ * matters only for membership changes, which this scenario does not have.
+ */
 const ignoredFields = { timeout: 0, timeoutOpen: false, pendingConfIndex: noIndex };
 
 /** Sums the probabilities of states that differ only in the ignored fields. */
@@ -151,8 +154,8 @@ const slowCases = [
 ] as const;
 
 /**
- * Each case lists indexes of tick orders. Together they place the rejoined member in every
- * position.
+ * `orders` holds indexes into the permutations of the three members, which are the orders in which
+ * they tick. In the slow suite, the rejoined member ticks first, second and last.
  */
 for (const [variant, electionTick, rounds, orders] of [
   ["etcd-3.1.4", 2, isSlowSuite ? 8 : 6, [1, 3]],

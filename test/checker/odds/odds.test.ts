@@ -308,7 +308,7 @@ test("an absorbing non-goal state counts as never stable", () => {
   assertTotalIsOne(result);
 });
 
-test("the last election counts in its own round, even if the goal is reached later", () => {
+test("the recovery time is the round of the last election, not of reaching the goal", () => {
   // State 0 always holds an election. State 1 reaches the goal, stays, or returns to state 0, so
   // each election is the last with probability 1/2.
   const chain: MarkovChain = {

@@ -58,8 +58,8 @@ const withoutBudgets = ({ localStates, shared }: State): State => {
 
 /**
  * Asserts that both orders of two steps reach the same state, or that `other` consumes the message
- * and has the same effect. Equal messages of different ages share one action, so one match
- * suffices.
+ * and has the same effect. An action can stand for several steps, because equal messages may differ
+ * in age, so it suffices that one pair of those steps commutes.
  */
 function assertCommute(system: ClusterTransitionSystem, ample: Step, other: Step): void {
   const key = (state: State): string => globalStateKey(system, state);

@@ -1,4 +1,4 @@
-/** A search that hits a bound never reports holds. */
+/** Tests that a bound which hides a mutant's violation never produces the verdict "holds". */
 
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -31,7 +31,8 @@ const canonicalKeyOf = (system: ClusterTransitionSystem, state: State): string =
   globalStateKey(system, canonicalizeState(system, state));
 
 /**
- * Tests whether canonicalizing a state hits a bound, because it depends on the length of a far gap.
+ * Tests whether canonicalizing a state hits a bound. That happens if the state has an index inside
+ * a far gap: a range of log indexes whose true length the canonical form discards.
  */
 function hitsBound(system: ClusterTransitionSystem, state: State): boolean {
   const { canonical } = system;
@@ -104,7 +105,7 @@ test("a state and its canonical form have the same canonical successors", (conte
   );
 });
 
-test("the canonical order of unordered messages does not depend on the digits of their indexes", () => {
+test("the canonical order of unordered messages is the same for small and large indexes", () => {
   const { variant, ...setup } = buildModelSetup("etcd-3.4", {
     budgets: {},
     searchConfig: { order: "any" },

@@ -65,7 +65,8 @@ test("n counters up to m have (m+1)^n states and depth n*m", async () => {
 
 test("counts stay exact when ids overflow their bit width", async () => {
   for (const keepsGraph of [false, true]) {
-    // In one word, four processes get 13 bits each, and three leave 10 bits for the shared state.
+    // A one-word state has 13 bits for each of four processes, or 10 bits for the shared state of
+    // three. The ring overflows the former and the shared counter the latter.
     const ring = await exploreWithTestDefaults(createTokenRingSystem(4, 3000), { keepsGraph });
     assert.deepEqual(pickSearchCounts(ring), { states: 12_004, transitions: 24_004, depth: 3003 });
     const sharedCounter = await exploreWithTestDefaults(createSharedCounterSystem(3, 2000), {
@@ -80,7 +81,7 @@ test("counts stay exact when ids overflow their bit width", async () => {
   }
 });
 
-test("widening the states keeps all progress and the cached model results", () => {
+test("widening the packed states keeps the visited states and the cached transitions", () => {
   const ring = createTokenRingSystem(4, 3000);
   const expanded: string[] = [];
   const transitions: typeof ring.transitions = (processIndex, localState) => {
@@ -93,7 +94,7 @@ test("widening the states keeps all progress and the cached model results", () =
     search.advance();
     assert.ok(search.stateCount >= before);
   }
-  // Only the call that overflowed is repeated.
+  // Widening keeps the cache, so only a call whose result overflowed reaches the model twice.
   assert.ok(expanded.length - new Set(expanded).size <= 2);
   assert.deepEqual(search.pathTo(search.stateCount - 1)[0], ring.initial[0]);
   const { pass, work } = search.host.readCounters().actions;
@@ -127,7 +128,8 @@ test("passes a token by message to the next process", async () => {
 });
 
 /**
- * The number of independent sets is a Lucas number for a ring, and a Fibonacci number for a path.
+ * The philosophers who eat form an independent set of the ring. A ring has a Lucas number of
+ * independent sets, and a path has a Fibonacci number, which gives the expected counts below.
  */
 function fibonacci(n: number): number {
   return n < 2 ? n : fibonacci(n - 1) + fibonacci(n - 2);

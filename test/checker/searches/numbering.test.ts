@@ -45,7 +45,7 @@ test("adjacent indexes stay adjacent, and every larger gap becomes a far gap", (
     assert.deepEqual(computeGaps([1, 1 + gap]), [1, far]);
 });
 
-test("an index inside a far gap is a bound hit, but one at its end is not", () => {
+test("an index inside a far gap hits a bound, but an index at the end of the gap does not", () => {
   const isHit = (positions: readonly number[]): boolean | undefined =>
     computeTermIndexRenumbering([buildSignature(5, positions)])?.isWithinFarGap;
   assert.equal(isHit([1, far]), true);

@@ -1,4 +1,4 @@
-/** The abstractions preserve results and equivalence classes of states. */
+/** Tests that the progress and safety abstractions preserve verdicts and observable behaviour. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -52,7 +52,7 @@ const cases: readonly Case[] = [
   ["etcd-3.4", 3, { delay: "sync", order: "any" }],
   ["etcd-3.6", 3, { delay: "sync" }],
   ["etcd-3.4", 4, { delay: "sync", loss: 1, maxCampaigns: 1 }],
-  // etcd 3.5 has the rules of 3.4 with PreVote.
+  // etcd 3.5 enables PreVote by default, so there is no separate case for 3.4 with PreVote.
   ...(isSlowSuite
     ? ([
         ["etcd-3.5", 3, { delay: "sync" }],
@@ -93,7 +93,7 @@ function createStabilityDetector({
     reduction !== null && reduction.findStableLeader(localStates.map(reduction.localView)) !== null;
 }
 
-test("the stable-leader reduction detects only stable states, and enough of them", async () => {
+test("the stable-leader reduction detects many of the stable states, and no others", async () => {
   for (const [variant, electionTick, searchConfig] of cases) {
     if (searchConfig.maxCampaigns !== undefined) continue;
     const isDetected = createStabilityDetector(buildSetup(variant, electionTick, searchConfig));
@@ -116,7 +116,8 @@ test("the stable-leader reduction detects only stable states, and enough of them
       detectedCount += 1;
     }
     const all = stable.reduce((sum, flag) => sum + flag, 0);
-    // The reduction assumes the full loss budget, even after it has been spent.
+    // The reduction assumes the full loss budget even after it has been spent, so it detects fewer
+    // of the stable states on a lossy network.
     const minimum = (searchConfig.loss ?? 0) > 0 ? 1 / 3 : 0.85;
     assert.ok(detectedCount > minimum * all, `${variant}: ${detectedCount} of ${all}`);
   }

@@ -24,7 +24,7 @@ slowTest("stops at the first lasso", async () => {
   assert.ok(replay(trace).ok);
 });
 
-test("does not report a livelock if one leader lasts throughout the cycle", async () => {
+test("reports a possible step-down, not a livelock, if a leader survives the cycle", async () => {
   const { traces } = await check(
     { variant: "etcd-3.1.4", scenario: "partition", electionTick: 3 },
     { properties: ["EventuallyStableLeader"], maxStates: 10_000 },

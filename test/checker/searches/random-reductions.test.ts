@@ -32,8 +32,8 @@ function getInvariant(name: string): ClusterProperty {
 }
 
 /**
- * Builds an invariant that forbids a condition. Most searches violate these, which yields depths to
- * compare.
+ * Builds an invariant that forbids a condition. Most setups violate such invariants, so there are
+ * counterexample depths to compare even if the protocol is safe.
  */
 const forbid = (
   name: string,
@@ -161,7 +161,10 @@ function listDifferences(a: Depths, b: Depths): readonly string[] {
   return [...missing(a, b), ...missing(b, a)];
 }
 
-/** With a capacity of 8, no channel is ever full. */
+/**
+ * Settings under which two searches reach each state at the same depth: there is no partial-order
+ * reduction, and with a capacity of 8 no channel is ever full.
+ */
 const comparable = { por: false, capacity: 8 } as const;
 
 test("term normalization finds the canonical form of every state at its minimum depth", async (context) => {

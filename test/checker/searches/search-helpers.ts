@@ -63,7 +63,9 @@ export const pickSearchCounts = ({
 export const omitZeroCounts = (counts: Readonly<Record<string, number>>) =>
   pickBy(counts, (count) => count > 0);
 
-/** Returns each worst case or its lower bound, and each liveness verdict, without their witnesses. */
+/**
+ * Returns each worst case or its lower bound, and each liveness verdict, without their witnesses.
+ */
 export const pickProgressVerdicts = ({ worst, liveness }: ProgressFindings): unknown => [
   worst.map((finding) => [finding.name, finding.worst ?? finding.atLeast]),
   liveness.map(({ name, verdict }) => [name, verdict]),

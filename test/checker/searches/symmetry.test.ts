@@ -97,8 +97,8 @@ test("permuting members commutes with every step of every variant, mutant, scena
 type OrbitKeyFunction = (state: State) => string;
 
 /**
- * Returns a function whose key is equal for all permutations of a state. It caches the members'
- * keys.
+ * Returns a function that maps all permutations of a state to the same key. The function caches the
+ * keys of individual members.
  */
 function createOrbitKeyFunction(
   cluster: ClusterTransitionSystem,

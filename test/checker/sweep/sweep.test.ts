@@ -131,7 +131,10 @@ test("rejects a result from Redis that is invalid or belongs to another variant"
   }
 });
 
-/** The CSV output for election-ticks.plan.json, which takes about 30 CPU minutes. */
+/**
+ * The CSV output for election-ticks.plan.json. It is stored because computing it takes about 30 CPU
+ * minutes.
+ */
 const [head = [], ...rows] = readFileSync(
   join(repositoryRoot, "test", "golden", "election-ticks.csv"),
   "utf8",
@@ -179,7 +182,7 @@ test("recomputes two cells of the stored sweep", async () => {
   }
 });
 
-test("with PreVote, recovery takes at most two timeouts, or four minus two ticks with one loss", () => {
+test("with PreVote, recovery takes at most 2 timeouts, or (4 timeouts - 2 ticks) with loss", () => {
   for (const row of stored.filter((storedRow) => storedRow.get("variant")?.includes("+prevote"))) {
     const electionTick = Number(row.get("electionTick"));
     if (row.get("loss") === "0")

@@ -1,4 +1,4 @@
-/** Validates an excerpt of the reference incident's log against several variants. */
+/** Validates an excerpt of the logs of the etcd 3.1.4 outage against several variants. */
 
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
@@ -24,7 +24,7 @@ const transformLogs = (
   members: incident.members.map((member) => ({ ...member, raft: transform(member) })),
 });
 
-test("the incident conforms to etcd 3.1.4 but not to later versions", () => {
+test("the logs of the outage conform to etcd 3.1.4 but not to later versions", () => {
   const result = validateAgainstVariants(incident, { variant: "auto" }, () => false);
   assert.equal(result.variant, "etcd-3.1.4");
   assert.equal(result.verdict, "conforming");

@@ -54,7 +54,7 @@ const summarizeValidation = (history: LogHistory): readonly (string | number | u
 
 test("rejects a leader elected by two of four voters", () => {
   const electionLine = "fe2141713bc9a275 became leader at term 3";
-  // The two preceding lines record the third vote.
+  // Move the election before the two lines that record the third vote.
   const electedTooEarly = transformLogs((raft) => {
     const index = raft.findIndex(({ text }) => text === electionLine);
     if (index === -1) return raft;
@@ -70,7 +70,8 @@ test("rejects a leader elected by two of four voters", () => {
 });
 
 test("counts a missing line when a configuration adds two members at once", () => {
-  // Three of the logs begin by adding three voters. This line adds the second.
+  // Three of the logs begin by adding three voters, one per line. Without the line that adds the
+  // second voter, each of those logs appears to add two at once.
   const isSecond = /voters=\(6613869475636262352 12869269851847260349\)$/;
   const withoutSecondVoter = transformLogs((raft) =>
     raft.filter(({ text }) => !isSecond.test(text)),

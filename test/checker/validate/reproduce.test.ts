@@ -105,7 +105,8 @@ test("reproduces an episode when one member's log is missing", async () => {
 test("reports the longest prefix and the blocking line, and exits 3", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
-  // The kernel delivered a vote request from the killed process after the member had restarted.
+  // In this recording, the kernel delivered a vote request from the killed process after the member
+  // had restarted. The search cannot reproduce that, so it matches only a prefix.
   const { code, out } = await runQuorate(
     "validate",
     recording("killed-without-reboot"),

@@ -1,4 +1,7 @@
-/** Regression tests for configurations that once produced a verdict about a different question. */
+/**
+ * Regression tests for configurations that were once ignored or misinterpreted, so that the verdict
+ * did not answer the question that the user had asked.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -122,7 +125,8 @@ test("the other commands also reject options that cannot take effect", async () 
 });
 
 test("a report names the budgets that no execution could spend", async () => {
-  // The running members are a quorum, but neither can win: one is a learner.
+  // Two of the three members run, but one is a learner, so no leader is elected and no write can be
+  // proposed.
   const cluster = downMembers.map((member, i) =>
     i === 0 ? member : { ...member, condition: "up" as const },
   );
@@ -134,7 +138,7 @@ test("a report names the budgets that no execution could spend", async () => {
   assert.match(checks[0]?.notes?.join() ?? "", /no execution has client writes/);
 });
 
-test("nothing holds for a library whose model omits executions", async () => {
+test("no property is reported to hold for a library whose model omits executions", async () => {
   const variant = "hashicorp-raft-1.7";
   assert.equal(await verdicts({ variant, network: "async", maxEntries: 1 }, "NoPanic"), "unknown");
   const healthy = { variant, scenario: "leader-crash", crashes: 0, restarts: 0, proposals: 0 };
@@ -251,7 +255,7 @@ test("a property's model depends neither on other properties nor on naming its d
   ]);
 });
 
-test("a property that nothing exercises is vacuous, has no bound, and exits with code 3", async () => {
+test("a property that no state exercises is vacuous, has no worst case, and exits 3", async () => {
   const config = { variant: "etcd-3.5", scenario: scenarioFile({ cluster: downMembers }) };
   for (const property of ["safety", "TimeToStableLeader", "ElectionRounds:1"]) {
     const { results } = await check(config, { properties: [property] });
@@ -272,7 +276,7 @@ test("a property that nothing exercises is vacuous, has no bound, and exits with
   assert.equal(await verdicts(leaderless, "StepDowns", "StepDowns:0"), "vacuous,vacuous");
 });
 
-test("enforces the solo campaign limit, and reports no bound if that limit stops time", async () => {
+test("limits an isolated member's campaigns, and reports unknown if that stops time", async () => {
   const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
   assert.equal(await verdicts({ ...config, soloCampaigns: 0 }, "ElectionRounds:0"), "holds");
   assert.equal(await verdicts(config, "ElectionRounds", "ElectionRounds:0"), "unknown,violated");

@@ -38,7 +38,7 @@ test("odds agree with a simulation", (context) =>
     createOddsOracle(isSlowSuite ? 400 : 60),
   ));
 
-test("links agrees with check, from the end of any round", (context) => {
+test("the links command agrees with check from every end-of-round state", (context) => {
   const links = memberNames.flatMap((from) =>
     memberNames.filter((to) => to !== from).map((to) => `${from}->${to}`),
   );

@@ -85,7 +85,7 @@ test("finds the livelock cycle when a member is permanently down", async () => {
   assert.deepEqual(await checkAndReplay(config, "ElectionRounds"), { ElectionRounds: "unbounded" });
 });
 
-test("a voter and a learner are not exchanged", async () => {
+test("symmetry reduction does not swap a voter with a learner", async () => {
   const cluster = [member("mn-0", { condition: "restarted" }), member("mn-1"), leader];
   const voters = ["mn-0", "sn-2"];
   const custom = scenario({ cluster, voters, electionTick: 3 });
@@ -93,7 +93,7 @@ test("a voter and a learner are not exchanged", async () => {
   assert.deepEqual(await checkAndReplay(config, "StepDowns:0"), { "StepDowns:0": "violated" });
 });
 
-test("members are not exchanged if a flapping link ends at only one of them", async () => {
+test("symmetry reduction does not swap two members if only one has a flapping link", async () => {
   const cluster = [member("mn-0", { role: "leader" }), member("mn-1"), member("sn-2")];
   const budgets = { partitions: 1, heals: 1 };
   const custom = scenario({
@@ -153,7 +153,7 @@ test("a lasso replays on a network that loses and reorders messages", async () =
   assert.deepEqual(await checkAndReplay(config, "ElectionRounds"), { ElectionRounds: "unbounded" });
 });
 
-test("a custom scenario with changes derives its membership from the logs", () => {
+test("a custom scenario with membership changes stores the initial membership in each log", () => {
   const cluster = [member("mn-0"), member("mn-1"), leader];
   const setup = buildModelSetup("etcd-3.4", {
     scenario: scenario({ extends: "replace-member", cluster }),
@@ -205,7 +205,10 @@ test("supports an election timeout of thousands of ticks", async () => {
   );
 });
 
-/** Records a heartbeat cycle of a healthy cluster as a lasso that falsely claims to violate `property`. */
+/**
+ * Records a heartbeat cycle of a healthy cluster as a lasso that falsely claims to violate
+ * `property`.
+ */
 function forgeLasso(property: string, reason: string): Trace {
   const healthy = { scenario: "leader-crash", electionTick: 3, delay: "sync" } as const;
   const setup = resolveModelOptions("etcd-3.5", {

@@ -1,6 +1,7 @@
 /**
- * Metamorphic tests: two related configurations go through the public API, and their verdicts must be
- * related too. Unlike differential tests, these also catch a configuration that is resolved wrongly.
+ * Metamorphic tests: two related configurations go through the public API, and their verdicts must
+ * be related too. Unlike differential tests, these also catch a configuration that is resolved
+ * wrongly.
  */
 
 import assert from "node:assert/strict";
@@ -80,7 +81,9 @@ function assertSameResult(a: PropertyResult, b: PropertyResult): void {
   if (a.worst !== undefined && b.worst !== undefined) assert.equal(b.worst, a.worst, a.property);
 }
 
-/** Asserts a relation for each property that both configurations decide, and returns their number. */
+/**
+ * Asserts a relation for each property that both configurations decide, and returns their number.
+ */
 async function compare(
   { config, properties }: { readonly config: ModelConfig; readonly properties: readonly string[] },
   changed: ModelConfig,
@@ -254,7 +257,7 @@ const anyUpgrade = fc
   );
 
 relation(
-  "a rolling upgrade has the same verdicts whichever version is the variant",
+  "a mixed-version cluster has the same verdicts whichever version is given as the override",
   fc.tuple(anyCase, anyUpgrade, fc.subarray([...memberNames])),
   async ([{ config, properties }, [before, after], upgraded]) => {
     const describe = (
@@ -285,7 +288,8 @@ relation(
   anyCase,
   async (given) => {
     const { variant, scenario } = given.config;
-    // Built-in initial states and replacements assign roles by position, so their members keep their names.
+    // Built-in initial states and the member-replacement scenarios assign roles by position, so
+    // swapping two names there would change the model.
     const maySwap = scenario.cluster !== undefined && !scenario.extends.startsWith("replace");
     const targets = scenario.targets ?? memberNames;
     const config = { ...given.config, scenario: { ...scenario, targets } };
@@ -354,7 +358,7 @@ const faults = {
 };
 
 relation(
-  "a fault that is budgeted occurs",
+  "every fault with a budget occurs in some execution",
   fc.tuple(
     fc.constantFrom("etcd-3.1.4", "etcd-3.5", "raft-basic"),
     fc.constantFrom(...scenarioNames),

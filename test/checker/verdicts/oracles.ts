@@ -143,20 +143,24 @@ export const createReductionOracle =
     return both.length;
   };
 
-/** Creates an oracle that compares exact odds with a simulation. The sample grows until it agrees or differs significantly. */
+/**
+ * Creates an oracle that compares exact odds with a simulation. The sample grows until it agrees or
+ * differs significantly.
+ */
 export const createOddsOracle =
   (runs: number): DifferentialOracle =>
   async (config) => {
     const resolved = tryResolveModel(config);
     if (resolved === null) return 0;
-    // Odds refuse faults, so both sides start from the scenario's initial state without them.
+    // `computeOdds` rejects fault budgets, so remove them for the simulation too.
     const setup = { ...resolved, scenario: { ...resolved.scenario, budgets: zeroFaultBudgets } };
     if (listUnscheduledFaults(setup.scenario).length > 0) return 0;
     const odds = computeOdds(setup, { maxStates: 2000 });
     if (!areOddsExact(odds)) return 0;
     const { distribution } = odds;
     for (let [sample, size] = [1, runs]; size <= 6400; [sample, size] = [sample + 1, 4 * size]) {
-      // The first sample uses short runs, which may end too early, so only later samples can fail the test.
+      // The first sample uses short runs, which may end too early, so only later samples can fail
+      // the test.
       const patience = sample === 1 ? 1 : 5;
       const difference = computeKsDistance(
         sampleRecoveryTicks(setup, { runs: size, seed: sample, patience }),
@@ -168,7 +172,11 @@ export const createOddsOracle =
     assert.fail("the odds differ significantly from the simulation");
   };
 
-/** `links` starts at the end of any round of a healthy cluster, so it is compared with `check` from each such state. */
+/**
+ * Asserts that `quorate links` agrees with `check`, and returns the number of results compared.
+ * `links` lets the links break after any round of ticks in a healthy cluster, so the search that
+ * `check` uses is run from each such state.
+ */
 export async function compareLinksWithCheck({
   variant,
   electionTick,
@@ -230,7 +238,10 @@ export async function compareLinksWithCheck({
   return 2;
 }
 
-/** Lists every combination of the leader's ticks since its quorum check and the followers that ticked after it. */
+/**
+ * Lists the states of a healthy cluster after a round of ticks. They differ in the ticks since the
+ * leader's last quorum check, and in which followers have ticked since its last heartbeat.
+ */
 function listEndOfRoundStates(
   members: readonly Member[],
   electionTick: number,

@@ -1,5 +1,6 @@
 /**
- * Samples recovery times by running the protocol with random timeouts, as an independent check of `quorate odds`.
+ * Samples recovery times by running the protocol with random timeouts, as an independent check of
+ * `quorate odds`.
  */
 
 import { createSeededRandom } from "../../../checker/check/random-walks.ts";
@@ -17,13 +18,19 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 
-/** For each run, the tick of the last election: 0 if there was none, and Infinity if no leader became stable. */
+/**
+ * For each run, the tick of the last election: 0 if there was none, and Infinity if no leader
+ * became stable.
+ */
 export type SampledRecoveryTicks = readonly number[];
 
 export interface RecoverySamplingOptions {
   readonly runs: number;
   readonly seed: number;
-  /** A leader counts as stable after this many maximum election timeouts without an election or step-down. */
+  /**
+   * A leader counts as stable after this many maximum election timeouts without an election or
+   * step-down.
+   */
   readonly patience: number;
 }
 
@@ -31,7 +38,10 @@ type InputWithoutDraws =
   | { readonly kind: "tick"; readonly fires: false }
   | { readonly kind: "deliver"; readonly message: Message };
 
-/** Samples recovery times. In each run the members tick in one fixed order, and every message arrives before the next one ticks. */
+/**
+ * Samples recovery times. In each run the members tick in one fixed order, and all messages are
+ * delivered after each member's tick.
+ */
 export function sampleRecoveryTicks(
   { variant, scenario }: ModelSetup,
   { runs, seed, patience }: RecoverySamplingOptions,
@@ -116,13 +126,16 @@ function simulateLastElection(
 }
 
 /**
- * Returns the Kolmogorov-Smirnov distance that a sample of this size exceeds with probability at most
- * 1 / `rarity` (the Dvoretzky-Kiefer-Wolfowitz inequality with Massart's constant).
+ * Returns the Kolmogorov-Smirnov distance that a sample of this size exceeds with probability at
+ * most 1 / `rarity` (the Dvoretzky-Kiefer-Wolfowitz inequality with Massart's constant).
  */
 export const computeMaxSamplingError = (runs: number, rarity: number): number =>
   Math.sqrt(Math.log(2 * rarity) / (2 * runs));
 
-/** Returns the largest difference between the sample's cumulative distribution and that of `pairs`. */
+/**
+ * Returns the Kolmogorov-Smirnov distance: the largest difference between the sample's cumulative
+ * distribution and that of `pairs`.
+ */
 export function computeKsDistance(
   ticks: SampledRecoveryTicks,
   pairs: readonly (readonly [tick: number, probability: number])[],

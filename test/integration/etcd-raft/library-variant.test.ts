@@ -29,7 +29,8 @@ function patchLibrary(context: TestContext, ...edits: readonly Edit[]): string {
   return `etcd-library:${folder}`;
 }
 
-// The unchanged library is compared with the model on every transition; any difference causes exit code 2.
+// The unchanged library is compared with the model on every transition; any difference causes exit
+// code 2.
 
 test("the library livelocks after the reboot without PreVote, and the trace replays", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
@@ -138,7 +139,7 @@ test("a patch that adds a counter has the same odds as the equivalent module", a
       "$&; if r.losses < 2 { r.losses++ }; r.randomizedElectionTimeout += r.losses * r.electionTimeout",
     ],
     [/\) (handleHeartbeat|becomeLeader)\(.*\{/g, "$& r.losses = 0"],
-    // Election rounds are counted from states, not from log lines.
+    // Reword a log line, to check that campaigns are counted from states and not from the log.
     [/became candidate/, "campaigns"],
   );
   const summaries: string[][] = [];

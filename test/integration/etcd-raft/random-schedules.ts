@@ -63,7 +63,8 @@ export function generateRandomDriverSchedule(
   while (steps.length < length) {
     const name = String(steps.length);
     const draws = [timeout(), timeout(), timeout()];
-    // During half of the walk, servers apply committed entries in only one step out of eight.
+    // Alternate every 40 steps between rarely and usually deferring the application of committed
+    // entries.
     const holds = random.below(8) < (Math.floor(steps.length / 40) % 2 === 0 ? 1 : 7);
     const common = { name, draws, ...(holds ? { hold: true } : {}) };
     const reads = hasReads && random.below(6) === 0;
@@ -123,7 +124,7 @@ function pickStep(
   if (chance < 93) {
     const kinds = ["addVoter", "addVoter", "addLearner", "remove"] as const;
     const kind = kinds[random.below(kinds.length)]!;
-    // Without voters the library panics.
+    // The library panics if no voter is left, so never remove or demote the last one.
     const isLastVoter = votersOf(leader, rules).every((id) => id === target);
     if (isLastVoter && kind !== "addVoter") return null;
     return { ...common, type: "proposeChange", node: leader.id, change: { kind, member: target } };

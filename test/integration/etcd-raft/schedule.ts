@@ -22,7 +22,7 @@ export type DriverScheduleStep = { readonly name: string; readonly hold?: boolea
       readonly change: ConfChange;
       readonly draws: readonly number[];
     }
-  /** This step is skipped if the index is not applied or is already compacted. */
+  /** A `compact` step is skipped if its index is not yet applied or is already compacted. */
   | { readonly type: "compact"; readonly node: NodeId; readonly to: LogIndex }
   | {
       readonly type: "reportSnapshot";
@@ -71,9 +71,9 @@ export interface ScheduleInitialState {
 interface DriverRequests {
   /** The driver's input, starting with the header. */
   readonly lines: readonly [RecordingHeader, ...JsonObject[]];
-  /** The node after the last step on a node, or null if there was none or it panicked. */
+  /** The new state of the node that was stepped last, or null if none was or it panicked. */
   readonly lastNode: NodeState | null;
-  /** The messages that the last step on a node sent. */
+  /** The messages that were sent in response to the last input to a node. */
   readonly lastSent: readonly Message[];
 }
 

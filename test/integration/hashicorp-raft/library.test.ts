@@ -24,7 +24,7 @@ function runGo(program: string, args: readonly number[]): string[] {
     .split("\n");
 }
 
-test("a vote that is torn by a crash loses a committed entry, as in the model", () => {
+test("a crash while persisting a vote loses a committed entry, as in the model", () => {
   assert.deepEqual(runGo("torn-vote", []), ["complete vote: entry kept", "torn vote: entry lost"]);
 });
 
@@ -33,6 +33,6 @@ test("a slow member that rejoins two terms ahead causes two step-downs, as in th
   const stepDowns = runGo("rejoin", [clusters, termsAhead, heartbeatMs, delayMs]).map(
     (line) => (JSON.parse(line) as { stepDowns: number }).stepDowns,
   );
-  // This happens in more than half of all clusters.
+  // More than half of all clusters have two step-downs, so one of the 50 almost certainly does.
   assert.ok(stepDowns.includes(2), stepDowns.join());
 });

@@ -1,4 +1,6 @@
-/** A client that writes continuously, and so measures who leads and when the cluster is unavailable. */
+/**
+ * A client that writes continuously, and so measures who leads and when the cluster is unavailable.
+ */
 
 import type { RealServerCluster } from "./cluster.ts";
 import type { ProductDriver } from "./products.ts";
@@ -8,14 +10,17 @@ export interface AvailabilityProbe {
   readonly service: readonly ServicePeriod[];
   /** Returns the period that is still running, or null during an outage. */
   readonly getCurrentPeriod: () => ServicePeriod | null;
-  /** Returns the longest delay of the client's own timer since the last call: a sign of overload. */
+  /**
+   * Returns the longest delay of the client's own timer since the last call: a sign of overload.
+   */
   readonly takeMaxStallMs: () => number;
   readonly stop: () => void;
 }
 
 /**
- * Probes the last known leader five times per election timeout, and all members when it does not
- * answer. A measured outage is therefore too long by at most 0.4 election timeouts plus latency.
+ * Probes the last known leader five times per election timeout, or all members if that leader does
+ * not answer. A measured outage is therefore too long by at most 0.4 election timeouts plus
+ * latency.
  */
 export function startAvailabilityProbe(
   cluster: RealServerCluster,
@@ -35,7 +40,8 @@ export function startAvailabilityProbe(
   async function probe(member: string): Promise<void> {
     if (!(await driver.claimsLeadership(member))) return;
     await driver.write(member);
-    // A deposed leader may have forwarded the write to its successor.
+    // A deposed leader may have forwarded the write to its successor, so confirm the member's
+    // leadership before starting a new period.
     if (getCurrentPeriod()?.member !== member && !(await driver.claimsLeadership(member))) return;
     const current = getCurrentPeriod();
     if (current?.member === member) {
@@ -55,7 +61,7 @@ export function startAvailabilityProbe(
       last !== undefined && last.endMs >= lastTickMs ? [last.member] : cluster.listRunning();
     maxStallMs = Math.max(maxStallMs, Date.now() - lastTickMs - intervalMs);
     lastTickMs = Date.now();
-    // A failed probe shows as a gap in the service.
+    // Errors can be ignored, because a failed probe shows up as a gap between service periods.
     for (const member of members) probe(member).catch(() => undefined);
   }, intervalMs);
 

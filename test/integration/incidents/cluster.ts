@@ -53,7 +53,10 @@ export interface RealServerCluster {
 
 const httpPorts = { etcd: 2379, consul: 8500, nomad: 4646, vault: 8200 };
 
-/** Runs on the bridge, and forwards Unix sockets, which cross namespaces, to the members. */
+/**
+ * A proxy that runs in the bridge's network namespace and forwards one Unix socket to each member's
+ * HTTP port. Unlike those ports, the sockets are reachable from the test's namespace.
+ */
 const forwarderScript = `
 const { connect, createServer } = require("node:net");
 const [port, ...hosts] = process.argv.slice(1);
@@ -138,7 +141,8 @@ export async function createRealServerCluster(
       cluster.note(`start ${member}`);
       const lines = logs.get(member) ?? [];
       logs.set(member, lines);
-      // Vault logs the names of its environment variables, and all products take settings from them.
+      // Start from an empty environment, because all products take settings from environment
+      // variables, and Vault logs their names.
       const command = [
         "env",
         "-i",

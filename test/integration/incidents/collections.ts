@@ -9,13 +9,19 @@ export interface LabeledLogs {
   readonly logs: readonly RecordedLogFile[];
 }
 
-/** A clock that drifted, one that was never set, and a wrong time zone. */
+/** Offsets that simulate a drifting clock, an unsynchronized clock and a wrong time zone. */
 const clockOffsetsSeconds = [3, -3, 45, -45, 3600];
 
-/** The recorded members share a clock. Those of real hosts differ a little even with NTP. */
+/**
+ * The clock offset to add between consecutive members. The recorded members share one clock,
+ * whereas the clocks of real hosts differ slightly even with NTP.
+ */
 const clockStepMs = 30;
 
-/** Yields the logs rotated, concatenated, duplicated, reversed, interleaved, in a journal, and with clocks that differ. */
+/**
+ * Yields the logs rotated, concatenated, duplicated, reversed, interleaved, in a journal, and with
+ * clocks that differ.
+ */
 export function* generateLogCollections({
   logs,
   truth,

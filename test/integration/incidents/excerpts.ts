@@ -1,4 +1,7 @@
-/** Truncates logs as people do. An excerpt may make an answer less certain, but not false. */
+/**
+ * Cuts logs down to the excerpts that operators tend to share. `explain` may be less certain about
+ * an excerpt, but must not say anything false.
+ */
 
 import { UsageError } from "../../../checker/usage-error.ts";
 import type { Diagnosis } from "../../../traces/schema/explanation.ts";
@@ -69,7 +72,10 @@ function isFalseLeader(
   );
 }
 
-/** Returns why the answer to an excerpt is false, or null if it is not. Rejecting an excerpt is not false. */
+/**
+ * Returns why the answer to an excerpt is false, or null if it is not. It is acceptable for
+ * `explain` to reject an excerpt with a usage error.
+ */
 export async function findFalseAnswerToExcerpt(
   { logs }: LabeledLogs,
   truth: IncidentGroundTruth,

@@ -1,4 +1,7 @@
-/** Kills the leader of each product. No assertion depends on how fast the machine is. */
+/**
+ * Kills the leader of a real cluster of each product, and checks the diagnosis of its logs. No
+ * assertion depends on how fast the machine is.
+ */
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -18,7 +21,10 @@ const releases = [
   ["vault", "1.21.4"],
 ] as const;
 
-/** Repeats a discarded run with a longer election timeout, which a busy machine can meet. */
+/**
+ * Records an incident. If the run is discarded, retries with twice the election timeout, which
+ * makes it less sensitive to a busy machine.
+ */
 async function recordPatiently(
   schedule: IncidentSchedule,
   context: TestContext,

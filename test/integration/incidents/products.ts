@@ -1,4 +1,7 @@
-/** How to start, query and administer each product. Nothing here reads a log. */
+/**
+ * How to start, query and administer each product. Nothing here reads a log, so the ground truth is
+ * independent of the logs that are diagnosed.
+ */
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -74,7 +77,8 @@ function createEtcdDriver(cluster: RealServerCluster): ProductDriver {
       members.add(member);
     },
     async remove(leader, { name, id }) {
-      // A leader that removes itself may exit before it answers. The exit is the confirmation.
+      // A leader that removes itself may exit before it answers, so ignore errors and wait for the
+      // exit instead.
       await call(leader, "DELETE", `/v2/members/${id}`).catch(() => undefined);
       await cluster.waitForExit(name);
       members.delete(name);
@@ -166,7 +170,7 @@ function createNomadDriver(cluster: RealServerCluster): ProductDriver {
   };
 }
 
-/** A member is unsealed as soon as it has started. */
+/** Creates a driver whose `start` also unseals the member, and initializes the first one. */
 function createVaultDriver(cluster: RealServerCluster): ProductDriver {
   const { schedule, network, founders } = cluster;
   let secrets: { keys: string[]; root_token: string } | undefined;

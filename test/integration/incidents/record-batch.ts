@@ -30,7 +30,10 @@ const {
 let attempts = 0;
 let discarded = 0;
 
-/** A discarded run is replaced by the next seed, up to `count` times. */
+/**
+ * Records incidents until `count` are kept. A discarded run is replaced by one with the next seed,
+ * up to `count` times.
+ */
 async function work(): Promise<void> {
   while (attempts - discarded < count && attempts < 2 * count) {
     const schedule = generateIncidentSchedule(seed + attempts++);

@@ -23,7 +23,7 @@ export async function recordIncident(schedule: IncidentSchedule): Promise<Incide
   try {
     return await new IncidentRun(cluster, driver, client).record();
   } catch (error) {
-    // A crash explains a timeout better than the timeout does.
+    // If a server crashed, report that instead, because it probably caused this error.
     cluster.assertNoCrash();
     throw error;
   } finally {
@@ -53,7 +53,7 @@ class IncidentRun {
     let leader = await this.settle();
     if (client.service.length > 1)
       throw new AmbiguousRunError("the service was interrupted before the first fault");
-    // Stalls during the bootstrap do not affect any measurement.
+    // Discard the stalls seen during the bootstrap, which affect no measurement.
     client.takeMaxStallMs();
     const startMs = Date.now();
     const faults: InjectedFault[] = [];
@@ -132,7 +132,7 @@ class IncidentRun {
     else this.partitioned.delete(member);
   }
 
-  /** Injects a fault and, unless it lasts, heals it. */
+  /** Injects a fault and, unless it is permanent, heals it. */
   private async inject(
     fault: ScheduledFault,
     members: readonly string[],
@@ -209,7 +209,8 @@ class IncidentRun {
     const stableMs = stableTimeouts * this.cluster.schedule.electionMs;
     if (this.listConnected().length <= this.voterCount / 2) {
       await sleep(stableMs + this.pick([4000, 10_000, 25_000]));
-      // Autopilot may have shrunk the configuration, so the client has the last word.
+      // Autopilot may have removed the failed voters, so the quorum counts as lost only if writes
+      // are failing too.
       if (this.client.getCurrentPeriod() === null) return null;
     }
     await this.waitUntilHealthy();

@@ -1,4 +1,6 @@
-/** A recorded incident: the members' logs, and the ground truth, which is obtained without them. */
+/**
+ * A recorded incident: the members' logs, and a ground truth measured independently of the logs.
+ */
 
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -29,12 +31,15 @@ export interface IncidentGroundTruth extends WallClockInterval {
   readonly schedule: IncidentSchedule;
   /** The address and Raft ID of each member, by name. */
   readonly aliases: Readonly<Record<string, readonly string[]>>;
-  /** Shorter than the schedule if the cluster lost its quorum for good. */
+  /**
+   * The faults that were injected. A scheduled fault is skipped if the cluster was too degraded for
+   * it.
+   */
   readonly faults: readonly InjectedFault[];
   readonly service: readonly ServicePeriod[];
   /** The leader at the end, or null if no member accepted writes. */
   readonly leader: string | null;
-  /** Every action with its time, for people who debug a diagnosis. */
+  /** Every action of the recorder with its time, to help debug a wrong diagnosis. */
   readonly journal: readonly string[];
 }
 

@@ -7,7 +7,10 @@ export type ProductName = "etcd" | "consul" | "nomad" | "vault";
 /** A role, which is resolved to members when the fault is injected. */
 export type FaultTargetRole = "leader" | "follower" | "majority" | "all";
 
-/** `kill` and `stop` last to the end of the recording, as does a `holdMs` of null. */
+/**
+ * `holdMs` is how long a fault lasts. `kill`, `stop` and a partition whose `holdMs` is null last
+ * until the recording ends.
+ */
 export type ScheduledFault = { readonly target: FaultTargetRole } & (
   | { readonly kind: "kill" | "stop" | "transfer" | "addMember" | "removeMember" }
   | { readonly kind: "restart"; readonly signal: "SIGKILL" | "SIGTERM"; readonly holdMs: number }
@@ -31,7 +34,10 @@ export interface IncidentSchedule {
   readonly faults: readonly ScheduledFault[];
 }
 
-/** Seeds cycle through this list, so 60 consecutive seeds give 36 etcd incidents and 8 of each other product. */
+/**
+ * Seeds cycle through this list, so 60 consecutive seeds give 36 etcd incidents and 8 of each other
+ * product.
+ */
 const releases: readonly (readonly [ProductName, string])[] = [
   ["etcd", "3.4.16"],
   ["consul", "1.7.3"],

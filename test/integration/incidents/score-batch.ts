@@ -1,4 +1,7 @@
-/** Scores `explain` on recorded incidents, and exits with 1 if it misses the target. See README.md. */
+/**
+ * Scores `explain` on recorded incidents, and exits with 1 if it misses the accuracy target in
+ * README.md.
+ */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";

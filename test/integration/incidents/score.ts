@@ -22,7 +22,7 @@ export type DiagnosisScore = Record<
 
 type Claim = Diagnosis["cause"];
 
-/** These describe an election, not what started it, so they may name healthy members. */
+/** These kinds describe an election rather than its cause, so they may name healthy members. */
 const symptomKinds: readonly Claim["kind"][] = ["lostQuorum", "splitVote", "falseLeadLivelock"];
 
 export async function explainLogs(logs: readonly RecordedLogFile[]): Promise<Explanation> {
@@ -58,7 +58,7 @@ function isLasting(fault: ScheduledFault): boolean {
   );
 }
 
-/** Tells how a fault ends a process, or returns null if it does not. */
+/** Returns how a fault ends a process, or null if the process keeps running. */
 function classifyExit(fault: ScheduledFault): "killed" | "stopped" | null {
   if (fault.kind === "kill" || (fault.kind === "restart" && fault.signal === "SIGKILL"))
     return "killed";
@@ -84,8 +84,9 @@ function measureOutages(injected: InjectedFault, truth: IncidentGroundTruth): nu
 }
 
 /**
- * Returns the faults that an answer should put first: the one that ended the service, or else those
- * that last, or else the one with the longest outage. Outages within the tolerance are tied.
+ * Returns the faults that an answer should put first: the one that left the cluster without a
+ * leader, or else the permanent ones, or else the one with the longest outage. Outages that differ
+ * by no more than the tolerance count as equally long.
  */
 function findWorstFaults(truth: IncidentGroundTruth): InjectedFault[] {
   if (truth.leader === null) return truth.faults.slice(-1);
@@ -97,7 +98,10 @@ function findWorstFaults(truth: IncidentGroundTruth): InjectedFault[] {
   );
 }
 
-/** Grades a kind of cause as a description of one fault. A true consequence of the fault is `unknown`. */
+/**
+ * Grades how well the kind of a claimed cause describes one fault. A claim that names a real
+ * consequence of the fault, but not the fault itself, is graded `unknown`.
+ */
 function gradeKind(
   { kind, reason }: Claim,
   injected: InjectedFault,
@@ -202,8 +206,9 @@ function gradeCause(
 }
 
 /**
- * Compares an outage with those that followed the fault that it is attributed to. Where a fault
- * caused several, the longest and the total are right, and any other one is incomplete.
+ * Compares a reported outage with the measured outages that followed the fault it is attributed to.
+ * If the fault caused several, the longest and their total are graded `right`, and any other is
+ * graded `unknown`.
  */
 function gradeDuration(
   outage: Diagnosis["outage"],
@@ -262,14 +267,17 @@ export function findFalseMemberStates(
   return statements;
 }
 
-/** Lists what is false in an explanation of complete logs, apart from its leader and first finding. */
+/**
+ * Lists what is false in an explanation of complete logs, apart from its leader and first finding.
+ */
 export function findFalseStatements(
   { answer, checks, timelines }: Explanation,
   truth: IncidentGroundTruth,
 ): string[] {
   const statements = checks.filter(({ holds }) => !holds).map(({ name }) => `violation of ${name}`);
   statements.push(...findFalseMemberStates(timelines, truth));
-  // Complete logs identify their writers. An excerpt may not, and then names a member in two ways.
+  // Complete logs identify the member that wrote them, so each member must have one timeline.
+  // Excerpts are exempt, because they may not link a member's name to its ID.
   const names = timelines.map(({ member }) => resolveMemberName(member, truth));
   for (const name of names.filter((other, i) => names.indexOf(other) < i))
     statements.push(`two timelines for ${name}`);

@@ -15,8 +15,8 @@ const parseWholeSecondsMs = ([, year, , month, day, , time]: RegExpExecArray): n
   Date.parse(`${year}-${month}-${day}T${time}Z`);
 
 /**
- * Splits a log into lines whose times never decrease. A line without a timestamp, such as a start-up
- * banner, gets the time of the next line that has one.
+ * Splits a log into lines whose times never decrease. A line without a timestamp, such as a
+ * start-up banner, gets the time of the next line that has one.
  */
 export function splitIntoTimedLines({ text: content }: RecordedLogFile): TimedLine[] {
   const lines: TimedLine[] = [];

@@ -79,7 +79,9 @@ export async function readSelectedStep(page: Page): Promise<number> {
   return Number(/^#step=(\d+)$/.exec(hash)?.[1] ?? Number.NaN);
 }
 
-/** Waits until the URL selects a step. It avoids `eval`, which the page's security policy blocks. */
+/**
+ * Waits until the URL selects a step. It avoids `eval`, which the page's security policy blocks.
+ */
 export const waitForStep = (page: Page, step: number): Promise<void> =>
   page.waitForURL(({ hash }) => hash === `#step=${step}`);
 

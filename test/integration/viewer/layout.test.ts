@@ -43,7 +43,7 @@ async function assertNoOverlap(page: Page, selector: string): Promise<void> {
   assert.deepEqual(overlaps, []);
 }
 
-/** Asserts that arrows point downwards and that each response starts below the request it answers. */
+/** Asserts that no arrow points upwards, and that each response starts where its request ends. */
 async function assertCausalArrows(page: Page): Promise<void> {
   const arrows = await page.$$eval(".drawing .arrow", (elements) =>
     elements.map((element) => {

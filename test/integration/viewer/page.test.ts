@@ -29,7 +29,7 @@ const livelockTrace = findCounterexample("etcd-3.1.4+no-check-quorum", "Eventual
 const tracePage = stepDownTrace.then(renderTracePage);
 const historyPage = once(renderIncidentLogPage);
 
-/** Returns the number of the step in which sn-2 steps down and follows mn-1. */
+/** Returns the number of the step in which sn-2 steps down and takes mn-1 for the leader. */
 async function findStepDownNumber(): Promise<number> {
   const { steps } = await stepDownTrace;
   return (

@@ -344,7 +344,7 @@ test("a message of a lower term is answered only to reveal the current term", ()
 
 const responses = ["MsgAppResp", "MsgHeartbeatResp", "MsgVoteResp", "MsgPreVoteResp"] as const;
 
-test("in hashicorp/raft only the role that sent a request reads its response", () => {
+test("in hashicorp/raft a member handles a response only in the role that requests it", () => {
   const rpc = { refusedVote: "answered", deposedTerm: "own" } as const;
   const findHandledResponses = (
     node: FieldOverrides<NodeState>,

@@ -75,7 +75,7 @@ test("a rejection contains a hint at the last index where the logs may match", (
   );
 });
 
-test("a rejected append resets the timer, unless a rule keeps it until the log has the leader's term", () => {
+test("a rejected append resets the timer, except for a stale log under changesNothing", () => {
   const elapsedAfter = (log: string, rules: FieldOverrides<RaftRules>) =>
     deliverToNode(
       { electionElapsed: 2, log: buildLog(log) },
@@ -107,7 +107,7 @@ test("a heartbeat raises the commit index, and causes a panic if that index is b
   });
 });
 
-test("a snapshot replaces the log only if the log lacks its last entry", () => {
+test("a snapshot replaces the log only if the log lacks the snapshot's last entry", () => {
   assertFieldsEqual(deliverToNode({}, "MsgSnap", { index: 3, logTerm: 4 }), {
     logged: ["ignoredSnapshot"],
     sent: [{ type: "MsgAppResp", index: 3 }],

@@ -8,7 +8,7 @@ import { stepNode } from "../../../model/raft/step.ts";
 import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
 import type { FieldOverrides, Unbranded } from "../../support/builders.ts";
 
-/** Returns the step, together with the kinds of its events. */
+/** Returns the result of the step, with the kinds of its events in `logged`. */
 export function applyInputToNode(
   node: FieldOverrides<NodeState>,
   input: Unbranded<InputWithoutTimeoutDraws>,

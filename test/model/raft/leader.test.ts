@@ -134,7 +134,7 @@ test("an acknowledgement ends probing and frees the window", () => {
   assert.equal(respond(known, "MsgAppResp", { index: 5 }, etcd36Rules).peer.state, "probe");
 });
 
-test("sends its commit index to a paused peer or, in etcd 3.6, to one that lacks it", () => {
+test("after an ack, sends the commit index if the peer was paused or, in 3.6, lacks it", () => {
   assertAcceptsAndRejects(
     ([peer, rules]: [FieldOverrides<PeerProgress>, FieldOverrides<RaftRules>?]) =>
       respond(buildLeader({}, { match: 5, ...peer }), "MsgAppResp", { index: 6 }, rules).sent

@@ -103,7 +103,7 @@ test("states that differ only in their numbering have the same canonical form", 
   assert.equal(canonicalize(build(2, far)).relabelling?.boundHit, "farGap");
 });
 
-test("sorts an inbox again only if the network is unordered", () => {
+test("re-sorts an inbox after renumbering only if the network is unordered", () => {
   const inbox = [
     buildInFlightMessage("MsgVote", { term: 10 }),
     buildInFlightMessage("MsgVote", { term: 9 }),
@@ -114,7 +114,7 @@ test("sorts an inbox again only if the network is unordered", () => {
   assert.deepEqual(listTerms("fifo"), [7, 6]);
 });
 
-test("rounds the floor of a read up to the next index in the state", () => {
+test("rounds the lowest index that a read may return up to the next index in the state", () => {
   const clients = {
     committed: 3,
     floors: [0, 2, 3],
@@ -131,7 +131,7 @@ test("rounds the floor of a read up to the next index in the state", () => {
   });
 });
 
-test("a progress search ignores a member that has run and stays down", () => {
+test("a progress search ignores a permanently crashed member, unless it has never started", () => {
   const listTerms = (
     config: SearchConfigOverrides,
     areCrashesPermanent: boolean,

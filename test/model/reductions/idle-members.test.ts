@@ -71,7 +71,7 @@ test("normalizeIdleTimer discards the drawn timeout and caps the elapsed ticks",
   }
 });
 
-test("normalizeIdleTimer anticipates a reset only for a leaderless member without delay", () => {
+test("normalizeIdleTimer resets a timer early only with no leader and a delay of 0", () => {
   const isReset = (item: InFlightMessage, lead = 0, delay = 0) => {
     const member = buildMember({
       ...running,
@@ -131,7 +131,7 @@ test("clearIrrelevantTimer anticipates exactly the reset that a message will cau
   for (const fields of [...busyMembers, { electionElapsed: 5 }]) check(fields, heartbeat, kept);
 });
 
-test("a stable member takes its first delivery before other transitions", () => {
+test("in a stable cluster, a member's first delivery is ample unless another transition is", () => {
   const select = (kinds: string[], timeout: number, ample: number | null = null) => {
     const transitions = kinds.map((kind) => ({ kind }) as MemberTransition);
     return prioritizeFirstDelivery(

@@ -19,7 +19,7 @@ import {
 } from "../../support/builders.ts";
 import type { MemberFieldOverrides } from "../../support/builders.ts";
 
-/** The length that every gap of two or more indexes gets. */
+/** The length of a far gap. Renumbering moves indexes that are not adjacent this far apart. */
 const far = 2 ** 20;
 const serialize = (fields: Partial<NumberingSignature>, termsMayDiverge = false) =>
   serializeNumberingSignature(

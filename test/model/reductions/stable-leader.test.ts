@@ -28,7 +28,10 @@ const createReduction = (
   rules: FieldOverrides<RaftRules> = {},
 ) => createStableLeaderReduction(buildRules(rules), buildSearchConfig(config), zeroFaultBudgets);
 
-/** With a delay of 1, a follower waits up to 3 ticks for a heartbeat, and a round trip takes 4. */
+/**
+ * With a delay of 1, a follower waits up to 3 ticks for a heartbeat, and a round trip takes 4. Both
+ * fit into the election timeout of 5 ticks, so the reduction applies.
+ */
 const delayed = createReduction({ delay: 1 })!;
 const mayBeStable = (fields: MemberFieldOverrides, reduction = delayed) =>
   reduction.localView(buildMember(fields)) !== "";

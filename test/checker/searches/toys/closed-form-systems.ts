@@ -75,7 +75,7 @@ export const createCountersSystem = (processCount: number, max: number): ToySyst
 
 /**
  * Creates processes that can change their value to any other from 0 to `max`. Every state is
- * therefore reached again from states that are found much later.
+ * reached again late in the search, which exposes a visited set that loses states as it grows.
  */
 export const createFullyConnectedSystem = (processCount: number, max: number): ToySystem<number> =>
   buildSystem("fully connected", repeat(processCount, 0), (_processIndex, value) =>

@@ -194,8 +194,8 @@ function receive(
 }
 
 /**
- * Sorts processes by location only. Ties keep their order, so an orbit may have several
- * representatives.
+ * Sorts processes by location only. Processes at the same location keep their order, so an orbit
+ * may have several representatives.
  */
 function createSortingCanonicalizer(processCount: number): StateCanonicalizer<LocalState, Budgets> {
   return {
