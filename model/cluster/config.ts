@@ -28,7 +28,7 @@ export interface NetworkModel {
 /**
  * Limits that keep a search finite. If one of them blocks a step, the verdict cannot be "holds".
  */
-interface SearchBounds {
+export interface SearchBounds {
   /** The maximum number of messages in one channel. */
   readonly capacity: number;
   /** The maximum number of campaigns per execution, or null for no limit. */
