@@ -52,7 +52,7 @@ export const productProfiles: Readonly<Record<ServerProduct, ProductProfile>> = 
     name: "Consul",
     defaultElectionMs: 5000,
     listMembers: "consul operator raft list-peers",
-    transferLeadership: "consul operator raft transfer-leader, since 1.14",
+    transferLeadership: "consul operator raft transfer-leader, in recent releases",
     timeoutSetting: "performance.raft_multiplier",
     advertiseSetting: "advertise_addr",
   },

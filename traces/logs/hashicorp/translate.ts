@@ -100,7 +100,7 @@ function joinRotatedFiles(logs: readonly ParsedLogFile[]): Stream[] {
       files
         .map(({ records }) => (isLogNewestFirst(records) ? records.toReversed() : records))
         .map((records) => records.filter(isHashicorpRecord))
-        .sort((a, b) => findStartMs(a) - findStartMs(b)),
+        .sort((a, b) => findStartMs(a) - findStartMs(b) || b.length - a.length),
     ).flat(),
   );
 }

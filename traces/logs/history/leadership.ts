@@ -21,6 +21,7 @@ import {
   listEventsLoggedBy,
 } from "./observations.ts";
 import type { LogObservations } from "./observations.ts";
+import { toComparableVersion } from "../ingest/versions.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
 /**
@@ -462,6 +463,11 @@ function describeOutage(
 
   let earliestStartMs = previous === null ? -Infinity : startMs;
   for (const fault of ofLeader) {
+    // A stopping leader that fails to hand over keeps its role, but since etcd 3.3 refuses its clients.
+    const version = observations.summaries.get(fault.member)?.member.version ?? null;
+    const refusesClients = profile.library === "etcd" && (toComparableVersion(version) ?? 0) >= 303;
+    if (fault.state === "down" && fault.reason === "stopped" && refusesClients)
+      earliestStartMs = Math.min(earliestStartMs, fault.startMs);
     if (
       fault.state !== "down" ||
       fault.exitMs !== undefined ||

@@ -64,8 +64,9 @@ export function dropOverlappingRecords<Item extends LogRecord>(
     );
     const isCopy = seen.has(keys.find((key) => key !== null) ?? null);
     const overlapEnd = isCopy ? keys.findLastIndex((key) => seen.has(key)) + 1 : 0;
+    const hasNewLines = keys.slice(overlapEnd).some((key) => key !== null);
     for (const key of keys) if (key !== null) seen.add(key);
-    return records.slice(overlapEnd);
+    return isCopy && !hasNewLines ? [] : records.slice(overlapEnd);
   });
 }
 
@@ -174,8 +175,8 @@ export function isLogNewestFirst(records: readonly LogRecord[]): boolean {
   // Compare all forward and backward steps in time, because any log has a few lines out of order.
   const stepsMs: number[] = [];
   let previous: LogTimestamp | null = null;
-  for (const { timestamp } of records) {
-    if (timestamp === null) continue;
+  for (const { timestamp, inferred } of records) {
+    if (timestamp === null || inferred === true) continue;
     if (previous?.basis === timestamp.basis) {
       const earlier = timestamp.ms < previous.ms ? timestamp : previous;
       if (Math.abs(timestamp.ms - previous.ms) >= Math.max(1, earlier.resolutionMs))
