@@ -32,13 +32,15 @@ const noServerReads: ServerReadState = { count: 0, waiting: [] };
 /** Returns the server's next possible request, or null. At most one read is pending at a time. */
 export function nextReadRequest(
   member: Member,
-  { repeatedRead }: RaftRules,
+  { repeatedRead, module }: RaftRules,
 ): ServerReadRequest | null {
   const { node, serverReads = noServerReads } = member;
   const { count, waiting } = serverReads;
   const [first] = waiting;
   const isRetry = first !== undefined;
-  if (!knowsLeader(node) || (isRetry && repeatedRead === "none")) return null;
+  // A variant module may serve a request that the library would drop.
+  const maySend = module !== undefined || knowsLeader(node);
+  if (!maySend || (isRetry && repeatedRead === "none")) return null;
   const keepsId = isRetry && repeatedRead === "sameId";
   const context = keepsId ? first : `${node.id}.${count + 1}`;
   const after = keepsId ? serverReads : { count: count + 1, waiting: [...waiting, context] };

@@ -253,6 +253,8 @@ function listLosses(
 
 /**
  * Lists the proposals, leader transfers, membership changes and reads that a member can receive.
+ * With built-in rules, proposals need a known leader and transfers go to the leader. A module may
+ * handle requests that those rules drop or forward, so it gets them at every member.
  */
 function listClientRequests(
   processIndex: number,
@@ -260,11 +262,11 @@ function listClientRequests(
   context: TransitionContext,
 ): readonly MemberTransition[] {
   const { node } = member;
-  const mayPropose = context.hasBudget("proposals") && knowsLeader(node);
-  const mayTransfer = context.hasBudget("transfers") && node.role === "leader";
-  const targets = rulesForMember(context.memberRules, processIndex).members.filter(
-    (to) => mayTransfer && to !== node.id,
-  );
+  const rules = rulesForMember(context.memberRules, processIndex);
+  const isModule = rules.module !== undefined;
+  const mayPropose = context.hasBudget("proposals") && (isModule || knowsLeader(node));
+  const mayTransfer = context.hasBudget("transfers") && (isModule || node.role === "leader");
+  const targets = rules.members.filter((to) => mayTransfer && (isModule || to !== node.id));
   const request = (
     input: InputWithoutTimeoutDraws,
     spends: BudgetKind,

@@ -424,3 +424,18 @@ test("a restart that loses the vote is an error or a violation", async () => {
   const { results } = await check({ variant, maxEntries: 1 }, { properties: ["VoteOncePerTerm"] });
   assert.equal(results[0]?.verdict, "violated");
 });
+
+for (const [budget, condition] of [
+  ["proposals", "input.kind === 'propose' && node.lead === 0"],
+  ["reads", "input.kind === 'readIndex' && node.lead === 0"],
+  ["transfers", "input.kind === 'transferLeader' && node.role !== 'leader'"],
+]) {
+  test(`a module gets the ${budget} that the built-in rules would drop`, async () => {
+    const { result } = await runCheckAndParseReport(
+      writeModule(`if (${condition}) return { ...r, panic: "reached" }`),
+      `--${budget} 1 --election-tick 2 --property NoPanic --max-states 500 --scenario`,
+      resolveExampleVariantPath("two-equal.json"),
+    );
+    assert.equal(result("NoPanic").verdict, "violated");
+  });
+}

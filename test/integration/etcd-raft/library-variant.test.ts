@@ -216,3 +216,12 @@ for (const [name, message, ...edits] of refusals) {
     assert.equal(code, 2);
   });
 }
+
+test("model and library agree on client requests at members that are not the leader", async () => {
+  const { result } = await runCheckAndParseReport(
+    "etcd-library",
+    "--scenario partition --election-tick 3 --proposals 1 --reads 1 --transfers 1 --property NoPanic --max-states 1500",
+  );
+  assert.notEqual(result("NoPanic").verdict, "violated");
+  assert.ok(result("NoPanic").reductions.termNormalization, result("NoPanic").notes?.join());
+});
