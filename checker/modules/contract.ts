@@ -54,12 +54,19 @@ export function createContractCheckedStep(
     const node = freeze({ ...before, ...volatile }, true);
     const call = { node, input: freeze(input, true) };
     let drawn = 0;
+    const countDraw = (key: string | symbol): void => {
+      if (typeof key === "string" && Number(key) >= drawn) drawn = Number(key) + 1;
+      if (drawn > input.draws.length)
+        throw new RangeError(`input.draws has only ${input.draws.length} values`);
+    };
     const draws = new Proxy(input.draws, {
       get(target, key) {
-        if (typeof key === "string" && Number(key) >= drawn) drawn = Number(key) + 1;
-        if (drawn > target.length)
-          throw new RangeError(`input.draws has only ${target.length} values`);
+        countDraw(key);
         return Reflect.get(target, key) as unknown;
+      },
+      getOwnPropertyDescriptor(target, key) {
+        countDraw(key);
+        return Reflect.getOwnPropertyDescriptor(target, key);
       },
     });
 
@@ -114,6 +121,9 @@ function createBaseStep(): ConcreteStepFunction {
       !equalExcept("draws", last.input, input) ||
       !equalExcept("timeout", last.node, node)
     ) {
+      // A deep freeze stops at a frozen object. Inspecting `input.draws` would count as reading them.
+      Object.freeze(input);
+      freeze(input.message, true);
       last = freeze({ node, input, rules, result: stepNodeUnfrozen(node, input, rules) }, true);
     }
     const { result } = last;

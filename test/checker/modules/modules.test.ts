@@ -439,3 +439,15 @@ for (const [budget, condition] of [
     assert.equal(result("NoPanic").verdict, "violated");
   });
 }
+
+test("a draw that is read through its property descriptor is varied", () => {
+  const file = writeModule(
+    "if (input.kind === 'propose') return set({ timeout: 2 * Object.getOwnPropertyDescriptor(input.draws, 0).value })",
+  );
+  const { steps, initial } = createModelCluster(buildModelSetup(file, { electionTick: 2 }));
+  const outcomes = steps.outcomes(initial[0].localStates[0]!.node, { kind: "propose" });
+  assert.deepEqual(
+    outcomes.map(({ step }) => step.node.timeout),
+    [4, 6],
+  );
+});
