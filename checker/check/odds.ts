@@ -249,10 +249,17 @@ function solveAllOrders(
   orders: readonly (readonly number[])[],
 ): ChainSolution {
   const chains = orders.map(builder.build);
+  const panic = builder.firstPanic();
+  const panicNotes =
+    panic === null
+      ? []
+      : [
+          `A member can panic (${JSON.stringify(panic)}) and then stays down; check --property NoPanic shows how.`,
+        ];
   return {
     found: mixDistributions(chains.map(computeLastElectionDistribution)),
     states: chains.reduce((sum, { transitions }) => sum + transitions.length, 0),
-    assumptions: listOddsAssumptions(orders.length),
+    assumptions: [...panicNotes, ...listOddsAssumptions(orders.length)],
     approximations: builder
       .boundHits()
       .map((bound) => `Term normalization may have merged different states (${bound}).`),

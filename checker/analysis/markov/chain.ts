@@ -18,6 +18,8 @@ export interface MarkovChainBuilder {
   readonly build: (order: readonly number[]) => MarkovChain & { readonly isTruncated: boolean };
   /** Returns the bounds that canonicalization hit. If there are any, probabilities are inexact. */
   readonly boundHits: () => readonly string[];
+  /** Returns the message of the first panic in the chains built so far, or null. */
+  readonly firstPanic: () => string | null;
 }
 
 /** Creates a builder that shares tick outcomes between orders and limits the size of each chain. */
@@ -26,8 +28,12 @@ export function createMarkovChainBuilder(
   maxStates: number,
 ): MarkovChainBuilder {
   const states = createCanonicalStateTable(cluster);
+  let firstPanic: string | null = null;
   const toTransitions = (outcomes: readonly TickOutcome[]): readonly MarkovTransition[] =>
-    outcomes.map(({ members, ...counts }) => ({ ...counts, to: states.idOfState(members) }));
+    outcomes.map(({ members, ...counts }) => {
+      firstPanic ??= members.find(({ panic }) => panic !== null)?.panic ?? null;
+      return { ...counts, to: states.idOfState(members) };
+    });
   const tickCache = new Map<number, readonly MarkovTransition[]>();
   const listTickTransitions = (
     state: number,
@@ -64,6 +70,7 @@ export function createMarkovChainBuilder(
     build: (order) =>
       buildChain(initial, maxStates, hasLeader, (state) => listRoundTransitions(state, order)),
     boundHits: states.boundHits,
+    firstPanic: () => firstPanic,
   };
 }
 

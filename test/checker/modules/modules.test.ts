@@ -451,3 +451,8 @@ test("a draw that is read through its property descriptor is varied", () => {
     [4, 6],
   );
 });
+
+test("odds mention a panic", () => {
+  const variant = writeModule("if (r.node.role === 'candidate') return { ...r, panic: 'boom' }");
+  assert.match(odds({ variant, electionTick: 2 }).assumptions!.join(), /can panic \("boom"\)/);
+});
