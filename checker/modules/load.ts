@@ -149,9 +149,8 @@ export function assertNotVariantModule(variant: RaftVariant, feature: string): R
 
 /** @throws UsageError if a module shares its name with another variant, whose traces it would overwrite. */
 export function assertDistinctModuleNames(variants: readonly RaftVariant[]): void {
-  const clash = variants.find((a) =>
-    variants.some((b) => a.name === b.name && a.rules.module !== b.rules.module),
-  );
+  const hashByName = new Map(variants.map(({ name, rules }) => [name, rules.module]));
+  const clash = variants.find(({ name, rules }) => hashByName.get(name) !== rules.module);
   if (clash === undefined) return;
   throw new UsageError(
     `two different variants are named ${clash.name}; rename the module's file or set variant.name.`,

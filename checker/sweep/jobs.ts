@@ -28,7 +28,11 @@ import { formatNetworkLabel } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import { toCanonicalJson, computeContentHash } from "./store.ts";
-import { isVariantModulePath, ensureVariantModuleLoaded } from "../modules/load.ts";
+import {
+  assertDistinctModuleNames,
+  isVariantModulePath,
+  ensureVariantModuleLoaded,
+} from "../modules/load.ts";
 
 /** A request for one analysis of one model. It is serializable, so any worker can run it. */
 export interface AnalysisJob {
@@ -231,6 +235,7 @@ export function expandSweepPlan(plan: SweepPlan, folder: string): readonly Sweep
     };
   });
   if (cells.length === 0) throw new UsageError("the plan has no cells; check its exclude list.");
+  assertDistinctModuleNames(cells.map(({ setup }) => setup.variant));
   return [...new Map(cells.map((cell) => [cell.id, cell])).values()];
 }
 

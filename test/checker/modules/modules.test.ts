@@ -151,13 +151,21 @@ test("commands and options that rely on the built-in rules refuse a module", asy
   );
 });
 
-test("check and compare refuse two different variants with the same name", async () => {
+test("check, compare and sweep refuse two different variants with the same name", async () => {
   const file = writeFile(readFileSync(writeModule(""), "utf8"), "etcd-3.4.mjs");
   for (const command of ["check", "compare"])
     assert.match(
       (await runQuorate(command, file, "etcd-3.4")).err,
       /two different variants are named/,
     );
+  const plan = {
+    format: "quorate-sweep-plan",
+    version: 2,
+    name: "clash",
+    matrix: { variant: [file, "etcd-3.4"] },
+  };
+  const { err } = await runQuorate("sweep", writeFile(JSON.stringify(plan), "clash.json"));
+  assert.match(err, /two different variants are named/);
 });
 
 test("a suffix, a free-running timer and a wrapped module object are usage errors", () => {
