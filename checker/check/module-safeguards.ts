@@ -16,6 +16,8 @@ const defaultMaxStates = 3_000_000;
  * Runs `search`. A module gets a default state limit unless the user has set a limit. If the module
  * breaks an assumption of term normalization, everything is searched again with concrete terms and
  * a bound on election rounds, and `search` receives a note for the report.
+ *
+ * @throws TermNormalizationError instead, if the user gave `--term-normalization`.
  */
 export async function withModuleSafeguards<T>(
   setup: ModelSetup,
@@ -31,7 +33,7 @@ export async function withModuleSafeguards<T>(
   try {
     return await search(setup, context);
   } catch (error) {
-    if (!(error instanceof TermNormalizationError)) throw error;
+    if (!(error instanceof TermNormalizationError) || setup.requiresTermNormalization) throw error;
     const concrete = { ...setup, searchConfig: withConcreteTerms(setup.searchConfig) };
     return await search(concrete, context, `term normalization is off, because ${error.reason}`);
   }

@@ -73,7 +73,8 @@ export function resolveModelOptions(
   const budgets = pickDefined(merged, Object.keys(budgetFieldSchemas));
   const setup = buildModelSetup(variant, { ...merged, budgets, searchConfig }, "sync");
   rejectIneffectiveOptions(setup, given, defaults);
-  return setup;
+  const isRequired = given.termNormalization === true && setup.variant.rules.module !== undefined;
+  return isRequired ? { ...setup, requiresTermNormalization: true } : setup;
 }
 
 /**

@@ -50,6 +50,8 @@ export interface ModelSetup {
   readonly variant: RaftVariant;
   readonly scenario: Scenario;
   readonly searchConfig: SearchConfig;
+  /** Set if the user requires term normalization for a module, which makes a failed audit an error. */
+  readonly requiresTermNormalization?: true;
 }
 
 /** Model options with the budgets and the search configuration grouped. Omitted values come from the scenario. */

@@ -464,3 +464,13 @@ test("odds mention a panic", () => {
   const variant = writeModule("if (r.node.role === 'candidate') return { ...r, panic: 'boom' }");
   assert.match(odds({ variant, electionTick: 2 }).assumptions!.join(), /can panic \("boom"\)/);
 });
+
+test("an explicit --term-normalization that fails its audit is an error", async () => {
+  const file = writeModule(valueDependencies["the parity of the term"]);
+  for (const command of ["check", "compare"]) {
+    const options = `${smallScenario} --term-normalization --max-states 30 --quiet`.split(" ");
+    const { code, err } = await runQuorate(command, file, ...options);
+    assert.match(err, /term normalization is needed here/);
+    assert.equal(code, 2);
+  }
+});
