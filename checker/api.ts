@@ -29,7 +29,7 @@ import { parseDocument } from "../traces/schema/read.ts";
 import type { LogHistory, MemberAlias } from "../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../traces/logs/ingest/read-files.ts";
 import type { LogSource } from "../traces/logs/ingest/read-files.ts";
-import type { MachineState } from "../traces/trace/record.ts";
+import type { RecordableClusterState } from "../traces/trace/record.ts";
 import { planCheck, runCheck } from "./check/run-check.ts";
 import { assertTraceMatchesModule, verifyTrace } from "./check/replay.ts";
 import { computeOdds, resolveOddsModel } from "./check/odds.ts";
@@ -47,12 +47,12 @@ import { createOptionsValidator } from "./check/validate-options.ts";
 import { explainHistoryWithOdds } from "./commands/explain.ts";
 import { verifyAndExportTrace } from "./commands/export.ts";
 import { traceExporters } from "./commands/exporters.ts";
-import { validateAgainstVariants } from "./commands/validate.ts";
+import { validateLogsAgainstVariants } from "./commands/validate.ts";
 import type { SearchProgress } from "./explore/explore.ts";
 import { propertyCatalog, findInvariant } from "./properties/properties.ts";
 import { adaptUserProperty, toEnvironmentView, toMemberView } from "./properties/user-property.ts";
 import type { StateView, UserProperty } from "./properties/user-property.ts";
-import { unwrap, UsageError } from "./usage-error.ts";
+import { unwrapOrThrowUsageError, UsageError } from "./usage-error.ts";
 
 export type { FaultBudgets, SearchConfig } from "../model/cluster/config.ts";
 export type { Explanation } from "../traces/schema/explanation.ts";
@@ -325,7 +325,7 @@ export async function parseLogs(
   validateLogSources({ sources });
   const { members = [], etcdVersion } = validateLogOptions(options);
   const version = etcdVersion === undefined ? {} : { version: etcdVersion };
-  return unwrap(await readHistoryFromFiles(sources, { members, ...version }));
+  return unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members, ...version }));
 }
 
 function requireHistory(history: Partial<LogHistory> | undefined): void {
@@ -400,7 +400,7 @@ export function validate(
   const { variant = "auto", maxSeconds = 10, ...settings } = validateValidationOptions(options);
   const endMs = Date.now() + maxSeconds * 1000;
   return {
-    validation: validateAgainstVariants(
+    validation: validateLogsAgainstVariants(
       history,
       { variant, ...settings },
       () => Date.now() > endMs,
@@ -421,7 +421,7 @@ export function validate(
  */
 export function parseTrace(text: string): Trace {
   if (typeof text !== "string") throw new UsageError("trace: expected JSON text.");
-  return unwrap(parseDocument("quorate-trace", text));
+  return unwrapOrThrowUsageError(parseDocument("quorate-trace", text));
 }
 
 /**
@@ -481,7 +481,7 @@ export function replay(
 }
 
 const toStateView = (
-  { localStates, shared }: MachineState,
+  { localStates, shared }: RecordableClusterState,
   members: Trace["members"],
 ): StateView => ({
   members: localStates.map((localState) => toMemberView(localState, members)),

@@ -18,7 +18,7 @@ export class UsageError extends Error {
  *
  * @throws UsageError, prefixed with `where`, if the result is an error.
  */
-export function unwrap<Value>(result: Result<Value>, where?: string): Value {
+export function unwrapOrThrowUsageError<Value>(result: Result<Value>, where?: string): Value {
   if (!result.ok)
     throw new UsageError(where === undefined ? result.error : `${where}: ${result.error}`);
   return result.value;

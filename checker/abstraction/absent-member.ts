@@ -30,13 +30,13 @@ import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
 import {
   crashMember,
   createMemberTransition,
-  noSideEffects,
+  noEnvironmentEffects,
   summarizeStep,
 } from "../../model/cluster/member-transition.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { StepCache } from "../../model/cluster/step-cache.ts";
 import { zeroFaultBudgets } from "../../model/cluster/config.ts";
-import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
+import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
 import { nextTerm, asNodeId } from "../../model/raft/ids.ts";
@@ -86,7 +86,7 @@ export async function verifyAbsentMemberCannotDisrupt(
   const absent = asNodeId(scenario.targets[0]!);
   const exact = createUnreducedCluster(
     variant.name,
-    { ...variant.rules, ...clusterSettingsOf(scenario) },
+    { ...variant.rules, ...getScenarioClusterSettings(scenario) },
     scenario,
     searchConfig,
   );
@@ -210,7 +210,7 @@ function buildTimedCluster(
       // All untimed inputs share the same edges, so one proposal action can represent them all.
       const action = { kind: "propose", member: member.node.id, draws: "open" } as const;
       const untimed = outcomes(member.node, action).map((outcome) =>
-        createMemberTransition(action, processIndex, member, outcome, noSideEffects),
+        createMemberTransition(action, processIndex, member, outcome, noEnvironmentEffects),
       );
       return { ...timedTransitions, transitions: [...timedTransitions.transitions, ...untimed] };
     },

@@ -1,6 +1,6 @@
 /** Runs the term-by-term search within limits, and confirms suspected violations with real traces. */
 
-import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
+import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
@@ -124,7 +124,7 @@ function createProtocol(
   { step }: AsyncSafetyRequest,
   { variant, scenario }: ModelSetup,
 ): ProtocolUnderTest {
-  const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
   return {
     rules,
     isBuiltIn: rules.module === undefined,

@@ -10,7 +10,7 @@ import { noNode, asNodeId, previousIndex } from "../../model/raft/ids.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { LogIndex, NodeId } from "../../model/raft/ids.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import { createInvariantBitmask, stepViolatesInvariant } from "./local-closure.ts";
+import { selectInvariantsAsBitmask, stepViolatesInvariant } from "./local-closure.ts";
 import type { MemberClosureCache } from "./local-closure.ts";
 import {
   createLogTermRanker,
@@ -57,7 +57,7 @@ export function planCounterexampleTerms(
   last: TermBoundaryState,
   property: ClusterInvariant,
 ): CounterexampleTermGoal[] {
-  const mask = createInvariantBitmask((invariant) => invariant === property);
+  const mask = selectInvariantsAsBitmask((invariant) => invariant === property);
   const goals: CounterexampleTermGoal[] = [];
   let minCommits: LogIndex[] | null = null;
   let end: TermEnd | null = { boundary: last };

@@ -3,7 +3,7 @@
  * of them are interned, so each transition is computed, checked and audited once.
  */
 
-import { listTimerExpiries } from "../../model/cluster/free-timers.ts";
+import { listFreeTimerExpiryChoices } from "../../model/cluster/free-timers.ts";
 import {
   createMember,
   messageKey,
@@ -55,7 +55,7 @@ import type { ProtocolUnderTest, LogAndCommitIndex } from "./term-model.ts";
 export type InvariantBitmask = number;
 
 /** Returns the set of safety invariants for which `isSelected` is true. */
-export function createInvariantBitmask(
+export function selectInvariantsAsBitmask(
   isSelected: (property: ClusterInvariant) => boolean,
 ): InvariantBitmask {
   return safetyProperties.reduce(
@@ -264,7 +264,7 @@ export class MemberClosureCache {
   readonly #checkPair = memoizeByIds((a, b) => {
     const localStates = [this.#observations[a]!, { ...this.#observations[b]!, id: asNodeId(2) }];
     this.#markExercised(localStates);
-    return createInvariantBitmask((property) =>
+    return selectInvariantsAsBitmask((property) =>
       Boolean(property.checkState?.({ localStates, shared })),
     );
   });
@@ -297,7 +297,7 @@ export class MemberClosureCache {
       transitions.push(this.#record(id, expiringTickInput, forceNodeToCampaign(protocol, node)));
     } else {
       transitions.push(this.#apply(id, nodeRestartInput), this.#apply(id, clientProposalInput));
-      for (const { member } of listTimerExpiries(createMember(node), rules)) {
+      for (const { member } of listFreeTimerExpiryChoices(createMember(node), rules)) {
         const step = protocol.step(member.node, expiringTickInput);
         // A campaign belongs to the next term; `findAssumptionBrokenByNode` checks that it is searched there.
         const isCampaign = node.role !== "leader" && step.node.term > abstractCurrentTerm;
@@ -347,7 +347,7 @@ export class MemberClosureCache {
     const isUnchanged = panic === null && isPlainDataEqual(node, before);
     const violated = isUnchanged
       ? 0
-      : createInvariantBitmask((property) => stepViolatesInvariant(property, before, step));
+      : selectInvariantsAsBitmask((property) => stepViolatesInvariant(property, before, step));
     if (isSingleLeader && node.id !== designatedLeaderId) {
       if (node.role === "leader") return null;
       this.needsAllLeaders ||= recorded.some(({ to }) => to !== designatedLeaderId);

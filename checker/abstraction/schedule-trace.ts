@@ -5,11 +5,11 @@ import { messageKey } from "../../model/cluster/member.ts";
 import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
+import type { RecordableClusterModel, RecordableClusterStep } from "../../traces/trace/record.ts";
 import {
   substituteMemberNames,
   createUnreducedStateMachine,
-  checkStepViolation,
+  describeStepViolation,
 } from "../check/concretize.ts";
 import { createModelCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
@@ -51,7 +51,7 @@ export function recordScheduleAsTrace(
     maxTimeoutsWithoutOutput * setup.scenario.electionTick,
   );
   for (const [i, { after }] of path.entries()) {
-    const violation = checkStepViolation(
+    const violation = describeStepViolation(
       cluster,
       property,
       path[i - 1]?.after ?? machine.initial,
@@ -78,14 +78,16 @@ function isDeliveredAgain(schedule: readonly CounterexampleStep[], position: num
 
 /** Translates a schedule into steps of the model. A step that is not enabled is skipped. */
 function expandSchedule(
-  machine: StateMachine,
+  machine: RecordableClusterModel,
   schedule: readonly CounterexampleStep[],
   maxTicks: number,
-): MachineStep[] {
-  const path: MachineStep[] = [];
+): RecordableClusterStep[] {
+  const path: RecordableClusterStep[] = [];
   let state = machine.initial;
   for (const [i, step] of schedule.entries()) {
-    const take = (matches: (action: ClusterAction) => boolean): MachineStep | undefined => {
+    const take = (
+      matches: (action: ClusterAction) => boolean,
+    ): RecordableClusterStep | undefined => {
       const taken = machine
         .successors(state)
         .find(({ action }) => action.member === step.member && matches(action));

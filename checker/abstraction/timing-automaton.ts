@@ -3,7 +3,7 @@
 import { crashMember } from "../../model/cluster/member-transition.ts";
 import { createMember, messageKey, nodeStateKey } from "../../model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws } from "../../model/raft/inputs.ts";
-import type { StepOutcome } from "../../model/cluster/step-cache.ts";
+import type { StepOutcomeWithProbability } from "../../model/cluster/step-cache.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Message } from "../../model/raft/message.ts";
 import { noIndex, noTerm } from "../../model/raft/ids.ts";
@@ -216,7 +216,7 @@ export class MemberTimingAutomaton {
   #isSuspicious(
     before: NodeState,
     input: InputWithoutTimeoutDraws,
-    { step, result: { node, campaigns, isElected } }: StepOutcome,
+    { step, result: { node, campaigns, isElected } }: StepOutcomeWithProbability,
   ): boolean {
     if (node === null || node.term !== before.term || campaigns > 0 || isElected) return true;
     // The bound on writes assumes that every proposal comes from a client, so it is suspicious for

@@ -1,7 +1,12 @@
 /** Liveness and reachability checks on an explored graph. */
 
 import type { StateGraph } from "../explore/graph.ts";
-import { findSccs, flagBackwardReachable, flagStatesWithEdge, findSccsCached } from "./scc.ts";
+import {
+  findSccs,
+  propagateFlagsToPredecessors,
+  flagStatesWithEdge,
+  findSccsCached,
+} from "./scc.ts";
 import { findShortLasso, findShortestPath } from "./paths.ts";
 import type { Lasso, LassoSearchOptions, GraphPath } from "./paths.ts";
 
@@ -53,7 +58,7 @@ export function checkAlwaysEventually(
   const canMove = flagStatesWithEdge(graph, faults, (labels, target) => {
     return (labels & time) !== 0 || target >= graph.states || good[target] !== 0;
   });
-  flagBackwardReachable(graph, components, faults, canMove);
+  propagateFlagsToPredecessors(graph, components, faults, canMove);
   for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) canMove[state] = 1;
   const stuck = findUnflagged(graph, canMove);
   return stuck === null ? { kind: "holds" } : { kind: "stuck", ...stuck };
@@ -82,7 +87,7 @@ export function checkAlwaysReachable(
     (_labels, target) => target >= graph.states,
   );
   for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) flags[state] = 1;
-  flagBackwardReachable(graph, components, excludedLabels, flags);
+  propagateFlagsToPredecessors(graph, components, excludedLabels, flags);
   const trapped = findUnflagged(graph, flags);
   return trapped === null ? { kind: "holds" } : { kind: "violated", canReach: flags, ...trapped };
 }
@@ -160,7 +165,8 @@ export function findStableStates(
   for (let state = 0; state < graph.states; state += 1) {
     if (hasLeader[state] === 0) flags[state] = 1;
   }
-  if (flags.includes(1)) flagBackwardReachable(graph, findSccsCached(graph, faults), faults, flags);
+  if (flags.includes(1))
+    propagateFlagsToPredecessors(graph, findSccsCached(graph, faults), faults, flags);
   for (let state = 0; state < graph.states; state += 1) flags[state] = flags[state] === 0 ? 1 : 0;
   return flags;
 }

@@ -159,7 +159,7 @@ const flagStableStates = (graph: StateGraph, hasLeader: Uint8Array): Uint8Array 
  * Tests whether some execution reaches a stable state without an election, after all faults have
  * ended according to `haveFaultsEnded`. Returns null if none was found in a partial graph.
  */
-export function canKeepInitialLeader(
+export function canStabilizeWithoutElection(
   explored: ClusterSearchResult,
   haveFaultsEnded: (state: ReturnType<ClusterSearchResult["stateAt"]>) => boolean,
 ): boolean | null {

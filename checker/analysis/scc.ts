@@ -199,7 +199,7 @@ class Tarjan {
  * Components are processed in reverse topological order, so the flags of their successors are
  * final. All states of one component reach each other and get the same flag.
  */
-export function flagBackwardReachable(
+export function propagateFlagsToPredecessors(
   graph: StateGraph,
   { componentOf, order }: SccDecomposition,
   excludedLabels: number,

@@ -4,9 +4,9 @@ import { createUniformBudgets, overrideSearchConfig } from "../../model/cluster/
 import type { Trace, TraceStep } from "../../traces/schema/documents.ts";
 import { recordStep } from "../../traces/trace/record.ts";
 import { replayTraceSteps } from "../../traces/trace/replay.ts";
-import type { MachineState, MachineStep } from "../../traces/trace/record.ts";
+import type { RecordableClusterState, RecordableClusterStep } from "../../traces/trace/record.ts";
 import type {
-  NextStepsRequest,
+  EnabledStepsRequest,
   NextStepsResponse,
 } from "../../traces/viewer/exploration-panel.tsx";
 import { createClusterForTrace, createUnreducedStateMachine } from "../check/concretize.ts";
@@ -20,15 +20,15 @@ import type { TraceSetup } from "../check/concretize.ts";
 export function listNextTraceSteps({
   trace,
   after,
-  allowFaults: allowFaults,
+  allowFaults,
   chosen,
-}: NextStepsRequest): NextStepsResponse {
+}: EnabledStepsRequest): NextStepsResponse {
   const machine = createUnreducedStateMachine(
     createClusterForTrace(allowFaults ? withFaults(trace) : trace),
   );
   const start = replayPrefix(trace, after);
   let state = allowFaults ? refillFaultBudgets(start, trace) : start;
-  const record = (step: MachineStep): TraceStep =>
+  const record = (step: RecordableClusterStep): TraceStep =>
     recordStep(state, step, machine, trace.rules.wording);
   const taken: TraceStep[] = [];
   for (const choice of chosen) {
@@ -47,7 +47,7 @@ export function listNextTraceSteps({
 function replayPrefix(
   { loop, loopIterations, history, ...trace }: Trace,
   after: number,
-): MachineState {
+): RecordableClusterState {
   const prefix: Trace = { ...trace, kind: "walk", steps: trace.steps.slice(0, after) };
   const machine = createUnreducedStateMachine(createClusterForTrace(trace));
   const replayed = replayTraceSteps(prefix, machine);
@@ -70,9 +70,9 @@ const withFaults = (trace: Trace): TraceSetup => ({
 });
 
 function refillFaultBudgets(
-  state: MachineState,
+  state: RecordableClusterState,
   { network }: Pick<Trace, "network">,
-): MachineState {
+): RecordableClusterState {
   const remainingBudget = {
     ...state.shared.remainingBudget,
     ...branchBudgets,

@@ -25,10 +25,10 @@ import { describeAssumptions } from "../report/assumptions.ts";
 import { combineVerdicts, isInconclusiveVerdict } from "../report/expectations.ts";
 import { omitsRealExecutions, omittedExecutionsNote } from "./omitted-executions.ts";
 import { syncNetworkOverrides } from "./describe-network.ts";
-import { areOddsExact, computeOdds, listUnscheduledFaults } from "./odds.ts";
+import { areOddsExact, computeOdds, listFaultsWithoutProbability } from "./odds.ts";
 import { evaluateProperties } from "./evaluate.ts";
-import { runProgressAnalyses, selectAnalysisForFinding } from "./progress-search.ts";
-import type { ProgressAnalysis } from "./progress-search.ts";
+import { exploreAndAnalyzeProgress, selectAnalysisForProperty } from "./progress-search.ts";
+import type { ProgressSearchResult } from "./progress-search.ts";
 import { evaluateProgressProperty } from "./progress.ts";
 import type { ResultWithTrace } from "./progress.ts";
 import { startSearchClock, allocateTimeShare } from "./search-context.ts";
@@ -62,7 +62,7 @@ export async function computeProgressRow(
 ): Promise<VariantComparisonRow> {
   const { scenario, variant, searchConfig } = setup;
   const note = (phase: string): void => context.progress.note(`${variant.name}: ${phase}`);
-  const analyses = await runProgressAnalyses(
+  const analyses = await exploreAndAnalyzeProgress(
     { ...setup, searchConfig: withProgressReductions(searchConfig) },
     context,
   );
@@ -75,10 +75,10 @@ export async function computeProgressRow(
   const odds = (canNormalize && hasTime ? computeExactOdds(setup) : null) ?? noOdds;
   context.progress.done();
   const worstFinding = (name: WorstCaseMetric) =>
-    selectAnalysisForFinding(name, analyses).progress.worst.find((found) => found.name === name);
+    selectAnalysisForProperty(name, analyses).progress.worst.find((found) => found.name === name);
   const worst = (name: WorstCaseMetric) => worstFinding(name)?.worst ?? null;
   const liveness = (name: LivenessPropertyName) =>
-    selectAnalysisForFinding(name, analyses).progress.liveness.find((found) => found.name === name)
+    selectAnalysisForProperty(name, analyses).progress.liveness.find((found) => found.name === name)
       ?.verdict ?? "unknown";
   const seconds = (ticks: number | null) =>
     ticks === null ? null : (ticks * scenario.tickMs) / 1000;
@@ -175,7 +175,7 @@ const addSearchStatistics = (
 function computeExactOdds(setup: ModelSetup): RecoveryTimeOdds | null {
   const { network } = overrideSearchConfig(defaultSearchConfig, syncNetworkOverrides);
   if (!isJsonEqual(setup.searchConfig.network, network)) return null;
-  if (listUnscheduledFaults(setup.scenario).length > 0) return null;
+  if (listFaultsWithoutProbability(setup.scenario).length > 0) return null;
   try {
     const odds = computeOdds(setup);
     return areOddsExact(odds) ? odds : null;
@@ -196,11 +196,11 @@ export const hasInconclusiveCell = (row: VariantComparisonRow): boolean =>
   [row.rounds, row.elections, row.stepDowns, row.ticks, row.disruptions].includes(null);
 
 const evaluateAllFindings = (
-  analyses: readonly [ProgressAnalysis, ...ProgressAnalysis[]],
+  analyses: readonly [ProgressSearchResult, ...ProgressSearchResult[]],
 ): readonly ResultWithTrace[] =>
   [...analyses[0].progress.worst, ...analyses[0].progress.liveness].flatMap(({ name }) => {
     const property = findProgressProperty(name);
-    const analysis = selectAnalysisForFinding(name, analyses);
+    const analysis = selectAnalysisForProperty(name, analyses);
     return property === null
       ? []
       : [evaluateProgressProperty(property, analysis.progress, analysis)];

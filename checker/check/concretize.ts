@@ -8,11 +8,15 @@ import { createReducedCluster } from "../../model/reductions/compose.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { MemberTransition } from "../../model/cluster/member-transition.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
+import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
-import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
+import type {
+  RecordableClusterModel,
+  RecordableClusterState,
+  RecordableClusterStep,
+} from "../../traces/trace/record.ts";
 import {
   canonicalizeState,
   computeSuccessors,
@@ -24,7 +28,9 @@ import type { ClusterInvariant } from "../properties/invariants.ts";
 const hashDigits = 12;
 
 /** Creates an unreduced state machine, on which a replay may take any step of the model. */
-export function createUnreducedStateMachine(cluster: ClusterTransitionSystem): StateMachine {
+export function createUnreducedStateMachine(
+  cluster: ClusterTransitionSystem,
+): RecordableClusterModel {
   return {
     members: cluster.members,
     initial: cluster.initial[0],
@@ -43,8 +49,8 @@ export function createUnreducedStateMachine(cluster: ClusterTransitionSystem): S
  */
 function normalizeCrashedMembers(
   cluster: ClusterTransitionSystem,
-  { localStates, shared }: MachineState,
-): MachineState {
+  { localStates, shared }: RecordableClusterState,
+): RecordableClusterState {
   const alive = localStates.find(({ up }) => up);
   const isDownForever = (localState: Member, processIndex: number): boolean =>
     !localState.up && cluster.transitions(processIndex, localState).transitions.length === 0;
@@ -63,13 +69,13 @@ function normalizeCrashedMembers(
 }
 
 interface LabeledStep {
-  readonly step: MachineStep;
+  readonly step: RecordableClusterStep;
   readonly edgeLabels: number;
 }
 
 export const listEnabledSteps = (
   cluster: ClusterTransitionSystem,
-  state: MachineState,
+  state: RecordableClusterState,
 ): readonly LabeledStep[] =>
   computeSuccessors(cluster, state).steps.map(({ transition, edgeLabels, after }) => {
     // A cluster's transitions are member transitions, which also carry events and messages.
@@ -78,11 +84,11 @@ export const listEnabledSteps = (
   });
 
 /** Describes how a step or its target state violates a property, or returns null. */
-export function checkStepViolation(
+export function describeStepViolation(
   cluster: ClusterTransitionSystem,
   { checkState, checkTransition }: ClusterInvariant,
-  before: MachineState,
-  after: MachineState,
+  before: RecordableClusterState,
+  after: RecordableClusterState,
 ): string | null {
   const localStates = after.localStates.map((localState, processIndex) =>
     cluster.observe(processIndex, localState),
@@ -106,7 +112,7 @@ export const substituteMemberNames = (text: string, members: readonly MemberIden
     (match, number: string) => members.find(({ node }) => node === Number(number))?.name ?? match,
   );
 
-type StepPredicate = (before: MachineState, after: MachineState) => boolean;
+type StepPredicate = (before: RecordableClusterState, after: RecordableClusterState) => boolean;
 
 /**
  * Finds concrete steps along a path of canonical states, given without its initial state.
@@ -116,11 +122,11 @@ type StepPredicate = (before: MachineState, after: MachineState) => boolean;
  */
 export function concretizePath(
   cluster: ClusterTransitionSystem,
-  states: readonly MachineState[],
+  states: readonly RecordableClusterState[],
   isLast: StepPredicate = () => true,
-): readonly MachineStep[] | null {
-  const taken: MachineStep[] = [];
-  let state: MachineState = cluster.initial[0];
+): readonly RecordableClusterStep[] | null {
+  const taken: RecordableClusterStep[] = [];
+  let state: RecordableClusterState = cluster.initial[0];
   for (const [i, to] of states.entries()) {
     const from = state;
     const reachesTarget = isRepresentativeOf(cluster, to);
@@ -137,7 +143,7 @@ export function concretizePath(
 
 /** The target and the labels of an edge. */
 export interface StatePathEdge {
-  readonly to: MachineState;
+  readonly to: RecordableClusterState;
   readonly edgeLabels: number;
 }
 
@@ -149,16 +155,16 @@ export interface StatePathEdge {
 export function concretizeGraphPath(
   cluster: ClusterTransitionSystem,
   edges: readonly StatePathEdge[],
-): readonly (readonly MachineStep[])[] | null {
+): readonly (readonly RecordableClusterStep[])[] | null {
   const unreduced = cluster.unreduced ?? cluster;
-  let state: MachineState = cluster.initial[0];
+  let state: RecordableClusterState = cluster.initial[0];
   let representative = canonicalizeState(cluster, state);
-  const stepsByEdge: MachineStep[][] = [];
+  const stepsByEdge: RecordableClusterStep[][] = [];
   for (const { to, edgeLabels } of edges) {
     const target = globalStateKey(cluster, to);
-    const reachesTarget = ({ after }: MachineStep): boolean =>
+    const reachesTarget = ({ after }: RecordableClusterStep): boolean =>
       globalStateKey(cluster, canonicalizeState(cluster, after)) === target;
-    const taken: MachineStep[] = [];
+    const taken: RecordableClusterStep[] = [];
     let position = listEnabledSteps(cluster, representative).findIndex(
       (step) => step.edgeLabels === edgeLabels && reachesTarget(step.step),
     );
@@ -180,7 +186,10 @@ export function concretizeGraphPath(
 }
 
 /** Returns the position of an ample step that has no message or shared effect, or -1. */
-function findSilentAmpleStep(cluster: ClusterTransitionSystem, state: MachineState): number {
+function findSilentAmpleStep(
+  cluster: ClusterTransitionSystem,
+  state: RecordableClusterState,
+): number {
   const ampleActions = state.localStates.flatMap((localState, processIndex) => {
     const { transitions, ample } = cluster.transitions(processIndex, localState);
     const transition = ample === null ? undefined : transitions[ample];
@@ -201,8 +210,8 @@ function findSilentAmpleStep(cluster: ClusterTransitionSystem, state: MachineSta
  */
 function isRepresentativeOf(
   cluster: ClusterTransitionSystem,
-  canonical: MachineState,
-): (state: MachineState) => boolean {
+  canonical: RecordableClusterState,
+): (state: RecordableClusterState) => boolean {
   const target = globalStateKey(cluster, canonical);
   const targetSignatures = sortedSignatures(cluster, canonical);
   const symmetries = cluster.canonical?.symmetries ?? [];
@@ -220,7 +229,7 @@ function isRepresentativeOf(
 
 function sortedSignatures(
   { canonical }: ClusterTransitionSystem,
-  { localStates }: MachineState,
+  { localStates }: RecordableClusterState,
 ): string {
   const signatures = localStates.map(
     (localState, processIndex) => canonical?.signature(processIndex, localState) ?? "",
@@ -241,7 +250,7 @@ export const createClusterForTrace = ({
 }: TraceSetup): ClusterTransitionSystem =>
   createReducedCluster(
     variant,
-    { ...rules, ...clusterSettingsOf(scenarioSettings) },
+    { ...rules, ...getScenarioClusterSettings(scenarioSettings) },
     scenarioSettings,
     {
       network,

@@ -4,11 +4,11 @@ import { zeroFaultBudgets } from "../../model/cluster/config.ts";
 import type { PropertyResult } from "../../traces/schema/documents.ts";
 import { verifyAbsentMemberCannotDisrupt } from "../abstraction/absent-member.ts";
 import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";
-import { buildCheckSummary, describeAssumptions } from "../report/assumptions.ts";
+import { buildCheckConfigurationSummary, describeAssumptions } from "../report/assumptions.ts";
 import type { CheckReportSection } from "../report/check.ts";
 import { omitsRealExecutions } from "./omitted-executions.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
-import { withConcreteStates } from "./plan.ts";
+import { withoutStateSpaceReductions } from "./plan.ts";
 import type { SearchContext } from "./search-context.ts";
 import type { ModelSetup } from "./setup.ts";
 
@@ -29,7 +29,7 @@ const faultsOfAbsentMember = [
  * @returns A report section in which those properties hold, or null if the exact search has to
  *   decide them.
  */
-export async function evaluateAbsentMember(
+export async function evaluateWithAbsentMemberProof(
   requestedSetup: ModelSetup,
   requested: RequestedProperties,
   context: SearchContext,
@@ -39,7 +39,7 @@ export async function evaluateAbsentMember(
     requestedSetup.searchConfig.reductions.abstraction === "none" ||
     omitsRealExecutions(requestedSetup);
   if (consequences.length === 0 || isDisabled) return null;
-  const searchConfig = withConcreteStates(requestedSetup.searchConfig);
+  const searchConfig = withoutStateSpaceReductions(requestedSetup.searchConfig);
   const setup = { ...requestedSetup, searchConfig };
   const proof = await verifyAbsentMemberCannotDisrupt(setup, context);
   if (proof === null) return null;
@@ -68,7 +68,11 @@ export async function evaluateAbsentMember(
     ),
   };
   return {
-    summary: { ...buildCheckSummary(setup, requested, explorations), method, assumptions },
+    summary: {
+      ...buildCheckConfigurationSummary(setup, requested, explorations),
+      method,
+      assumptions,
+    },
     results: consequences.map((result) => ({
       ...subject,
       ...searchConfig,

@@ -12,10 +12,10 @@ import { checkAsyncSafety } from "../abstraction/async-safety.ts";
 import type { AsyncSafetyOutcome, AsyncSafetyRequest } from "../abstraction/async-safety.ts";
 import { ensureVariantModuleLoaded } from "../modules/load.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import { buildCheckSummary } from "../report/assumptions.ts";
+import { buildCheckConfigurationSummary } from "../report/assumptions.ts";
 import type { CheckReportSection } from "../report/check.ts";
 import { omitsRealExecutions, withholdIfModelOmitsExecutions } from "./omitted-executions.ts";
-import { withConcreteStates } from "./plan.ts";
+import { withoutStateSpaceReductions } from "./plan.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
 import { buildModelSetup } from "./setup.ts";
 import type { ModelSetup, ModelSetupOptions } from "./setup.ts";
@@ -32,7 +32,7 @@ export function createAsyncNetworkSetup(
     scenario: "bootstrap",
     searchConfig: { delay: "async", skew: "async", order: "any" },
   });
-  return { ...setup, searchConfig: withConcreteStates(setup.searchConfig) };
+  return { ...setup, searchConfig: withoutStateSpaceReductions(setup.searchConfig) };
 }
 
 /**
@@ -76,7 +76,9 @@ export async function evaluateAsyncSafety(
     const file = trace === undefined ? null : write(trace, "violated");
     return file === null ? result : { ...result, trace: file };
   });
-  const summary = buildCheckSummary(setup, { properties, progress: [] }, [exploration]);
+  const summary = buildCheckConfigurationSummary(setup, { properties, progress: [] }, [
+    exploration,
+  ]);
   const section: CheckReportSection = {
     summary: {
       ...summary,

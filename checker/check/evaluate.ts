@@ -23,18 +23,18 @@ import { isUserProperty, withFullStateObservation } from "../properties/user-pro
 import {
   substituteMemberNames,
   createUnreducedStateMachine,
-  checkStepViolation,
+  describeStepViolation,
   concretizePath,
 } from "./concretize.ts";
 import { withholdIfModelOmitsExecutions } from "./omitted-executions.ts";
 import { evaluateProgressProperty } from "./progress.ts";
 import type { ResultWithTrace, FinishedSearch } from "./progress.ts";
-import { selectAnalysisForFinding, runProgressAnalyses } from "./progress-search.ts";
+import { selectAnalysisForProperty, exploreAndAnalyzeProgress } from "./progress-search.ts";
 import { mapWithTimeShares, remainingSearchLimits } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
 import {
   planSearches,
-  withConcreteTerms,
+  withoutTermNormalization,
   listAppliedReductions,
   resolveEffectiveReductions,
   withoutAbstraction,
@@ -43,7 +43,7 @@ import {
 import type { RequestedProperties } from "../properties/properties.ts";
 import { createModelCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
-import { describeTimeoutBudgets, findInvariantVacuity } from "./vacuity.ts";
+import { listTimeoutBudgetCaveats, findInvariantVacuity } from "./vacuity.ts";
 import { withModuleSafeguards } from "./module-safeguards.ts";
 
 /** A finished invariant search, with one result for each requested property, in order. */
@@ -127,14 +127,14 @@ export async function runPlannedSearch(
     const { evaluated, exploration } = await evaluateInvariants(setup, properties, false, context);
     return { evaluated, explorations: [exploration] };
   }
-  const analyses = await runProgressAnalyses(
+  const analyses = await exploreAndAnalyzeProgress(
     setup,
     context,
     progress.map(({ analysis }) => analysis),
   );
   return {
     evaluated: progress.map((property) => {
-      const analysis = selectAnalysisForFinding(property.analysis, analyses);
+      const analysis = selectAnalysisForProperty(property.analysis, analyses);
       return evaluateProgressProperty(property, analysis.progress, analysis, setup.searchConfig);
     }),
     explorations: analyses.map((analysis) => toSearchStatistics(analysis.setup, analysis.explored)),
@@ -185,7 +185,7 @@ export async function evaluateInvariants(
   });
   if (traces.some((trace, i) => trace === null && shortest[i] !== null)) {
     return await evaluateInvariants(
-      { ...setup, searchConfig: withConcreteTerms(setup.searchConfig) },
+      { ...setup, searchConfig: withoutTermNormalization(setup.searchConfig) },
       properties,
       keepsGraph,
       context,
@@ -276,7 +276,7 @@ function recordCounterexample(
   let reason: string | null = null;
   const [initial] = cluster.initial;
   const path = concretizePath(cluster, violation.path().slice(1), (before, after) => {
-    reason = checkStepViolation(cluster, property, before, after);
+    reason = describeStepViolation(cluster, property, before, after);
     return reason !== null;
   });
   if (path === null) {
@@ -285,7 +285,7 @@ function recordCounterexample(
       `${cluster.name}: no concrete execution follows the path that violates ${property.name}`,
     );
   }
-  reason ??= checkStepViolation(cluster, property, initial, initial);
+  reason ??= describeStepViolation(cluster, property, initial, initial);
   if (reason === null) throw new Error(`the concrete path does not violate ${property.name}`);
   const machine = createUnreducedStateMachine(cluster);
   const claim = { property: property.name, reason: substituteMemberNames(reason, machine.members) };
@@ -313,7 +313,7 @@ function buildInvariantResult(
   if (trace !== null) verdict = "violated";
   const notes = [
     ...traceNotes,
-    ...(verdict !== "violated" ? describeTimeoutBudgets(setup) : []),
+    ...(verdict !== "violated" ? listTimeoutBudgetCaveats(setup) : []),
     ...limitingBounds.map((bound) =>
       describeLimitingBound(bound, explored.boundHits[bound] ?? 0, searchConfig),
     ),

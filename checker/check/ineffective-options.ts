@@ -2,7 +2,7 @@
 
 import type { FaultBudgets } from "../../model/cluster/config.ts";
 import {
-  clusterSettingsOf,
+  getScenarioClusterSettings,
   createInitialState,
   resolveMemberRules,
   builtInScenarios,
@@ -89,7 +89,7 @@ export function findUnusableBudgets({
   } = scenario;
   // Build the initial state without the variant module, which does not affect which members are up.
   // The search checks later how the module handles a restart.
-  const { module, ...rules } = { ...variant.rules, ...clusterSettingsOf(scenario) };
+  const { module, ...rules } = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
   const members = createInitialState(rules, scenario, searchConfig).localStates;
   const targets = members.filter(({ node }) => scenario.targets.includes(node.id));
   // A member that is about to be added can start even if the restart budget is 0.
@@ -154,7 +154,7 @@ function canAnyMemberKnowLeader(
   mayStart: boolean,
 ): boolean {
   const { targets, budgets, flappingLinks = [], unlimitedFaults = false } = scenario;
-  const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
   if (members.some(({ up, node }) => up && knowsLeader(node))) return true;
   // A module or a membership change may redefine the quorum, and a flapping link may heal.
   if (rules.module !== undefined || scenario.steps !== undefined || flappingLinks.length > 0)

@@ -1,7 +1,7 @@
 /** Keeps the searches of a variant module sound and finite. */
 
 import { TermNormalizationError } from "../modules/normalization-audit.ts";
-import { withConcreteTerms } from "./plan.ts";
+import { withoutTermNormalization } from "./plan.ts";
 import { startSearchClock } from "./search-context.ts";
 import type { SearchContext } from "./search-context.ts";
 import type { ModelSetup } from "./setup.ts";
@@ -34,7 +34,7 @@ export async function withModuleSafeguards<T>(
     return await search(setup, context);
   } catch (error) {
     if (!(error instanceof TermNormalizationError) || setup.requiresTermNormalization) throw error;
-    const concrete = { ...setup, searchConfig: withConcreteTerms(setup.searchConfig) };
+    const concrete = { ...setup, searchConfig: withoutTermNormalization(setup.searchConfig) };
     return await search(concrete, context, `term normalization is off, because ${error.reason}`);
   }
 }

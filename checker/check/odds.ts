@@ -17,7 +17,7 @@ import {
   toTickDistribution,
   isCompleteDistribution,
   computeLastElectionDistribution,
-  computeRelativeMeanError,
+  computeRelativeErrorOfMean,
   computeMeanTicks,
   mixDistributions,
   computeQuantileTicks,
@@ -59,7 +59,11 @@ export const areOddsExact = ({
   approximations.length === 0 && truncatedProbability <= probabilityTolerance;
 
 /** Names the faults and operator actions that a scenario allows at any time, without a probability. */
-export function listUnscheduledFaults({ budgets, steps, unlimitedFaults }: Scenario): string[] {
+export function listFaultsWithoutProbability({
+  budgets,
+  steps,
+  unlimitedFaults,
+}: Scenario): string[] {
   const kinds = ["crashes", "restarts", "partitions", "heals", "transfers"] as const;
   const faults: string[] = kinds.filter((kind) => budgets[kind] > 0);
   if (unlimitedFaults === true) faults.push("recurring faults");
@@ -93,7 +97,7 @@ export function resolveOddsModel(
 
 /** @throws UsageError if the scenario has faults that a Markov chain cannot represent. */
 function assertOddsApply({ scenario }: ModelSetup): void {
-  const faults = listUnscheduledFaults(scenario);
+  const faults = listFaultsWithoutProbability(scenario);
   if (faults.length === 0) return;
   throw new UsageError(
     `odds: scenario ${scenario.name} allows ${faults.join(", ")} at any time, with no probability. ` +
@@ -228,7 +232,7 @@ function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
     return solveAllOrders(builder, orders);
   const half = solveAllOrders(createBuilder(scalingBaseTicks / 2), orders);
   const base = solveAllOrders(createBuilder(scalingBaseTicks), orders);
-  const error = computeRelativeMeanError(
+  const error = computeRelativeErrorOfMean(
     scaleDistributionToTimeout(half.found, scalingBaseTicks / 2, scalingBaseTicks),
     base.found,
   );

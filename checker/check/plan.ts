@@ -11,10 +11,10 @@ import type {
   SearchConfig,
   ReductionOptions,
 } from "../../model/cluster/config.ts";
-import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
+import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { ReductionName } from "../../model/reductions/registry.ts";
 import { reductionRegistry, selectReductions } from "../../model/reductions/registry.ts";
-import type { ClusterInvariant, InvariantKind } from "../properties/invariants.ts";
+import type { ClusterInvariant, InvariantCategory } from "../properties/invariants.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import type { ModelSetup } from "./setup.ts";
@@ -67,7 +67,7 @@ export const withoutPartialOrder = (searchConfig: SearchConfig): SearchConfig =>
  * Disables term normalization, partial-order reduction, symmetry and abstraction, without adding a
  * bound on campaigns. The over-approximating searches and random walks need concrete states.
  */
-export const withConcreteStates = (searchConfig: SearchConfig): SearchConfig =>
+export const withoutStateSpaceReductions = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, {
     termNormalization: false,
     por: false,
@@ -98,7 +98,7 @@ export const allowsTermByTermSearch = ({
 }: ModelOptions): boolean => ![abstraction, symmetry, termNormalization].includes(false);
 
 /** Disables term normalization. A livelock then has infinitely many states, so campaigns are bounded. */
-export const withConcreteTerms = (searchConfig: SearchConfig): SearchConfig =>
+export const withoutTermNormalization = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, {
     termNormalization: false,
     maxCampaigns: searchConfig.bounds.maxCampaigns ?? defaultMaxCampaignsWithoutNormalization,
@@ -126,7 +126,8 @@ export function planSearches(
     const search = { properties: [], progress: [], ...requested, searchConfig: config };
     if (search.properties.length + search.progress.length > 0) searches.push(search);
   };
-  const ofKind = (kind: InvariantKind) => properties.filter((property) => property.kind === kind);
+  const ofKind = (kind: InvariantCategory) =>
+    properties.filter((property) => property.kind === kind);
   const catchUp = progress.filter(({ analysis }) => analysis === "EventuallyCaughtUp");
 
   add({ properties: ofKind("safety") }, withSafetyReductions(searchConfig));
@@ -145,13 +146,13 @@ export function planSearches(
         withCounter(withCounterReductions(searchConfig), property.bound),
       );
   }
-  add({ properties: ofKind("user") }, withoutReductions(searchConfig));
+  add({ properties: ofKind("user") }, withUserPropertySearchConfig(searchConfig));
   return searches;
 }
 
 /** Disables every reduction that could hide a state from a user's property. */
-export const withoutReductions = (searchConfig: SearchConfig): SearchConfig =>
-  withConcreteStates(withConcreteTerms(searchConfig));
+export const withUserPropertySearchConfig = (searchConfig: SearchConfig): SearchConfig =>
+  withoutStateSpaceReductions(withoutTermNormalization(searchConfig));
 
 /** Returns the reductions that a search of this setup applies. */
 export function listAppliedReductions({
@@ -160,7 +161,7 @@ export function listAppliedReductions({
   searchConfig,
 }: ModelSetup): ReductionName[] {
   return selectReductions(
-    { ...variant.rules, ...clusterSettingsOf(scenario) },
+    { ...variant.rules, ...getScenarioClusterSettings(scenario) },
     scenario,
     searchConfig,
   );

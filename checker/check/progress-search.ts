@@ -15,7 +15,7 @@ import type { SearchContext } from "./search-context.ts";
 import { createModelCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 
-export interface ProgressAnalysis extends FinishedSearch {
+export interface ProgressSearchResult extends FinishedSearch {
   readonly progress: ProgressFindings;
 }
 
@@ -47,11 +47,11 @@ class AnalysisAborted extends Error {}
  * without delay, reordering, loss or duplication. Its executions are possible on the requested network too,
  * so a lasso found there is a valid counterexample.
  */
-export async function runProgressAnalyses(
+export async function exploreAndAnalyzeProgress(
   setup: ModelSetup,
   parentContext: SearchContext,
   findings: readonly ProgressPropertyName[] = defaultProgressPropertyNames,
-): Promise<readonly [ProgressAnalysis, ...ProgressAnalysis[]]> {
+): Promise<readonly [ProgressSearchResult, ...ProgressSearchResult[]]> {
   const context = startSearchClock(parentContext);
   const { network } = setup.searchConfig;
   const isUnreliable = network.order === "any" || network.loss > 0 || network.dup > 0;
@@ -83,10 +83,10 @@ export async function runProgressAnalyses(
  * Returns the analysis of the stricter network if it refutes the property, and otherwise that of
  * the requested network.
  */
-export function selectAnalysisForFinding(
+export function selectAnalysisForProperty(
   name: ProgressPropertyName,
-  [primary, stricter]: readonly ProgressAnalysis[],
-): ProgressAnalysis {
+  [primary, stricter]: readonly ProgressSearchResult[],
+): ProgressSearchResult {
   if (primary === undefined) throw new Error(`nothing was analyzed for ${name}`);
   return stricter !== undefined && isRefuted(name, stricter.progress) ? stricter : primary;
 }
@@ -100,7 +100,7 @@ async function searchAndAnalyze(
   setup: ModelSetup,
   context: SearchContext,
   findings: readonly ProgressPropertyName[],
-): Promise<ProgressAnalysis> {
+): Promise<ProgressSearchResult> {
   const cluster = createModelCluster(setup);
   const label = `${setup.variant.name}, ${setup.scenario.name}`;
   let latest: ProgressFindings | undefined;

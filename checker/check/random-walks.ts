@@ -3,10 +3,17 @@
  */
 
 import type { ClusterAction } from "../../model/cluster/actions.ts";
-import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
+import type {
+  RecordableClusterModel,
+  RecordableClusterState,
+  RecordableClusterStep,
+} from "../../traces/trace/record.ts";
 
 /** Describes how a step violates a property, or returns null. */
-export type ViolationCheck = (before: MachineState, after: MachineState) => string | null;
+export type StepViolationCheck = (
+  before: RecordableClusterState,
+  after: RecordableClusterState,
+) => string | null;
 
 export interface RandomWalkResults {
   /** The number of walks started. */
@@ -22,7 +29,7 @@ export interface RandomWalkResults {
 export interface ViolatingWalk {
   /** The seed that reproduces this walk. */
   readonly seed: number;
-  readonly path: readonly MachineStep[];
+  readonly path: readonly RecordableClusterStep[];
 }
 
 export interface RandomWalkOptions {
@@ -42,8 +49,8 @@ export interface RandomWalkOptions {
  * Runs random walks. Each gets a new machine, because a machine's step cache grows without bound.
  */
 export async function runRandomWalks(
-  createMachine: () => StateMachine,
-  violations: readonly ViolationCheck[],
+  createMachine: () => RecordableClusterModel,
+  violations: readonly StepViolationCheck[],
   { seed, walks, steps, stop, isDone, onWalk }: RandomWalkOptions,
 ): Promise<RandomWalkResults> {
   const found = new Array<ViolatingWalk | null>(violations.length).fill(null);
@@ -52,7 +59,7 @@ export async function runRandomWalks(
   while (walksStarted < walks && stopReason === null && !isDone(found)) {
     const walkSeed = seed + walksStarted;
     const machine = createMachine();
-    const path: MachineStep[] = [];
+    const path: RecordableClusterStep[] = [];
     for (const step of generateRandomWalk(machine, walkSeed)) {
       const before = path.at(-1)?.after ?? machine.initial;
       path.push(step);
@@ -106,9 +113,9 @@ const biasFactors = [0.05, 0.3, 1, 1, 3] as const;
  * certain kinds of action.
  */
 export function* generateRandomWalk(
-  machine: StateMachine,
+  machine: RecordableClusterModel,
   seed: number,
-): Generator<MachineStep, void> {
+): Generator<RecordableClusterStep, void> {
   const random = createSeededRandom(seed);
   const biasedWeights = Object.fromEntries(
     Object.entries(actionWeights).map(([kind, weight]) => [
@@ -164,10 +171,10 @@ export function createSeededRandom(seed: number): SeededRandom {
  * pair if it is short, no longer violates the property.
  */
 export function shrinkCounterexample(
-  machine: StateMachine,
-  path: readonly MachineStep[],
-  violation: ViolationCheck,
-): readonly MachineStep[] {
+  machine: RecordableClusterModel,
+  path: readonly RecordableClusterStep[],
+  violation: StepViolationCheck,
+): readonly RecordableClusterStep[] {
   let best = path;
   /** Tests whether omitting some actions leaves a shorter counterexample. */
   const tryOmitting = (isOmitted: (position: number) => boolean): boolean => {
@@ -206,11 +213,11 @@ const maxLengthForPairs = 40;
  * no violation occurs.
  */
 function replayActions(
-  machine: StateMachine,
+  machine: RecordableClusterModel,
   actions: readonly ClusterAction[],
-  violation: ViolationCheck,
-): readonly MachineStep[] | null {
-  const takenSteps: MachineStep[] = [];
+  violation: StepViolationCheck,
+): readonly RecordableClusterStep[] | null {
+  const takenSteps: RecordableClusterStep[] = [];
   let state = machine.initial;
   for (const action of actions) {
     const similar = machine

@@ -5,8 +5,8 @@ import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { replayTraceSteps } from "../../traces/trace/replay.ts";
-import type { MachineState } from "../../traces/trace/record.ts";
-import type { StepReplayResult } from "../../traces/trace/replay.ts";
+import type { RecordableClusterState } from "../../traces/trace/record.ts";
+import type { TraceReplayResult } from "../../traces/trace/replay.ts";
 import {
   allMemberLivenessGoals,
   timeDeadlockMessage,
@@ -28,7 +28,7 @@ import {
   substituteMemberNames,
   createUnreducedStateMachine,
   listEnabledSteps,
-  checkStepViolation,
+  describeStepViolation,
 } from "./concretize.ts";
 import { describeUnboundedMetric } from "./progress.ts";
 import { variantsAndMutants } from "./setup.ts";
@@ -42,7 +42,7 @@ import { UsageError } from "../usage-error.ts";
  * @param property - The invariant that a counterexample violates. If it is a user's property and
  *   null is passed, the claim is not checked.
  */
-export function verifyTrace(trace: Trace, property: ClusterInvariant | null): StepReplayResult {
+export function verifyTrace(trace: Trace, property: ClusterInvariant | null): TraceReplayResult {
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
   const builtIn = variantsAndMutants.find(({ name }) => name === trace.variant);
   if (
@@ -79,10 +79,10 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): St
   }
   const { states } = replayed;
   const reasons = states.map((after, i) =>
-    checkStepViolation(system, property, states[i - 1] ?? after, after),
+    describeStepViolation(system, property, states[i - 1] ?? after, after),
   );
   const first = reasons.findIndex((reason) => reason !== null);
-  const reject = (why: string): StepReplayResult => ({
+  const reject = (why: string): TraceReplayResult => ({
     ok: false,
     step: Math.max(-1, first - 1),
     error: why,
@@ -106,7 +106,7 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): St
 function findUnsupportedClaim(
   trace: Trace,
   cluster: ClusterTransitionSystem,
-  states: readonly MachineState[],
+  states: readonly RecordableClusterState[],
 ): string | null {
   const { property: name, kind, loop = 0, loopIterations = 1, steps, reason } = trace;
   const property = findProgressProperty(name);
@@ -154,7 +154,7 @@ const isLiveness = (analysis: ProgressProperty["analysis"]): analysis is Livenes
   Object.hasOwn(livenessViolationMessages, analysis);
 
 /** Follows one fault-free execution that delivers messages first, and tests whether time keeps passing on it. */
-function keepsTicking(cluster: ClusterTransitionSystem, from: MachineState): boolean {
+function keepsTicking(cluster: ClusterTransitionSystem, from: RecordableClusterState): boolean {
   const maxSteps = 1000;
   let state = from;
   let lastTick = 0;
@@ -177,7 +177,7 @@ function keepsTicking(cluster: ClusterTransitionSystem, from: MachineState): boo
 const removeStableTime = (
   stepLabels: readonly number[],
   cluster: ClusterTransitionSystem,
-  states: readonly MachineState[],
+  states: readonly RecordableClusterState[],
 ): readonly number[] =>
   stepLabels.map((labels, i) => {
     const state = states[i] ?? cluster.initial[0];
@@ -190,7 +190,7 @@ const removeStableTime = (
 function computeEdgeLabels(
   { steps }: Trace,
   cluster: ClusterTransitionSystem,
-  states: readonly MachineState[],
+  states: readonly RecordableClusterState[],
 ): readonly number[] {
   const { hashOf } = createUnreducedStateMachine(cluster);
   return steps.map(({ action, hash }, i) => {
@@ -207,7 +207,10 @@ const hasLabel =
   (stepLabels: readonly number[]): boolean =>
     stepLabels.some((labels) => (labels & label) !== 0);
 
-const countDisruptions = (stepLabels: readonly number[], states: readonly MachineState[]): number =>
+const countDisruptions = (
+  stepLabels: readonly number[],
+  states: readonly RecordableClusterState[],
+): number =>
   stepLabels.filter((labels, i) => {
     const isStepDown =
       (labels & edgeLabelBits.stepDown) !== 0 && decodeStepDownSender(labels) !== 0;
@@ -231,7 +234,7 @@ const stabilityFindings: readonly ProgressProperty["analysis"][] = [
 const maxStates = 20_000;
 
 /** Tests whether an election or step-down is reachable without further faults. */
-function canLeaderChange(cluster: ClusterTransitionSystem, from: MachineState): boolean {
+function canLeaderChange(cluster: ClusterTransitionSystem, from: RecordableClusterState): boolean {
   const visited = new Set<string>();
   const queue = [canonicalizeState(cluster, from)];
   for (let i = 0; i < queue.length && i < maxStates; i += 1) {
@@ -247,7 +250,7 @@ function canLeaderChange(cluster: ClusterTransitionSystem, from: MachineState): 
   return false;
 }
 
-type CycleCheck = (cycle: readonly number[], states: readonly MachineState[]) => boolean;
+type CycleCheck = (cycle: readonly number[], states: readonly RecordableClusterState[]) => boolean;
 
 const neverSatisfies =
   (name: LivenessPropertyName): CycleCheck =>
@@ -274,7 +277,7 @@ const cycleRefutes: Readonly<Record<ProgressProperty["analysis"], CycleCheck>> =
 function computeMetric(
   analysis: WorstCaseMetric | LivenessPropertyName,
   stepLabels: readonly number[],
-  states: readonly MachineState[],
+  states: readonly RecordableClusterState[],
 ): number | null {
   const count = (label: number, labelList = stepLabels): number =>
     labelList.filter((labels) => (labels & label) !== 0).length;

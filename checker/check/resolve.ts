@@ -84,7 +84,7 @@ export function resolveModelOptions(
  * @param properties - Null selects the default properties.
  * @throws UsageError if the options are invalid, or a property cannot be decided under them.
  */
-export function resolveCheck(
+export function resolveCheckRequests(
   variant: string | VariantFile | RaftVariant,
   options: ModelOptions,
   properties: RequestedProperties | null,

@@ -2,15 +2,15 @@
 
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
-import { buildCheckSummary } from "../report/assumptions.ts";
+import { buildCheckConfigurationSummary } from "../report/assumptions.ts";
 import { UsageError } from "../usage-error.ts";
-import { evaluateAbsentMember } from "./evaluate-absent-member.ts";
+import { evaluateWithAbsentMemberProof } from "./evaluate-absent-member.ts";
 import { createAsyncNetworkSetup, evaluateAsyncSafety } from "./evaluate-async-safety.ts";
 import { evaluateProperties } from "./evaluate.ts";
 import type { SearchRunner } from "./evaluate.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { allowsTermByTermSearch } from "./plan.ts";
-import { resolveCheck } from "./resolve.ts";
+import { resolveCheckRequests } from "./resolve.ts";
 import type { CheckRequest } from "./resolve.ts";
 import { allocateTimeShare, startSearchClock } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
@@ -50,7 +50,7 @@ const asyncSafetyOptions = ["network", "delay", "members", "preVote", ...timingO
  * @throws UsageError if an option is invalid or has no effect.
  */
 export function planCheck(
-  variant: Parameters<typeof resolveCheck>[0],
+  variant: Parameters<typeof resolveCheckRequests>[0],
   { maxEntries, ...options }: ModelOptions & { readonly maxEntries?: number | undefined },
   properties: RequestedProperties | null,
 ): PlannedCheck[] {
@@ -58,7 +58,7 @@ export function planCheck(
     value === undefined ? [] : [name],
   );
   const isEnabled = options.scenario === undefined && allowsTermByTermSearch(options);
-  const checks = resolveCheck(variant, options, properties).map((request): PlannedCheck => {
+  const checks = resolveCheckRequests(variant, options, properties).map((request): PlannedCheck => {
     const { setup, requested } = request;
     if (!isEnabled || !requested.properties.some(({ kind }) => kind === "safety")) return request;
     const { members, tickMs, electionTick } = setup.scenario;
@@ -126,7 +126,7 @@ export async function runCheck(
     if (isViolated || (asyncSafety.replacesExact && isApplicable)) removeDecided(section);
   }
 
-  const absentMemberSection = await evaluateAbsentMember(
+  const absentMemberSection = await evaluateWithAbsentMemberProof(
     setup,
     remaining,
     allocateTimeShare(2, context),
@@ -148,7 +148,7 @@ export async function runCheck(
     counterexamples.sort((a, b) => order.indexOf(a.property) - order.indexOf(b.property));
     sections.push({
       ...found,
-      summary: buildCheckSummary(setup, remaining, found.explorations),
+      summary: buildCheckConfigurationSummary(setup, remaining, found.explorations),
       counterexamples,
     });
   }

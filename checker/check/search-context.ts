@@ -9,7 +9,7 @@ import type { ResourceLimits } from "node:worker_threads";
 import type { Trace, Verdict } from "../../traces/schema/documents.ts";
 import { formatTraceFileName, writeDocument } from "../../traces/schema/write.ts";
 import type { SearchLimits, SearchProgress } from "../explore/explore.ts";
-import { unwrap } from "../usage-error.ts";
+import { unwrapOrThrowUsageError } from "../usage-error.ts";
 
 export interface SearchContext {
   readonly limits: SearchLimits;
@@ -232,6 +232,8 @@ export type TraceWriter = (trace: Trace, verdict?: Verdict) => string | null;
 export const createTraceWriter =
   (folder: string, subfolder = ""): TraceWriter =>
   (trace) => {
-    unwrap(writeDocument(join(folder, subfolder), formatTraceFileName(trace), trace));
+    unwrapOrThrowUsageError(
+      writeDocument(join(folder, subfolder), formatTraceFileName(trace), trace),
+    );
     return join(subfolder, formatTraceFileName(trace));
   };

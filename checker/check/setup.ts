@@ -23,10 +23,14 @@ import {
   defaultMemberIdentities,
   scenarioNames,
   builtInScenarios,
-  clusterSettingsOf,
+  getScenarioClusterSettings,
   initialStateDefinitions,
 } from "../../model/cluster/scenarios.ts";
-import type { FaultConfig, NetworkLink, Scenario } from "../../model/cluster/scenarios.ts";
+import type {
+  LinkAndPauseFaultConfig,
+  FaultyLinkWithBothEnds,
+  Scenario,
+} from "../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { ScenarioFile, VariantFile } from "../../traces/schema/documents.ts";
 import type { InitialStateOptions, ModelOptions } from "../../traces/schema/options.ts";
@@ -44,7 +48,11 @@ import {
   parseVariantDocument,
   findBuiltInVariant,
 } from "./user-files.ts";
-import { isCodeVariantName, loadCodeVariant, ensureVariantModuleLoaded } from "../modules/load.ts";
+import {
+  isModuleOrLibraryVariantName,
+  loadModuleOrLibraryVariant,
+  ensureVariantModuleLoaded,
+} from "../modules/load.ts";
 
 export interface ModelSetup {
   readonly variant: RaftVariant;
@@ -141,9 +149,9 @@ export function buildModelSetup(
 function parseFaultOptions(
   { broken, flapping, pauseTicks }: ModelSetupOptions,
   members: number,
-): FaultConfig {
+): LinkAndPauseFaultConfig {
   const names = defaultMemberIdentities(members).map(({ name }) => name);
-  const parseLinks = (links: readonly string[], flag: string): readonly NetworkLink[] =>
+  const parseLinks = (links: readonly string[], flag: string): readonly FaultyLinkWithBothEnds[] =>
     links.map((link) => parseNetworkLink(link, names, flag));
   return {
     ...(broken && { broken: parseLinks(broken, "--broken") }),
@@ -160,7 +168,7 @@ export function createModelCluster({
   ensureVariantModuleLoaded(variant);
   return createReducedCluster(
     variant.name,
-    { ...variant.rules, ...clusterSettingsOf(scenario) },
+    { ...variant.rules, ...getScenarioClusterSettings(scenario) },
     scenario,
     searchConfig,
   );
@@ -180,9 +188,10 @@ export function resolveVariant(name: string): RaftVariant {
     return withLeaseReads(resolveVariant(name.slice(0, -leaseReadsSuffix.length)));
   const found = findBuiltInVariant(name);
   if (found !== null) return found;
-  if (isCodeVariantName(name)) return loadCodeVariant(name, (base) => resolveVariant(base).rules);
+  if (isModuleOrLibraryVariantName(name))
+    return loadModuleOrLibraryVariant(name, (base) => resolveVariant(base).rules);
   if (isJsonFile(name)) return readVariantFile(name);
-  if (isCodeVariantName(name.replace(/\+[\w-]+$/, "")))
+  if (isModuleOrLibraryVariantName(name.replace(/\+[\w-]+$/, "")))
     throw new UsageError(
       `${name}: unknown suffix for a module; use --pre-vote, --no-pre-vote or variant.extends.`,
     );

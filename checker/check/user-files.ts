@@ -18,7 +18,11 @@ import {
   builtInScenarios,
   initialStateDefinitions,
 } from "../../model/cluster/scenarios.ts";
-import type { NetworkLink, Scenario, InitialMemberSpec } from "../../model/cluster/scenarios.ts";
+import type {
+  FaultyLinkWithBothEnds,
+  Scenario,
+  InitialMemberSpec,
+} from "../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { asNodeId } from "../../model/raft/ids.ts";
 import type { MemberRuleOverrides } from "../../model/raft/rules.ts";
@@ -28,13 +32,13 @@ import type {
   VariantFile,
 } from "../../traces/schema/documents.ts";
 import {
-  findInitialClusterError,
+  findInconsistentInitialState,
   parseDocument,
   formatValueForError,
 } from "../../traces/schema/read.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { describeSystemError } from "../../traces/schema/write.ts";
-import { UsageError, unwrap } from "../usage-error.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import {
   propertyCatalog,
@@ -45,7 +49,7 @@ import {
 } from "../properties/properties.ts";
 import { adaptUserProperty } from "../properties/user-property.ts";
 import type { AdaptedUserProperty, UserProperty } from "../properties/user-property.ts";
-import { currentPropertyName } from "./renamed-arguments.ts";
+import { upgradePropertyName } from "./renamed-arguments.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
@@ -108,7 +112,7 @@ function buildVariant(text: string, where: string): RaftVariant {
     description,
     extends: extended,
     rules,
-  } = unwrap(parseDocument("quorate-variant", text), where);
+  } = unwrapOrThrowUsageError(parseDocument("quorate-variant", text), where);
   const builtIn = [...etcdVariants, ...nonEtcdVariants];
   const known = findBuiltInVariant(extended) ?? findBase(extended, builtIn, "variant", where);
   rejectBuiltInName(name, findBuiltInVariant(name) === null ? [] : [{ name }], "variant", where);
@@ -121,7 +125,7 @@ function buildVariant(text: string, where: string): RaftVariant {
 }
 
 function buildScenario(text: string, where: string): Scenario {
-  const file = unwrap(parseDocument("quorate-scenario", text), where);
+  const file = unwrapOrThrowUsageError(parseDocument("quorate-scenario", text), where);
   const base = findBase(file.extends, builtInScenarios, "scenario", where);
   rejectBuiltInName(file.name, builtInScenarios, "scenario", where);
   const size = file.members ?? file.cluster?.length ?? base.members;
@@ -216,7 +220,7 @@ export function parseNetworkLink(
   text: string,
   names: readonly string[],
   where: string,
-): NetworkLink {
+): FaultyLinkWithBothEnds {
   const [, from = "", arrow = "", to = ""] = /^(.+?)(--|->)(.+)$/.exec(text) ?? [];
   const example = `${names[0] ?? "1"}--${names[1] ?? "2"}`;
   if (arrow === "") {
@@ -282,7 +286,7 @@ function parseInitialMembers(
         };
       },
     );
-  const invalid = findInitialClusterError(
+  const invalid = findInconsistentInitialState(
     cluster,
     names.map((name) => ({ name })),
     "cluster",
@@ -374,7 +378,7 @@ export function resolveProperties(
       name !== "safety" && findInvariant(name) === null && findProgressProperty(name) === null,
   );
   if (unknown !== undefined) {
-    const current = currentPropertyName(unknown);
+    const current = upgradePropertyName(unknown);
     if (current !== unknown)
       throw new UsageError(`property "${unknown}" was renamed: use "${current}"`);
     const text = formatUnknownNameError("property", unknown, [

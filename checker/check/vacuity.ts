@@ -108,7 +108,7 @@ function hasTimelock({ graph }: ClusterSearchResult): boolean {
 }
 
 /** Returns the caveats for a model in which a budget, not a clock, limits the timer expiries. */
-export function describeTimeoutBudgets({
+export function listTimeoutBudgetCaveats({
   scenario: { budgets },
   searchConfig,
 }: ModelSetup): string[] {

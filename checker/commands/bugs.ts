@@ -23,12 +23,12 @@ import { runInterruptibleSearch } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import { buildModelSetup, resolveVariant } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
-import { buildCheckSummary, formatAssumptions } from "../report/assumptions.ts";
+import { buildCheckConfigurationSummary, formatAssumptions } from "../report/assumptions.ts";
 import { metricUnitNames } from "../properties/properties.ts";
 import type { LivenessPropertyName, WorstCaseMetric } from "../properties/properties.ts";
 import { isInconclusiveVerdict } from "../report/expectations.ts";
 import { formatTerminalTable } from "../report/table.ts";
-import { UsageError, formatCommandHint, unwrap } from "../usage-error.ts";
+import { UsageError, formatCommandHint, unwrapOrThrowUsageError } from "../usage-error.ts";
 
 export interface BugsCommandOptions {
   /** A variant, by name or file, to test against every known bug. */
@@ -172,7 +172,7 @@ export async function checkKnownBug(
   const slowest = result.verdict === "holds" ? traces.get("TimeToStableLeader") : undefined;
   return {
     knownBug: bug,
-    summary: buildCheckSummary(setup, requested, explorations),
+    summary: buildCheckConfigurationSummary(setup, requested, explorations),
     explorations,
     result,
     ticks: typeof worst === "number" ? worst : null,
@@ -199,8 +199,8 @@ async function writeReports(
     for (const entry of [pair.bug, pair.fix]) {
       const page = entry === null ? null : reportFileName(entry);
       if (entry === null || entry.trace === null || page === null) continue;
-      unwrap(writeDocument(folder, formatTraceFileName(entry.trace), entry.trace));
-      unwrap(
+      unwrapOrThrowUsageError(writeDocument(folder, formatTraceFileName(entry.trace), entry.trace));
+      unwrapOrThrowUsageError(
         writeFileAtomic(
           folder,
           page,
@@ -211,7 +211,7 @@ async function writeReports(
   }
   const titles = missing.map(({ title }) => title);
   const index = { bugs: pairs.map((pair) => toIndexEntry(pair, customVariant)), missing: titles };
-  unwrap(writeFileAtomic(folder, "index.html", await renderKnownBugsPage(index)));
+  unwrapOrThrowUsageError(writeFileAtomic(folder, "index.html", await renderKnownBugsPage(index)));
   return bugResults.map((result) =>
     result.trace !== null && result.result.verdict === "violated"
       ? { ...result, result: { ...result.result, trace: formatTraceFileName(result.trace) } }

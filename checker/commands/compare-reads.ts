@@ -24,7 +24,7 @@ import { resolveProperties } from "../check/user-files.ts";
 import { toFlagName } from "../check/flags.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import {
-  buildCheckSummary,
+  buildCheckConfigurationSummary,
   describeBoundsAndFaults,
   formatTableAssumptions,
 } from "../report/assumptions.ts";
@@ -86,7 +86,7 @@ export async function runCompareReadsCommand(
       for (const network of networks) {
         const setup = resolveModelOptions(variant, network.options);
         const found = await evaluateProperties(setup, requested, context, write);
-        const summary = buildCheckSummary(setup, requested, found.explorations);
+        const summary = buildCheckConfigurationSummary(setup, requested, found.explorations);
         checks.push(summary);
         results.push(...found.results);
         explorations.push(...found.explorations);

@@ -14,7 +14,7 @@ import { selectVariantForEtcdVersion } from "../../traces/logs/ingest/versions.t
 import { createProgressReporter, createSilentSearchContext } from "../check/search-context.ts";
 import type { ProgressReporter } from "../check/search-context.ts";
 import {
-  drillAssumptions,
+  drillComparisonAssumptions,
   compareDrillWithModel,
   analyzeDrillLogs,
   predictDrillOutcome,
@@ -26,7 +26,7 @@ import {
   isStaleReadCheckInconclusive,
 } from "../drill/clients.ts";
 import { runDrillTasks } from "../drill/clusters.ts";
-import type { DrillTask, DrillTaskResult } from "../drill/clusters.ts";
+import type { DrillFaultAndSettings, DrillClusterRunResults } from "../drill/clusters.ts";
 import { drillFaultNames, drillFaults } from "../drill/faults.ts";
 import type { DrillFault, DrillFaultName } from "../drill/faults.ts";
 import { createNamespaceNetwork } from "../drill/netns.ts";
@@ -34,7 +34,7 @@ import { DrillClusterError } from "../drill/nemesis.ts";
 import { isOlderThanEtcd34 } from "../drill/servers.ts";
 import type { DrillCluster, EtcdBinary, EtcdServerSettings } from "../drill/servers.ts";
 import { noSearchLimits } from "../explore/explore.ts";
-import { UsageError, unwrap } from "../usage-error.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import { runStaleReadDrill } from "./drill-reads.ts";
 import { buildDrillTable, formatDrillReport, listFailedDrillChecks } from "../report/drill.ts";
 import { formatMarkdownTable } from "../../traces/util/format.ts";
@@ -79,7 +79,7 @@ export async function runDrillCommand(
   }
   if (fault === "late-acknowledgements") return runReadDrill(program, options, out);
   const tasks = (fault === "all" ? drillFaultNames : [fault]).flatMap((name) =>
-    resolveServerSettings(options, program, drillFaults[name]).map((settings) => ({
+    listDrillServerSettings(options, program, drillFaults[name]).map((settings) => ({
       name,
       fault: drillFaults[name],
       settings,
@@ -98,12 +98,12 @@ export async function runDrillCommand(
     electionMs,
     relayReason,
     rows,
-    assumptions: drillAssumptions,
+    assumptions: drillComparisonAssumptions,
     run: { at, seconds: (performance.now() - startMs) / 1000 },
   };
   const text = JSON.stringify(document, null, 1);
   if (folder !== undefined) {
-    unwrap(writeFileAtomic(folder, "drill.json", `${text}\n`), `--out ${folder}`);
+    unwrapOrThrowUsageError(writeFileAtomic(folder, "drill.json", `${text}\n`), `--out ${folder}`);
   }
   const formatters = {
     json: () => text,
@@ -134,7 +134,7 @@ async function runReadDrill(
   }
   const progress = createProgressReporter(options.quiet);
   const exitCodes: number[] = [];
-  for (const setting of resolveServerSettings(options, program, drillFaults.pause)) {
+  for (const setting of listDrillServerSettings(options, program, drillFaults.pause)) {
     const { text, exitCode, histories } = await withClusterCleanup((started) =>
       runStaleReadDrill(program, setting, { runs, onProgress: progress.note, started }),
     );
@@ -144,7 +144,10 @@ async function runReadDrill(
     if (folder === undefined) continue;
     for (const [i, history] of histories.entries()) {
       const name = `late-acknowledgements-${setting.variant}-${i + 1}.jsonl`;
-      unwrap(writeFileAtomic(folder, name, formatClientHistory(history, false)), "--out");
+      unwrapOrThrowUsageError(
+        writeFileAtomic(folder, name, formatClientHistory(history, false)),
+        "--out",
+      );
     }
   }
   return exitCodes.includes(1) ? 1 : Math.max(...exitCodes);
@@ -160,7 +163,7 @@ async function probeNamespaces(): Promise<string | null> {
   }
 }
 
-export function resolveServerSettings(
+export function listDrillServerSettings(
   options: Pick<
     DrillCommandOptions,
     "clients" | "heartbeatMs" | "electionMs" | "preVote" | "tickAdvance" | "logger"
@@ -201,7 +204,7 @@ export function resolveServerSettings(
  * Runs the servers first and the model afterwards, so that they do not compete for the processor.
  */
 async function runDrillRows(
-  tasks: readonly (DrillTask & { readonly name: DrillFaultName })[],
+  tasks: readonly (DrillFaultAndSettings & { readonly name: DrillFaultName })[],
   program: EtcdBinary,
   usesNamespaces: boolean,
   { runs: count, out, clients: hasClients }: DrillCommandOptions,
@@ -275,7 +278,7 @@ async function withClusterCleanup<Result>(
 }
 
 function summarizeClients(
-  taskResults: readonly DrillTaskResult[],
+  taskResults: readonly DrillClusterRunResults[],
 ): Pick<DrillConfigurationResult, "clients"> {
   const histories = taskResults.map(({ history }) => history);
   return {
@@ -287,7 +290,10 @@ function summarizeClients(
   };
 }
 
-const saveLogs = ({ cluster: { logFiles }, history }: DrillTaskResult, folder: string): void =>
+const saveLogs = (
+  { cluster: { logFiles }, history }: DrillClusterRunResults,
+  folder: string,
+): void =>
   withWriteErrors(() => {
     ensureDirectory(folder);
     for (const file of logFiles) copyFileSync(file, join(folder, basename(file)));

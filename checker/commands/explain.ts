@@ -4,7 +4,10 @@ import { fstatSync } from "node:fs";
 
 import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
 import type { Explanation, RecoveryTimeEstimate } from "../../traces/schema/explanation.ts";
-import type { RejoinOddsProvider, RejoinOddsQuery } from "../../traces/logs/diagnosis/what-if.ts";
+import type {
+  RejoinRecoveryTimeEstimator,
+  RejoinRecoveryTimeQuery,
+} from "../../traces/logs/diagnosis/what-if.ts";
 import {
   renderDiagnosisSummary,
   renderFullDiagnosis,
@@ -19,7 +22,7 @@ import { computeOdds } from "../check/odds.ts";
 import { createProgressReporter, runInterruptibleSearch } from "../check/search-context.ts";
 import type { ProgressReporter } from "../check/search-context.ts";
 import { buildModelSetup } from "../check/setup.ts";
-import { UsageError, unwrap } from "../usage-error.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import { terminalColors, getTerminalWidth } from "../report/terminal.ts";
 import { followStdinLogs } from "./follow.ts";
 
@@ -100,7 +103,7 @@ async function historyFrom(
   options: ExplainCommandOptions,
   progress: ProgressReporter,
 ): Promise<LogHistory> {
-  const members = options.member.map((text) => unwrap(parseMemberAlias(text)));
+  const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const version = options.etcdVersion;
   const reading = {
     members,
@@ -108,11 +111,12 @@ async function historyFrom(
     onRead: createReadProgress(progress),
   };
   if (paths.length === 0) return await ownHistory(reading, progress);
-  if (!paths.includes("-")) return unwrap(await readHistoryFromFiles(paths, reading));
+  if (!paths.includes("-"))
+    return unwrapOrThrowUsageError(await readHistoryFromFiles(paths, reading));
   return await runInterruptibleSearch(options, async (context, signal) => {
     const { source, onStart } = followStdinLogs(context.progress.print, signal);
     const sources = paths.map((path) => (path === "-" ? source : path));
-    return unwrap(await readHistoryFromFiles(sources, { ...reading, onStart }));
+    return unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { ...reading, onStart }));
   });
 }
 
@@ -196,7 +200,7 @@ function exitCodeOf({ checks, complete }: Explanation): number {
 }
 
 /** Creates a memoized model, because episodes repeat the same queries. */
-function createRejoinModel(progress: ProgressReporter): RejoinOddsProvider {
+function createRejoinModel(progress: ProgressReporter): RejoinRecoveryTimeEstimator {
   const known = new Map<string, RecoveryTimeEstimate | null>();
   return (query) => {
     const key = JSON.stringify(query);
@@ -219,7 +223,7 @@ const statesOfFive = 2_000;
 const gainStatesMax = 900;
 
 function oddsFor(
-  query: RejoinOddsQuery,
+  query: RejoinRecoveryTimeQuery,
   maxStates = query.members === 5 ? statesOfFive : undefined,
 ): RecoveryTimeEstimate | null {
   const { variant, scenario, members, electionTick, tickMs, outageMs } = query;

@@ -8,7 +8,7 @@ import { importUserProperties, readTextFile } from "../check/user-files.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { findInvariant } from "../properties/properties.ts";
 import { adaptUserProperty } from "../properties/user-property.ts";
-import { UsageError, unwrap } from "../usage-error.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import { traceExporters } from "./exporters.ts";
 import { resolveVariant } from "../check/setup.ts";
 
@@ -91,7 +91,7 @@ async function loadUserProperty(
 
 /** Reads a trace, and loads its variant module if the user has named one. */
 export function readTraceFile(path: string, variant?: string): Trace {
-  const trace = unwrap(parseDocument("quorate-trace", readTextFile(path)), path);
+  const trace = unwrapOrThrowUsageError(parseDocument("quorate-trace", readTextFile(path)), path);
   if (variant !== undefined) assertTraceMatchesModule(trace, resolveVariant(variant));
   return trace;
 }

@@ -6,14 +6,14 @@ import { fileURLToPath } from "node:url";
 import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
-import type { VerdictCell } from "../../traces/viewer/incident-report.tsx";
+import type { VerdictCellData } from "../../traces/viewer/incident-report.tsx";
 import { runInterruptibleSearch } from "../check/search-context.ts";
 import { isRunningFromSource } from "../sweep/worker-entry.ts";
-import { analyzeIncident } from "../incident/analyze.ts";
-import type { IncidentAnalysis } from "../incident/analyze.ts";
-import { isDisruptionPrevented, summarizeIncident } from "../incident/summarize.ts";
-import type { IncidentSummary } from "../incident/summarize.ts";
-import { unwrap } from "../usage-error.ts";
+import { analyzeEtcd314Incident } from "../incident/analyze.ts";
+import type { Etcd314IncidentAnalysis } from "../incident/analyze.ts";
+import { isDisruptionPrevented, summarizeEtcd314Incident } from "../incident/summarize.ts";
+import type { Etcd314IncidentSummary } from "../incident/summarize.ts";
+import { unwrapOrThrowUsageError } from "../usage-error.ts";
 import { terminalColors } from "../report/terminal.ts";
 
 export interface IncidentCommandOptions {
@@ -43,11 +43,11 @@ export async function runIncidentCommand(
   options: IncidentCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const history = unwrap(await readHistoryFromFiles([incidentLogPath]));
+  const history = unwrapOrThrowUsageError(await readHistoryFromFiles([incidentLogPath]));
   const analysis = await runInterruptibleSearch(options, (context, signal) =>
-    analyzeIncident(history, context, signal),
+    analyzeEtcd314Incident(history, context, signal),
   );
-  const summary = summarizeIncident(analysis);
+  const summary = summarizeEtcd314Incident(analysis);
   out(formatSummary(summary));
 
   const { writeIncidentReport } = await import("../../traces/viewer/page.tsx");
@@ -56,7 +56,7 @@ export async function runIncidentCommand(
     history,
     explanation: explainHistory(history, { remedyModel: null }),
   };
-  out(`\nReport  ${unwrap(await writeIncidentReport(options.out, report))}`);
+  out(`\nReport  ${unwrapOrThrowUsageError(await writeIncidentReport(options.out, report))}`);
   if (summary.matching !== null)
     out(`Trace   ${join(options.out, `${summary.matching.name}.trace.json`)}`);
   return computeExitCode(analysis);
@@ -67,7 +67,7 @@ function computeExitCode({
   withoutPreVote,
   withPreVote,
   prevention,
-}: IncidentAnalysis): number {
+}: Etcd314IncidentAnalysis): number {
   const fixResults = [...withPreVote.results, ...prevention.results];
   if (fixResults.some(({ verdict }) => verdict === "violated")) return 1;
   const isIncomplete = [...withoutPreVote.results, ...fixResults].some(
@@ -89,12 +89,12 @@ function formatSummary({
   verdicts,
   bounds,
   fix,
-}: IncidentSummary): string {
+}: Etcd314IncidentSummary): string {
   const paragraph = (text: string): readonly string[] => wrapText(text, "", "  ", screenWidth);
-  const formatCell = ({ text, status }: VerdictCell): string =>
+  const formatCell = ({ text, status }: VerdictCellData): string =>
     (status === "fail" ? terminalColors.red(text) : text) +
     " ".repeat(Math.max(1, columnWidth - text.length));
-  const formatRow = (label: string, cells: readonly VerdictCell[]): string =>
+  const formatRow = (label: string, cells: readonly VerdictCellData[]): string =>
     (label.padEnd(labelWidth) + cells.map(formatCell).join("")).trimEnd();
   return [
     terminalColors.bold(title),

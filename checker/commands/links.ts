@@ -9,7 +9,7 @@ import {
 } from "../../model/cluster/config.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
-import { findUnsupportedRule } from "../../model/reductions/applicability.ts";
+import { findRuleUnsupportedByReduction } from "../../model/reductions/applicability.ts";
 import type { BrokenLinksRow, BrokenLinksReport } from "../../traces/schema/documents.ts";
 import {
   findQuorumConnectedMembers,
@@ -114,7 +114,7 @@ function resolveSupportedVariant(name: string, broken: string, electionTick: num
   if (!variant.rules.checkQuorum) {
     throw new UsageError(`${variant.name} does not use CheckQuorum, which links requires.`);
   }
-  const unknown = findUnsupportedRule("stableTimers", variant.rules);
+  const unknown = findRuleUnsupportedByReduction("stableTimers", variant.rules);
   if (unknown === null) return variant;
   const checkCommand = `check ${name} --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --network sync`;
   throw new UsageError(

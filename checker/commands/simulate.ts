@@ -11,11 +11,11 @@ import { recordTrace } from "../../traces/trace/record.ts";
 import {
   substituteMemberNames,
   createUnreducedStateMachine,
-  checkStepViolation,
+  describeStepViolation,
 } from "../check/concretize.ts";
 import { rejectUndecidableProperties } from "../check/ineffective-options.ts";
 import { toFlagName } from "../check/flags.ts";
-import { withConcreteStates } from "../check/plan.ts";
+import { withoutStateSpaceReductions } from "../check/plan.ts";
 import { resolveProperties } from "../check/user-files.ts";
 import { pickDefined, pickModelOptions, resolveModelOptions } from "../check/resolve.ts";
 import { runInterruptibleSearch } from "../check/search-context.ts";
@@ -25,9 +25,9 @@ import type { ClusterInvariant } from "../properties/invariants.ts";
 import { linearizableReads } from "../properties/invariants.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { shrinkCounterexample, runRandomWalks } from "../check/random-walks.ts";
-import type { ViolatingWalk, ViolationCheck } from "../check/random-walks.ts";
+import type { ViolatingWalk, StepViolationCheck } from "../check/random-walks.ts";
 import { UsageError } from "../usage-error.ts";
-import { pluralize, formatCount } from "../../traces/util/format.ts";
+import { formatCountWithNoun, formatWithThousandsSeparators } from "../../traces/util/format.ts";
 import { describeAssumptions, formatAssumptions, unlimitedBudget } from "../report/assumptions.ts";
 import {
   describeStopReason,
@@ -82,9 +82,9 @@ export async function runSimulateCommand(
   const startMs = performance.now();
   const cluster = createModelCluster(setup);
   const violations = properties.map(
-    (property): ViolationCheck =>
+    (property): StepViolationCheck =>
       (before, after) =>
-        checkStepViolation(cluster, property, before, after),
+        describeStepViolation(cluster, property, before, after),
   );
   const isExpected = properties.map((property) => expectations.get(property.name) === "violated");
   const files = new TraceFileSaver(options.out);
@@ -192,7 +192,7 @@ function resolveSimulationModel(name: string, options: SimulateCommandOptions): 
     );
   }
   const setup = resolveModelOptions(name, pickModelOptions(options), simulationDefaults);
-  return { ...setup, searchConfig: withConcreteStates(setup.searchConfig) };
+  return { ...setup, searchConfig: withoutStateSpaceReductions(setup.searchConfig) };
 }
 
 /**
@@ -223,8 +223,8 @@ function resolveSimulatedProperties(
 function shrinkToTrace(setup: ModelSetup, property: ClusterInvariant, found: ViolatingWalk): Trace {
   const cluster = createModelCluster(setup);
   const machine = createUnreducedStateMachine(cluster);
-  const violation: ViolationCheck = (before, after) =>
-    checkStepViolation(cluster, property, before, after);
+  const violation: StepViolationCheck = (before, after) =>
+    describeStepViolation(cluster, property, before, after);
   const shrunk = shrinkCounterexample(machine, found.path, violation);
   const message = violation(
     shrunk.at(-2)?.after ?? machine.initial,
@@ -251,16 +251,16 @@ function formatSimulation(
   }
   for (const trace of traces) lines.push(...formatCounterexample(trace), "");
   if (stopReason !== null) lines.push(`Stopped early: ${describeStopReason(stopReason)}.`);
-  const extent = `in ${pluralize(walks, "walk")} (seed ${seed}, ${formatCount(steps)} steps)`;
+  const extent = `in ${formatCountWithNoun(walks, "walk")} (seed ${seed}, ${formatWithThousandsSeparators(steps)} steps)`;
   if (traces.length > 0)
     return [
       ...lines,
-      `Found ${pluralize(traces.length, "violation")} ${extent}.`,
+      `Found ${formatCountWithNoun(traces.length, "violation")} ${extent}.`,
       ...formatSavedTracePaths(results, directory),
     ];
   return [
     ...lines,
     `No violation ${extent}.`,
-    `This samples ${pluralize(results.length, "invariant")}; use check for an exhaustive search.`,
+    `This samples ${formatCountWithNoun(results.length, "invariant")}; use check for an exhaustive search.`,
   ];
 }

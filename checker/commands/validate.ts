@@ -12,7 +12,7 @@ import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import { inferElectionTick, validateHistory, rankLikelyVariants } from "../validate/validate.ts";
 import { resolveVariant } from "../check/setup.ts";
-import { UsageError, unwrap } from "../usage-error.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import { listLinesOutsideEpisodes, splitIntoEpisodes } from "../validate/episodes.ts";
 import type { LogEpisode } from "../validate/episodes.ts";
 import {
@@ -56,13 +56,13 @@ export async function runValidateCommand(
       "--heartbeat-interval and --max-states apply to the search for a trace: add --out DIR",
     );
   }
-  const members = options.member.map((text) => unwrap(parseMemberAlias(text)));
-  const history = unwrap(await readHistoryFromFiles(paths, { members }));
+  const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
+  const history = unwrapOrThrowUsageError(await readHistoryFromFiles(paths, { members }));
   const startMs = Date.now();
   const isTimeUp = (): boolean => Date.now() - startMs > options.maxSeconds * 1000;
 
   const print = options.format === "text" ? out : () => undefined;
-  let validation = validateAgainstVariants(history, options, isTimeUp);
+  let validation = validateLogsAgainstVariants(history, options, isTimeUp);
   print(formatValidationReport(validation));
   let exitCode: number = exitCodes[validation.verdict];
   if (options.out !== undefined) {
@@ -126,8 +126,8 @@ async function writeMatchingTraces(
     const reproduction = reproduceEpisode(episode, variant, timers, limits);
     const { match, trace } = reproduction;
     const stem = `episode-${i + 1}${match.stopReason === null ? "" : ".prefix"}`;
-    const jsonPath = unwrap(writeDocument(directory, `${stem}.trace.json`, trace));
-    const htmlPath = unwrap(
+    const jsonPath = unwrapOrThrowUsageError(writeDocument(directory, `${stem}.trace.json`, trace));
+    const htmlPath = unwrapOrThrowUsageError(
       writeFileAtomic(directory, `${stem}.html`, await renderTracePage(trace, { jsonPath })),
     );
     const title = `Episode ${i + 1} of ${episodes.length}`;
@@ -202,7 +202,7 @@ function resolveTimers(
  * Validates the logs against the given variant or, for "auto", against the likely variant that
  * matches them best. The report also lists the other variants that match at least as well.
  */
-export function validateAgainstVariants(
+export function validateLogsAgainstVariants(
   history: LogHistory,
   { variant, electionTick }: Pick<ValidateCommandOptions, "variant" | "electionTick">,
   isTimeUp: () => boolean,

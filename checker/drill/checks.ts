@@ -13,7 +13,7 @@ import type {
 } from "../../traces/schema/drill.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import { validateHistory, rankLikelyVariants } from "../validate/validate.ts";
-import { canKeepInitialLeader, analyzeProgressProperties } from "../analysis/progress.ts";
+import { canStabilizeWithoutElection, analyzeProgressProperties } from "../analysis/progress.ts";
 import type { ClusterSearchResult } from "../analysis/progress.ts";
 import { evaluateInvariants } from "../check/evaluate.ts";
 import { computeOdds } from "../check/odds.ts";
@@ -23,7 +23,7 @@ import { withProgressReductions } from "../check/plan.ts";
 import { buildModelSetup, resolveVariant } from "../check/setup.ts";
 import type { ModelSetup, ModelSetupOptions } from "../check/setup.ts";
 import type { WorstCaseMetric } from "../properties/properties.ts";
-import { unwrap } from "../usage-error.ts";
+import { unwrapOrThrowUsageError } from "../usage-error.ts";
 import {
   runKsTest,
   passesKsTest,
@@ -79,7 +79,7 @@ export async function predictDrillOutcome(
     ).explored;
   const worstCaseOf = createWorstCaseLookup(await explore(createSetup({ delay: 0 })));
   const syncResult = await explore(createSetup({ delay: "sync" }));
-  const canKeepLeader = canKeepInitialLeader(
+  const canKeepLeader = canStabilizeWithoutElection(
     syncResult,
     ({ localStates, shared }) =>
       shared.remainingBudget.partitions === 0 &&
@@ -114,7 +114,7 @@ const toleranceTicks = 1;
 const minProbability = 1e-5;
 
 /** The assumptions under which measurements are compared with the model, as the report lists them. */
-export const drillAssumptions = [
+export const drillComparisonAssumptions = [
   "Bounds assume that a message arrives before its receiver's next tick. Probabilities assume that it " +
     "arrives before any member's next tick.",
   `A measured time may differ from the model's by ${toleranceTicks} tick, because real members do not tick in phase. ` +
@@ -227,7 +227,10 @@ export async function analyzeDrillLogs(
   logFiles: readonly string[],
   settings: EtcdServerSettings,
 ): Promise<DrillLogAnalysis> {
-  const history = unwrap(await readHistoryFromFiles(logFiles, { members: [] }), "drill");
+  const history = unwrapOrThrowUsageError(
+    await readHistoryFromFiles(logFiles, { members: [] }),
+    "drill",
+  );
   const { variant } = settings;
   const model = { variant: resolveVariant(variant), electionTick: electionTickOf(settings) };
   const endMs = performance.now() + maxValidationMs;

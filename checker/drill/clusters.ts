@@ -12,14 +12,14 @@ import { createDrillCluster } from "./servers.ts";
 import type { DrillCluster, EtcdBinary, EtcdServerSettings } from "./servers.ts";
 
 /** A fault and the server settings to test it with. It becomes one row of the report. */
-export interface DrillTask {
+export interface DrillFaultAndSettings {
   readonly fault: DrillFault;
   readonly settings: EtcdServerSettings;
 }
 
 /** The runs of one cluster. Its log files exist until the cluster is closed. */
-export interface DrillTaskResult {
-  readonly task: DrillTask;
+export interface DrillClusterRunResults {
+  readonly task: DrillFaultAndSettings;
   readonly runs: readonly DrillRunMeasurements[];
   readonly cluster: DrillCluster;
   /** The client history, which is empty if there were no clients. */
@@ -51,9 +51,9 @@ const runsPerCluster = 20;
 
 /** Runs each task `options.runs` times. Returns one result per cluster, in order of completion. */
 export async function runDrillTasks(
-  tasks: readonly DrillTask[],
+  tasks: readonly DrillFaultAndSettings[],
   options: DrillClusterOptions,
-): Promise<readonly DrillTaskResult[]> {
+): Promise<readonly DrillClusterRunResults[]> {
   const { runs: runsPerTask, onProgress } = options;
   const concurrency = clustersPerCore * availableParallelism();
   const batchSize = Math.min(runsPerCluster, Math.ceil((runsPerTask * tasks.length) / concurrency));
@@ -63,7 +63,7 @@ export async function runDrillTasks(
       count: Math.min(batchSize, runsPerTask - i * batchSize),
     })),
   );
-  const results: DrillTaskResult[] = [];
+  const results: DrillClusterRunResults[] = [];
   let runsDone = 0;
   const runBatches = async (): Promise<void> => {
     for (let next = batches.shift(); next !== undefined; next = batches.shift()) {

@@ -7,7 +7,7 @@ import { basename } from "node:path";
 
 import type { RecoveryTimeOdds, CheckReport, Trace } from "../../traces/schema/documents.ts";
 import type { LogHistory } from "../../traces/logs/history/history.ts";
-import { evaluateAbsentMember } from "../check/evaluate-absent-member.ts";
+import { evaluateWithAbsentMemberProof } from "../check/evaluate-absent-member.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
 import { computeOdds } from "../check/odds.ts";
 import type { SearchContext } from "../check/search-context.ts";
@@ -21,26 +21,26 @@ import type { LogEpisode } from "../validate/episodes.ts";
 import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../validate/reproduce.ts";
 import type { EpisodeReproduction } from "../validate/reproduce.ts";
 
-export interface IncidentCheckResult extends Pick<CheckReport, "results" | "explorations"> {
+export interface CheckResultWithTraces extends Pick<CheckReport, "results" | "explorations"> {
   readonly setup: ModelSetup;
   /** Counterexamples and worst cases, by property. */
   readonly traces: ReadonlyMap<string, Trace>;
 }
 
-export interface RejoinCheckResult extends IncidentCheckResult {
+export interface CheckResultWithRecoveryOdds extends CheckResultWithTraces {
   /** The distribution of the recovery time, or null if the command was interrupted. */
   readonly odds: RecoveryTimeOdds | null;
 }
 
-export interface IncidentAnalysis {
+export interface Etcd314IncidentAnalysis {
   readonly episode: LogEpisode;
   readonly reproduction: EpisodeReproduction;
   /** The results for etcd 3.1.4, starting just after the partitioned member has rebooted. */
-  readonly withoutPreVote: RejoinCheckResult;
+  readonly withoutPreVote: CheckResultWithRecoveryOdds;
   /** The same version and state, with PreVote enabled. */
-  readonly withPreVote: RejoinCheckResult;
+  readonly withPreVote: CheckResultWithRecoveryOdds;
   /** The results for etcd 3.4 (the first with --pre-vote), starting before the partition. */
-  readonly prevention: IncidentCheckResult;
+  readonly prevention: CheckResultWithTraces;
 }
 
 const progressProperties = [
@@ -51,11 +51,11 @@ const progressProperties = [
 ];
 
 /** Reproduces the incident's log, and checks its rejoin without and with PreVote. */
-export async function analyzeIncident(
+export async function analyzeEtcd314Incident(
   history: LogHistory,
   context: SearchContext,
   signal: AbortSignal,
-): Promise<IncidentAnalysis> {
+): Promise<Etcd314IncidentAnalysis> {
   const searchConfig = { delay: "sync" } as const;
   // The timer settings of the scenario are those in the members' startup lines (etcd#9464).
   const original = buildModelSetup("etcd-3.1.4", { searchConfig });
@@ -102,14 +102,18 @@ export async function analyzeIncident(
  * Checks whether PreVote prevents the outage if it is enabled before the partition. Messages may be
  * delayed, and the partitioned member (mn-1) may miss a write.
  */
-async function checkPrevention(context: SearchContext): Promise<IncidentCheckResult> {
+async function checkPrevention(context: SearchContext): Promise<CheckResultWithTraces> {
   const setup = buildModelSetup("etcd-3.4+prevote", {
     scenario: "partition",
     budgets: { proposals: 1 },
     searchConfig: { delay: 1 },
   });
   const properties = ["EventuallyStableLeader", "ElectionRounds", "StepDowns"];
-  const section = await evaluateAbsentMember(setup, resolveProperties(properties), context);
+  const section = await evaluateWithAbsentMemberProof(
+    setup,
+    resolveProperties(properties),
+    context,
+  );
   if (section === null) return await checkSetup(setup, properties, context);
   return { setup, results: section.results, explorations: section.explorations, traces: new Map() };
 }
@@ -118,7 +122,7 @@ async function checkRejoin(
   setup: ModelSetup,
   properties: readonly string[],
   context: SearchContext,
-): Promise<RejoinCheckResult> {
+): Promise<CheckResultWithRecoveryOdds> {
   const checked = await checkSetup(setup, properties, context);
   return { ...checked, odds: context.isInterrupted() ? null : computeOdds(setup) };
 }
@@ -127,7 +131,7 @@ async function checkSetup(
   setup: ModelSetup,
   properties: readonly string[],
   context: SearchContext,
-): Promise<IncidentCheckResult> {
+): Promise<CheckResultWithTraces> {
   const traces = new Map<string, Trace>();
   const report = await evaluateProperties(
     setup,

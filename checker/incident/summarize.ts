@@ -7,20 +7,26 @@ import type { ExpectedLogLine } from "../validate/expected-lines.ts";
 import type {
   IncidentReport,
   IncidentReportTrace,
-  VerdictCell,
-  VerdictTable,
+  VerdictCellData,
+  VerdictTableData,
 } from "../../traces/viewer/incident-report.tsx";
 import { incidentDurationSeconds } from "../check/odds.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { formatCommandHint } from "../usage-error.ts";
-import { listEpisodeLines, findRestartedMember } from "../validate/episodes.ts";
+import { listEpisodeLines, findMemberRestartedInEpisode } from "../validate/episodes.ts";
 import type { LogEpisode } from "../validate/episodes.ts";
 import type { EpisodeReproduction } from "../validate/reproduce.ts";
-import type { RejoinCheckResult, IncidentCheckResult, IncidentAnalysis } from "./analyze.ts";
+import type {
+  CheckResultWithRecoveryOdds,
+  CheckResultWithTraces,
+  Etcd314IncidentAnalysis,
+} from "./analyze.ts";
 
-export type IncidentSummary = Omit<IncidentReport, "history" | "explanation">;
+export type Etcd314IncidentSummary = Omit<IncidentReport, "history" | "explanation">;
 
-export function summarizeIncident(analysis: IncidentAnalysis): IncidentSummary {
+export function summarizeEtcd314Incident(
+  analysis: Etcd314IncidentAnalysis,
+): Etcd314IncidentSummary {
   const { episode, reproduction, withoutPreVote, withPreVote, prevention } = analysis;
   const { members, tickMs, electionTick } = withoutPreVote.setup.scenario;
   const attach = (
@@ -63,7 +69,7 @@ export function summarizeIncident(analysis: IncidentAnalysis): IncidentSummary {
 }
 
 /** Tests whether the searches were complete and found neither an election nor a step-down. */
-export const isDisruptionPrevented = ({ results }: IncidentCheckResult): boolean =>
+export const isDisruptionPrevented = ({ results }: CheckResultWithTraces): boolean =>
   results.every(({ verdict, worst = 0 }) => verdict === "holds" && worst === 0);
 
 /** Formats a probability as "1 in 900". */
@@ -74,15 +80,15 @@ const formatChance = (probability: number): string =>
 
 const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
-const formatStates = ({ explorations }: IncidentCheckResult): string =>
+const formatStates = ({ explorations }: CheckResultWithTraces): string =>
   explorations.reduce((sum, { states }) => sum + states, 0).toLocaleString("en");
 
 /** Describes the root cause, using the names, terms, counts and times in the log. */
 function describeCause(
   episode: LogEpisode,
-): Pick<IncidentSummary, "title" | "causeSummary" | "cause"> {
+): Pick<Etcd314IncidentSummary, "title" | "causeSummary" | "cause"> {
   const lines = listEpisodeLines(episode);
-  const rejoiner = findRestartedMember(episode);
+  const rejoiner = findMemberRestartedInEpisode(episode);
   const ofKind = (kind: string): ExpectedLogLine[] => lines.filter((line) => line.kind === kind);
   const causedByRejoiner = (kind: string): ExpectedLogLine[] =>
     ofKind(kind).filter((line) => getStringLogField(line, "from") === rejoiner?.id);
@@ -136,15 +142,15 @@ function describeReproduction({ match, trace }: EpisodeReproduction): string {
   );
 }
 
-const unknown: VerdictCell = { text: "unknown", status: "unknown" };
+const unknown: VerdictCellData = { text: "unknown", status: "unknown" };
 
-function tabulateVerdicts(columns: readonly RejoinCheckResult[]): VerdictTable {
-  const row = (label: string, cell: (column: RejoinCheckResult) => VerdictCell) => ({
+function tabulateVerdicts(columns: readonly CheckResultWithRecoveryOdds[]): VerdictTableData {
+  const row = (label: string, cell: (column: CheckResultWithRecoveryOdds) => VerdictCellData) => ({
     label,
     cells: columns.map(cell),
   });
   const safetyNames = safetyProperties.map(({ name }) => name);
-  const inSeconds = ({ setup }: RejoinCheckResult, ticks: number): string =>
+  const inSeconds = ({ setup }: CheckResultWithRecoveryOdds, ticks: number): string =>
     formatSeconds(ticks * setup.scenario.tickMs);
   return {
     caption: "From the post-reboot state",
@@ -180,13 +186,16 @@ function tabulateVerdicts(columns: readonly RejoinCheckResult[]): VerdictTable {
   };
 }
 
-function findResult({ results }: IncidentCheckResult, property: string): PropertyResult {
+function findResult({ results }: CheckResultWithTraces, property: string): PropertyResult {
   const result = results.find((candidate) => candidate.property === property);
   if (result === undefined) throw new Error(`${property} was not checked`);
   return result;
 }
 
-function verdictCell(checked: IncidentCheckResult, properties: readonly string[]): VerdictCell {
+function verdictCell(
+  checked: CheckResultWithTraces,
+  properties: readonly string[],
+): VerdictCellData {
   const results = properties.map((property) => findResult(checked, property));
   const violation = results.find(({ verdict }) => verdict === "violated");
   if (violation !== undefined) {
@@ -199,10 +208,10 @@ function verdictCell(checked: IncidentCheckResult, properties: readonly string[]
 }
 
 function worstCaseCell(
-  checked: IncidentCheckResult,
+  checked: CheckResultWithTraces,
   property: string,
   format: (worst: number) => string,
-): VerdictCell {
+): VerdictCellData {
   const { worst, verdict } = findResult(checked, property);
   if (worst === undefined || verdict === "unknown") return unknown;
   return worst === "unbounded"
@@ -210,7 +219,7 @@ function worstCaseCell(
     : { text: format(worst), status: "pass" };
 }
 
-function describePrevention(prevention: IncidentCheckResult): string {
+function describePrevention(prevention: CheckResultWithTraces): string {
   const { partitions, restarts, proposals } = prevention.setup.scenario.budgets;
   const faults = prevention.results.every(({ method }) => method === "absent-member")
     ? "any number of partitions and reboots of that member"

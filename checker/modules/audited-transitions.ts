@@ -3,14 +3,14 @@
 import { createHash } from "node:crypto";
 
 import { nodeStateKey } from "../../model/cluster/member.ts";
-import type { ModuleTransitions, TimeoutBranch } from "../../model/cluster/variant-modules.ts";
+import type { ModuleTransitions, TimeoutDrawOutcome } from "../../model/cluster/variant-modules.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
 import { auditTermNormalization } from "./normalization-audit.ts";
-import { isPrintableEvent } from "./result-schema.ts";
+import { hasAllLogLineFields } from "./result-schema.ts";
 import type { ConstantsToProbe } from "./source-constants.ts";
 import {
   callStepForAllTimeouts,
@@ -20,7 +20,7 @@ import {
 import { VariantModuleError, describeFirstDifference, stepResultKey } from "./step-call.ts";
 import type {
   InputWithChosenTimeouts,
-  ConcreteStepFunction,
+  ConcreteTimeoutStepFunction,
   StepFunctionCall,
 } from "./step-call.ts";
 
@@ -38,12 +38,12 @@ const maxCachedTransitions = 50_000;
  */
 export function createAuditedModuleTransitions(
   file: string,
-  moduleStep: ConcreteStepFunction,
+  moduleStep: ConcreteTimeoutStepFunction,
   constants: ConstantsToProbe,
 ): ModuleTransitions {
-  const step: ConcreteStepFunction = (node, input, rules) =>
+  const step: ConcreteTimeoutStepFunction = (node, input, rules) =>
     reconcileEvents(node, input, moduleStep(node, input, rules));
-  const cache = new Map<string, readonly TimeoutBranch[]>();
+  const cache = new Map<string, readonly TimeoutDrawOutcome[]>();
   const contextIds = new Map<string, number>();
   let earlierCalls: StepFunctionCall[] = [];
 
@@ -59,7 +59,9 @@ export function createAuditedModuleTransitions(
   }
 
   function audit(call: StepFunctionCall, normalizedFromTerm: number | null, seed: number): void {
-    const event = call.result.events.find((candidate) => !isPrintableEvent(candidate, call.rules));
+    const event = call.result.events.find(
+      (candidate) => !hasAllLogLineFields(candidate, call.rules),
+    );
     if (event !== undefined) {
       throw new VariantModuleError(
         file,

@@ -12,7 +12,7 @@ import type { EvaluatedVariantModule } from "./compile.ts";
 import { runWithoutClocksOrRandomness, watchModuleVariables } from "./purity.ts";
 import { findStepResultProblem } from "./result-schema.ts";
 import { VariantModuleError } from "./step-call.ts";
-import type { ConcreteStepFunction, StepFunctionCall } from "./step-call.ts";
+import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
 import type { VariantModule } from "./types.ts";
 
 /** V8's messages for a write to a frozen object. */
@@ -29,7 +29,7 @@ export function createContractCheckedStep(
   file: string,
   variant: VariantModule<unknown>,
   { readVariables, locateError }: EvaluatedVariantModule,
-): ConcreteStepFunction {
+): ConcreteTimeoutStepFunction {
   const initialOwn = sortKeys((variant.own ?? {}) as VariantModuleState);
   const initialOwnKey = JSON.stringify(initialOwn);
   const moduleStep = variant.step.bind(variant) as (...args: unknown[]) => unknown;
@@ -110,7 +110,7 @@ function describeStepFailure(error: unknown, location: string): string {
  * called once for each possible timeout and draw. The built-in handling of a message does not
  * depend on those values, so the cached result is reused with only its timeout replaced.
  */
-function createBaseStep(): ConcreteStepFunction {
+function createBaseStep(): ConcreteTimeoutStepFunction {
   let last: StepFunctionCall | undefined;
   return (node, input, rules) => {
     if (rules === undefined || typeof input.draws !== "object")

@@ -25,7 +25,7 @@ import { listReachableValues } from "./purity.ts";
 import { findOwnStateProblem } from "./result-schema.ts";
 import { findConstantsToProbe } from "./source-constants.ts";
 import type { ConstantsToProbe } from "./source-constants.ts";
-import type { ConcreteStepFunction } from "./step-call.ts";
+import type { ConcreteTimeoutStepFunction } from "./step-call.ts";
 import type { VariantModule } from "./types.ts";
 
 /** The data that a worker thread needs to instantiate a module without reading the user's files again. */
@@ -43,7 +43,7 @@ type ModuleSource =
 type ResolveBase = (name: string) => VersionRules;
 
 /** The step functions of this thread, by hash. */
-const loadedSteps = new Map<string, ConcreteStepFunction>();
+const loadedSteps = new Map<string, ConcreteTimeoutStepFunction>();
 const objectHashes = new WeakMap<object, string>();
 
 /**
@@ -60,7 +60,7 @@ export function isVariantModulePath(name: string): boolean {
 }
 
 /** Tests whether a variant's name refers to code: a module's file or etcd's library. */
-export function isCodeVariantName(name: string): boolean {
+export function isModuleOrLibraryVariantName(name: string): boolean {
   return isVariantModulePath(name) || libraryName.test(name);
 }
 
@@ -69,7 +69,7 @@ export function isCodeVariantName(name: string): boolean {
  *
  * @throws UsageError if the code cannot be compiled or is not a valid variant.
  */
-export function loadCodeVariant(name: string, resolveBase: ResolveBase): RaftVariant {
+export function loadModuleOrLibraryVariant(name: string, resolveBase: ResolveBase): RaftVariant {
   const library = libraryName.exec(name)?.groups;
   if (library !== undefined)
     return loadLibrary(name, library["folder"], library["preVote"] !== undefined);
@@ -110,7 +110,7 @@ export function loadVariantModuleObject(
 export function ensureVariantModuleLoaded({
   name,
   rules,
-}: Pick<RaftVariant, "name" | "rules">): ConcreteStepFunction | null {
+}: Pick<RaftVariant, "name" | "rules">): ConcreteTimeoutStepFunction | null {
   const hash = rules.module;
   if (hash === undefined) return null;
   const loaded = loadedSteps.get(hash);
@@ -160,9 +160,9 @@ export function assertDistinctModuleNames(variants: readonly RaftVariant[]): voi
 function registerStep(
   file: string,
   hash: string,
-  step: ConcreteStepFunction,
+  step: ConcreteTimeoutStepFunction,
   constants: ConstantsToProbe,
-): ConcreteStepFunction {
+): ConcreteTimeoutStepFunction {
   loadedSteps.set(hash, step);
   registerModuleTransitions(hash, createAuditedModuleTransitions(file, step, constants));
   return step;
@@ -172,7 +172,7 @@ function registerEvaluated(
   file: string,
   hash: string,
   evaluated: EvaluatedVariantModule,
-): ConcreteStepFunction {
+): ConcreteTimeoutStepFunction {
   const step = createContractCheckedStep(file, parseModule(file, evaluated.exported), evaluated);
   const values = listReachableValues(evaluated.readVariables());
   return registerStep(file, hash, step, findConstantsToProbe(evaluated.code, values));
@@ -255,7 +255,7 @@ function findModuleProblem(module: Partial<Record<keyof VariantModule, unknown>>
     return `${unknown}: unknown field; expected extends, step, own, name or description`;
   if (
     typeof base !== "string" ||
-    isCodeVariantName(base) ||
+    isModuleOrLibraryVariantName(base) ||
     /\.(json|[cm]?[jt]s)(\+|$)/.test(base)
   ) {
     return 'extends: expected the name of a built-in variant, such as "etcd-3.4"';

@@ -27,7 +27,7 @@ import {
 } from "./renumber.ts";
 import type { ConstantsToProbe } from "./source-constants.ts";
 import { VariantModuleError, describeFirstDifference, stepResultKey } from "./step-call.ts";
-import type { ConcreteStepFunction, StepFunctionCall } from "./step-call.ts";
+import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
 
 /**
  * Thrown when a module breaks an assumption of term normalization. The caller may repeat the search
@@ -51,7 +51,7 @@ export class TermNormalizationError extends VariantModuleError {
  */
 export function auditTermNormalization(
   file: string,
-  step: ConcreteStepFunction,
+  step: ConcreteTimeoutStepFunction,
   call: StepFunctionCall,
   initialTerm: number,
   constants: ConstantsToProbe,

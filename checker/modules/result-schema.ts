@@ -232,7 +232,7 @@ function isScalar(value: unknown): boolean {
 }
 
 /** Tests whether an event has all the fields that its log line prints. */
-export function isPrintableEvent(event: RaftEvent, { wording }: RaftRules): boolean {
+export function hasAllLogLineFields(event: RaftEvent, { wording }: RaftRules): boolean {
   try {
     return formatRaftEvent(event, wording, String)?.text.includes("undefined") !== true;
   } catch {

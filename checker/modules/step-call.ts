@@ -13,13 +13,13 @@ export type InputWithChosenTimeouts = InputWithoutTimeoutDraws & {
 };
 
 /** A step function whose election timeouts are single values, never ranges of undrawn values. */
-export type ConcreteStepFunction = (
+export type ConcreteTimeoutStepFunction = (
   node: NodeState,
   input: InputWithChosenTimeouts,
   rules: RaftRules,
 ) => RaftStepResult;
 
-/** One call of a `ConcreteStepFunction` and its result. */
+/** One call of a `ConcreteTimeoutStepFunction` and its result. */
 export interface StepFunctionCall {
   readonly node: NodeState;
   readonly input: InputWithChosenTimeouts;

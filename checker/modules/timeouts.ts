@@ -9,12 +9,12 @@
 
 import { groupBy } from "es-toolkit";
 
-import type { TimeoutBranch } from "../../model/cluster/variant-modules.ts";
+import type { TimeoutDrawOutcome } from "../../model/cluster/variant-modules.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { stepResultKey } from "./step-call.ts";
-import type { ConcreteStepFunction, StepFunctionCall } from "./step-call.ts";
+import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
 
 /** The length of `input.draws`. No step of etcd draws more timeouts. */
 const maxDraws = 4;
@@ -25,7 +25,7 @@ interface StepCallWithProbability extends StepFunctionCall {
 
 /** Calls `step` for every value of the node's timeout and of each timeout that it draws. */
 export function callStepForAllTimeouts(
-  step: ConcreteStepFunction,
+  step: ConcreteTimeoutStepFunction,
   openNode: NodeState,
   openInput: InputWithoutTimeoutDraws,
   rules: RaftRules,
@@ -75,7 +75,9 @@ export function groupCallsIgnoringTimeout(
 }
 
 /** Merges a group into one branch for each range of consecutive, equally likely timeouts. */
-export function mergeIntoTimeoutRanges(group: readonly StepCallWithProbability[]): TimeoutBranch[] {
+export function mergeIntoTimeoutRanges(
+  group: readonly StepCallWithProbability[],
+): TimeoutDrawOutcome[] {
   const byTimeout = new Map<number, number>();
   for (const { result, probability } of group) {
     byTimeout.set(result.node.timeout, (byTimeout.get(result.node.timeout) ?? 0) + probability);

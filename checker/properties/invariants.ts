@@ -13,13 +13,13 @@ import type { Member, MemberObservation } from "../../model/cluster/member.ts";
  * Classifies an invariant by what it observes, which determines the reductions that are sound for
  * it. Do not infer this from the invariant's name.
  */
-export type InvariantKind = "safety" | "reads" | "counter" | "user";
+export type InvariantCategory = "safety" | "reads" | "counter" | "user";
 
 export interface ClusterInvariant extends InvariantProperty<
   MemberObservation,
   EnvironmentObservation
 > {
-  readonly kind: InvariantKind;
+  readonly kind: InvariantCategory;
   /**
    * For a counter invariant, the counter that the environment must maintain and its maximum value.
    */

@@ -12,7 +12,7 @@ import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import type { PeerProgress } from "../../model/raft/node.ts";
 import {
   toTraceMemberState,
-  createMemberNameLookup,
+  createNameLookupByNodeNumber,
   toTraceMessage,
 } from "../../traces/trace/record.ts";
 import type { TraceMemberState, TraceMessage } from "../../traces/schema/model-schema.ts";
@@ -74,7 +74,7 @@ export interface EnvironmentView {
 }
 
 export function toMemberView(member: Member, members: readonly MemberIdentity[]): MemberView {
-  const nameOf = createMemberNameLookup(members);
+  const nameOf = createNameLookupByNodeNumber(members);
   const fields = Object.entries(toTraceMemberState(member, nameOf)).filter(
     ([name]) => !hiddenFields.includes(name),
   );

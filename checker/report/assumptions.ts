@@ -3,8 +3,8 @@
 import { groupBy, uniq } from "es-toolkit";
 
 import type { FaultBudgets } from "../../model/cluster/config.ts";
-import type { NetworkLink } from "../../model/cluster/scenarios.ts";
-import { wrapText, formatDuration, pluralize } from "../../traces/util/format.ts";
+import type { FaultyLinkWithBothEnds } from "../../model/cluster/scenarios.ts";
+import { wrapText, formatDuration, formatCountWithNoun } from "../../traces/util/format.ts";
 import type {
   CheckAssumptions,
   CheckConfigurationSummary,
@@ -39,7 +39,7 @@ const budgetNouns: Readonly<
 const fairness = "every running member ticks; every message that is not lost arrives";
 
 /** Records the model that was checked, and whether its searches visited every state within the bounds. */
-export function buildCheckSummary(
+export function buildCheckConfigurationSummary(
   setup: ModelSetup,
   requested: RequestedProperties,
   explorations: readonly SearchStatistics[],
@@ -145,7 +145,7 @@ function describeNetwork({ searchConfig: { network } }: ModelSetup): string {
     case 0:
       return `bounded delay 0 (messages arrive before the receiver's next tick), ${order}`;
     default:
-      return `bounded delay (up to ${pluralize(network.delay, "tick")} of the receiver), ${order}`;
+      return `bounded delay (up to ${formatCountWithNoun(network.delay, "tick")} of the receiver), ${order}`;
   }
 }
 
@@ -155,17 +155,23 @@ function describeClocks({
 }: ModelSetup): string {
   if (network.timers === "free") return "not counted; a timer may expire at any time";
   const skew =
-    network.skew === "async" ? "unbounded skew" : `skew up to ${pluralize(network.skew, "tick")}`;
+    network.skew === "async"
+      ? "unbounded skew"
+      : `skew up to ${formatCountWithNoun(network.skew, "tick")}`;
   const timeout = `${formatDuration(tickMs * electionTick)} (${electionTick} ticks)`;
   return `tick ${tickMs} ms, base election timeout ${timeout}, ${skew}`;
 }
 
 function listBounds({ scenario, searchConfig: { bounds, network } }: ModelSetup): string[] {
-  const list = [`${pluralize(bounds.capacity, "message")} per channel`];
+  const list = [`${formatCountWithNoun(bounds.capacity, "message")} per channel`];
   const { expiries = 0, heartbeats = 0, soloCampaigns } = scenario.budgets;
-  if (bounds.maxCampaigns !== null) list.push(pluralize(bounds.maxCampaigns, "election round"));
+  if (bounds.maxCampaigns !== null)
+    list.push(formatCountWithNoun(bounds.maxCampaigns, "election round"));
   if (network.timers === "free")
-    list.push(pluralize(expiries, "election timeout"), pluralize(heartbeats, "periodic heartbeat"));
+    list.push(
+      formatCountWithNoun(expiries, "election timeout"),
+      formatCountWithNoun(heartbeats, "periodic heartbeat"),
+    );
   else if (bounds.maxCampaigns === null) list.push("any number of election rounds");
   if (soloCampaigns === 0) list.push("no campaign while partitioned");
   if (scenario.oneEntryPerAppend) list.push("one entry per append");
@@ -206,7 +212,7 @@ function listFaults(setup: ModelSetup, names: readonly string[]): string[] {
   add(network.loss, ["lost message", "lost messages"]);
   add(network.dup, ["duplicated message", "duplicated messages"]);
 
-  const formatLink = ({ from, to, oneWay }: NetworkLink): string =>
+  const formatLink = ({ from, to, oneWay }: FaultyLinkWithBothEnds): string =>
     `${names[from - 1]}${oneWay ? "->" : "--"}${names[to - 1]}`;
   const faults: string[] = [];
   if (counts.length > 0) faults.push(`up to ${counts.join(", ")}`);
@@ -220,7 +226,7 @@ function listFaults(setup: ModelSetup, names: readonly string[]): string[] {
     );
   }
   if (pauseTicks !== undefined)
-    faults.push(`a pause of ${pluralize(pauseTicks, "tick")} replaces each partition`);
+    faults.push(`a pause of ${formatCountWithNoun(pauseTicks, "tick")} replaces each partition`);
   if (broken.length > 0) faults.push(`broken links: ${broken.map(formatLink).join(", ")}`);
   if (flappingLinks.length > 0)
     faults.push(`flapping links: ${flappingLinks.map(formatLink).join(", ")}`);
@@ -314,7 +320,7 @@ export function formatTableAssumptions(entries: readonly LabeledAssumptions[]): 
 }
 
 /** Returns the header and the completeness of a check as one text, for CI formats. */
-export const formatCheckSummary = ({
+export const formatCheckConfigurationSummary = ({
   assumptions,
   complete,
   notes = [],

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 
-import { wrapText, formatCount } from "../../traces/util/format.ts";
+import { wrapText, formatWithThousandsSeparators } from "../../traces/util/format.ts";
 import type {
   CheckConfigurationSummary,
   SearchStatistics,
@@ -136,7 +136,9 @@ export const describeStopReason = (reason: string): string => stopReasons[reason
 
 function formatSearch({ summary, explorations }: CheckReportSection): readonly string[] {
   const sum = (field: "states" | "transitions" | "frontier"): string =>
-    formatCount(explorations.reduce((total, exploration) => total + (exploration[field] ?? 0), 0));
+    formatWithThousandsSeparators(
+      explorations.reduce((total, exploration) => total + (exploration[field] ?? 0), 0),
+    );
   const depth = Math.max(0, ...explorations.map((exploration) => exploration.depth));
   const size =
     summary.method !== undefined
@@ -170,7 +172,9 @@ function formatStatistics(
 ): string[] {
   const listCounts = (counts: SearchStatistics["actions"]): string =>
     Object.entries(counts)
-      .flatMap(([name, count]) => (count > 0 ? [`${name} ${formatCount(count)}`] : []))
+      .flatMap(([name, count]) =>
+        count > 0 ? [`${name} ${formatWithThousandsSeparators(count)}`] : [],
+      )
       .join(", ");
   const unused = Object.keys(actions)
     .filter((kind) => actions[kind] === 0)
@@ -181,7 +185,7 @@ function formatStatistics(
     "steps excluded by": listCounts(boundHits),
   };
   return [
-    `  Search ${i + 1}: ${formatCount(states)} states, ${formatCount(transitions)} transitions, depth ${depth}`,
+    `  Search ${i + 1}: ${formatWithThousandsSeparators(states)} states, ${formatWithThousandsSeparators(transitions)} transitions, depth ${depth}`,
     ...Object.entries(details).flatMap(([label, text]) =>
       wrapText(`${label}: ${text || "none"}`, "    ", "      ", pageWidth),
     ),

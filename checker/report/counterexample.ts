@@ -1,6 +1,6 @@
 /** Formats a counterexample as a table: one row per event, with each member's role and term. */
 
-import { wrapText, pluralize } from "../../traces/util/format.ts";
+import { wrapText, formatCountWithNoun } from "../../traces/util/format.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { PartialMemberState } from "../../traces/logs/history/raft-events.ts";
 import { summarizeEvents, summarizeTimeline } from "../../traces/timeline/summarize.ts";
@@ -50,9 +50,9 @@ export function formatCounterexample(trace: Trace): string[] {
 
 function describeLength({ steps, loop }: ExecutionTimeline): string {
   if (loop === null)
-    return steps.length === 0 ? "the initial state" : pluralize(steps.length, "step");
-  const cycle = `a cycle of ${pluralize(loop.length, "step")}`;
-  return loop.from === 0 ? cycle : `${pluralize(loop.from, "step")}, then ${cycle}`;
+    return steps.length === 0 ? "the initial state" : formatCountWithNoun(steps.length, "step");
+  const cycle = `a cycle of ${formatCountWithNoun(loop.length, "step")}`;
+  return loop.from === 0 ? cycle : `${formatCountWithNoun(loop.from, "step")}, then ${cycle}`;
 }
 
 /** Lists election events, faults and client requests, and optionally changes to logs. */

@@ -15,7 +15,7 @@ import {
   ksTestSignificanceLevel,
 } from "../drill/ks-test.ts";
 import type { KsTestResult } from "../drill/ks-test.ts";
-import { pluralize } from "../../traces/util/format.ts";
+import { formatCountWithNoun } from "../../traces/util/format.ts";
 import { isStaleReadCheckInconclusive } from "../drill/clients.ts";
 import { formatTerminalTable } from "./table.ts";
 import type { TextTable } from "./table.ts";
@@ -66,7 +66,7 @@ function formatVerdict(rows: readonly DrillConfigurationResult[]): readonly stri
     return [
       "Some runs could not be compared with the model (see below); the others agree with it.",
     ];
-  const runs = `${pluralize(fewest, "run")}${rows.length === 1 ? "" : " of each kind"}`;
+  const runs = `${formatCountWithNoun(fewest, "run")}${rows.length === 1 ? "" : " of each kind"}`;
   return [`Servers and model agree, as far as ${runs} can show.`];
 }
 
@@ -77,11 +77,11 @@ function describeExcludedRuns(row: DrillConfigurationResult): readonly string[] 
   const lines: string[] = [];
   if (busy > 0)
     lines.push(
-      `${label}: ${pluralize(busy, "run")} not compared, because the machine was busy. ${idleAdvice}`,
+      `${label}: ${formatCountWithNoun(busy, "run")} not compared, because the machine was busy. ${idleAdvice}`,
     );
   if (different > 0) {
     lines.push(
-      `${label}: ${pluralize(different, "run")} not compared, because the member returned with a different term or log than in the model.`,
+      `${label}: ${formatCountWithNoun(different, "run")} not compared, because the member returned with a different term or log than in the model.`,
     );
   }
   if (runs.length === 0) lines.push(`${label}: no run could be compared with the model.`);
@@ -133,7 +133,7 @@ function formatDistributionComparison(row: DrillConfigurationResult): readonly s
     : "so this is a real difference";
   return [
     "",
-    `${fault}, ${variant}: ${pluralize(runs.length, "run")}${excluded}`,
+    `${fault}, ${variant}: ${formatCountWithNoun(runs.length, "run")}${excluded}`,
     "",
     formatTerminalTable(buildMeasurementTable(runs, agreement, model.odds)),
     "",

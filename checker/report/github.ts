@@ -1,7 +1,7 @@
 /** Formats a report as GitHub Actions annotations. */
 
 import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
-import { formatCheckSummary } from "./assumptions.ts";
+import { formatCheckConfigurationSummary } from "./assumptions.ts";
 import { hasExpectedVerdict, summarizeVerdicts, isInconclusiveVerdict } from "./expectations.ts";
 
 /**
@@ -11,7 +11,7 @@ import { hasExpectedVerdict, summarizeVerdicts, isInconclusiveVerdict } from "./
 export function formatGithubAnnotations({ results, checks = [] }: CheckReport): string {
   const unexpected = results.filter((result) => !hasExpectedVerdict(result));
   const totals = `${summarizeVerdicts(results)}; ${unexpected.length} not as expected`;
-  const notice = [totals, ...checks.map(formatCheckSummary)].join("\n\n");
+  const notice = [totals, ...checks.map(formatCheckConfigurationSummary)].join("\n\n");
   return [
     ...unexpected.map(formatAnnotation),
     `::notice title=quorate::${escapeData(notice)}`,

@@ -1,7 +1,7 @@
 /** Formats a report as JUnit XML, with one test case per property. */
 
 import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
-import { formatCheckSummary } from "./assumptions.ts";
+import { formatCheckConfigurationSummary } from "./assumptions.ts";
 import { hasExpectedVerdict } from "./expectations.ts";
 
 export function formatJunitReport({ results, checks = [] }: CheckReport): string {
@@ -11,7 +11,7 @@ export function formatJunitReport({ results, checks = [] }: CheckReport): string
     `<testsuites tests="${results.length}" failures="${failures}">`,
     `  <testsuite name="quorate" tests="${results.length}" failures="${failures}">`,
     ...results.flatMap(formatTestCase),
-    `    <system-out>${escapeXml(checks.map(formatCheckSummary).join("\n\n"))}</system-out>`,
+    `    <system-out>${escapeXml(checks.map(formatCheckConfigurationSummary).join("\n\n"))}</system-out>`,
     "  </testsuite>",
     "</testsuites>",
   ].join("\n");

@@ -26,7 +26,7 @@ import type { SearchLimitOptions, SearchContext } from "../check/search-context.
 import { toCliArguments } from "../check/flags.ts";
 import { formatNetworkLabel } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
-import { UsageError, unwrap } from "../usage-error.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import { toCanonicalJson, computeContentHash } from "./store.ts";
 import {
   assertDistinctModuleNames,
@@ -198,7 +198,10 @@ export function readSweepPlan(path: string): {
   readonly plan: SweepPlan;
   readonly cells: readonly SweepJob[];
 } {
-  const plan = unwrap(parseDocument("quorate-sweep-plan", readTextFile(path)), path);
+  const plan = unwrapOrThrowUsageError(
+    parseDocument("quorate-sweep-plan", readTextFile(path)),
+    path,
+  );
   try {
     return { plan, cells: expandSweepPlan(plan, dirname(path)) };
   } catch (error) {

@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { writeFileAtomic } from "../../traces/schema/write.ts";
-import { unwrap } from "../usage-error.ts";
+import { unwrapOrThrowUsageError } from "../usage-error.ts";
 
 interface ResultCache {
   /** Returns null if the result is missing or unreadable. */
@@ -38,7 +38,10 @@ export function openResultCache(
     },
     put: (id, result) => {
       if (!isCacheableJobResult(result)) return;
-      unwrap(writeFileAtomic(versionFolder, `${id}.json`, JSON.stringify(result)), "--store");
+      unwrapOrThrowUsageError(
+        writeFileAtomic(versionFolder, `${id}.json`, JSON.stringify(result)),
+        "--store",
+      );
     },
   };
 }

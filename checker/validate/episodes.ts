@@ -216,7 +216,7 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
   );
   const significant = candidates.filter(
     (episode) =>
-      findRestartedMember(episode) !== undefined ||
+      findMemberRestartedInEpisode(episode) !== undefined ||
       listEpisodeLines(episode).some(({ kind }) =>
         ["electedLeader", "changedLeader", "quorumNotActive"].includes(kind),
       ),
@@ -245,11 +245,11 @@ export function listLinesOutsideEpisodes(
 }
 
 /** Returns the member whose restart begins the episode, if any. */
-export const findRestartedMember = ({ members }: LogEpisode): EpisodeMember | undefined =>
+export const findMemberRestartedInEpisode = ({ members }: LogEpisode): EpisodeMember | undefined =>
   members.find(({ restartLines }) => restartLines.length > 0);
 
 const isBootstrap = (episode: LogEpisode): boolean =>
-  findRestartedMember(episode)?.stateBefore.term === 0;
+  findMemberRestartedInEpisode(episode)?.stateBefore.term === 0;
 
 /**
  * Returns true if `lines[i]` belongs to a restart. The Raft library prints "became follower" and

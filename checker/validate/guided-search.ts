@@ -19,18 +19,18 @@ import {
   overrideSearchConfig,
 } from "../../model/cluster/config.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
-import { createInitialState, clusterSettingsOf } from "../../model/cluster/scenarios.ts";
+import { createInitialState, getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { memoizeByObject } from "../../model/memoize.ts";
 import { lastIndex } from "../../model/raft/log.ts";
-import type { MachineState } from "../../traces/trace/record.ts";
+import type { RecordableClusterState } from "../../traces/trace/record.ts";
 import { eventMatchesLogLine } from "./match-member.ts";
 import { applyTransition } from "../explore/successors.ts";
-import { electionLineKinds, listEpisodeLines, findRestartedMember } from "./episodes.ts";
+import { electionLineKinds, listEpisodeLines, findMemberRestartedInEpisode } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
-import { listLoggedLastEntries, undoLatestWrites } from "./initial-state.ts";
+import { listLoggedLastEntries, rewindBeforeLatestClientWrites } from "./initial-state.ts";
 import type { EpisodeTimingConstraints, EpisodeMatchProgress } from "./timing.ts";
 import type { ClockZone } from "./clock-zone.ts";
 
@@ -38,7 +38,7 @@ import type { ClockZone } from "./clock-zone.ts";
 export interface GuidedSearchNode extends EpisodeMatchProgress {
   /** The scenario whose initial state the execution starts from. */
   readonly scenario: Scenario;
-  readonly state: MachineState;
+  readonly state: RecordableClusterState;
   readonly zone: ClockZone;
   readonly matchedLines: number;
   /** The total number of ticks of all members since the last matched line. */
@@ -143,7 +143,7 @@ export class LogGuidedSearch {
         transfers,
       },
     };
-    const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+    const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
     this.cluster = createUnreducedCluster(variant.name, rules, this.scenario, guidedSearchConfig);
     for (const { term, last } of listLoggedLastEntries(episode)) {
       this.lastIndexByTerm.set(term, Math.max(last, this.lastIndexByTerm.get(term) ?? 0));
@@ -203,7 +203,7 @@ export class LogGuidedSearch {
 
   private enqueueRoots(): void {
     const { scenario } = this;
-    const isRejoin = findRestartedMember(this.episode) !== undefined;
+    const isRejoin = findMemberRestartedInEpisode(this.episode) !== undefined;
     // Try every initial value of the leader's election timer only if its first line depends on it.
     const leader = this.episode.members.find((_, i) => scenario.cluster?.[i]?.role === "leader");
     const isTimerLogged = ["leaseNotExpired", "quorumNotActive"].includes(
@@ -219,7 +219,7 @@ export class LogGuidedSearch {
       );
       this.enqueue(0, 0, () => this.createRoot({ ...scenario, cluster }, 0));
       this.enqueue(1, 1, () =>
-        this.createRoot({ ...scenario, cluster: undoLatestWrites(cluster) }, 0),
+        this.createRoot({ ...scenario, cluster: rewindBeforeLatestClientWrites(cluster) }, 0),
       );
       // A server with a large database starts ticking long after Raft has logged its restart, so
       // also try an unbounded startup delay, at the cost of two deviations.
@@ -427,7 +427,7 @@ export class LogGuidedSearch {
  */
 function findSuspectedMember(episode: LogEpisode, { cluster = [] }: Scenario): number | null {
   const leader = cluster.findIndex(({ role }) => role === "leader");
-  if (leader === -1 || findRestartedMember(episode) !== undefined) return null;
+  if (leader === -1 || findMemberRestartedInEpisode(episode) !== undefined) return null;
   if (cluster.some(({ term }) => term > cluster[leader]!.term)) return null;
   const lines = listEpisodeLines(episode);
   const first = episode.members.findIndex((member) => member.lines?.[0] === lines[0]);

@@ -75,7 +75,7 @@ export function deriveEpisodeInitialState(episode: LogEpisode): InitialMemberSpe
  * them and have them in flight during the episode. The leader and its running followers get the
  * same log. Returns `cluster` unchanged if that is impossible.
  */
-export function undoLatestWrites(
+export function rewindBeforeLatestClientWrites(
   cluster: readonly InitialMemberSpec[],
 ): readonly InitialMemberSpec[] {
   const leaderTerm = cluster.find(({ role }) => role === "leader")?.term;

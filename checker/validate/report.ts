@@ -1,6 +1,6 @@
 /** Formats the text report of `quorate validate`. */
 
-import { formatCount, wrapText } from "../../traces/util/format.ts";
+import { formatWithThousandsSeparators, wrapText } from "../../traces/util/format.ts";
 import type {
   EpisodeMatchSummary,
   Trace,
@@ -10,7 +10,7 @@ import { describeNetworkModel } from "../check/describe-network.ts";
 import type { EpisodeReproduction } from "./reproduce.ts";
 
 const formatQuantity = (count: number, noun: string): string =>
-  `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
+  `${formatWithThousandsSeparators(count)} ${noun}${count === 1 ? "" : "s"}`;
 
 /** Formats a sentence as a wrapped paragraph that starts with "Note:". */
 export const formatReportNote = (note: string): string =>

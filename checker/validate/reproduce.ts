@@ -7,13 +7,13 @@ import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { EpisodeMatchSummary, Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
+import type { RecordableClusterModel, RecordableClusterStep } from "../../traces/trace/record.ts";
 import type { ExpectedLogLine } from "./expected-lines.ts";
-import { createUnreducedStateMachine, checkStepViolation } from "../check/concretize.ts";
+import { createUnreducedStateMachine, describeStepViolation } from "../check/concretize.ts";
 import { createModelCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { findInvariant } from "../properties/properties.ts";
-import { listEpisodeLines, findRestartedMember } from "./episodes.ts";
+import { listEpisodeLines, findMemberRestartedInEpisode } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { LogGuidedSearch, guidedSearchConfig } from "./guided-search.ts";
 import type { GuidedSearchLimits, GuidedSearchNode } from "./guided-search.ts";
@@ -82,7 +82,7 @@ export function reproduceEpisode(
   });
   const pending = episode.members.map((member, i) => member.lines?.[best.cursors[i]!]);
   const blocking = lines.find((line) => pending.includes(line));
-  const restarted = findRestartedMember(episode);
+  const restarted = findMemberRestartedInEpisode(episode);
   const [leader] = best.state.localStates
     .filter(({ up, isolated }) => up && !isolated)
     .map(({ node }) => node)
@@ -119,7 +119,7 @@ export function reproduceEpisode(
 
 function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSettings): Scenario {
   const cluster = deriveEpisodeInitialState(episode);
-  const restarted = findRestartedMember(episode);
+  const restarted = findMemberRestartedInEpisode(episode);
   const when = restarted === undefined ? "before an election" : `after ${restarted.name} restarted`;
   return {
     name: "from-logs",
@@ -153,7 +153,7 @@ function findStrictestSetup(
   variant: RaftVariant,
   searchScenario: Scenario,
   actions: readonly ClusterAction[],
-): { setup: ModelSetup; path: MachineStep[] } {
+): { setup: ModelSetup; path: RecordableClusterStep[] } {
   const count = (kind: ClusterAction["kind"]): number =>
     actions.filter((action) => action.kind === kind).length;
   const faulty = actions
@@ -193,10 +193,10 @@ function findStrictestSetup(
  * Returns the steps that take the actions from the initial state, or null if one is not enabled.
  */
 function takeActions(
-  machine: StateMachine,
+  machine: RecordableClusterModel,
   actions: readonly ClusterAction[],
-): MachineStep[] | null {
-  const path: MachineStep[] = [];
+): RecordableClusterStep[] | null {
+  const path: RecordableClusterStep[] = [];
   for (const action of actions) {
     const state = path.at(-1)?.after ?? machine.initial;
     const step = machine
@@ -226,7 +226,7 @@ function recordRoundsCounterexample(
   const machine = createUnreducedStateMachine(cluster);
   const path = takeActions(machine, actions) ?? [];
   for (const [violatedAt, { after }] of path.entries()) {
-    const reason = checkStepViolation(cluster, property, after, after);
+    const reason = describeStepViolation(cluster, property, after, after);
     if (reason === null) continue;
     const header = { ...setup, kind: "counterexample", property: property.name, reason } as const;
     return { ...recordTrace(header, machine, path), violatedAt };

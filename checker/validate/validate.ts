@@ -15,9 +15,9 @@ import { listMembersSeenInLogs } from "./expected-lines.ts";
 import type { MemberSeenInLogs } from "./expected-lines.ts";
 import { matchMemberLogAgainstModel } from "./match-member.ts";
 import type { MemberLogMatchResult, LogMatchContext } from "./match-member.ts";
-import type { NearMissStep } from "./near-misses.ts";
+import type { LogLineNearMatch } from "./near-misses.ts";
 import {
-  listRemainingLeaseTicks,
+  listLoggedRemainingLeaseTicks,
   selectVariantForEtcdVersion,
 } from "../../traces/logs/ingest/versions.ts";
 
@@ -37,7 +37,7 @@ interface MemberResult {
 
 interface Mismatch {
   readonly lineIndex: number;
-  readonly nearMisses: readonly NearMissStep[];
+  readonly nearMisses: readonly LogLineNearMatch[];
   readonly refutedBy: "ownLog" | "otherLog";
 }
 
@@ -196,7 +196,7 @@ export function inferElectionTick({ members }: Pick<LogHistory, "members">): num
     logged.find(({ heartbeatMs }) => heartbeatMs !== null)?.heartbeatMs ?? defaultTickMs;
   const electionMs = logged.find((settings) => settings.electionMs !== null)?.electionMs ?? null;
   const configured = electionMs === null ? defaultElectionTick : Math.floor(electionMs / tickMs);
-  return listRemainingLeaseTicks(members).reduce(
+  return listLoggedRemainingLeaseTicks(members).reduce(
     (max, ticks) => Math.max(max, ticks),
     Math.max(2, configured),
   );

@@ -16,14 +16,14 @@ export interface ClusterEnvironment {
   /** The number of messages in flight. It is counted only on a synchronous network. */
   readonly inFlight: number;
   /** Absent if the scenario has no reads. */
-  readonly clients?: ClientReadState;
+  readonly clients?: ReadLinearizabilityState;
 }
 
 /**
  * The part of the client history that is needed to check linearizability. Log indexes suffice,
  * because the log orders all writes.
  */
-export interface ClientReadState {
+export interface ReadLinearizabilityState {
   /** The highest commit index of any member. Writes up to it may have been acknowledged. */
   readonly committed: LogIndex;
   /** For each member, `committed` at the time its pending read was invoked, or 0 if it has none. */
@@ -116,7 +116,7 @@ export const environmentKey = (environment: ClusterEnvironment): string => {
 };
 
 const clientsKey = (
-  { committed, floors, stale }: ClientReadState,
+  { committed, floors, stale }: ReadLinearizabilityState,
   remainingBudget: RemainingBudget,
 ): string =>
   `${readBudgetKinds.map((name) => remainingBudget[name]).join()} ${committed} ${floors.join()} ` +
@@ -202,13 +202,15 @@ export function applySharedEffect(
 }
 
 /** Tests whether no read is pending and the read budget is spent, so no stale read can follow. */
-const areReadsFinished = ({ floors }: ClientReadState, { reads }: RemainingBudget): boolean =>
-  reads === 0 && floors.every((floor) => floor === noIndex);
+const areReadsFinished = (
+  { floors }: ReadLinearizabilityState,
+  { reads }: RemainingBudget,
+): boolean => reads === 0 && floors.every((floor) => floor === noIndex);
 
 function clientsAfter(
-  clients: ClientReadState,
+  clients: ReadLinearizabilityState,
   { processIndex, read }: SharedEffect,
-): ClientReadState {
+): ReadLinearizabilityState {
   if (read === undefined) return clients;
   const { isInvoked, servedIndex, isFinished } = read;
   const floor = isInvoked ? clients.committed : (clients.floors[processIndex] ?? noIndex);
@@ -305,5 +307,5 @@ export interface EnvironmentObservation {
   readonly campaigns: number;
   readonly stepDowns: number;
   /** Whether a read is pending or the read budget is spent, and the last read if it was stale. */
-  readonly reads?: { readonly hasRead: boolean; readonly stale: ClientReadState["stale"] };
+  readonly reads?: { readonly hasRead: boolean; readonly stale: ReadLinearizabilityState["stale"] };
 }

@@ -29,7 +29,10 @@ interface TimerExpiry {
   readonly spends: BudgetKind;
 }
 
-export function listTimerExpiries(member: Member, rules: RaftRules): readonly TimerExpiry[] {
+export function listFreeTimerExpiryChoices(
+  member: Member,
+  rules: RaftRules,
+): readonly TimerExpiry[] {
   const { node } = member;
   if (node.role !== "leader") return [{ member, fires: true, spends: "expiries" }];
   const withoutQuorum = { ...member, node: beforeFailedQuorumCheck(rules)(node) };

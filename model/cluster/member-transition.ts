@@ -29,7 +29,7 @@ export interface MemberTransition {
 }
 
 /** The effects of a step on clocks, budgets and channels. */
-export interface StepSideEffects {
+export interface StepEnvironmentEffects {
   readonly clock: SharedEffect["clock"];
   readonly spends: BudgetKind | null;
   /** The sender of the delivered message, or `noNode`. */
@@ -38,7 +38,7 @@ export interface StepSideEffects {
   readonly removedMessages: number;
 }
 
-export const noSideEffects: StepSideEffects = {
+export const noEnvironmentEffects: StepEnvironmentEffects = {
   clock: null,
   spends: null,
   sender: noNode,
@@ -100,7 +100,7 @@ export function createMemberTransition(
     step: { events, sent, panic, readStates },
     result,
   }: { readonly step: RaftStepResult; readonly result: StepSummary },
-  { clock, spends, sender, removedMessages }: StepSideEffects,
+  { clock, spends, sender, removedMessages }: StepEnvironmentEffects,
 ): MemberTransition {
   const { kind } = action;
   const { node, campaigns, isElected, isDeposed, isRemoved } = result;
@@ -174,7 +174,7 @@ function clearDeadFields(node: NodeState, isModule: boolean): NodeState {
 }
 
 /** Creates a transition that involves no Raft step, such as a crash. */
-export const createEnvironmentTransition = (
+export const createTransitionWithoutRaftStep = (
   action: ClusterAction,
   localState: Member,
   sharedEffect: SharedEffect | null,

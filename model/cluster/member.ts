@@ -225,7 +225,7 @@ export const memberKey: (member: Member) => string = createMemberKeyFunction(
  * Returns a faster equivalent of `memberKey`. Its keys are comparable only among users of the same
  * interners.
  */
-export function createCompactMemberKey({
+export function createInternedMemberKeyFunction({
   node,
   message,
 }: StateInterners): (member: Member) => string {

@@ -3,7 +3,7 @@
  *
  * The log orders all writes. A history is therefore linearizable if committed entries survive and
  * each read sees everything that was committed when it was invoked. Checking this needs only two
- * indexes per read (`ClientReadState`), and no search for a linearization.
+ * indexes per read (`ReadLinearizabilityState`), and no search for a linearization.
  *
  * Differs from etcd: a server sends a request only while it knows a leader, as the library would
  * drop it otherwise. It waits for the response until it learns of a new leader, with no 7-second
@@ -30,7 +30,7 @@ interface ServerReadRequest {
 const noServerReads: ServerReadState = { count: 0, waiting: [] };
 
 /** Returns the server's next possible request, or null. At most one read is pending at a time. */
-export function nextReadRequest(
+export function createNextServerReadRequest(
   member: Member,
   { repeatedRead, module }: RaftRules,
 ): ServerReadRequest | null {

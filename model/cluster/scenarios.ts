@@ -27,23 +27,23 @@ export interface MemberIdentity {
 }
 
 /** A cut link, with both of its ends. */
-export interface NetworkLink extends BrokenLink {
+export interface FaultyLinkWithBothEnds extends BrokenLink {
   readonly from: NodeId;
 }
 
 /** Optional settings for link faults, pauses and partitions that never end. */
-export interface FaultConfig {
+export interface LinkAndPauseFaultConfig {
   /** Links that are cut initially. They never heal unless they are also in `flappingLinks`. */
-  readonly broken?: readonly NetworkLink[];
+  readonly broken?: readonly FaultyLinkWithBothEnds[];
   /** Links that the environment cuts and heals individually, within the budgets. */
-  readonly flappingLinks?: readonly NetworkLink[];
+  readonly flappingLinks?: readonly FaultyLinkWithBothEnds[];
   /** If set, a target is paused for this many ticks instead of being isolated. */
   readonly pauseTicks?: number;
   /** Partitions and heals spend no budget, and liveness does not assume that they end. */
   readonly unlimitedFaults?: true;
 }
 
-export interface Scenario extends FaultConfig {
+export interface Scenario extends LinkAndPauseFaultConfig {
   /** A label for reports. No behavior depends on it. */
   readonly name: string;
   /** The built-in initial state, which applies unless `cluster` is given. */
@@ -231,7 +231,7 @@ export const listScenarioMembers = ({ members, cluster }: Scenario): readonly Me
       : { node: defaultIdentity.node, name: spec.name, id: spec.id };
   });
 
-export const clusterSettingsOf = (scenario: Scenario): ClusterSettings => ({
+export const getScenarioClusterSettings = (scenario: Scenario): ClusterSettings => ({
   members: defaultMemberIdentities(scenario.members).map(({ node }) => node),
   electionTick: scenario.electionTick,
   heartbeatTick: 1,

@@ -13,9 +13,9 @@ import {
   selectTickBranches,
   sumExpiryProbability,
 } from "./variant-modules.ts";
-import type { TimeoutBranch } from "./variant-modules.ts";
+import type { TimeoutDrawOutcome } from "./variant-modules.ts";
 
-export interface StepOutcome {
+export interface StepOutcomeWithProbability {
   readonly draws: TimeoutDraws;
   readonly step: RaftStepResult;
   readonly result: StepSummary;
@@ -24,7 +24,10 @@ export interface StepOutcome {
 }
 
 export interface StepCache {
-  readonly outcomes: (node: NodeState, input: InputWithoutTimeoutDraws) => readonly StepOutcome[];
+  readonly outcomes: (
+    node: NodeState,
+    input: InputWithoutTimeoutDraws,
+  ) => readonly StepOutcomeWithProbability[];
   /**
    * For a variant module, the probability that the next tick has `fires: true`. It is 0 if the tick
    * leaves no choice. Returns null for built-in rules.
@@ -42,7 +45,7 @@ export function createStepCache(
   normalizedFromTerm: number | null = null,
 ): StepCache {
   /** Indexed by interned node id, then by input. */
-  const outcomesByNode: Map<number | string, readonly StepOutcome[]>[] = [];
+  const outcomesByNode: Map<number | string, readonly StepOutcomeWithProbability[]>[] = [];
   const hashCons = createHashConsTables();
   let runs = 0;
   const rulesOf = ({ id }: NodeState): RaftRules => rulesForMember(memberRules, id - 1);
@@ -53,7 +56,10 @@ export function createStepCache(
   const module = findModuleTransitions(rulesForMember(memberRules, 0));
   const options = { timeouts, normalizedFromTerm };
   const expiryByNode: number[] = [];
-  function branchesOf(node: NodeState, input: InputWithoutTimeoutDraws): readonly TimeoutBranch[] {
+  function branchesOf(
+    node: NodeState,
+    input: InputWithoutTimeoutDraws,
+  ): readonly TimeoutDrawOutcome[] {
     if (module === null) {
       const choices =
         timeouts === "lazy" ? openDraws : listAllDraws(node, input, rulesOf(node), run);

@@ -66,22 +66,22 @@ export interface MemberReceiveResult {
 }
 
 /** A mapping that takes a state to its canonical form. */
-export interface MemberRelabelling {
+export interface CanonicalStateRelabelling {
   readonly key: string;
   readonly apply: (processIndex: number, member: Member) => Member;
   readonly boundHit: string | null;
   /** The new index of each process. If absent, processes keep their indexes. */
   readonly processIndexes?: readonly number[];
   /** If the canonical form is ambiguous, the relabelling to the second candidate. */
-  readonly alternative?: MemberRelabelling;
+  readonly alternative?: CanonicalStateRelabelling;
   readonly applyShared?: (environment: ClusterEnvironment) => ClusterEnvironment;
 }
 
 export interface ClusterCanonicalizer {
   readonly signature: (processIndex: number, member: Member) => string;
-  readonly relabelling: (signatures: readonly string[]) => MemberRelabelling | null;
+  readonly relabelling: (signatures: readonly string[]) => CanonicalStateRelabelling | null;
   /** All member permutations that preserve behaviour, except the identity. */
-  readonly symmetries: readonly MemberRelabelling[];
+  readonly symmetries: readonly CanonicalStateRelabelling[];
 }
 
 export interface EnabledMemberTransitions {

@@ -7,12 +7,12 @@ import {
   createMemberTransition,
   crashMember,
   createEmptySharedEffect,
-  noSideEffects,
+  noEnvironmentEffects,
   createBudgetSpendingEffect,
-  createEnvironmentTransition,
+  createTransitionWithoutRaftStep,
 } from "./member-transition.ts";
-import type { StepSideEffects, MemberTransition } from "./member-transition.ts";
-import { listTimerExpiries } from "./free-timers.ts";
+import type { StepEnvironmentEffects, MemberTransition } from "./member-transition.ts";
+import { listFreeTimerExpiryChoices } from "./free-timers.ts";
 import {
   ageInboxMessages,
   findDeliverableInboxPositions,
@@ -24,10 +24,10 @@ import {
 import type { Member } from "./member.ts";
 import type { InputWithoutTimeoutDraws, WithoutTimeoutDraws } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
-import { nextReadRequest } from "./reads.ts";
+import { createNextServerReadRequest } from "./reads.ts";
 import type { SearchConfig } from "./config.ts";
 import type { RaftRules } from "../raft/rules.ts";
-import type { FaultConfig } from "./scenarios.ts";
+import type { LinkAndPauseFaultConfig } from "./scenarios.ts";
 import { hasHeardLeaderOrCandidate, maxElectionTimeout } from "../raft/election.ts";
 import { lastIndex } from "../raft/log.ts";
 import { canProposeConfChange } from "../raft/leader.ts";
@@ -51,7 +51,7 @@ export interface TransitionContext {
    */
   readonly hasBudget: (budget: BudgetKind) => boolean;
   readonly limitsSoloCampaigns: boolean;
-  readonly faultConfig: FaultConfig;
+  readonly faultConfig: LinkAndPauseFaultConfig;
   /** The membership changes that an operator makes, in this order. */
   readonly changes: readonly ConfChange[];
 }
@@ -102,7 +102,7 @@ function expandStep(
   processIndex: number,
   member: Member,
   input: InputWithoutTimeoutDraws,
-  effects: StepSideEffects,
+  effects: StepEnvironmentEffects,
   { steps }: TransitionContext,
   action: WithoutTimeoutDraws<ClusterAction>,
 ): readonly MemberTransition[] {
@@ -127,7 +127,7 @@ function listTicks(
   if (context.searchConfig.network.timers === "free")
     return listFreeTimerTicks(processIndex, member, context);
   const aged = ageInboxMessages(member, context.searchConfig);
-  const effects = { ...noSideEffects, clock: "ticks" } as const;
+  const effects = { ...noEnvironmentEffects, clock: "ticks" } as const;
   const ticked = listExpiryChoices(member, context).flatMap((fires) =>
     expandStep(processIndex, aged, { kind: "tick", fires }, effects, context, {
       kind: "tick",
@@ -144,7 +144,7 @@ function listFreeTimerTicks(
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
-  const all = listTimerExpiries(member, rulesForMember(context.memberRules, processIndex));
+  const all = listFreeTimerExpiryChoices(member, rulesForMember(context.memberRules, processIndex));
   return all
     .filter(({ spends }) => context.hasBudget(spends))
     .flatMap(({ member: ready, fires, spends }) =>
@@ -152,7 +152,7 @@ function listFreeTimerTicks(
         processIndex,
         ready,
         { kind: "tick", fires },
-        { ...noSideEffects, spends },
+        { ...noEnvironmentEffects, spends },
         context,
         {
           kind: "tick",
@@ -179,7 +179,7 @@ function listTickAdvances(
   const pendingAdvanceTicks = member.pendingAdvanceTicks - 1;
   const next = { ...member, pendingAdvanceTicks, advancing: pendingAdvanceTicks > 0 };
   return listExpiryChoices(member, context).flatMap((fires) =>
-    expandStep(processIndex, next, { kind: "tick", fires }, noSideEffects, context, {
+    expandStep(processIndex, next, { kind: "tick", fires }, noEnvironmentEffects, context, {
       kind: "advance",
       member: member.node.id,
       fires,
@@ -247,7 +247,7 @@ function listLosses(
   return findDeliverableInboxPositions(member, context.searchConfig).map((position) => {
     const message = messageAt(member, position);
     const action = { kind: "lose", member: member.node.id, message } as const;
-    return createEnvironmentTransition(action, dequeueMessage(member, position), sharedEffect);
+    return createTransitionWithoutRaftStep(action, dequeueMessage(member, position), sharedEffect);
   });
 }
 
@@ -271,7 +271,8 @@ function listClientRequests(
     input: InputWithoutTimeoutDraws,
     spends: BudgetKind,
     action: WithoutTimeoutDraws<ClusterAction>,
-  ) => expandStep(processIndex, member, input, { ...noSideEffects, spends }, context, action);
+  ) =>
+    expandStep(processIndex, member, input, { ...noEnvironmentEffects, spends }, context, action);
   const proposed = mayPropose
     ? request({ kind: "propose" }, "proposals", { kind: "propose", member: node.id })
     : [];
@@ -308,11 +309,14 @@ function listReadRequests(
   context: TransitionContext,
 ): readonly MemberTransition[] {
   if (!context.hasBudget("reads")) return [];
-  const request = nextReadRequest(member, rulesForMember(context.memberRules, processIndex));
+  const request = createNextServerReadRequest(
+    member,
+    rulesForMember(context.memberRules, processIndex),
+  );
   const spends = request?.kind === "retryRead" ? "readRetries" : "reads";
   if (request === null || !context.hasBudget(spends)) return [];
   const { kind, context: id, member: after } = request;
-  const effects = { ...noSideEffects, spends } as const;
+  const effects = { ...noEnvironmentEffects, spends } as const;
   return expandStep(processIndex, after, { kind: "readIndex", context: id }, effects, context, {
     kind,
     member: member.node.id,
@@ -321,7 +325,7 @@ function listReadRequests(
 }
 
 /** On a synchronous network, an operator acts only when no message is in flight. */
-const afterNetworkDrains = { ...noSideEffects, clock: "waits" } as const;
+const afterNetworkDrains = { ...noEnvironmentEffects, clock: "waits" } as const;
 
 /**
  * Returns the first of the operator's changes that this leader has not applied, or null if the
@@ -360,7 +364,7 @@ function listFaults(
     localState: Member,
     sharedEffect: SharedEffect | null,
   ): MemberTransition =>
-    createEnvironmentTransition({ kind, member: member.node.id }, localState, sharedEffect);
+    createTransitionWithoutRaftStep({ kind, member: member.node.id }, localState, sharedEffect);
   const { pauseTicks, flappingLinks, unlimitedFaults } = context.faultConfig;
   const isAllowed = (spends: BudgetKind): boolean =>
     context.isTarget(processIndex) && context.hasBudget(spends);
@@ -398,7 +402,13 @@ function listFaults(
       ? [fault("heal", { ...member, isolated: false }, createPartitionEffect("heals", 0))]
       : []),
     ...(mayIsolate && pauseTicks !== undefined
-      ? [createEnvironmentTransition({ kind: "pause", member: member.node.id }, paused, missedTick)]
+      ? [
+          createTransitionWithoutRaftStep(
+            { kind: "pause", member: member.node.id },
+            paused,
+            missedTick,
+          ),
+        ]
       : []),
     ...listLinkFaults(processIndex, member, context),
   ];
@@ -426,7 +436,7 @@ function listLinkFaults(
     };
     const action = { kind, member: member.node.id, link } as const;
     return [
-      createEnvironmentTransition(action, setLinkBroken(member, link, !isBroken), sharedEffect),
+      createTransitionWithoutRaftStep(action, setLinkBroken(member, link, !isBroken), sharedEffect),
     ];
   });
 }
@@ -453,7 +463,7 @@ function listPausedTransitions(
           resumed,
           { ...createEmptySharedEffect(processIndex), inFlight: member.inbox.length },
         ];
-  const transition = createEnvironmentTransition(
+  const transition = createTransitionWithoutRaftStep(
     { kind, member: member.node.id },
     localState,
     sharedEffect,
@@ -476,7 +486,7 @@ function listRestarts(
     restartTicks === "electionTickLess2OncePeersConnect" ? electionTick - 2 : 0;
   const up = { ...member, up: true, panic: null, pendingAdvanceTicks };
   const spends = isFirstStart ? null : ("restarts" as const);
-  const effects = { ...noSideEffects, clock: "starts" as const, spends };
+  const effects = { ...noEnvironmentEffects, clock: "starts" as const, spends };
   const action = { kind: "restart", member: member.node.id, advance } as const;
   return expandStep(processIndex, up, { kind: "restart", advance }, effects, context, action);
 }

@@ -11,7 +11,7 @@ import type { NodeState } from "../raft/node.ts";
 import type { RaftRules, VersionRules } from "../raft/rules.ts";
 
 /** One of the results that an input can have, depending on the random election timeouts. */
-export interface TimeoutBranch {
+export interface TimeoutDrawOutcome {
   readonly step: RaftStepResult;
   readonly draws: TimeoutDraws;
   /** The probabilities of all branches of an input add up to 1. */
@@ -37,7 +37,7 @@ export interface ModuleTransitions {
     input: InputWithoutTimeoutDraws,
     rules: RaftRules,
     options: BranchOptions,
-  ) => readonly TimeoutBranch[];
+  ) => readonly TimeoutDrawOutcome[];
   /** Returns the initial state of a member that a scenario describes as having just restarted. */
   readonly restart: (node: NodeState, advance: number, rules: RaftRules) => NodeState;
 }
@@ -60,7 +60,7 @@ export function findModuleTransitions(rules: VersionRules): ModuleTransitions | 
   return transitions;
 }
 
-function startsElection({ step }: TimeoutBranch): boolean {
+function startsElection({ step }: TimeoutDrawOutcome): boolean {
   return step.sent.some(({ type }) => type === "MsgVote" || type === "MsgPreVote");
 }
 
@@ -68,7 +68,7 @@ function startsElection({ step }: TimeoutBranch): boolean {
  * Returns the probability that a tick starts an election, or 0 if it does so in every branch,
  * because there is then no choice to explore.
  */
-export function sumExpiryProbability(branches: readonly TimeoutBranch[]): number {
+export function sumExpiryProbability(branches: readonly TimeoutDrawOutcome[]): number {
   if (branches.every(startsElection)) return 0;
   return branches.filter(startsElection).reduce((sum, { probability }) => sum + probability, 0);
 }
@@ -78,9 +78,9 @@ export function sumExpiryProbability(branches: readonly TimeoutBranch[]): number
  * conditional probabilities. As in the built-in rules, `fires` matters only if both are possible.
  */
 export function selectTickBranches(
-  branches: readonly TimeoutBranch[],
+  branches: readonly TimeoutDrawOutcome[],
   fires: boolean,
-): readonly TimeoutBranch[] {
+): readonly TimeoutDrawOutcome[] {
   const expiry = sumExpiryProbability(branches);
   if (expiry === 0) return branches;
   const total = fires ? expiry : 1 - expiry;

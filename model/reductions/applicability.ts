@@ -196,7 +196,7 @@ export function isReductionApplicable(
       ([name, value]) => !value || support[name]?.includes(reduction) !== false,
     );
   const supportsRules = memberRules.every(
-    (rules) => findUnsupportedRule(reduction, rules) === null,
+    (rules) => findRuleUnsupportedByReduction(reduction, rules) === null,
   );
   const { budgets } = scenario;
   return (
@@ -214,7 +214,7 @@ export function isReductionApplicable(
 /**
  * Returns the first rule whose value the reduction's soundness argument does not cover, or null.
  */
-export function findUnsupportedRule(
+export function findRuleUnsupportedByReduction(
   reduction: SoundnessArgumentName,
   rules: VersionRules,
 ): string | null {

@@ -50,7 +50,7 @@ import {
 } from "./renumbering.ts";
 import type { TermIndexRenumbering } from "./renumbering.ts";
 import type { SearchConfig } from "../cluster/config.ts";
-import type { ClusterCanonicalizer, MemberRelabelling } from "../cluster/system.ts";
+import type { ClusterCanonicalizer, CanonicalStateRelabelling } from "../cluster/system.ts";
 import { hashConsTablesFor } from "../cluster/hash-consing.ts";
 import { memoizeByObject, memoizeByString } from "../memoize.ts";
 import {
@@ -66,12 +66,12 @@ import {
   isLosslessFifo,
   deliversBeforeNextTick,
   findStaleMembers,
-  rejectsStalePreVotes,
+  rejectsPreVotesForShorterLogs,
   summarizeLogStaleness,
-  dropStalePreVotes,
+  dropPreVotesOfStaleMembers,
 } from "./idle-members.ts";
 import type { LogStalenessSummary } from "./idle-members.ts";
-import type { StableLeaderReduction } from "./stable-leader.ts";
+import type { StableStateAbstraction } from "./stable-leader.ts";
 
 /** Selects the reductions that the canonicalizer applies. */
 export interface CanonicalizerOptions {
@@ -80,7 +80,7 @@ export interface CanonicalizerOptions {
   readonly classes: SymmetryClasses;
   readonly searchConfig: SearchConfig;
   /** Null disables the stable-leader reduction. */
-  readonly stableLeader: StableLeaderReduction | null;
+  readonly stableLeader: StableStateAbstraction | null;
   /** Whether the members' terms can diverge without bound. */
   readonly termsMayDiverge: boolean;
   /** Whether crashed members never restart. A progress search then ignores their state. */
@@ -142,7 +142,7 @@ export function createCanonicalizer(
 
 /** Maps all stable states with the same leader to one, and keeps only what progress depends on. */
 function createProgressCanonicalizer(
-  stableLeader: StableLeaderReduction,
+  stableLeader: StableStateAbstraction,
   { searchConfig, rules }: CanonicalizerOptions,
 ): ClusterCanonicalizer {
   // In 3.6, what a leader sends depends on its followers' commit indexes, so those must be kept.
@@ -153,7 +153,7 @@ function createProgressCanonicalizer(
     abstractsCommits ? "termsAndCommits" : "terms",
   );
   const parse = memoizeByString((signature) => JSON.parse(signature) as readonly [string, string]);
-  const cache = new Map<string, MemberRelabelling | null>();
+  const cache = new Map<string, CanonicalStateRelabelling | null>();
   return {
     signature: (_processIndex, member) =>
       JSON.stringify([signatureOf(member), stableLeader.localView(member)]),
@@ -213,7 +213,9 @@ function createSymmetricCanonicalizer(
   }: CanonicalizerOptions,
 ): ClusterCanonicalizer {
   const findsStaleMembers =
-    stableLeader !== null && deliversBeforeNextTick(searchConfig) && rejectsStalePreVotes(rules);
+    stableLeader !== null &&
+    deliversBeforeNextTick(searchConfig) &&
+    rejectsPreVotesForShorterLogs(rules);
   const texts: string[] = [];
   const internText = memoizeByString((text) => texts.push(text) - 1);
   const parse = memoizeByString((signature) => parseSignature(signature, internText));
@@ -222,7 +224,7 @@ function createSymmetricCanonicalizer(
     normalizesTerms && stableLeader !== null
       ? createNumberingSignatureFunction("terms", false)
       : () => "";
-  const cache = new Map<string, MemberRelabelling | null>();
+  const cache = new Map<string, CanonicalStateRelabelling | null>();
   return {
     signature: (processIndex, member) => {
       const sortKey = JSON.stringify(
@@ -287,10 +289,10 @@ function createSymmetricCanonicalizer(
 
 /** Applies an optional relabelling, and then clears each member's timers with `change`. */
 const withTimersCleared = (
-  base: MemberRelabelling | null,
+  base: CanonicalStateRelabelling | null,
   change: (member: Member) => Member,
   clearsClocks: boolean,
-): MemberRelabelling => ({
+): CanonicalStateRelabelling => ({
   ...base,
   ...(clearsClocks ? { applyShared: withoutClocks } : {}),
   key: `${base?.key ?? ""} without timers`,
@@ -306,15 +308,15 @@ const withoutClocks = (environment: ClusterEnvironment): ClusterEnvironment => (
 
 /** Removes the pre-votes of stale members, and then applies a relabelling. */
 const withStalePreVotesDropped = (
-  base: MemberRelabelling | null,
+  base: CanonicalStateRelabelling | null,
   staleMembers: readonly number[],
   rules: RaftRules,
-): MemberRelabelling => ({
+): CanonicalStateRelabelling => ({
   ...base,
   key: `${base?.key ?? ""} without ${staleMembers.join()}`,
   boundHit: base?.boundHit ?? null,
   apply: (processIndex, member) => {
-    const rest = dropStalePreVotes(processIndex, member, staleMembers, rules);
+    const rest = dropPreVotesOfStaleMembers(processIndex, member, staleMembers, rules);
     return base?.apply(processIndex, rest) ?? rest;
   },
 });
@@ -329,9 +331,9 @@ const separator = " ";
  */
 function relabelForBothGaps(
   numberingIf: (isNear: boolean) => TermIndexRenumbering | null,
-  relabellingBy: (numbering: TermIndexRenumbering | null) => MemberRelabelling | null,
+  relabellingBy: (numbering: TermIndexRenumbering | null) => CanonicalStateRelabelling | null,
   isSafety: boolean,
-): MemberRelabelling | null {
+): CanonicalStateRelabelling | null {
   const numbering = numberingIf(false);
   const far = relabellingBy(numbering);
   const near = isSafety && numbering?.mayBeNear === true ? relabellingBy(numberingIf(true)) : null;
@@ -345,7 +347,7 @@ function createRelabelling(
   numbering: TermIndexRenumbering | null,
   permutation: MemberPermutation | null,
   searchConfig: SearchConfig,
-): MemberRelabelling | null {
+): CanonicalStateRelabelling | null {
   if (numbering === null && permutation === null) return null;
   const numbered =
     numbering === null

@@ -14,7 +14,7 @@ import {
   isLosslessFifo,
   deliversBeforeNextTick,
   createAmpleDeliveryRunner,
-  normalizeIdleTimer,
+  abstractTimerForSafetySearch,
   clearIrrelevantTimer,
 } from "./idle-members.ts";
 import { createCanonicalizer } from "./canonical.ts";
@@ -107,7 +107,7 @@ function withSafetyAbstraction(
     cluster.compactLocalStateKey,
   );
   const normalize = (processIndex: number, member: Member): Member =>
-    normalizeIdleTimer(
+    abstractTimerForSafetySearch(
       searchConfig.network.delay === "sync" ? member : takeAmpleDeliveries(processIndex, member),
       cluster.rules,
       searchConfig,

@@ -85,7 +85,7 @@ export const deliversBeforeNextTick = ({ network }: SearchConfig): boolean =>
   maxDelayTicks(network) === 0 && network.loss === 0;
 
 /** Discards the drawn timeout, and resets a timer that a message in flight is certain to reset. */
-export function normalizeIdleTimer(
+export function abstractTimerForSafetySearch(
   member: Member,
   rules: RaftRules,
   searchConfig: SearchConfig,
@@ -173,7 +173,7 @@ export function prioritizeFirstDelivery(
  * Tests the preconditions of item 4 above by running the rules on a sample request: a pre-vote for
  * a shorter log must be rejected, and a member's own vote must not be a quorum.
  */
-export function rejectsStalePreVotes(rules: RaftRules): boolean {
+export function rejectsPreVotesForShorterLogs(rules: RaftRules): boolean {
   const [voter, preCandidate] = rules.members;
   if (voter === undefined || preCandidate === undefined || !rules.preVote) return false;
   const log = {
@@ -246,7 +246,7 @@ function isBehind({ log, term }: LogStalenessSummary, other: LogStalenessSummary
  * Removes the pre-vote messages of stale members from a member's inbox, and, if the member itself
  * is stale, makes it a follower with a fresh timer.
  */
-export function dropStalePreVotes(
+export function dropPreVotesOfStaleMembers(
   processIndex: number,
   member: Member,
   staleMembers: readonly number[],

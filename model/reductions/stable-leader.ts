@@ -38,7 +38,7 @@ import {
   createReplicatingProgress,
 } from "../cluster/scenarios.ts";
 
-export interface StableLeaderReduction {
+export interface StableStateAbstraction {
   /** Summarizes one member. Returns "" if its state rules out a stable cluster. */
   readonly localView: (member: Member) => string;
   /** Returns the leader, if the members' views show that the cluster is stable; otherwise null. */
@@ -77,7 +77,7 @@ export function createStableLeaderReduction(
   rules: RaftRules,
   searchConfig: SearchConfig,
   budgets: FaultBudgets,
-): StableLeaderReduction | null {
+): StableStateAbstraction | null {
   const { skew, loss, dup } = searchConfig.network;
   const delay = maxDelayTicks(searchConfig.network);
   const isFaultFree = dup === 0 && Object.values(budgets).every((budget) => budget === 0);

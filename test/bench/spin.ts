@@ -13,12 +13,12 @@ import { fileURLToPath } from "node:url";
 import { exploreStateSpace, noSearchLimits } from "../../checker/explore/explore.ts";
 import type { InvariantProperty } from "../../checker/explore/system.ts";
 import {
-  parseRejoinTBounds,
-  rejoinTReferenceCounts,
-  rejoinTInstanceNames,
+  parseElectionBenchmarkBounds,
+  electionBenchmarkReferenceCounts,
+  electionBenchmarkNames,
 } from "../checker/searches/toys/rejoin-t-counts.ts";
-import type { RejoinTInstanceName } from "../checker/searches/toys/rejoin-t-counts.ts";
-import { createRejoinTSystem } from "../checker/searches/toys/rejoin-t.ts";
+import type { ElectionBenchmarkName } from "../checker/searches/toys/rejoin-t-counts.ts";
+import { createElectionBenchmarkSystem } from "../checker/searches/toys/rejoin-t.ts";
 
 interface Measurement {
   readonly states: number;
@@ -43,10 +43,10 @@ const oneLeaderPerTerm: InvariantProperty<
   relevant: ({ localStates }) => localStates.some(({ role }) => role === "leader"),
 };
 
-async function measureInProcess(parameters: RejoinTInstanceName): Promise<Measurement> {
+async function measureInProcess(parameters: ElectionBenchmarkName): Promise<Measurement> {
   const before = process.cpuUsage();
   const { states, transitions, bytes } = await exploreStateSpace(
-    createRejoinTSystem(parseRejoinTBounds(parameters)),
+    createElectionBenchmarkSystem(parseElectionBenchmarkBounds(parameters)),
     {
       properties: [oneLeaderPerTerm],
       limits: noSearchLimits,
@@ -62,7 +62,7 @@ async function measureInProcess(parameters: RejoinTInstanceName): Promise<Measur
 }
 
 /** Measures quorate in a new process, so that it does not benefit from earlier JIT compilation. */
-function measureQuorate(parameters: RejoinTInstanceName): Measurement {
+function measureQuorate(parameters: ElectionBenchmarkName): Measurement {
   const command = ["--import", "tsx", fileURLToPath(import.meta.url), parameters, "--in-process"];
   return JSON.parse(runProgram(process.execPath, command, process.cwd()).stdout) as Measurement;
 }
@@ -81,9 +81,9 @@ function runProgram(
 /**
  * Builds Spin's fastest exact verifier: a depth-first search with the transitions in embedded C.
  */
-function buildSpin(parameters: RejoinTInstanceName, folder: string): void {
+function buildSpin(parameters: ElectionBenchmarkName, folder: string): void {
   cpSync(fileURLToPath(new URL("./peers/", import.meta.url)), folder, { recursive: true });
-  const { electionTick, maxTerm, capacity, maxInFlight } = parseRejoinTBounds(parameters);
+  const { electionTick, maxTerm, capacity, maxInFlight } = parseElectionBenchmarkBounds(parameters);
   const model = [
     `-DET=${electionTick}`,
     `-DTMAX=${maxTerm}`,
@@ -96,8 +96,8 @@ function buildSpin(parameters: RejoinTInstanceName, folder: string): void {
 }
 
 /** Runs Spin. Its initialization adds one state and two transitions, which are subtracted. */
-function measureSpin(parameters: RejoinTInstanceName, folder: string): Measurement {
-  const tableBits = Math.ceil(Math.log2(rejoinTReferenceCounts[parameters].states)) + 1;
+function measureSpin(parameters: ElectionBenchmarkName, folder: string): Measurement {
+  const tableBits = Math.ceil(Math.log2(electionBenchmarkReferenceCounts[parameters].states)) + 1;
   const { stdout, stderr } = runProgram(
     "bash",
     ["-c", `time -p ./pan -E -m100000 -w${tableBits}`],
@@ -113,11 +113,11 @@ function measureSpin(parameters: RejoinTInstanceName, folder: string): Measureme
   };
 }
 
-function compare(parameters: RejoinTInstanceName): void {
+function compare(parameters: ElectionBenchmarkName): void {
   const folder = mkdtempSync(join(tmpdir(), "quorate-bench-"));
   try {
     buildSpin(parameters, folder);
-    const { states, transitions } = rejoinTReferenceCounts[parameters];
+    const { states, transitions } = electionBenchmarkReferenceCounts[parameters];
     const runs = { quorate: measureQuorate(parameters), Spin: measureSpin(parameters, folder) };
     console.log(`REJOIN-T: ${states} states, ${transitions} transitions`);
     for (const [name, run] of Object.entries(runs)) {
@@ -133,10 +133,10 @@ function compare(parameters: RejoinTInstanceName): void {
 }
 
 const requested = process.argv[2] ?? "2 3 1 6";
-const parameters = rejoinTInstanceNames.find((name) => name === requested);
+const parameters = electionBenchmarkNames.find((name) => name === requested);
 if (parameters === undefined)
   throw new Error(
-    `unknown parameters "${requested}"; expected one of: ${rejoinTInstanceNames.join("; ")}`,
+    `unknown parameters "${requested}"; expected one of: ${electionBenchmarkNames.join("; ")}`,
   );
 if (process.argv.includes("--in-process"))
   console.log(JSON.stringify(await measureInProcess(parameters)));

@@ -100,7 +100,7 @@ export const fuzzSeedLogs: readonly string[] = [
 
 export const fuzzSeedTraces: readonly string[] = [toyLassoTrace, walk].map(serializeDocument);
 
-export const fuzzSeedRecording: string = readFileSync(
+export const fuzzSeedConformanceRecording: string = readFileSync(
   resolvePath("../checker/conformance/sample.jsonl"),
   "utf8",
 );

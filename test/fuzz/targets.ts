@@ -159,8 +159,9 @@ const mutateDocument = (text: string, random: SeededRandom): Buffer | string =>
   random.below(3) === 0 ? mutateBytes(Buffer.from(text), random) : mutateJson(text, random);
 
 function mutateRecording(random: SeededRandom): Buffer | string {
-  if (random.below(3) === 0) return mutateBytes(Buffer.from(seeds.fuzzSeedRecording), random);
-  const lines = seeds.fuzzSeedRecording.trimEnd().split("\n");
+  if (random.below(3) === 0)
+    return mutateBytes(Buffer.from(seeds.fuzzSeedConformanceRecording), random);
+  const lines = seeds.fuzzSeedConformanceRecording.trimEnd().split("\n");
   const target = random.below(3) === 0 ? 0 : random.below(lines.length);
   return lines.map((text, i) => (i === target ? mutateJson(text, random) : text)).join("\n");
 }

@@ -4,11 +4,11 @@ import { fileURLToPath } from "node:url";
 
 import { check, odds } from "../../checker/api.ts";
 import { createModelCluster, buildModelSetup } from "../../checker/check/setup.ts";
-import { createRejoinScenario } from "../integration/hashicorp-raft/scenario.ts";
+import { createHigherTermRejoinScenario } from "../integration/hashicorp-raft/scenario.ts";
 import { slowTest } from "../support/suite.ts";
 
 async function checkRejoin(variant: string, termsAhead: number, property: string) {
-  const config = { variant, scenario: createRejoinScenario(termsAhead), electionTick: 3 };
+  const config = { variant, scenario: createHigherTermRejoinScenario(termsAhead), electionTick: 3 };
   return (await check(config, { properties: [property] })).results[0]!;
 }
 
@@ -39,7 +39,7 @@ test("recovery from a rejoin takes about two election timeouts on average", () =
   const electionTick = 5;
   const { meanTicks, neverStableProbability, truncatedProbability } = odds({
     variant: "hashicorp-raft-1.3",
-    scenario: createRejoinScenario(12),
+    scenario: createHigherTermRejoinScenario(12),
     electionTick,
   });
   assert.deepEqual([neverStableProbability, truncatedProbability], [0, 0]);

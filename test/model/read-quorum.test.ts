@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { checkStepViolation, listEnabledSteps } from "../../checker/check/concretize.ts";
+import { describeStepViolation, listEnabledSteps } from "../../checker/check/concretize.ts";
 import { planSearches } from "../../checker/check/plan.ts";
-import { resolveCheck } from "../../checker/check/resolve.ts";
+import { resolveCheckRequests } from "../../checker/check/resolve.ts";
 import { createModelCluster, buildModelSetup } from "../../checker/check/setup.ts";
 import { resolveProperties } from "../../checker/check/user-files.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
@@ -78,7 +78,7 @@ const describeAction = (action: ClusterAction): string =>
 
 /** Follows the steps in the reduced model that `check` would search. */
 function reachesStaleRead(variant: string): boolean {
-  const { setup, requested: asked } = resolveCheck(
+  const { setup, requested: asked } = resolveCheckRequests(
     variant,
     {},
     resolveProperties(["LinearizableReads"]),
@@ -93,7 +93,7 @@ function reachesStaleRead(variant: string): boolean {
       .map(({ step }) => step.after);
   }
   return states.some(
-    (state) => checkStepViolation(cluster, asked.properties[0]!, state, state) !== null,
+    (state) => describeStepViolation(cluster, asked.properties[0]!, state, state) !== null,
   );
 }
 

@@ -10,7 +10,7 @@ import type { SharedEffect, ClusterEnvironment } from "../../model/cluster/envir
 import { asIndex, asNodeId, asTerm } from "../../model/raft/ids.ts";
 import {
   memberKey,
-  createCompactMemberKey,
+  createInternedMemberKeyFunction,
   createMember,
   messageKey,
   createStateInterners,
@@ -233,7 +233,7 @@ test("members, environments and shared effects that differ in any field have dif
 
 test("two values have the same interned ID or compact key exactly when they are equal", () => {
   const interners = createStateInterners();
-  const compactKey = createCompactMemberKey(interners);
+  const compactKey = createInternedMemberKeyFunction(interners);
   const nodes = [node, ...otherNodes].map(interners.node);
   assert.equal(new Set(nodes).size, nodes.length);
   const messages = [message, ...otherMessages].map(interners.message);

@@ -36,7 +36,7 @@ import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
  * Runs a script, and returns it with the expected output of each block replaced by the actual
  * output.
  */
-export function runScenarioScript(script: string): string {
+export function runDataDrivenRaftScript(script: string): string {
   const cluster = createEmptyCluster();
   const blocks = script.trim().split(/\n\n+/);
   return `${blocks.map((block) => runBlock(block, cluster)).join("\n\n")}\n`;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import test from "node:test";
 
-import { runScenarioScript } from "./step-script.ts";
+import { runDataDrivenRaftScript } from "./step-script.ts";
 
 const folder = new URL("scenarios/", import.meta.url);
 const scripts = readdirSync(folder).filter((name) => name.endsWith(".txt"));
@@ -15,7 +15,7 @@ for (const name of scripts) {
   const path = new URL(name, folder);
   const text = readFileSync(path, "utf8");
   test(`${name}: ${titleOf(text)}`, () => {
-    const actual = runScenarioScript(text);
+    const actual = runDataDrivenRaftScript(text);
     if (isUpdate) writeFileSync(path, actual);
     else
       assert.equal(

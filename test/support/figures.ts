@@ -26,7 +26,7 @@ interface GoldenComparison {
   readonly args: readonly string[];
 }
 
-export const goldenComparisons: readonly GoldenComparison[] = [
+export const goldenVariantComparisons: readonly GoldenComparison[] = [
   { name: "variants", args: [...comparedVariants, "--network", "sync"] },
   {
     name: "election-ticks",
@@ -35,7 +35,7 @@ export const goldenComparisons: readonly GoldenComparison[] = [
 ];
 
 /** Runs a comparison. Timings are removed, so the result is deterministic. */
-export const computeGoldenComparison = async ({
+export const computeGoldenVariantComparison = async ({
   name,
   args,
 }: GoldenComparison): Promise<VariantComparison> =>
@@ -48,7 +48,7 @@ async function runCommand(args: readonly string[]): Promise<string> {
   return out;
 }
 
-export const readGoldenComparison = (name: string): VariantComparison =>
+export const readGoldenVariantComparison = (name: string): VariantComparison =>
   parseComparison(readFileSync(goldenPath(name), "utf8"), name);
 
 function parseComparison(text: string, name: string): VariantComparison {
@@ -61,13 +61,13 @@ function parseComparison(text: string, name: string): VariantComparison {
 async function main(names: readonly string[]): Promise<void> {
   const selected =
     names.length === 0
-      ? goldenComparisons
-      : goldenComparisons.filter(({ name }) => names.includes(name));
+      ? goldenVariantComparisons
+      : goldenVariantComparisons.filter(({ name }) => names.includes(name));
   for (const comparison of selected) {
     process.stderr.write(`${comparison.name} …\n`);
     writeFileSync(
       goldenPath(comparison.name),
-      `${JSON.stringify(await computeGoldenComparison(comparison), null, 1)}\n`,
+      `${JSON.stringify(await computeGoldenVariantComparison(comparison), null, 1)}\n`,
     );
   }
   if (names.length === 0 || names.includes("reductions")) await writeGoldenReductionSavings();

@@ -8,9 +8,9 @@ import { join } from "node:path";
 
 import { repositoryRoot } from "./figures.ts";
 import { closeBrowser, openHtmlInBrowser } from "../integration/viewer/browser.ts";
-import { generateIncidentReport } from "../traces/viewer/report.ts";
+import { runIncidentReportCommand } from "../traces/viewer/report.ts";
 
-const report = generateIncidentReport();
+const report = runIncidentReportCommand();
 const pictures = [
   { file: "incident.png", html: report["index.html"], selector: ".comparison", width: 1060 },
   { file: "livelock.png", html: report["livelock.html"], selector: ".shell", width: 1366 },

@@ -1,18 +1,24 @@
-/** Adapts the cluster model to `StateMachine` without using the checker's own adapter. */
+/** Adapts the cluster model to `RecordableClusterModel` without using the checker's own adapter. */
 
 import { createHash } from "node:crypto";
 
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
-import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
+import type {
+  RecordableClusterModel,
+  RecordableClusterState,
+  RecordableClusterStep,
+} from "../../traces/trace/record.ts";
 
-type Outcome = { readonly step: MachineStep } | { readonly refusedBy: string };
+type Outcome = { readonly step: RecordableClusterStep } | { readonly refusedBy: string };
 type Transition = ReturnType<ClusterTransitionSystem["transitions"]>["transitions"][number];
 
-export function createReferenceStateMachine(cluster: ClusterTransitionSystem): StateMachine {
-  const serializeState = ({ localStates, shared }: MachineState): string =>
+export function adaptClusterToStateMachine(
+  cluster: ClusterTransitionSystem,
+): RecordableClusterModel {
+  const serializeState = ({ localStates, shared }: RecordableClusterState): string =>
     JSON.stringify([...localStates.map(cluster.localStateKey), cluster.sharedKey(shared)]);
-  const outcomes = (state: MachineState): readonly Outcome[] =>
+  const outcomes = (state: RecordableClusterState): readonly Outcome[] =>
     state.localStates.flatMap((localState, processIndex) => {
       const { transitions, refused } = cluster.transitions(processIndex, localState);
       return [
@@ -35,7 +41,7 @@ export function createReferenceStateMachine(cluster: ClusterTransitionSystem): S
 
 function tryTransition(
   cluster: ClusterTransitionSystem,
-  state: MachineState,
+  state: RecordableClusterState,
   processIndex: number,
   transition: Transition,
 ): Outcome {

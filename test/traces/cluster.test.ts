@@ -6,16 +6,16 @@ import fc from "fast-check";
 import { createReducedCluster } from "../../model/reductions/compose.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
-import { builtInScenarios, clusterSettingsOf } from "../../model/cluster/scenarios.ts";
+import { builtInScenarios, getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import { etcdVariants } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { formatTraceAsLogLines, formatTraceAsMarkdown } from "../../traces/timeline/text-export.ts";
-import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
+import type { RecordableClusterModel, RecordableClusterStep } from "../../traces/trace/record.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { replayTraceSteps } from "../../traces/trace/replay.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
-import { createReferenceStateMachine } from "./cluster-machine.ts";
+import { adaptClusterToStateMachine } from "./cluster-machine.ts";
 import { assertMatchesGolden } from "./golden.ts";
 import { isSlowSuite } from "../support/suite.ts";
 
@@ -26,11 +26,11 @@ const createMachine = ({
   rules,
   scenarioSettings,
   ...searchConfig
-}: Setup): StateMachine =>
-  createReferenceStateMachine(
+}: Setup): RecordableClusterModel =>
+  adaptClusterToStateMachine(
     createReducedCluster(
       variant,
-      { ...rules, ...clusterSettingsOf(scenarioSettings) },
+      { ...rules, ...getScenarioClusterSettings(scenarioSettings) },
       scenarioSettings,
       searchConfig,
     ),
@@ -39,7 +39,7 @@ const createMachine = ({
 /** Records the walk in which `choices` select among the enabled steps. */
 function recordWalk(setup: Setup, choices: readonly number[], deliverFirst: boolean): Trace {
   const machine = createMachine(setup);
-  const path: MachineStep[] = [];
+  const path: RecordableClusterStep[] = [];
   for (const choice of choices) {
     const enabled = machine.successors(path.at(-1)?.after ?? machine.initial);
     const deliveries = enabled.filter(({ action }) => deliverFirst && action.kind === "deliver");

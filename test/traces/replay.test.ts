@@ -4,7 +4,7 @@ import test from "node:test";
 import fc from "fast-check";
 
 import type { Trace } from "../../traces/schema/documents.ts";
-import type { StateMachine } from "../../traces/trace/record.ts";
+import type { RecordableClusterModel } from "../../traces/trace/record.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { replayTraceSteps } from "../../traces/trace/replay.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
@@ -166,7 +166,10 @@ test("rejects a lasso whose cycle does not close, or in whose cycle a member nev
     unclosed.error,
     /^loop: after iteration 1 \(steps\[28\]\) the cluster has not returned/,
   );
-  const collapsingMachine: StateMachine = { ...toyMachine, canonicalKey: () => "constant" };
+  const collapsingMachine: RecordableClusterModel = {
+    ...toyMachine,
+    canonicalKey: () => "constant",
+  };
   const unfair = replayTraceSteps(
     recordTrace(toyLassoHeader, collapsingMachine, toyLassoPath.slice(0, 4), 0),
     collapsingMachine,

@@ -20,7 +20,11 @@ import type { NodeState } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
-import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
+import type {
+  RecordableClusterModel,
+  RecordableClusterState,
+  RecordableClusterStep,
+} from "../../traces/trace/record.ts";
 
 const toyMembers = [
   { node: asNodeId(1), name: "mn-0", id: "4bc7141c11bf71da" },
@@ -30,7 +34,7 @@ const toyMembers = [
 
 const campaigner = asNodeId(1);
 
-export const toyMachine: StateMachine = {
+export const toyMachine: RecordableClusterModel = {
   members: toyMembers,
   initial: {
     localStates: toyMembers.map(({ node }) => createMember(node)),
@@ -101,7 +105,7 @@ function createMember(id: NodeId): Member {
   return { node, ...server, inbox: [] };
 }
 
-const hasNoMessages = ({ localStates }: MachineState): boolean =>
+const hasNoMessages = ({ localStates }: RecordableClusterState): boolean =>
   localStates.every(({ inbox }) => inbox.length === 0);
 
 interface NodeResult {
@@ -113,7 +117,10 @@ interface NodeResult {
 /**
  * Returns the member's tick, which is enabled only if no other member's clock is behind its own.
  */
-function listTicks(state: MachineState, processIndex: number): readonly MachineStep[] {
+function listTicks(
+  state: RecordableClusterState,
+  processIndex: number,
+): readonly RecordableClusterStep[] {
   const localState = memberAt(state, processIndex);
   const clocks = state.shared.clocks.map((clock, other) =>
     other === processIndex ? clock + 1 : clock,
@@ -159,7 +166,10 @@ function tick(node: NodeState): NodeResult {
   return { node: next, events, sent };
 }
 
-function listDeliveries(state: MachineState, processIndex: number): readonly MachineStep[] {
+function listDeliveries(
+  state: RecordableClusterState,
+  processIndex: number,
+): readonly RecordableClusterStep[] {
   const localState = memberAt(state, processIndex);
   const [head, ...inbox] = localState.inbox;
   if (head === undefined) return [];
@@ -219,12 +229,12 @@ const createMessage = (type: MessageType, { id, term }: NodeState, to: NodeId): 
 });
 
 function createStep(
-  state: MachineState,
+  state: RecordableClusterState,
   processIndex: number,
   localState: Member,
   { node, events, sent }: NodeResult,
-  action: MachineStep["action"],
-): MachineStep {
+  action: RecordableClusterStep["action"],
+): RecordableClusterStep {
   const localStates = state.localStates.map((other, i) => {
     const updated = i === processIndex ? { ...localState, node } : other;
     const incoming = sent.filter(({ to }) => to === i + 1);
@@ -236,7 +246,7 @@ function createStep(
   return { action, events, sent, after: { ...state, localStates } };
 }
 
-function memberAt({ localStates }: MachineState, processIndex: number): Member {
+function memberAt({ localStates }: RecordableClusterState, processIndex: number): Member {
   const localState = localStates[processIndex];
   if (localState === undefined) throw new Error(`no member has index ${processIndex}`);
   return localState;

@@ -6,7 +6,11 @@ import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import { etcd314Rules } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
-import type { MachineState, MachineStep, TraceHeader } from "../../traces/trace/record.ts";
+import type {
+  RecordableClusterState,
+  RecordableClusterStep,
+  TraceHeader,
+} from "../../traces/trace/record.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { toyMachine } from "./toy-machine.ts";
 
@@ -31,9 +35,9 @@ const toyHeader: TraceHeader = {
 export function walkToyMachine(
   steps: number,
   choose: (count: number, stepIndex: number) => number,
-): readonly MachineStep[] {
-  const path: MachineStep[] = [];
-  let state: MachineState = toyMachine.initial;
+): readonly RecordableClusterStep[] {
+  const path: RecordableClusterStep[] = [];
+  let state: RecordableClusterState = toyMachine.initial;
   for (let i = 0; i < steps; i += 1) {
     const successors = toyMachine.successors(state);
     const step = successors[choose(successors.length, i)];
@@ -44,7 +48,7 @@ export function walkToyMachine(
   return path;
 }
 
-export const recordToyWalk = (path: readonly MachineStep[]): Trace =>
+export const recordToyWalk = (path: readonly RecordableClusterStep[]): Trace =>
   recordTrace(toyHeader, toyMachine, path);
 
 /** A round has 3 ticks per member until the campaign, 4 deliveries, and 2 more ticks per member. */

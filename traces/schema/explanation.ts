@@ -214,7 +214,7 @@ const expectedEffect = strictObject({ message: text, model: odds });
 export type ExpectedEffect = InferReadonly<typeof expectedEffect>;
 
 const staleReads = strictObject({ message: text, evidence: list(evidence) });
-export type StaleReadRisk = InferReadonly<typeof staleReads>;
+export type StaleReadEvidence = InferReadonly<typeof staleReads>;
 
 const remedy = strictObject({
   action,

@@ -18,7 +18,7 @@ import type {
 } from "../../model/cluster/config.ts";
 import type {
   MemberIdentity,
-  NetworkLink,
+  FaultyLinkWithBothEnds,
   Scenario,
   InitialMemberSpec,
 } from "../../model/cluster/scenarios.ts";
@@ -175,7 +175,7 @@ export const clusterSizeSchema = createIntegerSchema(
 );
 
 const links = Type.Array(
-  exactObject<NetworkLink>({ from: memberNumber, to: memberNumber, oneWay: boolean }),
+  exactObject<FaultyLinkWithBothEnds>({ from: memberNumber, to: memberNumber, oneWay: boolean }),
   {
     maxItems: 20,
   },

@@ -146,7 +146,7 @@ function getValidator(format: Format): ValidateFunction {
 const findTraceClusterError = ({ scenarioSettings: { cluster }, members }: Trace): string | null =>
   cluster === undefined
     ? null
-    : findInitialClusterError(cluster, members, "scenarioSettings.cluster");
+    : findInconsistentInitialState(cluster, members, "scenarioSettings.cluster");
 
 /**
  * Checks that the logs, votes and roles of an initial cluster are consistent, which a schema cannot
@@ -155,7 +155,7 @@ const findTraceClusterError = ({ scenarioSettings: { cluster }, members }: Trace
  * @param location - The prefix of the error message.
  * @returns The first error, or null if there is none.
  */
-export function findInitialClusterError(
+export function findInconsistentInitialState(
   cluster: readonly InitialMemberSpec[],
   members: readonly { readonly name: string }[],
   location: string,

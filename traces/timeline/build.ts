@@ -7,7 +7,7 @@ import { replaceMemberIdsDeeply, interpretRaftLine } from "../logs/history/raft-
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { ExecutionFromLogs } from "./from-logs.ts";
 import { describeTraceAction, summarizeEvents } from "./summarize.ts";
-import { pluralize } from "../util/format.ts";
+import { formatCountWithNoun } from "../util/format.ts";
 import { deriveClientReadEvent, labelReadRequests } from "./reads.ts";
 import { toTraceMessage } from "../trace/record.ts";
 import type {
@@ -318,7 +318,7 @@ function classifyDelivery(
 /** Returns a title such as "Counterexample: election livelock in etcd-3.1.4 (StepDowns)". */
 export function formatTraceTitle({ kind, property, variant, steps, loop, history }: Trace): string {
   if (history !== undefined)
-    return `Execution of ${variant} that matches ${pluralize(history.matchedLines, "log line")}`;
+    return `Execution of ${variant} that matches ${formatCountWithNoun(history.matchedLines, "log line")}`;
   switch (kind) {
     case "counterexample":
       return `Counterexample: ${variant} violates ${property}`;
@@ -345,10 +345,10 @@ export function describeTraceConfiguration({
   const { delay, order, loss, dup, skew } = network;
   const timing =
     typeof delay === "number"
-      ? `bounded delay (${pluralize(delay, "tick")})`
+      ? `bounded delay (${formatCountWithNoun(delay, "tick")})`
       : { sync: "synchronous", async: "asynchronous", lockstep: "lockstep" }[delay];
   const formatLimit = (limit: number, noun: string): string =>
-    limit === 0 ? "none" : `up to ${pluralize(limit, noun)}`;
+    limit === 0 ? "none" : `up to ${formatCountWithNoun(limit, noun)}`;
   return {
     variant,
     scenario,

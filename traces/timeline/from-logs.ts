@@ -9,7 +9,7 @@ import type { LogAnalysis } from "../logs/history/analysis.ts";
 import { replaceMemberIdsDeeply } from "../logs/history/raft-events.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import { orderStepsCausally } from "./logged-messages.ts";
-import type { StepLogLines, LoggedMessageReceipt } from "./logged-messages.ts";
+import type { LogLinesOfStep, LoggedMessageReceipt } from "./logged-messages.ts";
 import { formatDuration } from "../util/format.ts";
 import type { TimelineEvent, LogLineLocation, TimelineLogLine } from "./timeline.ts";
 
@@ -95,7 +95,7 @@ export function reconstructExecutionFromLogs(
 
 /** Returns the events logged by the server rather than by the Raft library. */
 function extractServerEvents(
-  group: StepLogLines,
+  group: LogLinesOfStep,
   term: number | undefined,
   nameOf: NameOf,
 ): readonly TimelineEvent[] {
@@ -111,7 +111,7 @@ function extractServerEvents(
 }
 
 /** Detects the configuration that is loaded at startup, which is not a membership change. */
-const isStartupConfiguration = ({ kind }: TimelineEvent, group: StepLogLines): boolean =>
+const isStartupConfiguration = ({ kind }: TimelineEvent, group: LogLinesOfStep): boolean =>
   kind === "reconfigured" &&
   (isProcessStart(group) ||
     group.some(({ line }) => line.source === "raft" && line.parsed.kind === "newRaft"));
@@ -132,7 +132,7 @@ function findProcessEnds(historyEvents: readonly HistoryEvent[]): ReadonlySet<Hi
 }
 
 /** Groups lines into steps, ordered by their first lines. */
-function groupLines(historyEvents: readonly HistoryEvent[]): readonly StepLogLines[] {
+function groupLines(historyEvents: readonly HistoryEvent[]): readonly LogLinesOfStep[] {
   const groups: [HistoryEvent, ...HistoryEvent[]][] = [];
   const latest = new Map<string, [HistoryEvent, ...HistoryEvent[]]>();
   for (const historyEvent of historyEvents) {
@@ -174,7 +174,7 @@ const predecessorKinds: Partial<Readonly<Record<RaftLineKind, readonly RaftLineK
 };
 
 /** Returns true if the line continues the member's latest step. */
-function continuesStep(group: StepLogLines, historyEvent: HistoryEvent): boolean {
+function continuesStep(group: LogLinesOfStep, historyEvent: HistoryEvent): boolean {
   const [first] = group;
   const last = group.at(-1) ?? first;
   if (first.line.process !== historyEvent.line.process) return false;
@@ -208,14 +208,14 @@ const isRaftStartupKind = (kind: RaftLineKind): boolean =>
  * Returns true if the step adopted a higher term from member `id` without granting or rejecting a
  * vote.
  */
-const adoptsTermFrom = (group: StepLogLines, id: string): boolean =>
+const adoptsTermFrom = (group: LogLinesOfStep, id: string): boolean =>
   group.some(
     ({ line }) =>
       line.source === "raft" && line.parsed.kind === "higherTerm" && line.parsed.fields.from === id,
   ) && !group.some(({ line }) => line.source === "raft" && /Vote$/.test(line.parsed.kind));
 
 /** Returns true if these are the first lines of a process. */
-function isProcessStart([{ member, line }]: StepLogLines): boolean {
+function isProcessStart([{ member, line }]: LogLinesOfStep): boolean {
   const process = member.processes[line.process];
   const isFirst =
     process?.first.file === line.location.file && process.first.line === line.location.line;
@@ -224,7 +224,7 @@ function isProcessStart([{ member, line }]: StepLogLines): boolean {
 
 /** Returns the fields of the member's state that these lines set. */
 function collectStateDelta(
-  group: StepLogLines,
+  group: LogLinesOfStep,
   { interpretations }: LogAnalysis,
   ends: ReadonlySet<HistoryLine>,
 ): PartialMemberState {

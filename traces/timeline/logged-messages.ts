@@ -12,7 +12,7 @@ import { isRaftHistoryEvent } from "../logs/history/causal-order.ts";
 import type { HistoryEvent, CausallyOrderedEvents } from "../logs/history/causal-order.ts";
 
 /** The log lines that one step printed. */
-export type StepLogLines = readonly [HistoryEvent, ...HistoryEvent[]];
+export type LogLinesOfStep = readonly [HistoryEvent, ...HistoryEvent[]];
 
 interface LoggedMessage {
   readonly from: string;
@@ -31,12 +31,12 @@ export interface LoggedMessageReceipt extends LoggedMessage {
 }
 
 interface OrderedStep {
-  readonly group: StepLogLines;
+  readonly group: LogLinesOfStep;
   readonly received: LoggedMessageReceipt | null;
 }
 
 interface PendingStep {
-  readonly group: StepLogLines;
+  readonly group: LogLinesOfStep;
   readonly member: string;
   readonly receipt: (LoggedMessage & { readonly line: HistoryEvent["line"] }) | null;
   /** The messages that the step sends, as "TYPE RECEIVER". A broadcast has the receiver "*". */
@@ -58,7 +58,7 @@ const maxLookahead = 8;
  * and the edges in `sentBy` are preserved. A step is postponed only until its message has been sent.
  */
 export function orderStepsCausally(
-  groups: readonly StepLogLines[],
+  groups: readonly LogLinesOfStep[],
   sentBy: CausallyOrderedEvents["senderByLine"],
 ): readonly OrderedStep[] {
   // Each stack holds a member's remaining steps, with the next one on top.
@@ -137,7 +137,7 @@ export function orderStepsCausally(
   }
 }
 
-function toPendingStep(group: StepLogLines): PendingStep {
+function toPendingStep(group: LogLinesOfStep): PendingStep {
   const member = group[0].member.id;
   const lines = group.filter(isRaftHistoryEvent).map(({ line }) => line);
   const [receipt = null] = lines.flatMap((line) => {

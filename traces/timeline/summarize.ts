@@ -11,7 +11,7 @@ import type {
   ExecutionTimeline,
   TimelineStep,
 } from "./timeline.ts";
-import { formatList, pluralize } from "../util/format.ts";
+import { formatList, formatCountWithNoun } from "../util/format.ts";
 
 /** A one-sentence summary of an inclusive range of steps. */
 export interface StepRangeSummary {
@@ -271,7 +271,7 @@ const faultPhrases = {
 } as const;
 
 const describeTickAdvance = (ticks: number): string =>
-  `and fast-forwards its election timer by ${pluralize(ticks, "tick")}`;
+  `and fast-forwards its election timer by ${formatCountWithNoun(ticks, "tick")}`;
 
 function describeStepDownCause({
   by,
@@ -355,7 +355,7 @@ export function summarizeRoutineSteps(
     } else others.push(description.slice(0, -1));
   }
   const arrivals = Object.entries(countBy(arrived, (noun) => noun)).map(([noun, count]) =>
-    pluralize(count, noun),
+    formatCountWithNoun(count, noun),
   );
   const commits = [...(routineSteps.at(-1)?.after ?? [])].flatMap(([name, { commit }]) =>
     commit === routineSteps[0]?.before.get(name)?.commit
@@ -398,7 +398,7 @@ function describeTicks(
     const elapsedTicks = sumBy(ticks, ({ index, tick }) => tick - (allSteps[index - 1]?.tick ?? 0));
     return elapsedTicks === 0
       ? []
-      : [`${pluralize(elapsedTicks, "tick")} pass${elapsedTicks === 1 ? "es" : ""}`];
+      : [`${formatCountWithNoun(elapsedTicks, "tick")} pass${elapsedTicks === 1 ? "es" : ""}`];
   }
   return [...new Set(counts)].flatMap((count) => {
     const names = up.filter((_, i) => counts[i] === count);

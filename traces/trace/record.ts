@@ -1,5 +1,5 @@
 /**
- * Records an execution of the model as a trace. The checker supplies the model as a `StateMachine`.
+ * Records an execution of the model as a trace. The checker supplies the model as a `RecordableClusterModel`.
  */
 
 import { overrideSearchConfig } from "../../model/cluster/config.ts";
@@ -30,33 +30,33 @@ import type {
 import { isJsonEqual } from "../util/json-diff.ts";
 
 /** The operations that recording and replay need from the model. */
-export interface StateMachine {
+export interface RecordableClusterModel {
   /** The members, in the same order as their local states. */
   readonly members: readonly MemberIdentity[];
-  readonly initial: MachineState;
-  readonly successors: (state: MachineState) => readonly MachineStep[];
+  readonly initial: RecordableClusterState;
+  readonly successors: (state: RecordableClusterState) => readonly RecordableClusterStep[];
   /** Hashes the entire state to 12 hexadecimal digits. */
-  readonly hashOf: (state: MachineState) => string;
+  readonly hashOf: (state: RecordableClusterState) => string;
   /**
    * Returns a key that is equal for states that differ only by a shift of terms and log indexes.
    */
-  readonly canonicalKey: (state: MachineState) => string;
+  readonly canonicalKey: (state: RecordableClusterState) => string;
   /** Returns the names of the bounds that disable steps in this state. */
-  readonly limitingBounds: (state: MachineState) => readonly string[];
+  readonly limitingBounds: (state: RecordableClusterState) => readonly string[];
 }
 
 /** The state of the whole cluster. */
-export interface MachineState {
+export interface RecordableClusterState {
   readonly localStates: readonly Member[];
   readonly shared: ClusterEnvironment;
 }
 
 /** A transition of the cluster, with the events and messages that it produces. */
-export interface MachineStep {
+export interface RecordableClusterStep {
   readonly action: ClusterAction;
   readonly events: readonly RaftEvent[];
   readonly sent: readonly Message[];
-  readonly after: MachineState;
+  readonly after: RecordableClusterState;
 }
 
 /** The configuration of a trace, as in `ModelSetup`, and the result that the trace demonstrates. */
@@ -76,8 +76,8 @@ export interface TraceHeader {
  */
 export function recordTrace(
   header: TraceHeader,
-  machine: StateMachine,
-  path: readonly MachineStep[],
+  machine: RecordableClusterModel,
+  path: readonly RecordableClusterStep[],
   loop: number | null = null,
 ): Trace {
   const { variant, scenario, searchConfig, kind, property, reason } = header;
@@ -103,8 +103,12 @@ export function recordTrace(
 }
 
 /** Converts the machine's initial state to the trace format. */
-export function recordInitialState({ members, initial, hashOf }: StateMachine): TraceInitialState {
-  const nameOf = createMemberNameLookup(members);
+export function recordInitialState({
+  members,
+  initial,
+  hashOf,
+}: RecordableClusterModel): TraceInitialState {
+  const nameOf = createNameLookupByNodeNumber(members);
   const fields = initial.localStates.map((localState) => [
     nameOf(localState.node.id),
     toTraceMemberState(localState, nameOf),
@@ -118,12 +122,12 @@ export function recordInitialState({ members, initial, hashOf }: StateMachine): 
 
 /** Converts a step to the trace format. `wording` selects the etcd version of the log lines. */
 export function recordStep(
-  before: MachineState,
-  { action, events, sent, after }: MachineStep,
-  { members, hashOf }: StateMachine,
+  before: RecordableClusterState,
+  { action, events, sent, after }: RecordableClusterStep,
+  { members, hashOf }: RecordableClusterModel,
   wording: VersionRules["wording"],
 ): TraceStep {
-  const nameOf = createMemberNameLookup(members);
+  const nameOf = createNameLookupByNodeNumber(members);
   const idOf = (node: NodeId): string => (node === 0 ? "0" : identityOf(members, node).id);
   const lines = events.flatMap((event) => formatRaftEvent(event, wording, idOf) ?? []);
   return {
@@ -137,8 +141,8 @@ export function recordStep(
 }
 
 function diffStates(
-  before: MachineState,
-  after: MachineState,
+  before: RecordableClusterState,
+  after: RecordableClusterState,
   nameOf: MemberNameLookup,
 ): TraceStateChanges {
   const diffMember = (localState: Member, processIndex: number): readonly [string, object][] => {
@@ -166,7 +170,7 @@ function diffFields<Fields extends object>(before: Fields, after: Fields): Field
 }
 
 /** Returns a function that maps a member's number to its name, and throws for an unknown number. */
-export const createMemberNameLookup =
+export const createNameLookupByNodeNumber =
   (members: readonly MemberIdentity[]): MemberNameLookup =>
   (node) =>
     identityOf(members, node).name;

@@ -6,12 +6,20 @@ import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { Trace, TraceStep } from "../schema/documents.ts";
 import { findJsonDifference, isJsonEqual } from "../util/json-diff.ts";
-import type { StateMachine, MachineState, MachineStep } from "./record.ts";
+import type {
+  RecordableClusterModel,
+  RecordableClusterState,
+  RecordableClusterStep,
+} from "./record.ts";
 import { recordInitialState, recordStep } from "./record.ts";
 
-export type StepReplayResult =
+export type TraceReplayResult =
   /** `states` holds the initial state and the state after each step. */
-  | { readonly ok: true; readonly steps: number; readonly states: readonly MachineState[] }
+  | {
+      readonly ok: true;
+      readonly steps: number;
+      readonly states: readonly RecordableClusterState[];
+    }
   | ({ readonly ok: false } & ReplayMismatch);
 
 interface ReplayMismatch {
@@ -24,7 +32,7 @@ interface ReplayMismatch {
  * Replays a trace. The machine must be built from the trace's own rules, scenario and
  * configuration.
  */
-export function replayTraceSteps(trace: Trace, machine: StateMachine): StepReplayResult {
+export function replayTraceSteps(trace: Trace, machine: RecordableClusterModel): TraceReplayResult {
   const initialError = findInitialStateMismatch(trace, machine);
   if (initialError !== null) return { ok: false, step: -1, error: initialError };
   const states = [machine.initial];
@@ -71,7 +79,7 @@ function findHistoryError({ history, steps, members, scenarioSettings }: Trace):
 
 function findInitialStateMismatch(
   { scenario, scenarioSettings: { name }, members, initial }: Trace,
-  machine: StateMachine,
+  machine: RecordableClusterModel,
 ): string | null {
   const computed = {
     scenario: name,
@@ -82,14 +90,14 @@ function findInitialStateMismatch(
 }
 
 type StepResult =
-  | { readonly ok: true; readonly after: MachineState }
+  | { readonly ok: true; readonly after: RecordableClusterState }
   | { readonly ok: false; readonly error: string };
 
 /** Replays one step. If its action has several outcomes, the recorded hash selects among them. */
 function replayStep(
   recorded: TraceStep,
-  before: MachineState,
-  machine: StateMachine,
+  before: RecordableClusterState,
+  machine: RecordableClusterModel,
   wording: Trace["rules"]["wording"],
 ): StepResult {
   const successors = machine.successors(before);
@@ -111,8 +119,8 @@ function replayStep(
  */
 function findCycleError(
   trace: Trace,
-  machine: StateMachine,
-  states: readonly MachineState[],
+  machine: RecordableClusterModel,
+  states: readonly RecordableClusterState[],
 ): ReplayMismatch | null {
   const { kind, loop, loopIterations, steps } = trace;
   if (kind !== "lasso" && loop === undefined) return null;
@@ -153,8 +161,8 @@ function findCycleError(
  */
 function findMemberWithoutTick(
   { steps }: Trace,
-  { members }: StateMachine,
-  initialError: MachineState,
+  { members }: RecordableClusterModel,
+  initialError: RecordableClusterState,
   from: number,
   to: number,
 ): string | null {
@@ -193,7 +201,7 @@ function formatJson(value: unknown): string {
  */
 function describeDisabledAction(
   { action, member }: TraceStep,
-  successors: readonly MachineStep[],
+  successors: readonly RecordableClusterStep[],
   limitingBounds: readonly string[],
 ): string {
   const enabled = successors.map((step) => step.action);

@@ -15,7 +15,7 @@ export function formatList(items: readonly string[]): string {
 const maxListedNames = 9;
 
 /** Formats a count with a regular noun: "1 tick", "3 ticks". */
-export const pluralize = (count: number, noun: string): string =>
+export const formatCountWithNoun = (count: number, noun: string): string =>
   `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 /**
@@ -50,7 +50,7 @@ export function wrapText(
 }
 
 /** Formats a number with thousands separators. */
-export const formatCount = (value: number): string => value.toLocaleString("en");
+export const formatWithThousandsSeparators = (value: number): string => value.toLocaleString("en");
 
 /**
  * Formats a Markdown table.

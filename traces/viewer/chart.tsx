@@ -69,7 +69,7 @@ export function OverviewChart({
             label={formatDuration(durationMs)}
           />
         ))}
-        <TimeAxis labels={scale.labels} />
+        <TimeAxisView labels={scale.labels} />
         <i class="cursor" style={{ left: toCssPercent(scale.positions[selected] ?? 0) }} />
       </div>
     </section>
@@ -80,7 +80,7 @@ export function OverviewChart({
 export const toCssPercent = (fraction: number): string => `${(fraction * 100).toFixed(3)}%`;
 
 /** Draws the time axis with its labels. */
-export function TimeAxis({ labels }: { readonly labels: readonly TimeAxisLabel[] }) {
+export function TimeAxisView({ labels }: { readonly labels: readonly TimeAxisLabel[] }) {
   return (
     <div class="axis">
       {labels.map(({ position, label }) => (

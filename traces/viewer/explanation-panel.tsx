@@ -7,7 +7,7 @@ import type {
   RecoveryTimeEstimate,
 } from "../schema/explanation.ts";
 import { compareEpisodesBySeverity } from "../logs/diagnosis/render.ts";
-import { pluralize } from "../util/format.ts";
+import { formatCountWithNoun } from "../util/format.ts";
 import type { ExecutionTimeline } from "../timeline/timeline.ts";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import { DefinitionList, formatStepUrlHash } from "./page-helpers.tsx";
@@ -54,7 +54,7 @@ export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
       ))}
       {collapsed.length === 0 ? null : (
         <details>
-          <summary>{pluralize(collapsed.length, "other episode")}</summary>
+          <summary>{formatCountWithNoun(collapsed.length, "other episode")}</summary>
           {collapsed.map(({ number, began, message }) => (
             <Evidence key={number} message={message} location={began} steps={steps} />
           ))}
@@ -146,7 +146,7 @@ function CauseText({
     <div class="cause">
       <p>{escapeInvisibleCharacters(message)}</p>
       <details open={evidence.length <= maxExpandedEvidence}>
-        <summary>{`Evidence: ${pluralize(evidence.length, "line")}`}</summary>
+        <summary>{`Evidence: ${formatCountWithNoun(evidence.length, "line")}`}</summary>
         {evidence.map((line, i) => (
           <Evidence key={i} message={line.message} location={line} steps={steps} />
         ))}

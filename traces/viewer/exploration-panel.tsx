@@ -3,14 +3,14 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 
 import type { Trace, TraceStep } from "../schema/documents.ts";
-import { pluralize } from "../util/format.ts";
+import { formatCountWithNoun } from "../util/format.ts";
 import { buildTraceTimeline } from "../timeline/build.ts";
 import type { ExecutionTimeline } from "../timeline/timeline.ts";
 import { ToolbarButton, toOneBasedStepNumber, startEmbeddedWorker } from "./page-helpers.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 
 /** A request to the model, which runs in a worker (checker/browser/live.ts). */
-export interface NextStepsRequest {
+export interface EnabledStepsRequest {
   readonly trace: Trace;
   /** The number of trace steps before the branch. */
   readonly after: number;
@@ -20,7 +20,7 @@ export interface NextStepsRequest {
   readonly chosen: readonly number[];
 }
 
-/** The worker's response to a `NextStepsRequest`. */
+/** The worker's response to a `EnabledStepsRequest`. */
 export interface NextStepsResponse {
   /** The steps taken after the branch. */
   readonly taken: readonly TraceStep[];
@@ -65,7 +65,7 @@ export function InteractiveExplorationPanel({
   return (
     <>
       <h2>Explore</h2>
-      <p>{`${pluralize(taken.length, "step")} taken since ${origin}.`}</p>
+      <p>{`${formatCountWithNoun(taken.length, "step")} taken since ${origin}.`}</p>
       <div class="buttons">
         <ToolbarButton
           disabled={taken.length === 0}
@@ -142,10 +142,10 @@ function BranchControls({ exploration, trace, selected }: Omit<ExplorationProps,
 
 interface InteractiveExploration {
   /** The current branch, or null while the original trace is shown. */
-  readonly state: (NextStepsResponse & { readonly request: NextStepsRequest }) | null;
+  readonly state: (NextStepsResponse & { readonly request: EnabledStepsRequest }) | null;
   /** The latest error message, or "". */
   readonly failure: string;
-  readonly send: (request: NextStepsRequest) => void;
+  readonly send: (request: EnabledStepsRequest) => void;
   /** Discards the branch and stops the worker. */
   readonly end: () => void;
 }
@@ -164,7 +164,7 @@ export function useInteractiveExploration(): InteractiveExploration {
     end();
     setFailure(`The model failed: ${message}`);
   };
-  const send = (request: NextStepsRequest): void => {
+  const send = (request: EnabledStepsRequest): void => {
     engine.current ??= startEmbeddedWorker("engine");
     engine.current
       .then((worker) => {

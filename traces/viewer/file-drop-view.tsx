@@ -5,7 +5,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { Result } from "../util/result.ts";
 import { DefinitionList, PageLayout, ToolbarButton, startEmbeddedWorker } from "./page-helpers.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
-import type { PageHeader, ExecutionPageData } from "./page-data.ts";
+import type { PageHeaderData, ExecutionPageData } from "./page-data.ts";
 import { ExecutionViewer } from "./execution-viewer.tsx";
 import { SaveReportButton } from "./export-buttons.tsx";
 
@@ -21,7 +21,7 @@ export const RootPageComponent = ({ data }: { readonly data: EmbeddedPageData })
   data.kind === "open" ? <FileDropView {...data} /> : <ExecutionViewer data={data} />;
 
 /** The header of the file picker. */
-export const fileDropPageHeader: PageHeader = {
+export const fileDropPageHeader: PageHeaderData = {
   title: "Analyze etcd logs",
   paragraphs: [
     {

@@ -6,10 +6,10 @@
 import type { Explanation } from "../schema/explanation.ts";
 import type { Trace } from "../schema/documents.ts";
 import type { LogHistory } from "../logs/history/history.ts";
-import { formatDuration, pluralize } from "../util/format.ts";
+import { formatDuration, formatCountWithNoun } from "../util/format.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../timeline/timeline.ts";
 import { buildLogTimeline, buildTraceTimeline } from "../timeline/build.ts";
-import { TimeAxis, IntervalBar, MemberTermStrips, toCssPercent } from "./chart.tsx";
+import { TimeAxisView, IntervalBar, MemberTermStrips, toCssPercent } from "./chart.tsx";
 import { buildLogPageData, findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageLink } from "./page-data.ts";
 import { EventIcon, iconLabelOf } from "./icons.tsx";
@@ -28,7 +28,7 @@ export interface IncidentReport {
   /** A sentence that states how much of the log the model reproduces. */
   readonly reproduction: string;
   readonly fix: string;
-  readonly verdicts: VerdictTable;
+  readonly verdicts: VerdictTableData;
   /** The bounds of the verdicts, and what was not checked, with the command that would check it. */
   readonly bounds: readonly {
     readonly label: string;
@@ -43,14 +43,14 @@ export interface IncidentReport {
   readonly otherTraces: readonly IncidentReportTrace[];
 }
 
-export interface VerdictTable {
+export interface VerdictTableData {
   /** The heading of the column of row labels. */
   readonly caption: string;
   readonly columns: readonly string[];
-  readonly rows: readonly { readonly label: string; readonly cells: readonly VerdictCell[] }[];
+  readonly rows: readonly { readonly label: string; readonly cells: readonly VerdictCellData[] }[];
 }
 
-export interface VerdictCell {
+export interface VerdictCellData {
   readonly text: string;
   /** The status is absent for a measurement, which neither passes nor fails. */
   readonly status?: "pass" | "fail" | "unknown";
@@ -110,7 +110,7 @@ export function IncidentReportView({ report }: { readonly report: IncidentReport
   );
 }
 
-function VerdictTableView({ caption, columns, rows }: VerdictTable) {
+function VerdictTableView({ caption, columns, rows }: VerdictTableData) {
   return (
     <table class="verdicts">
       <thead>
@@ -222,7 +222,7 @@ function TimelineComparison({ report }: { readonly report: IncidentReport }) {
       <div class="chart" aria-hidden="true">
         <div class="chart-names" />
         <div class="chart-lanes">
-          <TimeAxis labels={labels} />
+          <TimeAxisView labels={labels} />
         </div>
       </div>
       <figcaption>
@@ -276,8 +276,8 @@ function TrackView({
     election !== undefined && winner?.role === "leader" && timeline.loop === null;
   const outageMs = (election?.timeMs ?? originMs) - originMs;
   const summary = [
-    pluralize(stepsWith("campaign").length, "election round"),
-    pluralize(stepsWith("deposed").length, "step-down"),
+    formatCountWithNoun(stepsWith("campaign").length, "election round"),
+    formatCountWithNoun(stepsWith("deposed").length, "step-down"),
   ];
   if (hasRecovered)
     summary.push(`${election.member} leads term ${winner.term} after ${formatDuration(outageMs)}`);

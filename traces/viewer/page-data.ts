@@ -11,7 +11,7 @@ import { analyzeLogHistory } from "../logs/history/analysis.ts";
 import type { LogAnalysis } from "../logs/history/analysis.ts";
 import { reconstructExecutionFromLogs } from "../timeline/from-logs.ts";
 import type { ExecutionFromLogs } from "../timeline/from-logs.ts";
-import { pluralize } from "../util/format.ts";
+import { formatCountWithNoun } from "../util/format.ts";
 import type { ExecutionTimeline } from "../timeline/timeline.ts";
 import { describeTraceConfiguration, formatTraceTitle } from "../timeline/build.ts";
 
@@ -86,7 +86,7 @@ export function findStepForLogLine(
   return found;
 }
 
-export interface PageHeader {
+export interface PageHeaderData {
   readonly title: string;
   /** The paragraphs below the title. A label may be empty. */
   readonly paragraphs: readonly { readonly label: string; readonly text: string }[];
@@ -95,12 +95,12 @@ export interface PageHeader {
   readonly links?: readonly PageLink[];
 }
 
-export const buildPageHeader = (data: ExecutionPageData): PageHeader =>
+export const buildPageHeader = (data: ExecutionPageData): PageHeaderData =>
   data.kind === "trace"
     ? buildTraceHeader(data.trace, data.options)
     : { ...buildLogHeader(data.explanation), links: data.options?.links ?? [] };
 
-function buildLogHeader(explanation: Explanation): PageHeader {
+function buildLogHeader(explanation: Explanation): PageHeaderData {
   const { members } = explanation;
   const [first, ...paragraphs] = listDiagnosisParagraphs(explanation);
   const names = members.map(({ name, version }) =>
@@ -113,12 +113,12 @@ function buildLogHeader(explanation: Explanation): PageHeader {
   };
 }
 
-function buildTraceHeader(trace: Trace, options?: ReportPageOptions): PageHeader {
+function buildTraceHeader(trace: Trace, options?: ReportPageOptions): PageHeaderData {
   const { scenario, steps, reason, property, members, loop } = trace;
   const length =
     loop === undefined
-      ? pluralize(steps.length, "step")
-      : `${pluralize(loop, "step")}, then a cycle of ${pluralize((steps.length - loop) / 2, "step")}`;
+      ? formatCountWithNoun(steps.length, "step")
+      : `${formatCountWithNoun(loop, "step")}, then a cycle of ${formatCountWithNoun((steps.length - loop) / 2, "step")}`;
   const detail = reason.replace(`${property}: `, "");
   const startsWithName = members.some(({ name }) => detail.startsWith(name));
   let finding = `${startsWithName ? detail : upperFirst(detail)}.`;

@@ -4,9 +4,9 @@ import type { ComponentChildren, ComponentProps } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 
 import { escapeInvisibleCharacters } from "./page-data.ts";
-import type { PageHeader } from "./page-data.ts";
+import type { PageHeaderData } from "./page-data.ts";
 
-interface PageLayoutProps extends PageHeader {
+interface PageLayoutProps extends PageHeaderData {
   /** Buttons beside the title. */
   readonly tools?: ComponentChildren;
   readonly children: ComponentChildren;

@@ -1,7 +1,7 @@
 /** Renders the side panel's tabs for the details of a step and for the summary of a trace. */
 
 import type { Trace } from "../schema/documents.ts";
-import { pluralize } from "../util/format.ts";
+import { formatCountWithNoun } from "../util/format.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { MessageArrow, ExecutionTimeline, TimelineStep } from "../timeline/timeline.ts";
 import { describeTraceConfiguration } from "../timeline/build.ts";
@@ -109,7 +109,7 @@ function MessageList({
   if (arrows.length === 0) return null;
   return (
     <details open={first === last}>
-      <summary>{pluralize(arrows.length, "message")}</summary>
+      <summary>{formatCountWithNoun(arrows.length, "message")}</summary>
       <ul class="messages">
         {arrows.map((arrow, i) => {
           const { from, to, type, term, reject, endStep, outcome } = arrow;
@@ -169,7 +169,7 @@ function formatLease(
   if (electionElapsed === undefined || electionTick === null) return "?";
   if (!hasLeases || lead == null || role === "leader") return "none";
   const remaining = electionTick - electionElapsed;
-  return remaining > 0 ? `${pluralize(remaining, "tick")} left` : "expired";
+  return remaining > 0 ? `${formatCountWithNoun(remaining, "tick")} left` : "expired";
 }
 
 function formatValue(value: unknown): string {

@@ -9,7 +9,7 @@ import { Interner } from "../../explore/interner.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import { flagStatesReachingTargets } from "./distribution.ts";
 import type { MarkovChain, MarkovTransition } from "./distribution.ts";
-import { connectRestartedMembers, tickAndDeliverAll } from "./schedule.ts";
+import { applyRestartTickAdvance, tickAndDeliverAll } from "./schedule.ts";
 import type { TickOutcome } from "./schedule.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 
@@ -48,7 +48,7 @@ export function createMarkovChainBuilder(
   };
   const [{ localStates }] = cluster.initial;
   const initial = states.idOfState(localStates);
-  const initialTransitions = toTransitions(connectRestartedMembers(cluster, localStates));
+  const initialTransitions = toTransitions(applyRestartTickAdvance(cluster, localStates));
   const noEvents = { probability: 1, elections: 0, campaigns: 0, stepDowns: 0 };
   const listRoundTransitions = (
     state: number,

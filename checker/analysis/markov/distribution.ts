@@ -129,7 +129,7 @@ export function scaleDistributionToTimeout(
 }
 
 /** Returns the error of the mean of `a` relative to that of `b`, or 0 if the mean of `b` is 0. */
-export function computeRelativeMeanError(
+export function computeRelativeErrorOfMean(
   a: LastElectionDistribution,
   b: LastElectionDistribution,
 ): number {

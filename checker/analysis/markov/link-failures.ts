@@ -5,7 +5,7 @@
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { findWorstCasePath } from "../worst-case.ts";
-import { flagBackwardReachable, flagStatesWithEdge, findSccsCached } from "../scc.ts";
+import { propagateFlagsToPredecessors, flagStatesWithEdge, findSccsCached } from "../scc.ts";
 import {
   RandomTickOrderExplorer,
   stableStateId,
@@ -18,8 +18,12 @@ import type {
 } from "./random-tick-order.ts";
 import { computeMeanTicks, computeQuantileTicks } from "./distribution.ts";
 import type { TickDistribution } from "./distribution.ts";
-import { canDeliverBetween, createTimerAbstraction, electionTimerOf } from "./timer-abstraction.ts";
-import type { ClusterFactory, ElectionTimer } from "./timer-abstraction.ts";
+import {
+  canDeliverBetween,
+  createUntimedStateSpace,
+  electionTimerOf,
+} from "./timer-abstraction.ts";
+import type { ClusterForTimeoutFactory, ElectionTimer } from "./timer-abstraction.ts";
 import { isGraphFullyExplored } from "../paths.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
@@ -47,15 +51,15 @@ const initialStateLimit = 8_000;
  * the graph is complete or the worst case is known to be unbounded.
  */
 export function computeStabilizationTimes(
-  createCluster: ClusterFactory,
+  createCluster: ClusterForTimeoutFactory,
   electionTick: number,
   maxStates: number,
 ): StabilizationTimes {
   const cluster = createCluster(electionTick, "none");
   const [{ localStates }] = cluster.initial;
-  const members = markUnreachableMembersDown(localStates);
+  const members = markIrrelevantMembersDown(localStates);
   const up = [...members.keys()].filter((processIndex) => members[processIndex]?.up === true);
-  const abstraction = createTimerAbstraction(createCluster, members);
+  const abstraction = createUntimedStateSpace(createCluster, members);
   const tickTable = createTickTransitionTable(abstraction, cluster.processCount, cluster.rules);
   const search = new RandomTickOrderExplorer(
     abstraction,
@@ -187,7 +191,7 @@ function findStatesThatMayStabilize(graph: TickRoundGraph["graph"]): Uint8Array 
     0,
     (_labels, to) => to === stableStateId || to >= graph.states,
   );
-  flagBackwardReachable(graph, findSccsCached(graph, 0), 0, flags);
+  propagateFlagsToPredecessors(graph, findSccsCached(graph, 0), 0, flags);
   return flags;
 }
 
@@ -213,7 +217,7 @@ export const findQuorumConnectedMembers = (members: readonly Member[]): readonly
   );
 
 /** Marks as down the members that cannot influence any possible leader, even indirectly. */
-export function markUnreachableMembersDown(members: readonly Member[]): readonly Member[] {
+export function markIrrelevantMembersDown(members: readonly Member[]): readonly Member[] {
   const reached = new Set(findQuorumConnectedMembers(members));
   for (const from of reached) {
     for (const to of members.keys()) {

@@ -7,12 +7,12 @@
 import type { StateGraph } from "../../explore/graph.ts";
 import {
   outOfBoundsStateId,
-  concretizeTimer,
+  applyAbstractTickToTimer,
   computeNextTickExpiryProbability,
   classifyTimerRegion,
   timerRegionRepresentatives,
 } from "./timer-abstraction.ts";
-import type { TimerAbstraction, TimerRegion, ElectionTimer } from "./timer-abstraction.ts";
+import type { UntimedStateSpace, TimerRegion, ElectionTimer } from "./timer-abstraction.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 
 /** The id that represents all stable states. State 0 is an artificial initial state. */
@@ -54,7 +54,7 @@ function addProbability(distribution: StateDistribution, state: number, probabil
  * likely.
  */
 export class RandomTickOrderExplorer {
-  readonly #abstraction: TimerAbstraction;
+  readonly #abstraction: UntimedStateSpace;
   readonly #table: TickTransitionTable;
   readonly #isStable: StabilityPredicate;
   /** The indexes of the running members. `#allRunning` is the same set as a bit mask. */
@@ -73,7 +73,7 @@ export class RandomTickOrderExplorer {
   readonly #probabilities: number[] = [];
 
   constructor(
-    abstraction: TimerAbstraction,
+    abstraction: UntimedStateSpace,
     tickTable: TickTransitionTable,
     isStable: StabilityPredicate,
     processIndexes: readonly number[],
@@ -253,7 +253,7 @@ const regions = Object.keys(timerRegionRepresentatives) as readonly TimerRegion[
 const expiringRegion = regions.indexOf("expiring");
 
 export function createTickTransitionTable(
-  abstraction: TimerAbstraction,
+  abstraction: UntimedStateSpace,
   processCount: number,
   { electionTick }: RaftRules,
 ): TickTransitionTable {
@@ -358,7 +358,7 @@ function enumerateTimers(
  * timer region in two bits.
  */
 function createOutcomeCache(
-  abstraction: TimerAbstraction,
+  abstraction: UntimedStateSpace,
   processCount: number,
   electionTick: number,
   timers: readonly ElectionTimer[],
@@ -371,7 +371,7 @@ function createOutcomeCache(
     if (cached !== undefined) return cached;
     const codeMap = Int32Array.from(timers, (before) => {
       // Timers outside the region give invalid results, which are never read.
-      const { elapsed, timeout, isOpen } = concretizeTimer(
+      const { elapsed, timeout, isOpen } = applyAbstractTickToTimer(
         after,
         timerRegionRepresentatives[region],
         before,

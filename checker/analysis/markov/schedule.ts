@@ -41,7 +41,7 @@ export function tickAndDeliverAll(
  * Fast-forwards the election ticks of restarted members, as etcd does once their peers connect, and
  * delivers all resulting messages.
  */
-export function connectRestartedMembers(
+export function applyRestartTickAdvance(
   cluster: ClusterTransitionSystem,
   members: readonly Member[],
 ): readonly TickOutcome[] {

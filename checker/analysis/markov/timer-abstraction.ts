@@ -36,7 +36,7 @@ interface AbstractTickOutcome {
 export const outOfBoundsStateId = -1;
 
 /** Numbers the untimed states of a cluster, and computes the effect of a tick on each. */
-export interface TimerAbstraction {
+export interface UntimedStateSpace {
   readonly untimedIdOf: (members: readonly Member[]) => number;
   readonly membersOf: (untimed: number) => readonly Member[];
   readonly isLeader: (untimed: number, processIndex: number) => boolean;
@@ -74,7 +74,7 @@ export const timerRegionRepresentatives = {
 export type TimerRegion = keyof typeof timerRegionRepresentatives;
 
 /** Creates the cluster for an election timeout, with or without symmetry. */
-export type ClusterFactory = (
+export type ClusterForTimeoutFactory = (
   electionTick: number,
   symmetry: "none" | "members",
 ) => ClusterTransitionSystem;
@@ -83,10 +83,10 @@ export type ClusterFactory = (
  * Creates the abstraction for a cluster that starts with `initialMembers`. Crashed members stay
  * down.
  */
-export function createTimerAbstraction(
-  createCluster: ClusterFactory,
+export function createUntimedStateSpace(
+  createCluster: ClusterForTimeoutFactory,
   initialMembers: readonly Member[],
-): TimerAbstraction {
+): UntimedStateSpace {
   const cluster = createCluster(referenceElectionTick, "none");
   const states = createCanonicalStateTable(cluster);
   const untimedIdOf = (members: readonly Member[]): number =>
@@ -140,8 +140,8 @@ const withRepresentativeTimer = mapValues(timerRegionRepresentatives, (timer) =>
 function findSymmetries(
   { canonical }: ClusterTransitionSystem,
   initialMembers: readonly Member[],
-  untimedIdOf: TimerAbstraction["untimedIdOf"],
-  membersOf: TimerAbstraction["membersOf"],
+  untimedIdOf: UntimedStateSpace["untimedIdOf"],
+  membersOf: UntimedStateSpace["membersOf"],
 ): readonly MemberSymmetry[] {
   const indexes = [...initialMembers.keys()];
   return (canonical?.symmetries ?? []).flatMap(({ processIndexes, apply }) => {
@@ -200,7 +200,7 @@ export function classifyTimerRegion(
  * Applies a tick to the concrete timer `before`, given that it changed `representative` into
  * `after`.
  */
-export function concretizeTimer(
+export function applyAbstractTickToTimer(
   after: ElectionTimer,
   representative: ElectionTimer,
   before: ElectionTimer,

@@ -35,7 +35,7 @@ import {
 } from "../renumber.ts";
 import { findStepResultProblem } from "../result-schema.ts";
 import { VariantModuleError, describeFirstDifference } from "../step-call.ts";
-import type { InputWithChosenTimeouts, ConcreteStepFunction } from "../step-call.ts";
+import type { InputWithChosenTimeouts, ConcreteTimeoutStepFunction } from "../step-call.ts";
 import type { EtcdDriverConnection } from "./connection.ts";
 import { UsageError } from "../../usage-error.ts";
 
@@ -57,7 +57,7 @@ const shortenedGap = 5;
 export function createEtcdLibraryStep(
   name: string,
   driver: EtcdDriverConnection,
-): ConcreteStepFunction {
+): ConcreteTimeoutStepFunction {
   const checkedRules = new WeakSet<RaftRules>();
   return (node, input, rules) => {
     if (!checkedRules.has(rules)) rejectOtherRules(name, rules);
@@ -74,7 +74,7 @@ export function createEtcdLibraryStep(
     );
     const inFlight = short.input.kind === "deliver" ? [short.input.message] : [];
     const response = driver.request({
-      ...createEtcdDriverHeader([short.node], inFlight, rules),
+      ...createDriverSetStateRequest([short.node], inFlight, rules),
       action: { node: node.id, draws: input.draws, ...toDriverAction(short.input) },
     });
     if ("refused" in response)
@@ -119,8 +119,8 @@ const indexInPanic = /(?<=(?:commit|committed|Index|pplied|after)\(|entry )\d+/g
 /** Wraps the library's step so that it throws a `VariantModuleError` where the model's step differs. */
 export function withModelConformanceCheck(
   name: string,
-  libraryStep: ConcreteStepFunction,
-): ConcreteStepFunction {
+  libraryStep: ConcreteTimeoutStepFunction,
+): ConcreteTimeoutStepFunction {
   return (node, input, rules) => {
     const result = libraryStep(node, input, rules);
     const actual = withLogLines(result, rules);
@@ -140,7 +140,7 @@ function withLogLines({ events, ...result }: RaftStepResult, { wording }: RaftRu
 }
 
 /** Builds the request that puts the driver's nodes and network into a given state. */
-export function createEtcdDriverHeader(
+export function createDriverSetStateRequest(
   nodes: readonly NodeState[],
   inFlight: readonly Message[],
   rules: RaftRules,

@@ -17,7 +17,7 @@ import { createAsyncNetworkSetup } from "../../../checker/check/evaluate-async-s
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
+import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import { mutantVariants } from "../../../model/cluster/variants.ts";
 import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { noNode, noTerm, previousIndex } from "../../../model/raft/ids.ts";
@@ -238,7 +238,7 @@ const hiddenBugs: Record<string, StepFunction> = {
 /** Runs the search until it suspects an invariant or finds an assumption broken. */
 function findsProblem(buggyStep: StepFunction, maxEntries: number): boolean {
   const { variant, scenario } = createAsyncNetworkSetup("etcd-3.5");
-  const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
   const local = new MemberClosureCache(
     { rules, isBuiltIn: true, step: (node, input) => buggyStep(node, input, rules) },
     maxEntries,

@@ -8,7 +8,7 @@ import {
   mixDistributions,
   computeTailProbability,
   probabilityTolerance,
-  computeRelativeMeanError,
+  computeRelativeErrorOfMean,
   scaleDistributionToTimeout,
   secondsToTicks,
   toTickDistribution,
@@ -118,10 +118,10 @@ test("scaling interpolates between ticks and keeps the mass at zero", () => {
     distribution: [0.2, 0.04, 0.08, 0.2, 0.32, 0.16, 0],
   });
   assertApproximatelyEqual(
-    computeRelativeMeanError(buildDistribution([0, 0.5, 0.5]), buildDistribution([0, 0, 1])),
+    computeRelativeErrorOfMean(buildDistribution([0, 0.5, 0.5]), buildDistribution([0, 0, 1])),
     0.25,
   );
-  assert.equal(computeRelativeMeanError(original, buildDistribution([1])), 0);
+  assert.equal(computeRelativeErrorOfMean(original, buildDistribution([1])), 0);
 });
 
 test("measures the time until the last election before the goal state", () => {

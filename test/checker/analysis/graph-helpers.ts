@@ -11,7 +11,7 @@ import type { StateGraph } from "../../../checker/explore/graph.ts";
 export type LabelledEdge = readonly [source: number, target: number, labels: number];
 
 /** Builds a graph from an edge list. Edges with the same source keep their order. */
-export function buildStateGraph(states: number, edges: readonly LabelledEdge[]): StateGraph {
+export function buildGraphFromEdges(states: number, edges: readonly LabelledEdge[]): StateGraph {
   const sorted = edges.toSorted(([a], [b]) => a - b);
   const starts = new Int32Array(states + 1);
   for (let state = 1; state <= states; state += 1) {
@@ -68,7 +68,7 @@ function renumberBreadthFirst(edges: readonly LabelledEdge[]): StateGraph {
       if (source === from && !order.includes(target)) order.push(target);
     }
   }
-  return buildStateGraph(
+  return buildGraphFromEdges(
     order.length,
     edges.map(([source, target, labels]) => [order.indexOf(source), order.indexOf(target), labels]),
   );
@@ -76,7 +76,7 @@ function renumberBreadthFirst(edges: readonly LabelledEdge[]): StateGraph {
 
 /** Returns the partial graph of a search that stopped after expanding `states` states. */
 export const truncateGraph = (graph: StateGraph, states: number): StateGraph =>
-  buildStateGraph(
+  buildGraphFromEdges(
     states,
     listGraphEdges(graph).filter(([source]) => source < states),
   );

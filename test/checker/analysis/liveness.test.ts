@@ -21,7 +21,7 @@ import {
   listGraphEdges,
   arbitraryStateGraph,
   arbitraryStateFlags,
-  buildStateGraph,
+  buildGraphFromEdges,
   computeTransitiveClosure,
 } from "./graph-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
@@ -31,7 +31,7 @@ const { campaign, stepDown, election, fault, time } = edgeLabelBits;
 const livenessOptions = { time, faults: fault };
 
 test("reports a cycle outside the good states on which time passes", () => {
-  const graph = buildStateGraph(4, [
+  const graph = buildGraphFromEdges(4, [
     [0, 1, fault],
     [0, 3, 0],
     [1, 2, 0],
@@ -47,7 +47,7 @@ test("reports a cycle outside the good states on which time passes", () => {
 });
 
 test("ignores a cycle on which no time passes", () => {
-  const graph = buildStateGraph(3, [
+  const graph = buildGraphFromEdges(3, [
     [0, 1, 0],
     [1, 0, campaign],
     [1, 2, time],
@@ -58,7 +58,7 @@ test("ignores a cycle on which no time passes", () => {
 });
 
 test("ignores a cycle that needs a fault", () => {
-  const graph = buildStateGraph(2, [
+  const graph = buildGraphFromEdges(2, [
     [0, 0, time | fault],
     [0, 1, time],
   ]);
@@ -67,7 +67,7 @@ test("ignores a cycle that needs a fault", () => {
 });
 
 test("reports deadlocks and Zeno executions as stuck", () => {
-  const graph = buildStateGraph(6, [
+  const graph = buildGraphFromEdges(6, [
     [0, 1, time],
     [0, 2, time],
     [0, 3, time],
@@ -82,7 +82,7 @@ test("reports deadlocks and Zeno executions as stuck", () => {
 });
 
 test("does not count a goal as reachable through a fault", () => {
-  const graph = buildStateGraph(3, [
+  const graph = buildGraphFromEdges(3, [
     [0, 1, 0],
     [0, 2, 0],
     [1, 2, fault],
@@ -247,7 +247,7 @@ test("handles long chains and rings without recursion", () => {
 const stabilityOptions = { destabilizing: campaign | stepDown, faults: fault };
 
 test("a leader is stable if only a fault can make it step down", () => {
-  const graph = buildStateGraph(5, [
+  const graph = buildGraphFromEdges(5, [
     [0, 1, campaign | election],
     [1, 2, time],
     [1, 0, stepDown],
@@ -263,7 +263,7 @@ test("a leader is stable if only a fault can make it step down", () => {
 });
 
 test("a state is not stable if a destabilizing edge is reachable from it", () => {
-  const graph = buildStateGraph(3, [
+  const graph = buildGraphFromEdges(3, [
     [0, 1, time],
     [1, 2, campaign],
   ]);

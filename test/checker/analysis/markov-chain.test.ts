@@ -10,18 +10,18 @@ import {
   computeStabilizationTimes,
   createStabilityPredicate,
   findQuorumConnectedMembers,
-  markUnreachableMembersDown,
+  markIrrelevantMembersDown,
 } from "../../../checker/analysis/markov/link-failures.ts";
 import { createTickTransitionTable } from "../../../checker/analysis/markov/random-tick-order.ts";
 import {
-  connectRestartedMembers,
+  applyRestartTickAdvance,
   computeFreeRunningExpiryProbability,
   tickAndDeliverAll,
 } from "../../../checker/analysis/markov/schedule.ts";
 import {
   canDeliverBetween,
-  concretizeTimer,
-  createTimerAbstraction,
+  applyAbstractTickToTimer,
+  createUntimedStateSpace,
   electionTimerOf,
   outOfBoundsStateId,
   computeNextTickExpiryProbability,
@@ -29,9 +29,9 @@ import {
   timerRegionRepresentatives,
 } from "../../../checker/analysis/markov/timer-abstraction.ts";
 import type {
-  ClusterFactory,
+  ClusterForTimeoutFactory,
   ElectionTimer,
-  TimerAbstraction,
+  UntimedStateSpace,
 } from "../../../checker/analysis/markov/timer-abstraction.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -119,7 +119,7 @@ test("a free-running timer has a different distribution after contact with a lea
 
 test("restarted members fast-forward their timers as soon as their peers connect", () => {
   const connect = (...members: MemberFieldOverrides[]) =>
-    connectRestartedMembers(createCluster(members), buildMembers(members));
+    applyRestartTickAdvance(createCluster(members), buildMembers(members));
   const restarted = { pendingAdvanceTicks: 3, lead: 0 };
   const waiting = { pendingAdvanceTicks: 3, node: { electionElapsed: 0 } };
   assertFieldsEqual(
@@ -222,22 +222,25 @@ test("timer regions preserve the effect of a tick on a timer", () => {
   const ticked = { ...pastElectionTick, elapsed: pastElectionTick.elapsed + 1 };
   assert.deepEqual(
     [timer(5, 8), timer(5, 6), timer(7, 8)].map((before) =>
-      concretizeTimer(ticked, pastElectionTick, before, 5),
+      applyAbstractTickToTimer(ticked, pastElectionTick, before, 5),
     ),
     [timer(6, 8), timer(6, 7), timer(8, 9, false)],
   );
   assert.deepEqual(
-    concretizeTimer({ ...pastElectionTick, elapsed: 0 }, pastElectionTick, timer(5, 8), 5),
+    applyAbstractTickToTimer({ ...pastElectionTick, elapsed: 0 }, pastElectionTick, timer(5, 8), 5),
     timer(0, 8),
   );
   assert.deepEqual(
-    concretizeTimer({ ...expiring, elapsed: 0 }, expiring, timer(5, 6), 5),
+    applyAbstractTickToTimer({ ...expiring, elapsed: 0 }, expiring, timer(5, 6), 5),
     timer(0, 6, false),
   );
 });
 
 const createFactory =
-  (members: MemberFieldOverrides[], rules: FieldOverrides<RaftRules> = {}): ClusterFactory =>
+  (
+    members: MemberFieldOverrides[],
+    rules: FieldOverrides<RaftRules> = {},
+  ): ClusterForTimeoutFactory =>
   (electionTick, symmetry) =>
     createCluster(
       members.map((member) => ({ ...member, timeout: electionTick })),
@@ -255,7 +258,7 @@ test("the table of abstract ticks agrees with concrete ticks", () => {
     timer(8, 9, false),
   ];
   for (const preVote of [false, true]) {
-    const abstraction = createTimerAbstraction(
+    const abstraction = createUntimedStateSpace(
       createFactory([], { preVote }),
       buildMembers([{}, {}, down]),
     );
@@ -301,7 +304,7 @@ test("the table of abstract ticks agrees with concrete ticks", () => {
 
 test("a symmetry must preserve the links and must not move crashed members", () => {
   const createAbstraction = (...members: MemberFieldOverrides[]) =>
-    createTimerAbstraction(createFactory(members), buildMembers(members));
+    createUntimedStateSpace(createFactory(members), buildMembers(members));
   assert.equal(createAbstraction({}, {}, {}).symmetries.length, 5);
   assertFieldsEqual(createAbstraction(buildBrokenLinkFields(3), {}, {}).symmetries, [
     { processIndexes: [2, 1, 0] },
@@ -326,10 +329,10 @@ test("marks as down the members whose messages cannot reach any possible leader"
     [1, 2],
   ]);
   assert.deepEqual(
-    markUnreachableMembersDown(cannotSend),
+    markIrrelevantMembersDown(cannotSend),
     cannotSend.with(0, { ...cannotSend[0]!, ...down }),
   );
-  assert.deepEqual(markUnreachableMembersDown(cannotReceive), cannotReceive);
+  assert.deepEqual(markIrrelevantMembersDown(cannotReceive), cannotReceive);
   assertAcceptsAndRejects(
     ([from, to]: [number, number]) =>
       canDeliverBetween(buildMembers([buildBrokenLinkFields(2, 4), {}, {}, down]), from, to),
@@ -453,8 +456,8 @@ test("without leases, an isolated leader is replaced at the first timeout", () =
 
 test("the table of abstract ticks caches each state and member separately", () => {
   let calls = 0;
-  const abstraction: TimerAbstraction = {
-    ...createTimerAbstraction(createFactory([]), []),
+  const abstraction: UntimedStateSpace = {
+    ...createUntimedStateSpace(createFactory([]), []),
     isLeader: () => true,
     listTickOutcomes: () => {
       calls += 1;
@@ -469,7 +472,7 @@ test("the table of abstract ticks caches each state and member separately", () =
 });
 
 test("an outcome whose id is too large to be packed exactly counts as out of bounds", () => {
-  const abstraction = createTimerAbstraction(createFactory([]), []);
+  const abstraction = createUntimedStateSpace(createFactory([]), []);
   // Five members with 140 timer codes each leave room for ids up to 2^53 / 140^5.
   const largestId = 167_473;
   const table = createTickTransitionTable(

@@ -10,10 +10,14 @@ import {
 } from "../../../checker/analysis/paths.ts";
 import {
   analyzeProgressProperties,
-  canKeepInitialLeader,
+  canStabilizeWithoutElection,
 } from "../../../checker/analysis/progress.ts";
 import type { ClusterSearchResult } from "../../../checker/analysis/progress.ts";
-import { findSccs, findSccsCached, flagBackwardReachable } from "../../../checker/analysis/scc.ts";
+import {
+  findSccs,
+  findSccsCached,
+  propagateFlagsToPredecessors,
+} from "../../../checker/analysis/scc.ts";
 import { findWorstCasePath } from "../../../checker/analysis/worst-case.ts";
 import { livenessPropertyNames, worstCaseMetrics } from "../../../checker/properties/properties.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
@@ -29,7 +33,7 @@ import {
   buildBrokenLinkFields,
 } from "../../support/builders.ts";
 import type { MemberFieldOverrides } from "../../support/builders.ts";
-import { buildStateGraph } from "./graph-helpers.ts";
+import { buildGraphFromEdges } from "./graph-helpers.ts";
 import type { LabelledEdge } from "./graph-helpers.ts";
 
 const { campaign, stepDown, election, fault, time } = edgeLabelBits;
@@ -46,7 +50,7 @@ function buildSearch(
   const members = states.map(buildMembers);
   const shared = createInitialEnvironment([], zeroFaultBudgets, buildSearchConfig());
   const result: Partial<ClusterSearchResult> = {
-    graph: buildStateGraph(states.length, edges),
+    graph: buildGraphFromEdges(states.length, edges),
     frontier: 0,
     boundHits: {},
     stateAt: (state) => ({ localStates: members[state]!, shared }),
@@ -193,7 +197,7 @@ test("a step-down is a disruption only if a stale member caused it", () => {
 
 test("the initial leader can be kept if a stable state is reachable without an election", () => {
   const canKeep = (edges: LabelledEdge[], haveFaultsEnded = true) =>
-    canKeepInitialLeader(
+    canStabilizeWithoutElection(
       buildSearch([withLeader, leaderless, withLeader], [[0, 1, 0], ...edges]),
       () => haveFaultsEnded,
     );
@@ -201,7 +205,10 @@ test("the initial leader can be kept if a stable state is reachable without an e
   assert.equal(canKeep([[1, 2, time]], false), false);
   assert.equal(canKeep([[1, 2, election]]), false);
   assert.equal(canKeep([[1, 3, time]]), null);
-  assert.throws(() => canKeepInitialLeader({ ...recovery, graph: null }, () => true), /graph/);
+  assert.throws(
+    () => canStabilizeWithoutElection({ ...recovery, graph: null }, () => true),
+    /graph/,
+  );
 });
 
 test("each pass over a small graph polls for cancellation once", () => {
@@ -210,7 +217,7 @@ test("each pass over a small graph polls for cancellation once", () => {
   const passes = [
     () => findSccsCached(graph, 0),
     () => findShortestPath(graph, () => false),
-    () => flagBackwardReachable(graph, findSccsCached(graph, fault), 0, new Uint8Array(4)),
+    () => propagateFlagsToPredecessors(graph, findSccsCached(graph, fault), 0, new Uint8Array(4)),
     () => findWorstCasePath(graph, { weights: () => 0, until: null, endsWith: 0 }),
   ];
   for (const [i, pass] of passes.entries()) {
@@ -227,7 +234,7 @@ test("a lasso minimizes the total length of stem and cycle, and ties go to the s
     [3, 0, 0],
   ];
   const findCycle = (...extraEdges: LabelledEdge[]) => {
-    const graph = buildStateGraph(4, [...ring, ...extraEdges]);
+    const graph = buildGraphFromEdges(4, [...ring, ...extraEdges]);
     return findShortLasso(graph, findSccs(graph).componentOf, {
       excludedLabels: fault,
       isRequiredEdge: (edge) => graph.edgeLabels[edge] !== 0,
@@ -245,18 +252,21 @@ test("a lasso minimizes the total length of stem and cycle, and ties go to the s
 });
 
 test("rejects a graph with unreachable states, and a count that overflows", () => {
-  const graph = buildStateGraph(2, [[1, 1, time]]);
+  const graph = buildGraphFromEdges(2, [[1, 1, time]]);
   const good = Uint8Array.of(1, 0);
   const withWeight = (weight: number) => ({ weights: () => weight, until: null, endsWith: 0 });
   assert.throws(() => checkAlwaysEventually(graph, good, { time, faults: fault }), /reachable/);
   assert.throws(() => checkAlwaysReachable(graph, good, { excludedLabels: 0 }), /reachable/);
   assert.throws(() => findWorstCasePath(graph, withWeight(1)), /reachable/);
-  assertFieldsEqual(findWorstCasePath(buildStateGraph(2, [[0, 1, 0]]), withWeight(2 ** 31 - 1)), {
-    worst: 2 ** 31 - 1,
-  });
+  assertFieldsEqual(
+    findWorstCasePath(buildGraphFromEdges(2, [[0, 1, 0]]), withWeight(2 ** 31 - 1)),
+    {
+      worst: 2 ** 31 - 1,
+    },
+  );
   assert.throws(
-    () => findWorstCasePath(buildStateGraph(2, [[0, 1, 0]]), withWeight(2 ** 31)),
+    () => findWorstCasePath(buildGraphFromEdges(2, [[0, 1, 0]]), withWeight(2 ** 31)),
     /2\^31/,
   );
-  assert.ok(!isGraphFullyExplored(buildStateGraph(0, [])));
+  assert.ok(!isGraphFullyExplored(buildGraphFromEdges(0, [])));
 });

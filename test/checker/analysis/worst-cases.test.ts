@@ -16,7 +16,7 @@ import {
   listGraphEdges,
   arbitraryStateGraph,
   arbitraryStateFlags,
-  buildStateGraph,
+  buildGraphFromEdges,
   buildGridGraph,
   computeTransitiveClosure,
 } from "./graph-helpers.ts";
@@ -37,7 +37,7 @@ import { isSlowSuite } from "../../support/suite.ts";
 const { campaign, election, fault, time } = edgeLabelBits;
 
 test("numbers components in reverse topological order", () => {
-  const graph = buildStateGraph(5, [
+  const graph = buildGraphFromEdges(5, [
     [0, 1, 0],
     [1, 0, 0],
     [1, 2, 0],
@@ -51,7 +51,7 @@ test("numbers components in reverse topological order", () => {
 });
 
 test("ignores excluded edges and states", () => {
-  const ring = buildStateGraph(3, [
+  const ring = buildGraphFromEdges(3, [
     [0, 1, 0],
     [1, 2, fault],
     [2, 0, 0],
@@ -187,7 +187,7 @@ test("BfsPathFinder reports path lengths and can be reused for another search", 
 
 test("allows a frontier state only at the end of a path", () => {
   const truncated = truncateGraph(
-    buildStateGraph(3, [
+    buildGraphFromEdges(3, [
       [0, 1, 0],
       [1, 2, 0],
     ]),
@@ -222,7 +222,7 @@ const countLabels = (
 });
 
 /** This graph has two paths to state 4. The longer one has the lower weight. */
-const diamond = buildStateGraph(5, [
+const diamond = buildGraphFromEdges(5, [
   [0, 1, campaign],
   [0, 2, 0],
   [1, 4, campaign | election],
@@ -249,7 +249,7 @@ test("accepts a weight function", () => {
 test("finds a cycle after a hundred weighted acyclic edges", () => {
   const prefix = Array.from({ length: 100 }, (_, i) => [i, i + 1, campaign] as const);
   const result = findWorstCasePath(
-    buildStateGraph(102, [...prefix, [100, 101, campaign], [101, 100, 0]]),
+    buildGraphFromEdges(102, [...prefix, [100, 101, campaign], [101, 100, 0]]),
     countLabels(campaign),
   );
   assert.ok(result.kind === "unbounded");
@@ -258,14 +258,14 @@ test("finds a cycle after a hundred weighted acyclic edges", () => {
 });
 
 test("ignores a cycle of weight zero", () => {
-  const graph = buildStateGraph(3, [
+  const graph = buildGraphFromEdges(3, [
     [0, 1, campaign],
     [1, 0, time],
     [1, 1, 0],
     [1, 2, time],
   ]);
   assert.equal(findWorstCasePath(graph, countLabels(campaign)).kind, "unbounded");
-  const withZeroCycle = buildStateGraph(3, [
+  const withZeroCycle = buildGraphFromEdges(3, [
     [0, 1, 0],
     [1, 0, time],
     [1, 2, campaign],
@@ -276,7 +276,7 @@ test("ignores a cycle of weight zero", () => {
 });
 
 test("returns a short lasso for an unbounded weight", () => {
-  const graph = buildStateGraph(5, [
+  const graph = buildGraphFromEdges(5, [
     [0, 1, 0],
     [1, 2, 0],
     [2, 3, 0],
@@ -292,7 +292,7 @@ test("returns a short lasso for an unbounded weight", () => {
 });
 
 test("chooses the cycle that gives the shorter lasso", () => {
-  const graph = buildStateGraph(7, [
+  const graph = buildGraphFromEdges(7, [
     [0, 1, campaign],
     [1, 2, 0],
     [2, 3, 0],
@@ -310,7 +310,7 @@ test("chooses the cycle that gives the shorter lasso", () => {
 /**
  * In this graph a leader is elected and replaced, and the second leader is stable one tick later.
  */
-const stabilizing = buildStateGraph(5, [
+const stabilizing = buildGraphFromEdges(5, [
   [0, 1, time | election],
   [1, 2, time],
   [2, 3, election],

@@ -10,7 +10,7 @@ import test from "node:test";
 
 import { check, parseTrace, replay } from "../../../checker/api.ts";
 import { formatCounterexample } from "../../../checker/report/counterexample.ts";
-import { unwrap } from "../../../checker/usage-error.ts";
+import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { slowTest } from "../../support/suite.ts";
 import { runQuorate } from "./in-process.ts";
@@ -71,7 +71,7 @@ test("states bounds, faults and incompleteness in every format", async () => {
       /5 members[^]*synchronous[^]*up to 1 crash[^]*2 lost messages[^]*Excluded +pauses, duplication[^]*incomplete/,
     );
   }
-  const { checks, results } = unwrap(
+  const { checks, results } = unwrapOrThrowUsageError(
     parseDocument("quorate-report", (await runQuorate(...args, "--json")).out),
   );
   const [summary] = checks ?? [];

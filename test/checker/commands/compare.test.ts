@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { formatTableAssumptions } from "../../../checker/report/assumptions.ts";
-import { unwrap } from "../../../checker/usage-error.ts";
+import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { runQuorate } from "./in-process.ts";
 
@@ -33,7 +33,7 @@ test("exits with 3 if a model gives only lower bounds; lists reductions per vari
 
 test("JSON names the reductions of each search, and has no odds for a lossy network", async () => {
   const { out } = await compare("etcd-3.5 --loss 0,1 --max-states 300 --json");
-  const [reliable, lossy] = unwrap(parseDocument("quorate-comparison", out)).rows;
+  const [reliable, lossy] = unwrapOrThrowUsageError(parseDocument("quorate-comparison", out)).rows;
   assert.equal(reliable?.appliedReductions.progress?.includes("symmetry"), false);
   assert.ok(reliable?.appliedReductions.safety?.includes("symmetry"));
   assert.deepEqual([typeof reliable?.meanSeconds, lossy?.meanSeconds], ["number", null]);

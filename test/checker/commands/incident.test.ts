@@ -10,7 +10,7 @@ import { join } from "node:path";
 import test from "node:test";
 
 import { replay } from "../../../checker/api.ts";
-import { unwrap } from "../../../checker/usage-error.ts";
+import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { repositoryRoot } from "../../support/figures.ts";
@@ -21,7 +21,9 @@ import { runQuorate } from "./in-process.ts";
 const examples = join(repositoryRoot, "traces/examples");
 const exampleFiles = ["incident.trace.json", "livelock.trace.json", "prevote.trace.json"];
 const readExample = (file: string): Trace =>
-  unwrap(parseDocument("quorate-trace", readFileSync(join(examples, file), "utf8")));
+  unwrapOrThrowUsageError(
+    parseDocument("quorate-trace", readFileSync(join(examples, file), "utf8")),
+  );
 
 test("incident prints the README's results on one screen, and regenerates the example traces", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));

@@ -6,19 +6,19 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 
 import {
-  computeGoldenComparison,
-  goldenComparisons,
+  computeGoldenVariantComparison,
+  goldenVariantComparisons,
   repositoryRoot,
-  readGoldenComparison,
+  readGoldenVariantComparison,
 } from "../../support/figures.ts";
 import { slowTest } from "../../support/suite.ts";
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
 
-for (const figure of goldenComparisons) {
+for (const figure of goldenVariantComparisons) {
   slowTest(`the golden comparison ${figure.name} is up to date`, async () => {
-    const { rows, ...head } = readGoldenComparison(figure.name);
-    const found = await computeGoldenComparison(figure);
+    const { rows, ...head } = readGoldenVariantComparison(figure.name);
+    const found = await computeGoldenVariantComparison(figure);
     assert.deepEqual(
       { ...found, rows: withoutSearchSizes(found.rows) },
       { ...head, rows: withoutSearchSizes(rows) },

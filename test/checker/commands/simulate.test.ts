@@ -6,7 +6,7 @@ import test from "node:test";
 import {
   createClusterForTrace,
   createUnreducedStateMachine,
-  checkStepViolation,
+  describeStepViolation,
 } from "../../../checker/check/concretize.ts";
 import { runSimulateCommand } from "../../../checker/commands/simulate.ts";
 import type { SimulateCommandOptions } from "../../../checker/commands/simulate.ts";
@@ -18,7 +18,7 @@ import {
   shrinkCounterexample,
 } from "../../../checker/check/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import type { MachineStep } from "../../../traces/trace/record.ts";
+import type { RecordableClusterStep } from "../../../traces/trace/record.ts";
 import { recordTrace } from "../../../traces/trace/record.ts";
 import { replayTraceSteps } from "../../../traces/trace/replay.ts";
 import { listRandomWalkActions } from "../searches/search-helpers.ts";
@@ -37,7 +37,10 @@ test("random numbers are uniform and depend on the seed", () => {
   assert.equal(new Set(first).size, first.length);
 });
 
-const findStep = (steps: readonly MachineStep[], action: ClusterAction): MachineStep | undefined =>
+const findStep = (
+  steps: readonly RecordableClusterStep[],
+  action: ClusterAction,
+): RecordableClusterStep | undefined =>
   steps.find((step) => JSON.stringify(step.action) === JSON.stringify(action));
 
 const manyFaults = {
@@ -139,7 +142,7 @@ test("shrinks a violation to a minimal trace that replays", () => {
   const checkViolation = (
     before: typeof machine.initial,
     after: typeof machine.initial,
-  ): string | null => checkStepViolation(cluster, property, before, after);
+  ): string | null => describeStepViolation(cluster, property, before, after);
   const path = [];
   let state = machine.initial;
   for (const step of generateRandomWalk(machine, 2)) {

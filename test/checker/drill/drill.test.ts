@@ -24,7 +24,7 @@ import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import {
   validateDrillTiming,
   inspectEtcdBinary,
-  resolveServerSettings,
+  listDrillServerSettings,
 } from "../../../checker/commands/drill.ts";
 import {
   buildDrillTable,
@@ -403,9 +403,9 @@ test("maps each version to its variants and rejects unsupported options", () => 
   } as const;
   const variantsFor = (
     version: string,
-    overrides: Partial<Parameters<typeof resolveServerSettings>[0]> = {},
+    overrides: Partial<Parameters<typeof listDrillServerSettings>[0]> = {},
   ) =>
-    resolveServerSettings(
+    listDrillServerSettings(
       { ...options, ...overrides },
       { path: "etcd", version },
       drillFaults.rejoin,

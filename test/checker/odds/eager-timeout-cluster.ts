@@ -21,7 +21,7 @@ interface EventCounts {
   readonly elections: number;
 }
 
-export interface EagerTimeoutCluster {
+export interface UpfrontTimeoutCluster {
   readonly nodes: readonly NodeState[];
   readonly counts: EventCounts;
 }
@@ -29,15 +29,15 @@ export interface EagerTimeoutCluster {
 const noEvents: EventCounts = { campaigns: 0, stepDowns: 0, elections: 0 };
 
 /** Draws the initial timeouts and performs the tick advance of restarted members. */
-export function startEagerTimeoutCluster(
+export function startUpfrontTimeoutCluster(
   { initial: [{ localStates }], rules }: ClusterTransitionSystem,
   draw: DrawTimeout,
-): EagerTimeoutCluster {
+): UpfrontTimeoutCluster {
   const drawn = localStates.map(({ node }) => ({ ...node, timeout: draw(), timeoutOpen: false }));
   const advancedTicks = localStates.flatMap(({ pendingAdvanceTicks }, processIndex) =>
     Array.from({ length: pendingAdvanceTicks }, () => processIndex),
   );
-  return advancedTicks.reduce<EagerTimeoutCluster>(
+  return advancedTicks.reduce<UpfrontTimeoutCluster>(
     (cluster, processIndex) => tickAndDeliver(cluster, processIndex, rules, draw),
     {
       nodes: drawn,
@@ -47,13 +47,13 @@ export function startEagerTimeoutCluster(
 }
 
 /** Ticks every member in the given order, and delivers all messages after each tick. */
-export const runEagerTimeoutRound = (
+export const tickAllWithUpfrontTimeouts = (
   nodes: readonly NodeState[],
   order: readonly number[],
   rules: RaftRules,
   draw: DrawTimeout,
-): EagerTimeoutCluster =>
-  order.reduce<EagerTimeoutCluster>(
+): UpfrontTimeoutCluster =>
+  order.reduce<UpfrontTimeoutCluster>(
     (cluster, processIndex) => tickAndDeliver(cluster, processIndex, rules, draw),
     {
       nodes,
@@ -62,11 +62,11 @@ export const runEagerTimeoutRound = (
   );
 
 function tickAndDeliver(
-  start: EagerTimeoutCluster,
+  start: UpfrontTimeoutCluster,
   processIndex: number,
   rules: RaftRules,
   draw: DrawTimeout,
-): EagerTimeoutCluster {
+): UpfrontTimeoutCluster {
   const nodes = [...start.nodes];
   let counts = start.counts;
   const queue: Message[] = [];

@@ -8,7 +8,7 @@ import { computeFreeRunningExpiryProbability } from "../../../checker/analysis/m
 import { areOddsExact, computeOdds } from "../../../checker/check/odds.ts";
 import { buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
-import { createRejoinScenario } from "../../integration/hashicorp-raft/scenario.ts";
+import { createHigherTermRejoinScenario } from "../../integration/hashicorp-raft/scenario.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import {
   computeMaxSamplingError,
@@ -63,7 +63,7 @@ test("models single-entry appends exactly when they affect the result", () => {
   // The leader steps down while mn-0 is catching up, so mn-0 votes for mn-1 unless a single append
   // has brought it up to date.
   const setupWith = (oneEntryPerAppend: boolean): ModelSetup => {
-    const base = createRejoinScenario(1);
+    const base = createHigherTermRejoinScenario(1);
     const cluster = base.cluster!.map((member, i) => ({
       ...member,
       log: [{ term: 7, last: [15, 20, 18][i]! }],

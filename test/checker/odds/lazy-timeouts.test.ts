@@ -9,7 +9,7 @@ import { computeLastElectionDistribution } from "../../../checker/analysis/marko
 import { createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
 import {
   computeTimeoutExpiryProbability,
-  connectRestartedMembers,
+  applyRestartTickAdvance,
   tickAndDeliverAll,
 } from "../../../checker/analysis/markov/schedule.ts";
 import type { TickOutcome } from "../../../checker/analysis/markov/schedule.ts";
@@ -24,11 +24,11 @@ import type { NodeState } from "../../../model/raft/node.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
 import {
-  runEagerTimeoutRound,
-  startEagerTimeoutCluster,
+  tickAllWithUpfrontTimeouts,
+  startUpfrontTimeoutCluster,
   enumerateTimeoutDraws,
 } from "./eager-timeout-cluster.ts";
-import type { DrawTimeout, EagerTimeoutCluster } from "./eager-timeout-cluster.ts";
+import type { DrawTimeout, UpfrontTimeoutCluster } from "./eager-timeout-cluster.ts";
 import type { RecoveryTimeOdds } from "../../../traces/schema/documents.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
@@ -76,17 +76,17 @@ function computeEagerDistributions(
   const { rules } = cluster;
   const enumerateOutcomes = (
     priorProbability: number,
-    run: (draw: DrawTimeout) => EagerTimeoutCluster,
+    run: (draw: DrawTimeout) => UpfrontTimeoutCluster,
   ): Weighted<readonly NodeState[]> =>
     enumerateTimeoutDraws(rules.electionTick, run).map(({ result, probability }) => [
       result.nodes,
       priorProbability * probability,
     ]);
-  let current = enumerateOutcomes(1, (draw) => startEagerTimeoutCluster(cluster, draw));
+  let current = enumerateOutcomes(1, (draw) => startUpfrontTimeoutCluster(cluster, draw));
   return Array.from({ length: rounds }, () => {
     const all = current.flatMap(([nodes, priorProbability]) =>
       enumerateOutcomes(priorProbability, (draw) =>
-        runEagerTimeoutRound(nodes, order, rules, draw),
+        tickAllWithUpfrontTimeouts(nodes, order, rules, draw),
       ),
     );
     current = mergeByKey(all, (nodes) => nodes.map(nodeStateKey).join("|"));
@@ -115,7 +115,7 @@ function computeLazyDistributions(
     current = mergeByKey(all, (members) => members.map(cluster.localStateKey).join("|"));
   };
   return Array.from({ length: rounds }, () => {
-    advance((state) => connectRestartedMembers(cluster, state));
+    advance((state) => applyRestartTickAdvance(cluster, state));
     for (const processIndex of order)
       advance((state) => tickAndDeliverAll(cluster, state, processIndex));
     return toStateDistribution(
@@ -227,10 +227,10 @@ function simulateExecution(
   const orders = listPermutations([0, 1, 2]);
   const order = orders[random.below(orders.length)]!;
   const draw = (): number => electionTick + random.below(electionTick);
-  let { nodes } = startEagerTimeoutCluster(cluster, draw);
+  let { nodes } = startUpfrontTimeoutCluster(cluster, draw);
   let [ticks, campaigns, stepDowns] = [0, 0, 0];
   for (let round = 1, lastEventRound = 0; round - lastEventRound <= quietRounds; round += 1) {
-    const after = runEagerTimeoutRound(nodes, order, cluster.rules, draw);
+    const after = tickAllWithUpfrontTimeouts(nodes, order, cluster.rules, draw);
     nodes = after.nodes;
     if (after.counts.elections > 0) ticks = round;
     campaigns += after.counts.campaigns;

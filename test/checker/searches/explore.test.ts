@@ -15,30 +15,33 @@ import {
   createLockstepClocksSystem,
   createTokenRingSystem,
 } from "./toys/closed-form-systems.ts";
-import { parseRejoinTBounds, rejoinTReferenceCounts } from "./toys/rejoin-t-counts.ts";
-import type { RejoinTInstanceName } from "./toys/rejoin-t-counts.ts";
-import { createRejoinTSystem } from "./toys/rejoin-t.ts";
+import {
+  parseElectionBenchmarkBounds,
+  electionBenchmarkReferenceCounts,
+} from "./toys/rejoin-t-counts.ts";
+import type { ElectionBenchmarkName } from "./toys/rejoin-t-counts.ts";
+import { createElectionBenchmarkSystem } from "./toys/rejoin-t.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-const smallInstances: readonly RejoinTInstanceName[] = ["2 3 1 1", "2 4 1 1"];
-const largeInstances: readonly RejoinTInstanceName[] = ["2 3 1 3", "2 3 1 6"];
+const smallInstances: readonly ElectionBenchmarkName[] = ["2 3 1 1", "2 4 1 1"];
+const largeInstances: readonly ElectionBenchmarkName[] = ["2 3 1 3", "2 3 1 6"];
 
 for (const instance of [...smallInstances, ...(isSlowSuite ? largeInstances : [])]) {
   test(`REJOIN-T ${instance} has the same counts as in TLC, Rumur and Spin`, async () => {
     const explored = await exploreWithTestDefaults(
-      createRejoinTSystem(parseRejoinTBounds(instance)),
+      createElectionBenchmarkSystem(parseElectionBenchmarkBounds(instance)),
     );
-    assert.deepEqual(pickSearchCounts(explored), rejoinTReferenceCounts[instance]);
+    assert.deepEqual(pickSearchCounts(explored), electionBenchmarkReferenceCounts[instance]);
     assert.equal(explored.frontier, 0);
     assert.equal(explored.stopReason, null);
   });
 }
 
 slowTest("the naive search also finds the reference counts of REJOIN-T 2 3 1 1", async () => {
-  const system = createRejoinTSystem(parseRejoinTBounds("2 3 1 1"));
+  const system = createElectionBenchmarkSystem(parseElectionBenchmarkBounds("2 3 1 1"));
   const naive = runNaiveSearch(system);
   const explored = await exploreWithTestDefaults(system);
-  assert.deepEqual(pickSearchCounts(naive), rejoinTReferenceCounts["2 3 1 1"]);
+  assert.deepEqual(pickSearchCounts(naive), electionBenchmarkReferenceCounts["2 3 1 1"]);
   assert.deepEqual(explored.boundHits, naive.refused);
 });
 

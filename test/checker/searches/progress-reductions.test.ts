@@ -8,7 +8,7 @@ import {
   analyzeProgressProperties,
 } from "../../../checker/analysis/progress.ts";
 import {
-  flagBackwardReachable,
+  propagateFlagsToPredecessors,
   flagStatesWithEdge,
   findSccsCached,
 } from "../../../checker/analysis/scc.ts";
@@ -22,13 +22,13 @@ import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
-import { clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
+import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import { edgeLabelBits } from "../../../model/cluster/edge-labels.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
 import { findProgressProperty, safetyProperties } from "../../../checker/properties/properties.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
-import type { MachineState } from "../../../traces/trace/record.ts";
+import type { RecordableClusterState } from "../../../traces/trace/record.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
 import type { MutationName } from "../../../model/raft/rules.ts";
@@ -86,8 +86,8 @@ function createStabilityDetector({
   variant,
   scenario,
   searchConfig,
-}: ModelSetup): (state: MachineState) => boolean {
-  const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+}: ModelSetup): (state: RecordableClusterState) => boolean {
+  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
   const reduction = createStableLeaderReduction(rules, searchConfig, scenario.budgets);
   return ({ localStates }) =>
     reduction !== null && reduction.findStableLeader(localStates.map(reduction.localView)) !== null;
@@ -140,7 +140,7 @@ slowTest("no campaign follows a detected stable state, even on slow networks", a
     assert.ok(graph !== null);
     const destabilizing = edgeLabelBits.campaign | edgeLabelBits.stepDown;
     const flags = flagStatesWithEdge(graph, 0, (labels) => (labels & destabilizing) !== 0);
-    flagBackwardReachable(graph, findSccsCached(graph, 0), 0, flags);
+    propagateFlagsToPredecessors(graph, findSccsCached(graph, 0), 0, flags);
     const isDetected = createStabilityDetector(setup);
     const detected = Array.from({ length: states }, (_, i) => i).filter((i) =>
       isDetected(stateAt(i)),

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { check, replay } from "../../../checker/api.ts";
-import { runProgressAnalyses } from "../../../checker/check/progress-search.ts";
+import { exploreAndAnalyzeProgress } from "../../../checker/check/progress-search.ts";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { buildModelSetup } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
@@ -44,7 +44,7 @@ for (const reason of ["time", "interrupted"]) {
     });
     const silent = createSilentSearchContext({ ...noSearchLimits, maxSeconds: 1 });
     let analyses = 0;
-    const [{ explored, progress }] = await runProgressAnalyses(setup, {
+    const [{ explored, progress }] = await exploreAndAnalyzeProgress(setup, {
       ...silent,
       progress: { ...silent.progress, note: () => (analyses += 1) },
       nowMs: () => (reason === "time" && analyses > 1 ? 1000 : 0),

@@ -9,7 +9,7 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { checkStepViolation } from "../../../checker/check/concretize.ts";
+import { describeStepViolation } from "../../../checker/check/concretize.ts";
 import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
 import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
@@ -134,7 +134,7 @@ function isDisruptive({ localStates }: State, sender: number): boolean {
 test("both implementations of each invariant agree", (context) => {
   const assertAgreement = (system: ClusterTransitionSystem, before: State, after: State): void => {
     for (const property of safetyProperties) {
-      const isViolated = checkStepViolation(system, property, before, after) !== null;
+      const isViolated = describeStepViolation(system, property, before, after) !== null;
       assert.equal(referenceInvariants[property.name]?.(before, after), isViolated, property.name);
     }
     for (const { node } of after.localStates) {

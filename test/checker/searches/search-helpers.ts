@@ -9,7 +9,7 @@ import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/expl
 import type { TransitionSystem } from "../../../checker/explore/system.ts";
 import { generateRandomWalk } from "../../../checker/check/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import type { StateMachine } from "../../../traces/trace/record.ts";
+import type { RecordableClusterModel } from "../../../traces/trace/record.ts";
 
 /** Explores a system completely, by default without a clock, limits or progress output. */
 export const exploreWithTestDefaults = <
@@ -87,7 +87,7 @@ export function listOutgoingEdges(
  * Returns the first actions of a seeded random walk. There are fewer than `steps` if it deadlocks.
  */
 export function listRandomWalkActions(
-  machine: StateMachine,
+  machine: RecordableClusterModel,
   seed: number,
   steps: number,
 ): readonly ClusterAction[] {

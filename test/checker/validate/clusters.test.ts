@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
+import { validateLogsAgainstVariants } from "../../../checker/commands/validate.ts";
 import { findHistoryViolations } from "../../../traces/logs/history/invariants.ts";
 import type {
   LogHistory,
@@ -11,7 +11,7 @@ import type {
   RaftLogLine,
 } from "../../../traces/logs/history/history.ts";
 import { validateAgainstVariant, loadHistory } from "./helpers.ts";
-import { generateRandomHistory, createSeededRandom } from "./random-history.ts";
+import { generateRandomHistory, createXorshiftRandom } from "./random-history.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 import { readRecordedClusters } from "../../support/recorded-clusters.ts";
 
@@ -27,7 +27,7 @@ const transforms: Readonly<Record<string, Transform>> = {
 };
 
 const transformLogs = (history: LogHistory, transform: Transform, seed: number): LogHistory => {
-  const random = createSeededRandom(seed);
+  const random = createXorshiftRandom(seed);
   const members = history.members.map((member): MemberHistory => ({
     ...member,
     raft: transform(member.raft, random),
@@ -45,7 +45,7 @@ test("accepts the logs of real clusters when complete, truncated or missing line
     for (const [transformName, transform] of isSlowSuite
       ? allTransforms
       : allTransforms.slice(seed % allTransforms.length).slice(0, 1)) {
-      const result = validateAgainstVariants(
+      const result = validateLogsAgainstVariants(
         transformLogs(history, transform, seed + 1),
         { variant: "auto" },
         () => false,

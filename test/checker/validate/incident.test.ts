@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
+import { validateLogsAgainstVariants } from "../../../checker/commands/validate.ts";
 import type {
   LogHistory,
   MemberHistory,
@@ -25,7 +25,7 @@ const transformLogs = (
 });
 
 test("the logs of the outage conform to etcd 3.1.4 but not to later versions", () => {
-  const result = validateAgainstVariants(incident, { variant: "auto" }, () => false);
+  const result = validateLogsAgainstVariants(incident, { variant: "auto" }, () => false);
   assert.equal(result.variant, "etcd-3.1.4");
   assert.equal(result.verdict, "conforming");
   assert.deepEqual(result.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });

@@ -9,7 +9,7 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
+import { validateLogsAgainstVariants } from "../../../checker/commands/validate.ts";
 import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
 import { validateAgainstVariant, loadHistory } from "./helpers.ts";
 import { generateMembershipHistory } from "./random-history.ts";
@@ -17,7 +17,7 @@ import { generateMembershipHistory } from "./random-history.ts";
 const recorded = await loadHistory(join(dirname(fileURLToPath(import.meta.url)), "members"));
 
 test("matches every line of a history with membership changes and snapshots", () => {
-  const { variant, verdict, lines } = validateAgainstVariants(
+  const { variant, verdict, lines } = validateLogsAgainstVariants(
     recorded,
     { variant: "auto" },
     () => false,

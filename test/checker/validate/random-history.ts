@@ -34,7 +34,7 @@ interface SimulatedCluster {
  * reordering.
  */
 export function generateRandomHistory(variant: string, seed: number, steps: number): LogHistory {
-  const random = createSeededRandom(seed);
+  const random = createXorshiftRandom(seed);
   const cluster = createCluster(variant, 3);
   for (const [processIndex, id] of ids.slice(0, 3).entries()) {
     const emptyState = "peers: [], term: 0, commit: 0, applied: 0, lastindex: 0, lastterm: 0";
@@ -53,7 +53,7 @@ export function generateMembershipHistory(
   seed: number,
   steps: number,
 ): LogHistory {
-  const random = createSeededRandom(seed);
+  const random = createXorshiftRandom(seed);
   const cluster = createCluster(variant, 5);
   const restart: NodeInput = { kind: "restart", advance: 0, draws: "open" };
   for (const processIndex of cluster.nodes.keys())
@@ -110,7 +110,7 @@ const toMemberHistory = (
 });
 
 /** Creates a deterministic generator (xorshift32) of numbers in [0, 1). */
-export function createSeededRandom(seed: number): () => number {
+export function createXorshiftRandom(seed: number): () => number {
   let state = (seed * 2654435761) >>> 0 || 1;
   return () => {
     state ^= state << 13;

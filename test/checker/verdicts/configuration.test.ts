@@ -9,7 +9,7 @@ import test from "node:test";
 import { UsageError, check, odds } from "../../../checker/api.ts";
 import type { CheckOptions, ModelConfig, ScenarioFile } from "../../../checker/api.ts";
 import { listAppliedReductions, planSearches } from "../../../checker/check/plan.ts";
-import { resolveCheck, resolveModelOptions } from "../../../checker/check/resolve.ts";
+import { resolveCheckRequests, resolveModelOptions } from "../../../checker/check/resolve.ts";
 import { resolveVariant } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { computeCheckExitCode } from "../../../checker/report/expectations.ts";
@@ -247,7 +247,7 @@ test("client reads add no hidden bound on timeouts", async () => {
 
 test("a property's model depends neither on other properties nor on naming its default scenario", () => {
   const setups = (options: object, ...names: string[]) =>
-    resolveCheck("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
+    resolveCheckRequests("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
   const reads = setups({ scenario: "reads" }, "LinearizableReads");
   assert.deepEqual(setups({}, "LinearizableReads", "StepDowns"), [
     ...setups({}, "StepDowns"),
@@ -293,8 +293,12 @@ test("a campaign bound that is hit gives unknown, whatever the property is calle
 test("every registered reduction is used by some search, and its option disables it", () => {
   const applied = (options: object) =>
     [
-      ...resolveCheck("etcd-3.5", options, resolveProperties(["safety", "LinearizableReads"])),
-      ...resolveCheck(
+      ...resolveCheckRequests(
+        "etcd-3.5",
+        options,
+        resolveProperties(["safety", "LinearizableReads"]),
+      ),
+      ...resolveCheckRequests(
         "etcd-3.5",
         { ...options, scenario: scenarioFile({ cluster: downMembers }) },
         null,

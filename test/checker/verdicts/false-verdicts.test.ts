@@ -13,7 +13,7 @@ import {
 import { isSlowSuite } from "../../support/suite.ts";
 import {
   oraclePropertyGroups,
-  compareLinksWithCheck,
+  assertLinksCommandAgreesWithCheck,
   createOddsOracle,
   createReductionOracle,
 } from "./oracles.ts";
@@ -47,5 +47,5 @@ test("the links command agrees with check from every end-of-round state", (conte
     electionTick: fc.constant(3),
     broken: fc.subarray(links, { minLength: 1, maxLength: 4 }),
   });
-  return compareOnRandomInputs(context, inputs, numRuns, compareLinksWithCheck);
+  return compareOnRandomInputs(context, inputs, numRuns, assertLinksCommandAgreesWithCheck);
 });

@@ -11,7 +11,10 @@ import { createUnreducedStateMachine } from "../../../checker/check/concretize.t
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { recordTrace } from "../../../traces/trace/record.ts";
-import type { MachineState, MachineStep } from "../../../traces/trace/record.ts";
+import type {
+  RecordableClusterState,
+  RecordableClusterStep,
+} from "../../../traces/trace/record.ts";
 import {
   computeMaxSamplingError,
   computeKsDistance,
@@ -218,10 +221,10 @@ function forgeLasso(property: string, reason: string): Trace {
     proposals: 0,
   });
   const machine = createUnreducedStateMachine(createModelCluster(setup));
-  const startsNoElection = ({ events }: MachineStep): boolean =>
+  const startsNoElection = ({ events }: RecordableClusterStep): boolean =>
     !events.some(({ kind }) => kind === "startingElection");
-  const path: MachineStep[] = [];
-  const state = (): MachineState => path.at(-1)?.after ?? machine.initial;
+  const path: RecordableClusterStep[] = [];
+  const state = (): RecordableClusterState => path.at(-1)?.after ?? machine.initial;
   const keys: string[] = [];
   while (!keys.includes(machine.canonicalKey(state()))) {
     keys.push(machine.canonicalKey(state()));

@@ -7,7 +7,11 @@ import { join } from "node:path";
 
 import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { evaluateProperties } from "../../../checker/check/evaluate.ts";
-import { areOddsExact, computeOdds, listUnscheduledFaults } from "../../../checker/check/odds.ts";
+import {
+  areOddsExact,
+  computeOdds,
+  listFaultsWithoutProbability,
+} from "../../../checker/check/odds.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { withProgressReductions } from "../../../checker/check/plan.ts";
@@ -154,7 +158,7 @@ export const createOddsOracle =
     if (resolved === null) return 0;
     // `computeOdds` rejects fault budgets, so remove them for the simulation too.
     const setup = { ...resolved, scenario: { ...resolved.scenario, budgets: zeroFaultBudgets } };
-    if (listUnscheduledFaults(setup.scenario).length > 0) return 0;
+    if (listFaultsWithoutProbability(setup.scenario).length > 0) return 0;
     const odds = computeOdds(setup, { maxStates: 2000 });
     if (!areOddsExact(odds)) return 0;
     const { distribution } = odds;
@@ -177,7 +181,7 @@ export const createOddsOracle =
  * `links` lets the links break after any round of ticks in a healthy cluster, so the search that
  * `check` uses is run from each such state.
  */
-export async function compareLinksWithCheck({
+export async function assertLinksCommandAgreesWithCheck({
   variant,
   electionTick,
   broken,

@@ -12,7 +12,7 @@ import { defaultSearchConfig, zeroFaultBudgets } from "../../../model/cluster/co
 import {
   createInitialState,
   resolveMemberRules,
-  clusterSettingsOf,
+  getScenarioClusterSettings,
 } from "../../../model/cluster/scenarios.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
@@ -48,7 +48,7 @@ export function sampleRecoveryTicks(
 ): SampledRecoveryTicks {
   const { below } = createSeededRandom(seed);
   const random = (): number => below(2 ** 32) / 2 ** 32;
-  const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
   const memberRules = resolveMemberRules(rules, scenario);
   const start = createInitialState(
     rules,

@@ -12,7 +12,7 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { compactLog } from "../../../model/raft/membership.ts";
 import { createSnapshotStatusMessage, stepNode } from "../../../model/raft/step.ts";
-import { createEtcdDriverHeader } from "../../../checker/modules/etcd-library/step.ts";
+import { createDriverSetStateRequest } from "../../../checker/modules/etcd-library/step.ts";
 
 /** One step. `name` is unique in its schedule, and `draws` supplies its random timeouts. */
 export type DriverScheduleStep = { readonly name: string; readonly hold?: boolean } & (
@@ -97,7 +97,7 @@ export function convertScheduleToDriverRequests(
   };
   for (const [i, message] of start.inFlight.entries()) send(nameInitialMessage(i), message);
   const lines: [RecordingHeader, ...JsonObject[]] = [
-    { ...createEtcdDriverHeader(start.nodes, start.inFlight, rules), trace: start.name },
+    { ...createDriverSetStateRequest(start.nodes, start.inFlight, rules), trace: start.name },
   ];
   let lastNode: NodeState | null = null;
   let lastSent: readonly Message[] = [];

@@ -3,7 +3,7 @@ import type { ScenarioFile } from "../../../traces/schema/documents.ts";
 const log = [{ term: 7, last: 20 }];
 
 /** Creates a scenario in which mn-1 rejoins `termsAhead` terms ahead of the others. */
-export const createRejoinScenario = (termsAhead: number): ScenarioFile => ({
+export const createHigherTermRejoinScenario = (termsAhead: number): ScenarioFile => ({
   format: "quorate-scenario",
   version: 2,
   name: "rejoin-ahead",

@@ -6,7 +6,7 @@ import type { RealServerCluster } from "./cluster.ts";
 import type { ProductDriver } from "./products.ts";
 import type { ServicePeriod } from "./recording.ts";
 
-export interface AvailabilityProbe {
+export interface AvailabilityMonitor {
   readonly service: readonly ServicePeriod[];
   /** Returns the period that is still running, or null during an outage. */
   readonly getCurrentPeriod: () => ServicePeriod | null;
@@ -22,10 +22,10 @@ export interface AvailabilityProbe {
  * not answer. A measured outage is therefore too long by at most 0.4 election timeouts plus
  * latency.
  */
-export function startAvailabilityProbe(
+export function startAvailabilityMonitor(
   cluster: RealServerCluster,
   driver: ProductDriver,
-): AvailabilityProbe {
+): AvailabilityMonitor {
   const { electionMs } = cluster.schedule;
   const intervalMs = electionMs / 5;
   const service: { member: string; startMs: number; endMs: number }[] = [];

@@ -20,7 +20,7 @@ import type { RecordedLogFile } from "./recording.ts";
 import type { IncidentSchedule } from "./schedule.ts";
 
 /** The servers did not follow the schedule, so the run has no reliable ground truth. */
-export class AmbiguousRunError extends Error {}
+export class UnreliableRecordingError extends Error {}
 
 export interface RealServerCluster {
   readonly schedule: IncidentSchedule;
@@ -36,7 +36,7 @@ export interface RealServerCluster {
   readonly waitForExit: (member: string) => Promise<void>;
   readonly terminate: (member: string, signal: NodeJS.Signals) => Promise<void>;
   readonly listRunning: () => string[];
-  /** @throws AmbiguousRunError if a server exited that was not told to. */
+  /** @throws UnreliableRecordingError if a server exited that was not told to. */
   readonly assertNoCrash: () => void;
   /** Sends JSON to a member's HTTP API, and rejects unless the status is 2xx. */
   readonly call: <Reply>(
@@ -72,7 +72,7 @@ for (const host of hosts) {
 /**
  * Repeats `attempt` until it returns something other than false or null.
  *
- * @throws AmbiguousRunError after `timeoutMs`.
+ * @throws UnreliableRecordingError after `timeoutMs`.
  */
 export async function retryUntilTruthy<Value>(
   goal: string,
@@ -88,7 +88,7 @@ export async function retryUntilTruthy<Value>(
       lastError = ` (${String(error)})`;
     }
   }
-  throw new AmbiguousRunError(`timed out waiting until ${goal}${lastError}`);
+  throw new UnreliableRecordingError(`timed out waiting until ${goal}${lastError}`);
 }
 
 function findProgram({ product, version }: IncidentSchedule): string {
@@ -176,7 +176,7 @@ export async function createRealServerCluster(
     assertNoCrash() {
       for (const [member, server] of running) {
         if (server.exitStatus() !== null)
-          throw new AmbiguousRunError(`${member} exited by itself: ${server.exitStatus()}`);
+          throw new UnreliableRecordingError(`${member} exited by itself: ${server.exitStatus()}`);
       }
     },
     async call<Reply>(member: string, method: string, path: string, body?: object, headers = {}) {
@@ -191,13 +191,13 @@ export async function createRealServerCluster(
         });
         outgoing.on("response", done).on("timeout", () => outgoing.destroy());
         outgoing.on("error", (error) =>
-          fail(new AmbiguousRunError(`${member}: ${path}: ${error.message}`)),
+          fail(new UnreliableRecordingError(`${member}: ${path}: ${error.message}`)),
         );
         outgoing.end(JSON.stringify(body));
       });
       const text = await readText(response);
       if (response.statusCode! >= 300)
-        throw new AmbiguousRunError(
+        throw new UnreliableRecordingError(
           `${member}: ${path}: status ${response.statusCode}: ${text.trim()}`,
         );
       return JSON.parse(text || "null") as Reply;

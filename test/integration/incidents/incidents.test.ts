@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { TestContext } from "node:test";
 
-import { AmbiguousRunError } from "./cluster.ts";
+import { UnreliableRecordingError } from "./cluster.ts";
 import { recordIncident } from "./record.ts";
 import { listMeasuredOutages } from "./recording.ts";
 import type { IncidentRecording } from "./recording.ts";
@@ -32,7 +32,7 @@ async function recordPatiently(
   try {
     return await recordIncident(schedule);
   } catch (error) {
-    if (!(error instanceof AmbiguousRunError) || schedule.electionMs >= 8000) throw error;
+    if (!(error instanceof UnreliableRecordingError) || schedule.electionMs >= 8000) throw error;
     context.diagnostic(`discarded a run: ${error.message}`);
     return recordPatiently({ ...schedule, electionMs: 2 * schedule.electionMs }, context);
   }

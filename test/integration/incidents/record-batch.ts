@@ -4,7 +4,7 @@ import { randomInt } from "node:crypto";
 
 import { Command, InvalidArgumentError } from "commander";
 
-import { AmbiguousRunError } from "./cluster.ts";
+import { UnreliableRecordingError } from "./cluster.ts";
 import { recordIncident } from "./record.ts";
 import { formatIncidentName, writeIncidentRecording } from "./recording.ts";
 import { generateIncidentSchedule } from "./schedule.ts";
@@ -42,7 +42,7 @@ async function work(): Promise<void> {
       writeIncidentRecording(command.args[0]!, await recordIncident(schedule));
       console.log(`${name}: recorded`);
     } catch (error) {
-      if (!(error instanceof AmbiguousRunError)) throw error;
+      if (!(error instanceof UnreliableRecordingError)) throw error;
       discarded++;
       console.log(`${name}: discarded: ${error.message}`);
     }

@@ -2,9 +2,9 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { startAvailabilityProbe } from "./client.ts";
-import type { AvailabilityProbe } from "./client.ts";
-import { AmbiguousRunError, createRealServerCluster, retryUntilTruthy } from "./cluster.ts";
+import { startAvailabilityMonitor } from "./client.ts";
+import type { AvailabilityMonitor } from "./client.ts";
+import { UnreliableRecordingError, createRealServerCluster, retryUntilTruthy } from "./cluster.ts";
 import type { RealServerCluster } from "./cluster.ts";
 import { driversByProduct } from "./products.ts";
 import type { ProductDriver } from "./products.ts";
@@ -15,11 +15,11 @@ import type { ScheduledFault, IncidentSchedule } from "./schedule.ts";
 /** A cluster has settled when one leader has served for this many election timeouts. */
 const stableTimeouts = 6;
 
-/** @throws AmbiguousRunError if the run must be discarded. That decision never depends on the logs. */
+/** @throws UnreliableRecordingError if the run must be discarded. That decision never depends on the logs. */
 export async function recordIncident(schedule: IncidentSchedule): Promise<IncidentRecording> {
   const cluster = await createRealServerCluster(schedule);
   const driver = driversByProduct[schedule.product](cluster);
-  const client = startAvailabilityProbe(cluster, driver);
+  const client = startAvailabilityMonitor(cluster, driver);
   try {
     return await new IncidentRun(cluster, driver, client).record();
   } catch (error) {
@@ -41,7 +41,7 @@ class IncidentRun {
   constructor(
     private readonly cluster: RealServerCluster,
     private readonly driver: ProductDriver,
-    private readonly client: AvailabilityProbe,
+    private readonly client: AvailabilityMonitor,
   ) {
     this.pick = createSeededPicker(~cluster.schedule.seed);
   }
@@ -52,7 +52,7 @@ class IncidentRun {
     await this.start(cluster.founders);
     let leader = await this.settle();
     if (client.service.length > 1)
-      throw new AmbiguousRunError("the service was interrupted before the first fault");
+      throw new UnreliableRecordingError("the service was interrupted before the first fault");
     // Discard the stalls seen during the bootstrap, which affect no measurement.
     client.takeMaxStallMs();
     const startMs = Date.now();
@@ -71,7 +71,7 @@ class IncidentRun {
     }
     const stallMs = client.takeMaxStallMs();
     if (stallMs > schedule.electionMs / 2)
-      throw new AmbiguousRunError(`the machine stalled for ${stallMs} ms`);
+      throw new UnreliableRecordingError(`the machine stalled for ${stallMs} ms`);
     cluster.assertNoCrash();
     cluster.note(`end: ${leader ?? "nobody"} leads`);
     const aliases = Object.fromEntries(

@@ -6,7 +6,11 @@ import { canProposeConfChange } from "../../../model/raft/leader.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { asIndex, asNodeId } from "../../../model/raft/ids.ts";
 import type { NodeState, PeerProgress } from "../../../model/raft/node.ts";
-import { becomeProbe, canBumpCommit, needsSnapshot } from "../../../model/raft/progress.ts";
+import {
+  becomeProbe,
+  canBumpCommit,
+  stillNeedsPendingSnapshot,
+} from "../../../model/raft/progress.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { createSnapshotStatusMessage } from "../../../model/raft/step.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
@@ -246,7 +250,9 @@ test("resumes replication after a snapshot is acknowledged or reported", () => {
     { peer: { ...probing, next: 1 }, logged: ["snapshotFailed"] },
   );
   assert.deepEqual(respond(leader, "MsgSnapStatus").node, leader);
-  assert.ok(!needsSnapshot(buildProgress(2, probing), node.log, buildRules(etcd36Rules)));
+  assert.ok(
+    !stillNeedsPendingSnapshot(buildProgress(2, probing), node.log, buildRules(etcd36Rules)),
+  );
 });
 
 test("accepts one membership change at a time", () => {

@@ -5,7 +5,7 @@ import test from "node:test";
 
 import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
+import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import { nextIndex } from "../../../model/raft/ids.ts";
@@ -17,7 +17,7 @@ const [{ node }] = createModelCluster(setup).initial[0].localStates as readonly 
   Member,
   ...Member[],
 ];
-const rules = { ...setup.variant.rules, ...clusterSettingsOf(setup.scenario) };
+const rules = { ...setup.variant.rules, ...getScenarioClusterSettings(setup.scenario) };
 
 test("a panic leaves the member unchanged and sends no messages", () => {
   const commit = nextIndex(lastIndex(node.log));

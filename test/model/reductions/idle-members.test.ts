@@ -10,12 +10,12 @@ import type { RaftRules } from "../../../model/raft/rules.ts";
 import {
   clearIrrelevantTimer,
   deliversBeforeNextTick,
-  dropStalePreVotes,
+  dropPreVotesOfStaleMembers,
   findStaleMembers,
   isLosslessFifo,
-  normalizeIdleTimer,
+  abstractTimerForSafetySearch,
   prioritizeFirstDelivery,
-  rejectsStalePreVotes,
+  rejectsPreVotesForShorterLogs,
   summarizeLogStaleness,
   createAmpleDeliveryRunner,
 } from "../../../model/reductions/idle-members.ts";
@@ -58,7 +58,8 @@ test("detects networks that deliver before the next tick, and lossless FIFO netw
 });
 
 test("normalizeIdleTimer discards the drawn timeout and caps the elapsed ticks", () => {
-  const normalize = (member: Member) => normalizeIdleTimer(member, rules, buildSearchConfig());
+  const normalize = (member: Member) =>
+    abstractTimerForSafetySearch(member, rules, buildSearchConfig());
   for (const fields of [{ timeout: 7 }, { timeoutOpen: false }, { electionElapsed: 6 }]) {
     assert.deepEqual(
       normalize(buildMember({ electionElapsed: 5, ...fields })),
@@ -79,7 +80,8 @@ test("normalizeIdleTimer resets a timer early only with no leader and a delay of
       inbox: [buildInFlightMessage("MsgAppResp"), item],
     });
     return (
-      normalizeIdleTimer(member, rules, buildSearchConfig({ delay })).node.electionElapsed === 0
+      abstractTimerForSafetySearch(member, rules, buildSearchConfig({ delay })).node
+        .electionElapsed === 0
     );
   };
   assertAcceptsAndRejects(isReset, {
@@ -177,7 +179,7 @@ test("ample deliveries are chained, and cached, until one affects another member
 test("detects rules under which a stale member cannot win a pre-vote", () => {
   assertAcceptsAndRejects(
     (fields: FieldOverrides<RaftRules>) =>
-      rejectsStalePreVotes(buildRules({ preVote: true, ...fields })),
+      rejectsPreVotesForShorterLogs(buildRules({ preVote: true, ...fields })),
     {
       yes: [{}, { members: [1, 2] }],
       no: [
@@ -250,8 +252,11 @@ test("drops the pre-vote traffic of stale members only", () => {
     inbox,
   });
   assert.deepEqual(
-    dropStalePreVotes(0, member, [0], rules),
+    dropPreVotesOfStaleMembers(0, member, [0], rules),
     buildMember({ inbox: inbox.slice(0, 3) }),
   );
-  assert.deepEqual(dropStalePreVotes(0, member, [1], rules), { ...member, inbox: inbox.slice(1) });
+  assert.deepEqual(dropPreVotesOfStaleMembers(0, member, [1], rules), {
+    ...member,
+    inbox: inbox.slice(1),
+  });
 });

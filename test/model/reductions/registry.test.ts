@@ -12,7 +12,7 @@ import {
 } from "../../../model/raft/rules.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import {
-  findUnsupportedRule,
+  findRuleUnsupportedByReduction,
   isReductionApplicable,
 } from "../../../model/reductions/applicability.ts";
 import type { SoundnessArgumentName } from "../../../model/reductions/applicability.ts";
@@ -78,7 +78,7 @@ test("every soundness argument covers etcd's rules, and all except stableTimers 
     }
     assert.deepEqual(listExcluded({ [name]: "new" }), allArguments);
     assert.deepEqual(listExcluded({ [name]: undefined }), []);
-    assert.equal(findUnsupportedRule("symmetry", buildRules({ [name]: "new" })), name);
+    assert.equal(findRuleUnsupportedByReduction("symmetry", buildRules({ [name]: "new" })), name);
   }
 });
 
@@ -101,7 +101,10 @@ test("mutations that lower a term or move an entry disable term normalization an
 
 test("only term normalization covers a variant module", () => {
   assert.deepEqual(listExcluded({ module: "hash" }), allArguments.slice(1));
-  assert.equal(findUnsupportedRule("symmetry", buildRules({ module: "hash" })), "module");
+  assert.equal(
+    findRuleUnsupportedByReduction("symmetry", buildRules({ module: "hash" })),
+    "module",
+  );
 });
 
 test("faults, budgets and networks disable exactly the arguments that do not cover them", () => {

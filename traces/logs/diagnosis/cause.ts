@@ -137,7 +137,7 @@ export const createDetectionInOutage = (
  * Processes that later crashed do not count, because a member in a crash loop may reach its leader
  * briefly at each start.
  */
-export function findRecoveryMs(
+export function findTimeMemberRegainedLeader(
   member: string,
   afterMs: number,
   { summaries, lastMs, electionMs }: LogAnalysis,
@@ -169,7 +169,9 @@ export function extendDetectionUntilRecovery<Found extends CauseDetection>(
   found: Found,
   analysis: LogAnalysis,
 ): Found {
-  const recoveries = found.members.map((id) => findRecoveryMs(id, found.endMs, analysis));
+  const recoveries = found.members.map((id) =>
+    findTimeMemberRegainedLeader(id, found.endMs, analysis),
+  );
   const extended = { ...found, endMs: Math.max(...recoveries) };
   const outages = analysis.outages.filter(
     (outage) =>

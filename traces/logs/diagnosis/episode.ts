@@ -6,8 +6,8 @@
 import type { ExplainedEpisode } from "../../schema/explanation.ts";
 import { reconstructExecutionFromLogs } from "../../timeline/from-logs.ts";
 import { summarizeEvents } from "../../timeline/summarize.ts";
-import { formatDuration, pluralize } from "../../util/format.ts";
-import { findLogEventAtTime } from "../history/analysis.ts";
+import { formatDuration, formatCountWithNoun } from "../../util/format.ts";
+import { findLogEventAtOrAfter } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import { minEventSpacingMs } from "../history/causal-order.ts";
 import type { HistoryEvent } from "../history/causal-order.ts";
@@ -146,7 +146,7 @@ export function explainEpisode(
   const untilMs = began === "isolation" ? endMs : endMs + analysis.electionMs;
   const isRelevant = (event: HistoryEvent): boolean =>
     began !== "isolation" || event.member.id === member;
-  const first = findLogEventAtTime(analysis, startMs);
+  const first = findLogEventAtOrAfter(analysis, startMs);
   const lines = sliceByTime(analysis.order.all, startMs, untilMs).filter(isRelevant);
   const events = sliceByTime(analysis.electionEvents, startMs, untilMs).filter(({ event }) =>
     isRelevant(event),
@@ -240,7 +240,7 @@ function summarizeOutage(
   }: Pick<ExplainedEpisode, "campaigns" | "elections" | "stepDowns" | "stable" | "outageMs">,
   ongoing: boolean,
 ): string {
-  const counts = `${pluralize(campaigns.length, "campaign")}, ${pluralize(elections.length, "election")}, ${pluralize(stepDowns.length, "step-down")}`;
+  const counts = `${formatCountWithNoun(campaigns.length, "campaign")}, ${formatCountWithNoun(elections.length, "election")}, ${formatCountWithNoun(stepDowns.length, "step-down")}`;
   if (ongoing) return `${counts}; no stable leader by the end of the logs.`;
   const leader = stable === null ? "" : ` with ${stable.leader} (term ${stable.term})`;
   return `${counts}; stable${leader}${outageMs === null ? "" : ` after ${formatDuration(outageMs)}`}.`;

@@ -6,8 +6,12 @@ import type {
   Explanation,
   LeadershipPeriod,
 } from "../../schema/explanation.ts";
-import { pluralize } from "../../util/format.ts";
-import { analyzeLogHistory, findLogEventAtTime, formatLogTimeOfDay } from "../history/analysis.ts";
+import { formatCountWithNoun } from "../../util/format.ts";
+import {
+  analyzeLogHistory,
+  findLogEventAtOrAfter,
+  formatLogTimeOfDay,
+} from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import type { ClockOffset } from "../history/clock-skew.ts";
 import type { LogHistory, LoggedServerSettings } from "../history/history.ts";
@@ -15,7 +19,7 @@ import type { TimeInterval } from "../history/intervals.ts";
 import { findHistoryViolations, historyInvariantDescriptions } from "../history/invariants.ts";
 import type { HistoryInvariantName } from "../history/invariants.ts";
 import type { LeaderTenure } from "../history/leadership.ts";
-import { buildMemberTimeline } from "../history/member-timelines.ts";
+import { buildAvailabilityTimeline } from "../history/member-timelines.ts";
 import type { CauseFinding } from "./cause.ts";
 import { explainEpisode, findLeaderLossEpisodes } from "./episode.ts";
 import type { LeaderLossEpisode } from "./episode.ts";
@@ -23,13 +27,13 @@ import { findWorstOutage, rankFindings } from "./ranking.ts";
 import { findStaleReadRisk } from "./stale-reads.ts";
 import { buildDiagnosis, measureOutage } from "./summary.ts";
 import { estimateTimerSettings, listRemedies, predictPreVoteEffect } from "./what-if.ts";
-import type { RejoinOddsProvider } from "./what-if.ts";
+import type { RejoinRecoveryTimeEstimator } from "./what-if.ts";
 
 export interface ExplainOptions {
   /** Computes the expected effect of the advice in the short answer. */
-  readonly effectModel?: RejoinOddsProvider | null;
+  readonly effectModel?: RejoinRecoveryTimeEstimator | null;
   /** Computes each episode's odds before and after its remedies, which takes longer. */
-  readonly remedyModel: RejoinOddsProvider | null;
+  readonly remedyModel: RejoinRecoveryTimeEstimator | null;
 }
 
 /** Diagnoses a history, and returns the document that every output format is rendered from. */
@@ -127,14 +131,15 @@ function locateFinding(
     (episode) => episode.outage === outage && episode.findings.includes(finding),
   );
   return {
-    ...findLogEventAtTime(analysis, (outage ?? finding).startMs).line.location,
+    ...findLogEventAtOrAfter(analysis, (outage ?? finding).startMs).line.location,
     episode: index === -1 ? null : index + 1,
   };
 }
 
 /** Lists stable leaders and the outages between them. */
 function listLeadershipPeriods(analysis: LogAnalysis): LeadershipPeriod[] {
-  const locate = ({ startMs }: TimeInterval) => findLogEventAtTime(analysis, startMs).line.location;
+  const locate = ({ startMs }: TimeInterval) =>
+    findLogEventAtOrAfter(analysis, startMs).line.location;
   const toPeriods = (tenure: LeaderTenure | null | undefined): LeadershipPeriod[] =>
     tenure == null
       ? []
@@ -168,7 +173,7 @@ function listTimelines(analysis: LogAnalysis): Explanation["timelines"] {
   ]);
   return [...ids].map((id) => ({
     member: analysis.formatNames([id]),
-    periods: buildMemberTimeline(id, analysis.faults, analysis).map(
+    periods: buildAvailabilityTimeline(id, analysis.faults, analysis).map(
       ({ state, startMs }, i, all) => {
         const timestamp = formatLogTimeOfDay(analysis, startMs);
         const next = all[i + 1];
@@ -238,7 +243,9 @@ function listMissingInformation(
   for (const { file, isPartial, unknownCount } of history.sources) {
     if (isPartial) missing.push(`${file}: only a part of the file was analyzed.`);
     if (unknownCount > 0)
-      missing.push(`${file}: ${pluralize(unknownCount, "Raft line")} in an unknown format.`);
+      missing.push(
+        `${file}: ${formatCountWithNoun(unknownCount, "Raft line")} in an unknown format.`,
+      );
   }
   return missing;
 }

@@ -9,7 +9,7 @@ import { isHostAndPort } from "../hashicorp/identity.ts";
 import type { LogHistory, MemberHistory, ServerLogEvent } from "../history/history.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
-export type PeersFile =
+export type PeersFileOrRefusal =
   | {
       readonly established: true;
       /**
@@ -36,8 +36,8 @@ type Configuration = Extract<ServerLogEvent, { readonly kind: "configured" }>;
 export function buildPeersFile(
   history: LogHistory,
   formatNames: (ids: readonly string[]) => string,
-): PeersFile {
-  const refuse = (problem: string): PeersFile => ({ established: false, problem });
+): PeersFileOrRefusal {
+  const refuse = (problem: string): PeersFileOrRefusal => ({ established: false, problem });
   const stored = new Map<string, Configuration>();
   for (const member of history.members) {
     const configuration = findCurrentConfiguration(member);

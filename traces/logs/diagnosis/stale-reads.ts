@@ -1,6 +1,6 @@
 /** Detects log lines that indicate a possible stale read. */
 
-import type { LogLineEvidence, StaleReadRisk } from "../../schema/explanation.ts";
+import type { LogLineEvidence, StaleReadEvidence } from "../../schema/explanation.ts";
 import type { LogHistory, HistoryLine, MemberHistory, RaftLogLine } from "../history/history.ts";
 import { formatTimeOfDay } from "../history/timestamps.ts";
 
@@ -29,7 +29,7 @@ const requestTimeoutMs = 7000;
  * Finds a ReadIndex retry shortly before a leader change, or returns null. This indicates a risk
  * only: most such reads are correct or fail.
  */
-export function findStaleReadRisk({ members }: LogHistory): StaleReadRisk | null {
+export function findStaleReadRisk({ members }: LogHistory): StaleReadEvidence | null {
   const found = members.flatMap((member) => {
     const fixed = findFixedRelease(member);
     const lines = fixed === null ? null : findRetryBeforeLeaderChange(member);

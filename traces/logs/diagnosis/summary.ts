@@ -3,7 +3,7 @@
 import type { Diagnosis, ExplainedCause } from "../../schema/explanation.ts";
 import { formatDuration, formatList } from "../../util/format.ts";
 import {
-  findLogEventAtTime,
+  findLogEventAtOrAfter,
   formatLogTimeOfDay,
   sanitizeToSingleLine,
 } from "../history/analysis.ts";
@@ -225,7 +225,7 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): string | n
     analysis,
   )!;
   const resolutionMs =
-    findLogEventAtTime(analysis, outage.startMs).line.timestamp?.resolutionMs ?? Infinity;
+    findLogEventAtOrAfter(analysis, outage.startMs).line.timestamp?.resolutionMs ?? Infinity;
   if ((maxMs ?? minMs) < Math.max(1, resolutionMs) || outage.witnesses.length === 0) return null;
   // Name only the members whose logs cover roughly the whole outage.
   const witnesses = outage.witnesses.filter((id) => {

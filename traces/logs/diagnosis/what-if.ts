@@ -16,13 +16,13 @@ import type { LogAnalysis } from "../history/analysis.ts";
 import type { LogHistory } from "../history/history.ts";
 import { filterElectionEventsByKind } from "../history/observations.ts";
 import {
-  listRemainingLeaseTicks,
+  listLoggedRemainingLeaseTicks,
   toComparableVersion,
   selectVariantForEtcdVersion,
 } from "../ingest/versions.ts";
 import type { CauseFinding } from "./cause.ts";
 
-export interface RejoinOddsQuery {
+export interface RejoinRecoveryTimeQuery {
   readonly variant: string;
   readonly scenario: "rejoin";
   readonly members: 3 | 5;
@@ -39,7 +39,9 @@ export interface RejoinOddsQuery {
  * Estimates the recovery time of a rejoin, or returns null if the model has no answer. The caller
  * supplies this function, because `traces/` does not run searches.
  */
-export type RejoinOddsProvider = (query: RejoinOddsQuery) => RecoveryTimeEstimate | null;
+export type RejoinRecoveryTimeEstimator = (
+  query: RejoinRecoveryTimeQuery,
+) => RecoveryTimeEstimate | null;
 
 /** The causes that the `rejoin` scenario covers. */
 const rejoinCauses: readonly CauseKind[] = [
@@ -57,7 +59,7 @@ function buildQueries(
   history: LogHistory,
   settings: ExplainedSettings,
   outageMs: number | null,
-): Record<"before" | "after", RejoinOddsQuery> | null {
+): Record<"before" | "after", RejoinRecoveryTimeQuery> | null {
   const { estimated, electionTick, heartbeatMs, tickAdvance } = settings;
   const version = history.members.find((member) => member.version !== null)?.version ?? null;
   const hasPreVoteOption = (toComparableVersion(version) ?? 0) >= 304;
@@ -71,7 +73,7 @@ function buildQueries(
     (action !== "upgrade" && action !== "enablePreVote")
   )
     return null;
-  const after: RejoinOddsQuery = {
+  const after: RejoinRecoveryTimeQuery = {
     variant,
     scenario: "rejoin",
     members: history.clusterSize === 5 ? 5 : 3,
@@ -96,7 +98,7 @@ export function listRemedies(
   outageMs: number | null,
   history: LogHistory,
   settings: ExplainedSettings,
-  model: RejoinOddsProvider | null,
+  model: RejoinRecoveryTimeEstimator | null,
 ): Remedy[] {
   return finding.advise().map(({ kind: action, message }) => {
     const queries = rejoinCauses.includes(finding.kind)
@@ -120,7 +122,7 @@ export function predictPreVoteEffect(
   { cause, actions }: Diagnosis,
   history: LogHistory,
   settings: ExplainedSettings,
-  rejoinModel: RejoinOddsProvider | null,
+  rejoinModel: RejoinRecoveryTimeEstimator | null,
 ): ExpectedEffect | null {
   if (
     cause.kind !== "rejoinerWithHigherTerm" ||
@@ -160,7 +162,7 @@ export function estimateTimerSettings({
   history,
   electionEvents,
 }: LogAnalysis): NonNullable<ExplainedSettings["estimated"]> {
-  const leases = listRemainingLeaseTicks(history.members);
+  const leases = listLoggedRemainingLeaseTicks(history.members);
   const electionTick = leases.reduce((max, ticks) => Math.max(max, ticks), 0);
   const campaigns = filterElectionEventsByKind("campaign", electionEvents).filter(
     ({ by }) => by === "timeout",

@@ -6,11 +6,11 @@ import type { LogRecord } from "../record.ts";
 import type { HashicorpLine, HashicorpLineKind } from "./lines.ts";
 
 /** A record of a hashicorp/raft line. */
-export type HashicorpRecord = LogRecord & { readonly hashicorp: HashicorpLine };
+export type ParsedHashicorpRecord = LogRecord & { readonly hashicorp: HashicorpLine };
 
 /** A line, with a resolver for the ids, addresses and names in it. */
-export interface HashicorpMemberLine {
-  readonly record: HashicorpRecord;
+export interface HashicorpLineWithIdResolver {
+  readonly record: ParsedHashicorpRecord;
   readonly resolveId: (text: string) => string;
 }
 
@@ -20,7 +20,7 @@ export interface HashicorpMemberLine {
  */
 export type TermsByLogRecord = ReadonlyMap<LogRecord, number>;
 
-export function inferCampaignTerms(records: readonly HashicorpRecord[]): TermsByLogRecord {
+export function inferCampaignTerms(records: readonly ParsedHashicorpRecord[]): TermsByLogRecord {
   const terms = new Map<LogRecord, number>();
   let highest = 0;
   const sorted = records.toSorted((a, b) => (a.timestamp?.ms ?? 0) - (b.timestamp?.ms ?? 0));
@@ -37,7 +37,7 @@ export function inferCampaignTerms(records: readonly HashicorpRecord[]): TermsBy
 export interface WonElection {
   readonly lead: string;
   readonly term: number;
-  readonly record: HashicorpRecord;
+  readonly record: ParsedHashicorpRecord;
   readonly ms: number;
   /** When the leadership ended, or Infinity if the log does not show an end. */
   readonly endMs: number;
@@ -46,7 +46,7 @@ export interface WonElection {
 /** Lists the elections that a server won, according to its own log. */
 export function findWonElections(
   id: string,
-  lines: readonly HashicorpMemberLine[],
+  lines: readonly HashicorpLineWithIdResolver[],
   terms: TermsByLogRecord,
 ): readonly WonElection[] {
   let term = 0;
@@ -65,9 +65,9 @@ export function findWonElections(
 /** Returns the first line of these kinds after line `i`. */
 export function findNextLineOfKind(
   kinds: ReadonlySet<HashicorpLineKind>,
-  lines: readonly HashicorpMemberLine[],
+  lines: readonly HashicorpLineWithIdResolver[],
   i: number,
-): HashicorpMemberLine | undefined {
+): HashicorpLineWithIdResolver | undefined {
   for (let next = i + 1; ; next += 1) {
     const line = lines[next];
     if (line === undefined || kinds.has(line.record.hashicorp.kind)) return line;
@@ -90,7 +90,7 @@ export const lineKindsWithOwnTerm: ReadonlySet<HashicorpLineKind> = new Set([
 ]);
 
 /** The times at which leaders failed to contact peers, and the timeouts that they imply. */
-export interface LeaderContactFailures {
+export interface ContactFailuresAndTimeouts {
   /** The leader lease, or 0 if it is unknown. */
   readonly leaseMs: number;
   /** The election timeout, if the lease or the pace of campaigns shows it. */
@@ -98,11 +98,11 @@ export interface LeaderContactFailures {
   /** The failures of each peer, in order. */
   readonly byPeer: ReadonlyMap<string, readonly LeaderContactFailure[]>;
   /** The index of each line in its peer's list. */
-  readonly indexes: ReadonlyMap<HashicorpRecord, number>;
+  readonly indexes: ReadonlyMap<ParsedHashicorpRecord, number>;
 }
 
 export interface LeaderContactFailure {
-  readonly record: HashicorpRecord;
+  readonly record: ParsedHashicorpRecord;
   readonly ms: number;
 }
 
@@ -112,8 +112,8 @@ const maxRaftMultiplier = 10;
 
 /** Collects the "failed to contact" lines of all servers, and infers the timeouts from them. */
 export function findLeaderContactFailures(
-  records: readonly HashicorpRecord[],
-): LeaderContactFailures {
+  records: readonly ParsedHashicorpRecord[],
+): ContactFailuresAndTimeouts {
   const all = records.filter(({ hashicorp }) => hashicorp.kind === "contactFailed");
   const shortestMs = all.map(parseSilenceMs).reduce((a, b) => Math.min(a, b), Infinity);
   const failures = all
@@ -145,7 +145,7 @@ export function findLeaderContactFailures(
  * Estimates the election timeout from the shortest wait before a campaign. A server waits for one
  * to two timeouts, and the products configure whole seconds, so the wait is rounded down.
  */
-function estimateElectionMs(records: readonly HashicorpRecord[]): number | null {
+function estimateElectionMs(records: readonly ParsedHashicorpRecord[]): number | null {
   const timerLines = records.filter(({ hashicorp }) =>
     ["configuration", "candidate", "electionTimeout", "heartbeatTimeout"].includes(hashicorp.kind),
   );
@@ -173,5 +173,5 @@ function estimateElectionMs(records: readonly HashicorpRecord[]): number | null 
 /**
  * Returns how long the peer of a "failed to contact" line was silent. JSON logs give nanoseconds.
  */
-export const parseSilenceMs = ({ hashicorp: { values } }: HashicorpRecord): number =>
+export const parseSilenceMs = ({ hashicorp: { values } }: ParsedHashicorpRecord): number =>
   Number(values.took) / 1e6 || (parseGoDurationMs(values.took ?? "") ?? 0);

@@ -4,7 +4,7 @@ import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import type { ServerLogEvent } from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
 import { findNextLineOfKind, lineKindsWithOwnTerm } from "./elections.ts";
-import type { WonElection, HashicorpMemberLine, TermsByLogRecord } from "./elections.ts";
+import type { WonElection, HashicorpLineWithIdResolver, TermsByLogRecord } from "./elections.ts";
 import { isHostAndPort, isLoopbackAddress, parseServerNameAndAddress } from "./identity.ts";
 import { parseRaftServerList } from "./lines.ts";
 import type { HashicorpLine, HashicorpLineKind } from "./lines.ts";
@@ -16,7 +16,7 @@ type Translation = ParsedRaftLine | ServerLogEvent;
 /** Returns the records that etcd would have logged in place of one server's lines, in order. */
 export function translateHashicorpServerLog(
   id: string,
-  lines: readonly HashicorpMemberLine[],
+  lines: readonly HashicorpLineWithIdResolver[],
   facts: HashicorpClusterFacts,
 ): readonly LogRecord[] {
   const state: HashicorpTranslationState = {
@@ -68,7 +68,7 @@ export function translateHashicorpServerLog(
   });
 }
 
-const collectServerIds = (lines: readonly HashicorpMemberLine[]): ReadonlySet<string> =>
+const collectServerIds = (lines: readonly HashicorpLineWithIdResolver[]): ReadonlySet<string> =>
   new Set(
     lines.flatMap(({ record: { hashicorp }, resolveId }) => {
       const name =
@@ -86,7 +86,7 @@ const startStage = 3;
  * Tests whether each start of Raft implies a new process. That is not so for Vault, which creates a
  * new Raft instance in the same process each time it is unsealed.
  */
-const startsRaftOncePerProcess = (lines: readonly HashicorpMemberLine[]): boolean =>
+const startsRaftOncePerProcess = (lines: readonly HashicorpLineWithIdResolver[]): boolean =>
   !lines.some(
     ({ record: { hashicorp } }) =>
       hashicorp.kind === "processStarted" && hashicorp.product === "Vault",
@@ -123,7 +123,7 @@ const createRaftLine = (
 
 /** Recognizes a server that already led when its log begins, by a line that only leaders write. */
 function inferInitialLeadership(
-  { record: { hashicorp }, resolveId }: HashicorpMemberLine,
+  { record: { hashicorp }, resolveId }: HashicorpLineWithIdResolver,
   state: HashicorpTranslationState,
 ): readonly Translation[] {
   const { id: node, lastRoleKind, role, failedRequestCounts } = state;
@@ -150,7 +150,7 @@ const leaderOnlyKinds: ReadonlySet<HashicorpLineKind> = new Set([
 ]);
 
 function translateLine(
-  line: HashicorpMemberLine,
+  line: HashicorpLineWithIdResolver,
   index: number,
   state: HashicorpTranslationState,
 ): readonly Translation[] {
@@ -210,7 +210,7 @@ function translateLine(
 }
 
 function translateConfigurationChange(
-  line: HashicorpMemberLine,
+  line: HashicorpLineWithIdResolver,
   node: string,
 ): readonly Translation[] {
   const { values } = line.record.hashicorp;
@@ -241,7 +241,7 @@ function translateConfigurationChange(
 
 /** Translates the quorum size, which is often the only evidence of the cluster size. */
 function translateQuorumSize(
-  { record: { hashicorp } }: HashicorpMemberLine,
+  { record: { hashicorp } }: HashicorpLineWithIdResolver,
   { id: node }: HashicorpTranslationState,
 ): readonly Translation[] {
   const quorum = Number(hashicorp.values.needed ?? 0);
@@ -252,7 +252,7 @@ function translateQuorumSize(
 const maxStartupLines = 200;
 
 function translateStart(
-  line: HashicorpMemberLine,
+  line: HashicorpLineWithIdResolver,
   index: number,
   state: HashicorpTranslationState,
 ): readonly Translation[] {
@@ -313,7 +313,7 @@ function translateStart(
 }
 
 function translateFollowerLine(
-  line: HashicorpMemberLine,
+  line: HashicorpLineWithIdResolver,
   state: HashicorpTranslationState,
 ): readonly Translation[] {
   const { leader = "", leaderId = leader } = line.record.hashicorp.values;
@@ -332,7 +332,7 @@ function translateFollowerLine(
 
 /** Translates a product's lost-leadership line if the log has no Raft role lines. */
 function translateLeadershipLoss(
-  line: HashicorpMemberLine,
+  line: HashicorpLineWithIdResolver,
   state: HashicorpTranslationState,
 ): readonly Translation[] {
   if (state.lines.some(({ record }) => roleLineKinds.has(record.hashicorp.kind))) return [];
@@ -345,7 +345,7 @@ function translateLeadershipLoss(
  * leadership transfer.
  */
 function translateCandidateLine(
-  { resolveId, record }: HashicorpMemberLine,
+  { resolveId, record }: HashicorpLineWithIdResolver,
   state: HashicorpTranslationState,
 ): readonly Translation[] {
   const { id: node, term, lastRoleKind, timedOutLeader } = state;
@@ -371,7 +371,10 @@ function translateCandidateLine(
 }
 
 /** Detects PreVote from repeated campaigns for the same term. */
-function hasPreVote(lines: readonly HashicorpMemberLine[], terms: TermsByLogRecord): boolean {
+function hasPreVote(
+  lines: readonly HashicorpLineWithIdResolver[],
+  terms: TermsByLogRecord,
+): boolean {
   const campaignTerms = lines.flatMap(({ record }) =>
     record.hashicorp.kind === "candidate" ? [terms.get(record)] : [],
   );
@@ -410,7 +413,7 @@ function follow(
 
 /** Translates "peer has newer term". The line omits that term, so the lowest possible is used. */
 function translateNewerTerm(
-  line: HashicorpMemberLine,
+  line: HashicorpLineWithIdResolver,
   { id: node, term }: HashicorpTranslationState,
 ): Translation {
   const { peer = "" } = line.record.hashicorp.values;
@@ -420,7 +423,7 @@ function translateNewerTerm(
 }
 
 function translateVoteRejection(
-  { record, resolveId }: HashicorpMemberLine,
+  { record, resolveId }: HashicorpLineWithIdResolver,
   state: HashicorpTranslationState,
 ): readonly Translation[] {
   const { kind, values } = record.hashicorp;
@@ -450,7 +453,7 @@ function translateVoteRejection(
  * it then times out, it names the leader that it lost.
  */
 function inferFollowedLeaders(
-  { record }: HashicorpMemberLine,
+  { record }: HashicorpLineWithIdResolver,
   index: number,
   state: HashicorpTranslationState,
 ): readonly LogRecord[] {

@@ -4,14 +4,18 @@ import { classifyFatalError } from "../etcd/fatal-errors.ts";
 import type { ServerLogEvent } from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
 import { parseSilenceMs } from "./elections.ts";
-import type { LeaderContactFailure, HashicorpRecord, HashicorpMemberLine } from "./elections.ts";
+import type {
+  LeaderContactFailure,
+  ParsedHashicorpRecord,
+  HashicorpLineWithIdResolver,
+} from "./elections.ts";
 import { isLoopbackAddress } from "./identity.ts";
 import { parseRaftServerList } from "./lines.ts";
 import type { HashicorpTranslationState } from "./translation-state.ts";
 
 /** Returns the server events of the line at `index`, which is not about a Raft role or vote. */
 export function translateHashicorpServerLine(
-  { record, resolveId }: HashicorpMemberLine,
+  { record, resolveId }: HashicorpLineWithIdResolver,
   index: number,
   state: HashicorpTranslationState,
 ): readonly ServerLogEvent[] {
@@ -68,7 +72,7 @@ export function translateHashicorpServerLine(
 }
 
 function translateOtherLine(
-  { record, resolveId }: HashicorpMemberLine,
+  { record, resolveId }: HashicorpLineWithIdResolver,
   index: number,
   state: HashicorpTranslationState,
 ): readonly ServerLogEvent[] {
@@ -124,7 +128,7 @@ function translateOtherLine(
 
 /** Detects a peer that wrongly advertises an address of this host. */
 function describeLoopbackPeer(
-  { hashicorp: { kind, values } }: HashicorpRecord,
+  { hashicorp: { kind, values } }: ParsedHashicorpRecord,
   { address: own }: HashicorpTranslationState,
 ): string | null {
   if (kind !== "voteRequestFailed" && kind !== "replicationFailed" && kind !== "voteRequested")
@@ -135,7 +139,7 @@ function describeLoopbackPeer(
   return isWrong ? `known at ${address}` : null;
 }
 
-function findPeerAlias({ hashicorp: { kind, values } }: HashicorpRecord): string {
+function findPeerAlias({ hashicorp: { kind, values } }: ParsedHashicorpRecord): string {
   const alias = kind === "voteRequested" ? values.from : values.peer;
   if (alias?.startsWith("{") !== true) return alias ?? values.name ?? "";
   // Fall back to a looser match, because the line may be truncated inside the braces.
@@ -143,7 +147,7 @@ function findPeerAlias({ hashicorp: { kind, values } }: HashicorpRecord): string
 }
 
 /** Tests whether Vault has no data yet, and is about to be initialized or to join. */
-function isNewVault(later: readonly HashicorpMemberLine[]): boolean {
+function isNewVault(later: readonly HashicorpLineWithIdResolver[]): boolean {
   const next = later.find(
     ({
       record: {
@@ -181,7 +185,7 @@ const isNeverElected = (
  * peer is unreachable.
  */
 function translateContactFailure(
-  record: HashicorpRecord,
+  record: ParsedHashicorpRecord,
   peer: string,
   index: number,
   { contactFailures, lines }: HashicorpTranslationState,

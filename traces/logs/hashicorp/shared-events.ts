@@ -1,13 +1,13 @@
 /** Selects the lines of Consul, Nomad and Vault by which the servers' clocks can be compared. */
 
 import type { SharedLogEvent } from "../history/clock-alignment.ts";
-import type { HashicorpMemberLine } from "./elections.ts";
+import type { HashicorpLineWithIdResolver } from "./elections.ts";
 import { parseRaftServerList } from "./lines.ts";
 
 /** Lists the events in one server's log that other servers log at nearly the same time. */
 export function listSharedHashicorpEvents(
   member: string,
-  lines: readonly HashicorpMemberLine[],
+  lines: readonly HashicorpLineWithIdResolver[],
 ): SharedLogEvent[] {
   const events: SharedLogEvent[] = [];
   let isFirstProcess = false;

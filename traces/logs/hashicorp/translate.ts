@@ -6,19 +6,19 @@
 import { maxBy } from "es-toolkit";
 
 import { groupToMap } from "../../util/group.ts";
-import { alignMemberClocks } from "../history/clock-alignment.ts";
+import { estimateOffsetsFromSharedEvents } from "../history/clock-alignment.ts";
 import type { MemberAlias } from "../history/history.ts";
 import { inferMemberNameFromPath } from "../ingest/origin.ts";
 import { dropOverlappingRecords, isLogNewestFirst } from "../ingest/processes.ts";
 import type { ServerProduct } from "../products.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import { findLeaderContactFailures, findWonElections, inferCampaignTerms } from "./elections.ts";
-import type { HashicorpMemberLine, HashicorpRecord } from "./elections.ts";
+import type { HashicorpLineWithIdResolver, ParsedHashicorpRecord } from "./elections.ts";
 import { areDifferentServers, resolveServerIdentities } from "./identity.ts";
 import { translateHashicorpServerLog } from "./raft-events.ts";
 import { listSharedHashicorpEvents } from "./shared-events.ts";
 
-const isHashicorpRecord = (record: LogRecord): record is HashicorpRecord =>
+const isHashicorpRecord = (record: LogRecord): record is ParsedHashicorpRecord =>
   record.hashicorp !== null;
 
 const productsByRaftPort: ReadonlyMap<string, ServerProduct> = new Map([
@@ -52,7 +52,7 @@ export function normalizeHashicorpLogs(logs: readonly ParsedLogFile[]): readonly
   const { members: unaligned, names } = groupByServer(streams);
 
   // The translation compares times across logs, so it runs on a common clock.
-  const offsets = alignMemberClocks(
+  const offsets = estimateOffsetsFromSharedEvents(
     unaligned.flatMap(({ id, lines }) => listSharedHashicorpEvents(id, lines)),
   );
   const members = unaligned.map(({ id, lines }) => ({
@@ -85,7 +85,7 @@ function shiftRecord<Item extends LogRecord>(record: Item, offsetMs = 0): Item {
 }
 
 /** Consecutive lines of a log, oldest first. */
-type Stream = readonly HashicorpRecord[];
+type Stream = readonly ParsedHashicorpRecord[];
 
 /** Joins the rotated files of each log, because only the first may identify the server. */
 function joinRotatedFiles(logs: readonly ParsedLogFile[]): Stream[] {
@@ -138,7 +138,7 @@ const maxReorderMs = 2000;
  * preceding log. A clock adjustment within one log is usually a smaller step.
  */
 function splitAtTimeJumps(records: Stream): Stream[] {
-  const streams: HashicorpRecord[][] = [[]];
+  const streams: ParsedHashicorpRecord[][] = [[]];
   let [firstMs, lastMs] = [Infinity, -Infinity];
   for (const record of records) {
     const ms = record.timestamp?.ms ?? lastMs;
@@ -154,12 +154,12 @@ function splitAtTimeJumps(records: Stream): Stream[] {
   return streams;
 }
 
-const startsServer = ({ hashicorp: { kind } }: HashicorpRecord): boolean =>
+const startsServer = ({ hashicorp: { kind } }: ParsedHashicorpRecord): boolean =>
   kind === "processStarted" || kind === "bootstrapExpect" || kind === "configuration";
 
 /** Splits concatenated logs where the process that starts is a different server. */
 function splitAtOtherServers(records: Stream): Stream[] {
-  const processes: HashicorpRecord[][] = [[]];
+  const processes: ParsedHashicorpRecord[][] = [[]];
   let hasRaft = false;
   for (const record of records) {
     if (hasRaft && startsServer(record)) {
@@ -170,7 +170,7 @@ function splitAtOtherServers(records: Stream): Stream[] {
     processes.at(-1)!.push(record);
   }
   const toLines = (stream: Stream) => stream.map(({ hashicorp }) => hashicorp);
-  const streams: HashicorpRecord[][][] = [];
+  const streams: ParsedHashicorpRecord[][][] = [];
   for (const [i, process] of processes.entries()) {
     if (i === 0 || areDifferentServers(toLines(processes[i - 1]!), toLines(process)))
       streams.push([]);
@@ -182,7 +182,7 @@ function splitAtOtherServers(records: Stream): Stream[] {
 interface ServerLines {
   readonly id: string;
   /** The lines from all of the server's files, in order. */
-  readonly lines: readonly HashicorpMemberLine[];
+  readonly lines: readonly HashicorpLineWithIdResolver[];
 }
 
 function groupByServer(streams: readonly Stream[]): {
@@ -216,7 +216,7 @@ function groupByServer(streams: readonly Stream[]): {
     const kept = dropOverlappingRecords(own.map(({ records }) => records));
     const memberLines = own.flatMap(({ records, lines }, i) =>
       records
-        .map((record, lineIndex): HashicorpMemberLine => ({
+        .map((record, lineIndex): HashicorpLineWithIdResolver => ({
           record,
           resolveId: (alias) => identities.resolveId(lines, lineIndex, alias),
         }))

@@ -1,8 +1,8 @@
 /** The state that is kept while one server's lines are translated. */
 
 import type {
-  HashicorpMemberLine,
-  LeaderContactFailures,
+  HashicorpLineWithIdResolver,
+  ContactFailuresAndTimeouts,
   TermsByLogRecord,
   WonElection,
 } from "./elections.ts";
@@ -12,13 +12,13 @@ import type { HashicorpLineKind } from "./lines.ts";
 export interface HashicorpClusterFacts {
   readonly terms: TermsByLogRecord;
   readonly elections: readonly WonElection[];
-  readonly contactFailures: LeaderContactFailures;
+  readonly contactFailures: ContactFailuresAndTimeouts;
 }
 
 /** What is known about the server when a line is reached. */
 export interface HashicorpTranslationState extends HashicorpClusterFacts {
   readonly id: string;
-  readonly lines: readonly HashicorpMemberLine[];
+  readonly lines: readonly HashicorpLineWithIdResolver[];
   /** The Serf members that are servers. */
   readonly servers: ReadonlySet<string>;
   readonly hasPreVote: boolean;

@@ -46,7 +46,7 @@ export const sanitizeToSingleLine = (text: string): string =>
   text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ").trim();
 
 /** Returns the first line at or after a time, or the last line of the logs. */
-export const findLogEventAtTime = ({ order }: LogObservations, timeMs: number): HistoryEvent =>
+export const findLogEventAtOrAfter = ({ order }: LogObservations, timeMs: number): HistoryEvent =>
   sliceByTime(order.all, timeMs, timeMs)[0] ??
   findFirstAfterTime(order.all, timeMs) ??
   order.all.at(-1)!;
@@ -63,7 +63,7 @@ export function formatLogTimeOfDay(
   timeMs: number,
   anchorMs = timeMs,
 ): string | null {
-  const anchor = findLogEventAtTime(observations, anchorMs);
+  const anchor = findLogEventAtOrAfter(observations, anchorMs);
   const { timestamp } = anchor.line;
   if (timestamp === null || !Number.isFinite(timeMs)) return null;
   const shifted = { ...timestamp, ms: timestamp.ms + Math.round(timeMs - anchor.timeMs) };

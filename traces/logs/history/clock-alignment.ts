@@ -40,7 +40,9 @@ interface OffsetSample {
  * Returns the milliseconds to add to each member's timestamps to put them on the clock of the
  * majority. Members whose offset cannot be determined are omitted.
  */
-export function alignMemberClocks(events: readonly SharedLogEvent[]): Map<string, number> {
+export function estimateOffsetsFromSharedEvents(
+  events: readonly SharedLogEvent[],
+): Map<string, number> {
   const logs = new Map(
     [...groupToMap(events, ({ member }) => member)].map(([member, own]) => [
       member,

@@ -6,7 +6,7 @@
 import { clamp, maxBy } from "es-toolkit";
 
 import { groupToMap } from "../../util/group.ts";
-import { alignMemberClocks, sharedEventToleranceMs } from "./clock-alignment.ts";
+import { estimateOffsetsFromSharedEvents, sharedEventToleranceMs } from "./clock-alignment.ts";
 import type { SharedLogEvent } from "./clock-alignment.ts";
 import type { LogHistory, MemberHistory, LogTimestamp, TimestampCompleteness } from "./history.ts";
 import { findSendReceiveEdges } from "./message-edges.ts";
@@ -91,7 +91,8 @@ export function estimateClockSkew(
  * the logs were translated.
  */
 function findAlignedOffsets({ product, members }: LogHistory): ReadonlyMap<string, number> {
-  if (product === "etcd") return alignMemberClocks(members.flatMap(listSharedEtcdEvents));
+  if (product === "etcd")
+    return estimateOffsetsFromSharedEvents(members.flatMap(listSharedEtcdEvents));
   return new Map(
     members.flatMap(({ id, server }) =>
       server.flatMap(({ event }) => (event.kind === "clockOffset" ? [[id, event.offsetMs]] : [])),

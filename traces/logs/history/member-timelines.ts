@@ -430,15 +430,15 @@ function hasReporterWithLeader(
   });
 }
 
-export type MemberStateName = "running" | "stopping" | MemberFaultPeriod["state"];
+export type MemberAvailability = "running" | "stopping" | MemberFaultPeriod["state"];
 
 /** Returns a member's consecutive states. Outside its faults, a member is running once its log has begun. */
-export function buildMemberTimeline(
+export function buildAvailabilityTimeline(
   member: string,
   faults: readonly MemberFaultPeriod[],
   observations: LogObservations,
-): { state: MemberStateName; startMs: number }[] {
-  const spans: (TimeInterval & { state: MemberStateName })[] = [];
+): { state: MemberAvailability; startMs: number }[] {
+  const spans: (TimeInterval & { state: MemberAvailability })[] = [];
   for (const period of faults.filter((fault) => fault.member === member)) {
     if (period.state === "down" && period.reason === "stopped")
       spans.push({ state: "stopping", startMs: period.startMs, endMs: period.exitMs! });
@@ -463,7 +463,7 @@ export function buildMemberTimeline(
     startMs: own[0]?.timeMs ?? Infinity,
     endMs: mayBeUnidentified ? (own.at(-1)?.timeMs ?? Infinity) : Infinity,
   });
-  const timeline: { state: MemberStateName; startMs: number }[] = [];
+  const timeline: { state: MemberAvailability; startMs: number }[] = [];
   for (const startMs of spans
     .flatMap((span) => [span.startMs, span.endMs])
     .filter((ms) => ms <= observations.lastMs)

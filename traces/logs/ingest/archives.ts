@@ -2,7 +2,7 @@
 
 import { Gunzip, Unzip, UnzipInflate } from "fflate";
 
-import { pluralize } from "../../util/format.ts";
+import { formatCountWithNoun } from "../../util/format.ts";
 
 /** Receives each extracted file and each extraction error. */
 interface ArchiveVisitor {
@@ -313,7 +313,7 @@ export function createLineSplitter({ writeLine, end }: LineSink): ByteSink {
       const warnings = isText ? [] : [compressionWarning ?? "not a text file"];
       if (longLines > 0)
         warnings.push(
-          `truncated ${pluralize(longLines, "line")} longer than ${maxLineBytes >> 20} MiB`,
+          `truncated ${formatCountWithNoun(longLines, "line")} longer than ${maxLineBytes >> 20} MiB`,
         );
       end(warnings);
     },

@@ -41,7 +41,7 @@ export const isRecognizedLogMessage = ({
  * Tests whether a message was parsed as something other than an unclassified error, which may be
  * the first part of a wrapped line.
  */
-export const isClassifiedLogMessage = (message: ExtractedLogMessage): boolean =>
+export const isFullyRecognizedLogMessage = (message: ExtractedLogMessage): boolean =>
   isRecognizedLogMessage(message) && message.events[0]?.kind !== "unclassifiedError";
 
 /** The maximum nesting of objects within strings. */

@@ -2,7 +2,7 @@
 
 import { maxBy } from "es-toolkit";
 
-import { pluralize } from "../../util/format.ts";
+import { formatCountWithNoun } from "../../util/format.ts";
 import { loggingMemberIdOf } from "../etcd/raft-lines.ts";
 import {
   kubeletCrashLoopReason,
@@ -306,14 +306,14 @@ function createRecords(
 
 function listWarnings(count: ParserState["count"], joined: number): readonly string[] {
   const warnings: string[] = [];
-  if (joined > 0) warnings.push(`joined ${pluralize(joined, "wrapped line")}`);
+  if (joined > 0) warnings.push(`joined ${formatCountWithNoun(joined, "wrapped line")}`);
   if (count.truncated > 0)
     warnings.push(
-      `${pluralize(count.truncated, "line")} truncated to the terminal width; export the log with \`journalctl -u etcd --no-pager\``,
+      `${formatCountWithNoun(count.truncated, "line")} truncated to the terminal width; export the log with \`journalctl -u etcd --no-pager\``,
     );
   if (count.dropped > 0)
     warnings.push(
-      `dropped ${pluralize(count.dropped, "older line")} to stay within the memory limit; pass a shorter section of the log`,
+      `dropped ${formatCountWithNoun(count.dropped, "older line")} to stay within the memory limit; pass a shorter section of the log`,
     );
   return warnings;
 }

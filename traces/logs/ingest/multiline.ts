@@ -2,7 +2,7 @@
 
 import {
   findCapnslogPrefixEnd,
-  isClassifiedLogMessage,
+  isFullyRecognizedLogMessage,
   extractLogMessages,
   scanToClosingBrace,
 } from "./extract-message.ts";
@@ -70,7 +70,7 @@ export function createMultilineJoiner(emit: LineHandler): MultilineJoiner {
     if (braces === null) {
       const isStandalone =
         findCapnslogPrefixEnd(line) !== null ||
-        extractLogMessages(line).some(isClassifiedLogMessage);
+        extractLogMessages(line).some(isFullyRecognizedLogMessage);
       const isClosed = !endsInQuotedValue(
         fragments.map(({ text }) => text).join("") + line,
         2 * maxWrapWidth,
@@ -100,7 +100,7 @@ function joinFragments(fragments: readonly PhysicalLine[]): {
   for (const separator of ["", " "]) {
     const text = [first, ...more.map(stripEmailQuote)].join(separator);
     const messages = extractLogMessages(text);
-    if (messages.some(isClassifiedLogMessage)) return { text, messages };
+    if (messages.some(isFullyRecognizedLogMessage)) return { text, messages };
   }
   return null;
 }
@@ -128,7 +128,7 @@ function scanUnclosedObject(line: string): JsonBraceScanState | null {
  */
 const mayBeWrapped = (line: string, messages: readonly ExtractedLogMessage[]): boolean =>
   line.length < maxWrapWidth &&
-  !messages.some(isClassifiedLogMessage) &&
+  !messages.some(isFullyRecognizedLogMessage) &&
   (messages.length > 0 ||
     /(?:\braft(?:\.node)?:|\b[0-9a-f]{12,16})$/.test(line) ||
     findCapnslogPrefixEnd(line) !== null);

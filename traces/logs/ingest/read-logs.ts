@@ -4,7 +4,7 @@
 
 import { sumBy } from "es-toolkit";
 
-import { pluralize } from "../../util/format.ts";
+import { formatCountWithNoun } from "../../util/format.ts";
 import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
 import { formatValueForError } from "../../schema/read.ts";
@@ -176,7 +176,7 @@ function describeUnsupportedInput(
   const [program] = sortByCount(programs);
   if (program !== undefined) {
     const [name, count] = program;
-    return `${location}: found ${pluralize(count, "line")} from ${name}, which is not supported. ${expected}`;
+    return `${location}: found ${formatCountWithNoun(count, "line")} from ${name}, which is not supported. ${expected}`;
   }
   if (readError !== undefined) return `${readError[0]}: cannot be read (${readError[1]}).`;
   if (logs.every(({ report }) => report.lines === 0)) {

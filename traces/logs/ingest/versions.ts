@@ -83,7 +83,7 @@ const validDurationOrNull = (ms: number | null | undefined): number | null =>
  * Returns the remaining lease ticks that voters logged when they ignored a vote request. Each is a
  * lower bound on the election timeout. Values that no valid configuration allows are dropped.
  */
-export const listRemainingLeaseTicks = (
+export const listLoggedRemainingLeaseTicks = (
   members: readonly Pick<MemberHistory, "raft">[],
 ): readonly number[] =>
   members

@@ -1,10 +1,10 @@
 /** The state space sizes of the REJOIN-T benchmark, on which TLC, Rumur and Spin agree. */
 
 import type { StateSpaceSize } from "../search-helpers.ts";
-import type { RejoinTBounds } from "./rejoin-t.ts";
+import type { ElectionBenchmarkBounds } from "./rejoin-t.ts";
 
-/** Each key lists the four fields of `RejoinTBounds`, in order. */
-export const rejoinTReferenceCounts = {
+/** Each key lists the four fields of `ElectionBenchmarkBounds`, in order. */
+export const electionBenchmarkReferenceCounts = {
   "2 3 1 1": { states: 15_616, transitions: 40_219, depth: 24 },
   "2 4 1 1": { states: 246_245, transitions: 764_596, depth: 55 },
   "2 3 1 3": { states: 3_175_958, transitions: 17_749_610, depth: 63 },
@@ -12,13 +12,13 @@ export const rejoinTReferenceCounts = {
   "2 4 1 3": { states: 103_906_515, transitions: 658_815_170, depth: 83 },
 } as const satisfies Readonly<Record<string, StateSpaceSize>>;
 
-export type RejoinTInstanceName = keyof typeof rejoinTReferenceCounts;
+export type ElectionBenchmarkName = keyof typeof electionBenchmarkReferenceCounts;
 
-export const rejoinTInstanceNames = Object.keys(
-  rejoinTReferenceCounts,
-) as readonly RejoinTInstanceName[];
+export const electionBenchmarkNames = Object.keys(
+  electionBenchmarkReferenceCounts,
+) as readonly ElectionBenchmarkName[];
 
-export function parseRejoinTBounds(name: RejoinTInstanceName): RejoinTBounds {
+export function parseElectionBenchmarkBounds(name: ElectionBenchmarkName): ElectionBenchmarkBounds {
   const [electionTick, maxTerm, capacity, maxInFlight] = name.split(" ").map(Number) as [
     number,
     number,

@@ -11,7 +11,7 @@ import type {
   TransitionSystem,
 } from "../../../../checker/explore/system.ts";
 
-export interface RejoinTBounds {
+export interface ElectionBenchmarkBounds {
   readonly electionTick: number;
   readonly maxTerm: number;
   /** The maximum number of messages in one channel. */
@@ -78,7 +78,7 @@ interface Observation {
   readonly term: number;
 }
 
-export type RejoinTSystem = TransitionSystem<
+export type ElectionBenchmarkSystem = TransitionSystem<
   LocalState,
   Shared,
   Action,
@@ -97,7 +97,9 @@ const nodes = [0, 1, 2];
 const bit = (node: number): number => 1 << node;
 const sizeOf = (set: number): number => nodes.filter((node) => (set & bit(node)) !== 0).length;
 
-export function createRejoinTSystem(bounds: RejoinTBounds): RejoinTSystem {
+export function createElectionBenchmarkSystem(
+  bounds: ElectionBenchmarkBounds,
+): ElectionBenchmarkSystem {
   return {
     name: "rejoin-t",
     processCount: 3,
@@ -170,7 +172,9 @@ function compactLocalStateKey({ node, inbox }: LocalState): string {
   return String.fromCharCode(...fields);
 }
 
-function createInitialLocalStates({ electionTick }: RejoinTBounds): readonly LocalState[] {
+function createInitialLocalStates({
+  electionTick,
+}: ElectionBenchmarkBounds): readonly LocalState[] {
   const defaults = { elapsed: 0, granted: 0, rejected: 0, lastTerm: 1 };
   const follower = { ...defaults, role: "follower", timeout: electionTick } as const;
   return [
@@ -183,7 +187,7 @@ function createInitialLocalStates({ electionTick }: RejoinTBounds): readonly Loc
 function guard(
   { ticked, inFlight }: Shared,
   sharedEffect: SharedEffect,
-): ReturnType<RejoinTSystem["guard"]> {
+): ReturnType<ElectionBenchmarkSystem["guard"]> {
   switch (sharedEffect.kind) {
     case "tick": {
       if ((ticked & bit(sharedEffect.node)) !== 0) return { shared: null, refusedBy: "clocks" };
@@ -200,7 +204,7 @@ function guard(
 function listTransitions(
   self: number,
   localState: LocalState,
-  bounds: RejoinTBounds,
+  bounds: ElectionBenchmarkBounds,
 ): ProcessTransition<LocalState, Action, Message, SharedEffect>[] {
   const transition =
     (kind: Action["kind"], sharedEffect: SharedEffect, inbox: LocalState["inbox"]) =>
@@ -230,7 +234,7 @@ function listTransitions(
   return [...ticks, ...receives];
 }
 
-const listTimeouts = ({ electionTick }: RejoinTBounds): readonly number[] =>
+const listTimeouts = ({ electionTick }: ElectionBenchmarkBounds): readonly number[] =>
   Array.from({ length: electionTick }, (_, i) => electionTick + i);
 
 const reset = (node: Node, term: number, timeout: number): Node => ({
@@ -248,7 +252,7 @@ const becomeFollower = (
   node: Node,
   term: number,
   lead: number,
-  bounds: RejoinTBounds,
+  bounds: ElectionBenchmarkBounds,
 ): readonly Node[] =>
   listTimeouts(bounds).map((timeout) => ({
     ...reset(node, term, timeout),
@@ -262,7 +266,7 @@ const broadcast = (
 ): readonly AddressedMessage<Message>[] =>
   nodes.filter((to) => to !== self).map((to) => ({ to, message: { ...message, from: self } }));
 
-function tick(self: number, node: Node, bounds: RejoinTBounds): readonly Outcome[] {
+function tick(self: number, node: Node, bounds: ElectionBenchmarkBounds): readonly Outcome[] {
   const elapsed = node.elapsed + 1;
   const heartbeats = broadcast(self, { type: "heartbeat", term: node.term, a: 0, b: 0 });
   if (node.role === "leader") {
@@ -286,7 +290,7 @@ function deliver(
   self: number,
   node: Node,
   message: Message,
-  bounds: RejoinTBounds,
+  bounds: ElectionBenchmarkBounds,
 ): readonly Outcome[] {
   const isVote = message.type === "vote";
   if (message.term > node.term) {
@@ -310,7 +314,7 @@ function handleSameTerm(
   self: number,
   node: Node,
   message: Message,
-  bounds: RejoinTBounds,
+  bounds: ElectionBenchmarkBounds,
 ): readonly Outcome[] {
   const { from } = message;
   const respond = (type: MessageType, a: number): AddressedMessage<Message> => ({
@@ -351,7 +355,7 @@ function handleVoteResponse(
   self: number,
   node: Node,
   { from, a }: Message,
-  bounds: RejoinTBounds,
+  bounds: ElectionBenchmarkBounds,
 ): readonly Outcome[] {
   const isNew = ((node.granted | node.rejected) & bit(from)) === 0;
   const granted = isNew && a === 0 ? node.granted | bit(from) : node.granted;

@@ -11,7 +11,7 @@ import {
   defineCauseDetector,
   createDetectionFromLines,
   extendDetectionUntilRecovery,
-  findRecoveryMs,
+  findTimeMemberRegainedLeader,
   shortenErrorMessage,
 } from "../cause.ts";
 import type { CauseTextContext, CauseDetection } from "../cause.ts";
@@ -55,7 +55,9 @@ export function detectLoggedErrors(kind: FatalErrorKind, analysis: LogAnalysis):
   );
   return [...byMember].flatMap(([member, all]) => {
     if (wasRemovedAfter(member, all.at(-1)!.timeMs, analysis)) return [];
-    const runs = groupToMap(all, ({ timeMs }) => findRecoveryMs(member, timeMs, analysis));
+    const runs = groupToMap(all, ({ timeMs }) =>
+      findTimeMemberRegainedLeader(member, timeMs, analysis),
+    );
     return [...runs.values()].flatMap((own) => {
       const text = own[0]!.line.event.message;
       return createDetectionFromLines([member], own).map((found) =>
@@ -108,7 +110,8 @@ const hasRecovered = (
   { members: [member], endMs, evidence }: ErrorDetection,
   analysis: LogAnalysis,
 ): boolean =>
-  endMs !== Infinity && endMs === findRecoveryMs(member!, evidence.at(-1)!.timeMs, analysis);
+  endMs !== Infinity &&
+  endMs === findTimeMemberRegainedLeader(member!, evidence.at(-1)!.timeMs, analysis);
 
 /** Errors outside Raft, such as a port that is in use. They have no cause kind of their own. */
 const fatalError = defineCauseDetector({

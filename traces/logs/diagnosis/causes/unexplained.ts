@@ -3,7 +3,7 @@
  * outage if another finding explains that outage.
  */
 
-import { findLogEventAtTime } from "../../history/analysis.ts";
+import { findLogEventAtOrAfter } from "../../history/analysis.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { HistoryEvent } from "../../history/causal-order.ts";
 import { isIntervalOngoing, intervalsOverlap } from "../../history/intervals.ts";
@@ -29,7 +29,7 @@ const unexplainedOutage = defineCauseDetector({
       createDetectionInOutage(
         outage,
         [],
-        [findLogEventAtTime(analysis, outage.startMs)],
+        [findLogEventAtOrAfter(analysis, outage.startMs)],
         "unknown",
       ).map((found) => ({
         ...found,
