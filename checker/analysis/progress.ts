@@ -225,12 +225,29 @@ function findWorstCaseForMetric(
         weights: createEdgeWeightsForLabels(edgeLabelBits.time),
         until: stable,
         endsWith: edgeLabelBits.election,
+        finalWeight: (edge, source) =>
+          stable[0] === 0
+            ? countUnfinishedTick(explored.stateAt(source).shared, graph.edgeLabels[edge] as number)
+            : 0,
         isPreferred: isLeaderless,
       });
     case "Disruptions":
       return countEdges(edgeLabelBits.stepDown, createDisruptionWeights(graph, explored));
   }
 }
+
+/**
+ * Returns 1 if a step happens during a tick that only some members have taken, and otherwise 0.
+ *
+ * Time is counted when the last member ticks, so an election can happen up to a tick later than the
+ * count shows. A recovery that begins in the initial state must add this tick. One that begins with a
+ * fault must not: in its worst case, the fault happens just before a tick is counted, which makes up
+ * for it.
+ *
+ * @param environment - The shared state before the step.
+ */
+export const countUnfinishedTick = ({ clocks }: ClusterEnvironment, edgeLabels: number): number =>
+  Number((edgeLabels & edgeLabelBits.time) === 0 && clocks.some((ticks) => ticks > 0));
 
 /**
  * Returns weights that count disruptions: step-downs of a leader that has a quorum, forced by a

@@ -21,6 +21,8 @@ export interface WorstCaseOptions {
    * if it has none. With 0, all edges count.
    */
   readonly endsWith: number;
+  /** The weight, 0 or 1, that is added if an execution ends with this `endsWith` edge. */
+  readonly finalWeight?: (edge: number, source: number) => number;
   /** See `LassoSearchOptions`. */
   readonly isPreferred?: LassoSearchOptions["isPreferred"];
 }
@@ -53,8 +55,8 @@ export const createEdgeWeightsForLabels = (labelBits: number): Uint8Array =>
  * which time passes outside the stable states makes the result unbounded.
  */
 export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions): WorstCasePath {
-  const { endsWith, isPreferred } = options;
-  const objective = { weigh: createWeightFunction(graph, options), endsWith };
+  const { endsWith, isPreferred, finalWeight = () => 0 } = options;
+  const objective = { weigh: createWeightFunction(graph, options), endsWith, finalWeight };
   const components = findSccsCached(graph, 0);
   const { componentOf } = components;
   const longest = new Int32Array(components.count);
@@ -87,6 +89,7 @@ export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions):
 interface Objective {
   readonly weigh: (edge: number, source: number) => number;
   readonly endsWith: number;
+  readonly finalWeight: (edge: number, source: number) => number;
 }
 
 function createWeightFunction(
@@ -141,7 +144,7 @@ function computeMaxWeightFrom(
   source: number,
   componentOf: Int32Array,
   longest: Int32Array,
-  { weigh, endsWith }: Objective,
+  { weigh, endsWith, finalWeight }: Objective,
 ): number {
   const component = componentOf[source] as number;
   const end = starts[source + 1] as number;
@@ -156,7 +159,8 @@ function computeMaxWeightFrom(
       if (targetComponent === component && weight > 0) return Infinity;
       rest = longest[targetComponent] as number;
     }
-    if (rest === noFinalEdge && ((edgeLabels[edge] as number) & endsWith) !== 0) rest = 0;
+    if (rest < 1 && ((edgeLabels[edge] as number) & endsWith) !== 0)
+      rest = finalWeight(edge, source);
     if (rest !== noFinalEdge && rest + weight > maxWeight) maxWeight = rest + weight;
   }
   return maxWeight;
@@ -170,13 +174,13 @@ function findShortestWitness(
   { states, edgeLabels }: StateGraph,
   componentOf: Int32Array,
   longest: Int32Array,
-  { weigh, endsWith }: Objective,
+  { weigh, endsWith, finalWeight }: Objective,
   pathFinder: BfsPathFinder,
 ): GraphPath {
   const path = pathFinder.find(0, (edge, source, target) => {
     const remaining = (longest[componentOf[source] as number] as number) - weigh(edge, source);
     const mayEnd = endsWith === 0 || ((edgeLabels[edge] as number) & endsWith) !== 0;
-    if (remaining === 0 && mayEnd) return "accept";
+    if (mayEnd && remaining <= 1 && remaining === finalWeight(edge, source)) return "accept";
     if (remaining < 0 || target >= states) return "ignore";
     return longest[componentOf[target] as number] === remaining ? "follow" : "ignore";
   });

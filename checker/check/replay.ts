@@ -8,6 +8,7 @@ import { replayTraceSteps } from "../../traces/trace/replay.ts";
 import type { RecordableClusterState } from "../../traces/trace/record.ts";
 import type { TraceReplayResult } from "../../traces/trace/replay.ts";
 import {
+  countUnfinishedTick,
   allMemberLivenessGoals,
   timeDeadlockMessage,
   unstableLeaderMessage,
@@ -127,13 +128,18 @@ function findUnsupportedClaim(
     const why = findCountMismatch(
       property,
       reason,
-      computeMetric(property.analysis, stepLabels, states),
+      computeMetric(property.analysis, stepLabels, cluster, states),
     );
     if (why === null || property.analysis !== "TimeToStableLeader") return why;
     return findCountMismatch(
       property,
       reason,
-      computeMetric("TimeToStableLeader", removeStableTime(stepLabels, cluster, states), states),
+      computeMetric(
+        "TimeToStableLeader",
+        removeStableTime(stepLabels, cluster, states),
+        cluster,
+        states,
+      ),
     );
   }
   const end = loop + (steps.length - loop) / loopIterations;
@@ -170,21 +176,19 @@ function keepsTicking(cluster: ClusterTransitionSystem, from: RecordableClusterS
   return lastTick > maxSteps / 2;
 }
 
-/**
- * Removes the time label from steps taken in stable states. This is slow, because it takes a search
- * to decide whether a state is stable.
- */
+/** Tests whether the leader of a state can no longer change without a fault. This requires a search. */
+const isStableState = (cluster: ClusterTransitionSystem, state: RecordableClusterState): boolean =>
+  hasLeaderWithQuorum(state.localStates) && !canLeaderChange(cluster, state);
+
+/** Removes the time label from steps in stable states. */
 const removeStableTime = (
   stepLabels: readonly number[],
   cluster: ClusterTransitionSystem,
   states: readonly RecordableClusterState[],
 ): readonly number[] =>
-  stepLabels.map((labels, i) => {
-    const state = states[i] ?? cluster.initial[0];
-    return hasLeaderWithQuorum(state.localStates) && !canLeaderChange(cluster, state)
-      ? labels & ~edgeLabelBits.time
-      : labels;
-  });
+  stepLabels.map((labels, i) =>
+    isStableState(cluster, states[i] ?? cluster.initial[0]) ? labels & ~edgeLabelBits.time : labels,
+  );
 
 /** Returns the edge labels of each step. */
 function computeEdgeLabels(
@@ -277,6 +281,7 @@ const cycleRefutes: Readonly<Record<ProgressProperty["analysis"], CycleCheck>> =
 function computeMetric(
   analysis: WorstCaseMetric | LivenessPropertyName,
   stepLabels: readonly number[],
+  cluster: ClusterTransitionSystem,
   states: readonly RecordableClusterState[],
 ): number | null {
   const count = (label: number, labelList = stepLabels): number =>
@@ -292,7 +297,10 @@ function computeMetric(
       return countDisruptions(stepLabels, states);
     case "TimeToStableLeader": {
       const last = stepLabels.findLastIndex((labels) => (labels & edgeLabelBits.election) !== 0);
-      return count(edgeLabelBits.time, stepLabels.slice(0, 1 + last));
+      if (last === -1) return 0;
+      const ticks = count(edgeLabelBits.time, stepLabels.slice(0, 1 + last));
+      if (isStableState(cluster, states[0]!)) return ticks;
+      return ticks + countUnfinishedTick(states[last]!.shared, stepLabels[last]!);
     }
     default:
       return null;

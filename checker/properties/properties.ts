@@ -164,7 +164,7 @@ const progressProperties: readonly ProgressProperty[] = [
   ),
   defineProgressProperty(
     "TimeToStableLeader",
-    "The number of ticks until a stable leader is elected is bounded. Reports the exact worst case.",
+    "The number of ticks until a stable leader is elected is bounded. Reports the worst case, rounded up to a whole tick.",
   ),
   defineProgressProperty(
     "Disruptions",

@@ -62,8 +62,18 @@ test("a follower that restarts in a healthy cluster may depose the leader once",
   const config = { variant: "etcd-3.4", scenario: scenario({ cluster }) };
   assert.deepEqual(await checkAndReplay(config, "StepDowns", "TimeToStableLeader"), {
     StepDowns: 1,
-    TimeToStableLeader: 10,
+    // The step-down can happen in tick 2, and the next timeout can take 9 ticks.
+    TimeToStableLeader: 11,
   });
+});
+
+test("the worst-case time includes the tick in which the election happens", async () => {
+  // Both survivors may draw the longest timeout, 5 ticks. The first to time out then wins at once.
+  const cluster = [member("mn-0"), member("mn-1"), member("sn-2", { condition: "down" })];
+  const config = { variant: "etcd-3.5", scenario: scenario({ cluster }), electionTick: 3 };
+  assert.deepEqual(await checkAndReplay(config, "TimeToStableLeader"), { TimeToStableLeader: 5 });
+  const { distribution } = await odds(config);
+  assert.equal(distribution.at(-1)?.[0], 5, "the longest recovery with a positive probability");
 });
 
 test("an unsupported rule disables a reduction", async () => {
