@@ -286,7 +286,7 @@ export function listPermutations(items: readonly number[]): readonly (readonly n
 
 const listOddsAssumptions = (orders: number): readonly string[] => [
   "Every reset draws a timeout uniformly from electionTick to 2 x electionTick - 1 ticks.",
-  `In every tick all members tick once, always in one order; ${orders} orders are equally likely.`,
+  `In every round, each member ticks once, always in the same order; ${orders} orders are equally likely.`,
   "All messages arrive in FIFO order before the next member ticks; no further faults occur.",
   "The peers of a member that has just restarted connect immediately.",
 ];

@@ -98,7 +98,7 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
   const reason = substituteMemberNames(reasons[first] ?? "", trace.members);
   return reason === trace.reason
     ? replayed
-    : reject(`its reason is not that of the model: ${reason}.`);
+    : reject(`its reason differs from the model's: ${reason}.`);
 }
 
 /* Verification of lassos and worst-case witnesses. */

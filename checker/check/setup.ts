@@ -112,7 +112,7 @@ export function buildModelSetup(
     options.targets?.map((name) => parseMemberNumber(name, names, "--targets")) ?? scenario.targets;
   if (variant.rules.module !== undefined && searchConfig.network.timers === "free") {
     throw new UsageError(
-      `${variant.name}: reads on the async network abstract from timers, which is not checked for a variant module; use --network sync or --delay N.`,
+      `${variant.name}: reads on the async network use a timer abstraction that is not verified for variant modules; use --network sync or --delay N.`,
     );
   }
   // Only hashicorp/raft has free-running timers. Reject reads for it: they are not modeled.

@@ -72,7 +72,10 @@ function findWithheldVerdict(
     name === "TimeToStableLeader" &&
     explored.flagStates((_processIndex, { up }) => up).includes(0)
   ) {
-    return { verdict: "unknown", reason: "all members can be down, and time is not counted then" };
+    return {
+      verdict: "unknown",
+      reason: "all members can be down at once, and no time passes while they are",
+    };
   }
   // A partitioned member that has used up `soloCampaigns` cannot tick, and bounded skew then stops
   // every other clock. Unless the partition heals, this can hide violations.

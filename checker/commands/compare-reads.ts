@@ -126,7 +126,7 @@ export async function runCompareReadsCommand(
   };
   out(formatters[options.format]());
   if (results.some(({ verdict }) => verdict === "violated")) return 1;
-  return results.some(({ verdict }) => verdict === "unknown") ? 3 : 0;
+  return results.some(({ verdict }) => verdict === "unknown" || verdict === "vacuous") ? 3 : 0;
 }
 
 const legend = [

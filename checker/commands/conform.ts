@@ -72,7 +72,7 @@ async function conformFile(file: string, out: (line: string) => void): Promise<C
       reportMismatch(trace.header, describeAction(parsed.line), trace.replay.replay(parsed.line));
   }
   if (trace === null) {
-    throw new UsageError(`${file}: no header in it, so no trace. Give a recording of raft steps.`);
+    throw new UsageError(`${file}: no trace header found; expected a recording of Raft steps.`);
   }
   return { traces, actions, differences };
 }

@@ -175,7 +175,7 @@ export function listDrillServerSettings(
   const isOld = isOlderThanEtcd34(program);
   const reject = (flag: string): never => {
     throw new UsageError(
-      `${flag}: etcd ${program.version} cannot do that; 3.4 is the first that can. Leave it out.`,
+      `${flag}: etcd ${program.version} does not support this option; it requires 3.4 or later.`,
     );
   };
   if (isOld && options.clients) reject("--clients");
@@ -348,7 +348,7 @@ export function inspectEtcdBinary(path: string): EtcdBinary {
   const version = /^etcd Version: (\d+\.\d+\.\d+\S*)/m.exec(stdout)?.[1];
   if (status !== 0 || version === undefined) {
     throw new UsageError(
-      `--etcd ${path}: is not an etcd executable: --version printed no etcd version.`,
+      `--etcd ${path}: not an etcd executable: --version printed no etcd version.`,
     );
   }
   // Make a relative path absolute, because each server runs in its own directory. Leave a bare name

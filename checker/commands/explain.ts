@@ -152,7 +152,7 @@ async function ownHistory(
   const asRoot = process.getuid?.() === 0 ? "" : " Run it as root (sudo), or";
   throw new UsageError(
     (refusal === undefined
-      ? "no logs of etcd are on this machine."
+      ? "no etcd logs were found on this machine."
       : `no logs of etcd on this machine: ${refusal}`) +
       `${asRoot === "" ? " Give" : `${asRoot} give`} a file or a folder, or pipe them in: ` +
       "kubectl logs -n kube-system etcd-NODE | quorate explain",
@@ -206,7 +206,7 @@ function createRejoinModel(progress: ProgressReporter): RejoinRecoveryTimeEstima
     const key = JSON.stringify(query);
     const before = known.get(key);
     if (before !== undefined) return before;
-    progress.note(`the model: ${query.variant}`);
+    progress.note(`computing recovery times for ${query.variant}`);
     const odds = oddsFor(query);
     known.set(key, odds);
     return odds;

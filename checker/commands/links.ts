@@ -213,7 +213,7 @@ function analyzePattern(
         );
   const stabilizes = found.neverStableProbability === 0;
   const isAnalytic = stabilizes && !found.isComplete;
-  const isUndecided = stabilizes && (found.worst === null || (!found.isComplete && !isAnalytic));
+  const isUndecided = stabilizes && found.worst === null;
   const outcome = !stabilizes ? "neverStable" : found.worst === 0 ? "noDisruption" : "recovers";
   const endpoints = broken.map((link) => link.split(/--|->/).map(Number));
   return {
@@ -274,7 +274,7 @@ function formatLinksTable(table: BrokenLinksReport, isMarkdown: boolean): readon
     "∞: elections can fail repeatedly, with decreasing probability; ?: --max-states ended the search.",
     ...(rows.some(({ isAnalytic }) => isAnalytic === true)
       ? [
-          "eventually: elections may fail repeatedly. That one succeeds follows from an argument, not from a search;",
+          "eventually: elections may fail repeatedly. Eventual success is argued analytically, not established by a search;",
           'see "Broken links" in checker/README.md.',
         ]
       : []),

@@ -32,7 +32,7 @@ export function addValidateCommand(program: Command, { out, setExitCode }: Comma
     .option("--out <dir>", "search for the executions that produce the logs, and write them here")
     .option(
       "--heartbeat-interval <time>",
-      "with --out: such as 100ms, if the logs do not have it",
+      "with --out: the heartbeat interval, such as 100ms, if the logs do not state it",
       createMillisecondsParser(1),
     )
     .option(

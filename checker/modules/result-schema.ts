@@ -182,7 +182,7 @@ export function findStepResultProblem(
     return `node.commit: expected at most the last index ${lastIndex(node.log)}, got ${node.commit}`;
   }
   if ((node.applied === undefined) !== (before.applied === undefined)) {
-    return "node.applied: expected it exactly if the given node has it";
+    return "node.applied: must be present if and only if the input node has it";
   }
   for (const [i, { type, from, index, entries }] of sent.entries()) {
     if (forwardedTypes.includes(type)) continue;

@@ -31,7 +31,7 @@ const counterFamilies: readonly CounterFamily[] = [
   {
     name: "ElectionRounds",
     description: "The number of election rounds is at most k.",
-    source: "the incident, whose cluster campaigned nine times in 13 seconds",
+    source: "the etcd 3.1.4 incident, whose cluster campaigned nine times in 13 seconds",
     counter: "campaigns",
     reason: (count) =>
       count === 1 ? "there has been 1 campaign" : `there have been ${count} campaigns`,
@@ -39,7 +39,7 @@ const counterFamilies: readonly CounterFamily[] = [
   {
     name: "StepDowns",
     description: "The number of step-downs is at most k.",
-    source: "the incident, in which the rejoining member deposed three leaders",
+    source: "the etcd 3.1.4 incident, in which the rejoining member deposed three leaders",
     counter: "stepDowns",
     reason: (count) => `leaders stepped down ${count} time${count === 1 ? "" : "s"}`,
   },

@@ -62,6 +62,8 @@ function formatVerdict(rows: readonly DrillConfigurationResult[]): readonly stri
   if (rows.some(isStaleReadCheckInconclusive))
     return ["Inconclusive: reads were not checked, because no write or no read succeeded."];
   const fewest = Math.min(...rows.map((row) => selectComparableDrillRuns(row).runs.length));
+  if (rows.every((row) => selectComparableDrillRuns(row).runs.length === 0))
+    return ["No run could be compared with the model (see below)."];
   if (fewest === 0)
     return [
       "Some runs could not be compared with the model (see below); the others agree with it.",
@@ -137,8 +139,8 @@ function formatDistributionComparison(row: DrillConfigurationResult): readonly s
     "",
     formatTerminalTable(buildMeasurementTable(runs, agreement, model.odds)),
     "",
-    `The shares differ by up to ${points(agreement.difference)} percentage points. ` +
-      `Chance alone gives up to ${points(agreement.criticalValue)},`,
+    `The cumulative distributions differ by up to ${points(agreement.difference)} percentage points. ` +
+      `Sampling error can explain up to ${points(agreement.criticalValue)},`,
     `${conclusion} (Kolmogorov-Smirnov test, level ${100 * ksTestSignificanceLevel} %).`,
   ];
 }
@@ -198,7 +200,7 @@ function describeLongestRun({ distribution }: RecoveryTimeOdds, ticks: readonly 
     (sum, [tickCount, probability]) => (tickCount >= (ticks.at(-1) ?? 0) ? sum + probability : sum),
     0,
   );
-  return tail === 0 ? "never" : `1 in ${Math.round(1 / tail)} takes so long`;
+  return tail === 0 ? "never" : `1 in ${Math.round(1 / tail)} takes at least as long`;
 }
 
 /* With few runs or without odds, the table shows means, followed by the model's predictions in parentheses. */

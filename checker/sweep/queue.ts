@@ -96,11 +96,12 @@ export function validateJobOutcome(
   { setup }: Pick<AnalysisJob, "setup">,
   returned: unknown,
 ): JobOutcome {
-  const { result = null, error } = Object(returned) as { result?: unknown; error?: unknown };
+  const { result = null, error, isUsageError } = Object(returned) as Record<string, unknown>;
   if (result === null)
     return {
       result,
       error: typeof error === "string" ? error : "the worker reported no error message",
+      ...(isUsageError === true ? { isUsageError } : {}),
     };
   const parsed = parseJobResult(JSON.stringify(result));
   const matchesJob =

@@ -63,7 +63,7 @@ export function formatValidationReport(validation: LogValidationReport): string 
 const stopReasons: Record<NonNullable<EpisodeMatchSummary["stopReason"]>, string> = {
   states: "reached --max-states",
   time: "reached --max-seconds",
-  exhausted: "ran out of executions from the inferred initial state",
+  exhausted: "found no matching execution from the inferred initial state",
 };
 
 /**
@@ -111,7 +111,7 @@ export function formatEpisodeReproduction(
   add("Assumed", describeAssumptions(trace));
   if (match.membersWithoutLog.length > 0) {
     const names = match.membersWithoutLog.join(", ");
-    add("No log", `${names}: their steps, including any election rounds, are assumed`);
+    add("No log", `${names}: their steps, including any election rounds, are inferred`);
   }
   add(
     "Timers",

@@ -166,7 +166,7 @@ function describeMissingLines(results: readonly MemberResult[]): readonly string
     if (count === 0 || place === undefined) return [];
     const lines = count === 1 ? "a line is" : `${count} lines are`;
     return [
-      `${lines} missing from the log of ${member.name}, the first near ${place.file}:${place.line}`,
+      `${lines} missing from the log of ${member.name}, ${count === 1 ? "" : "the first "}near ${place.file}:${place.line}`,
     ];
   });
 }

@@ -145,7 +145,7 @@ export const faultBudgetDescriptions = {
   crashes: "crashes",
   restarts: "restarts of a member that is down",
   partitions: "partitions that isolate one member",
-  heals: "heals of a partition",
+  heals: "healed partitions",
   soloCampaigns: "campaigns of partitioned members; default: unlimited, or as in the scenario",
   proposals: "client writes",
   transfers: "leader transfers",
@@ -155,7 +155,7 @@ export const faultBudgetDescriptions = {
 export const readBudgetDescriptions = {
   reads: "client reads",
   readRetries: "retries of a ReadIndex request",
-  expiries: "with --network async: election timeouts, which then replace the counting of ticks",
+  expiries: "with --network async: election timer expiries, since ticks are not counted",
   heartbeats: "with --expiries: periodic heartbeats; default: 0",
 };
 

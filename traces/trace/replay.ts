@@ -162,7 +162,7 @@ function findCycleError(
 function findMemberWithoutTick(
   { steps }: Trace,
   { members }: RecordableClusterModel,
-  initialError: RecordableClusterState,
+  state: RecordableClusterState,
   from: number,
   to: number,
 ): string | null {
@@ -172,9 +172,7 @@ function findMemberWithoutTick(
       .filter(({ action: { kind } }) => kind === "tick" || kind === "pause")
       .map(({ action }) => action.member),
   );
-  const up = initialError.localStates
-    .filter((localState) => localState.up)
-    .map(({ node }) => node.id);
+  const up = state.localStates.filter((localState) => localState.up).map(({ node }) => node.id);
   const idle = up.find((id) => !ticked.has(id));
   return members.find(({ node }) => node === idle)?.name ?? null;
 }

@@ -191,8 +191,8 @@ export function findStepsContainingText(
   const query = text.trim().toLowerCase();
   if (query === "") return [];
   return steps.flatMap(({ index, description, member, lines, traceStep }) => {
-    const logLines = lines.map(
-      ({ text: line, location }) => `${line} ${location?.file ?? ""}:${location?.line}`,
+    const logLines = lines.map(({ text: line, location }) =>
+      location == null ? line : `${line} ${location.file}:${location.line}`,
     );
     const searchable = [
       description,

@@ -190,7 +190,7 @@ test("a violation exits 1, its trace replays and exports, and an edited trace is
   assert.deepEqual([exported.code, exported.out], [2, ""]);
   assert.match(
     exported.err,
-    /: its reason is not that of the model: there have been 4 campaigns\.\n$/,
+    /: its reason differs from the model's: there have been 4 campaigns\.\n$/,
   );
 });
 

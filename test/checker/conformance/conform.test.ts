@@ -223,7 +223,7 @@ const invalidInputs: readonly (readonly [string, string, string | Buffer, RegExp
   ["JSON that is not a recording", "a.jsonl", "{}\n", /a\.jsonl:1: expected a header/],
   ["a truncated archive", "a.jsonl.gz", gzipSync(sample).subarray(0, 900), /\.gz:\d+: cannot be/],
   ["a .gz file that is not compressed", "a.jsonl.gz", sample, /a\.jsonl\.gz:1: cannot be read/],
-  ["a file without a header", "a.jsonl", "\n", /a\.jsonl: no header in it/],
+  ["a file without a header", "a.jsonl", "\n", /a\.jsonl: no trace header found/],
   ["an action before a header", "a.jsonl", withoutHeader, /a\.jsonl:1: an action before any/],
   [
     "an unsupported version",

@@ -347,7 +347,7 @@ test("prints the distribution of many runs and the smallest detectable differenc
   const other = textOf([{ ...run, soloCampaigns: 2 }]);
   assert.match(
     other,
-    /^Some runs could not be compared[^]*1 run not compared, because the member returned/,
+    /^No run could be compared[^]*1 run not compared, because the member returned/,
   );
 });
 
@@ -383,7 +383,7 @@ test("rejects an executable that is missing, not etcd, or too old", (context) =>
     );
   };
   assertRejected("/no/such/etcd", /no etcd: cannot run .*not found.*--etcd PATH/);
-  assertRejected(createFakeEtcd(context, "hello"), /is not an etcd executable/);
+  assertRejected(createFakeEtcd(context, "hello"), /not an etcd executable/);
   assertRejected(
     createFakeEtcd(context, "etcd Version: 2.3.8"),
     /version 2\.3\.8; .* 3\.1 or newer/,
@@ -419,7 +419,7 @@ test("maps each version to its variants and rejects unsupported options", () => 
   assert.equal(variantsFor("3.4.23").length, 4);
   assert.throws(
     () => variantsFor("3.1.12", { preVote: "on" }),
-    /--pre-vote on: etcd 3\.1\.12 cannot/,
+    /--pre-vote on: etcd 3\.1\.12 does not support/,
   );
   assert.throws(
     () => variantsFor("3.3.15", { tickAdvance: "off" }),

@@ -147,7 +147,7 @@ test("commands and options that rely on the built-in rules refuse a module", asy
   assert.match((await runQuorate("links", file)).err, /cannot run a variant module/);
   assert.match(
     (await runQuorate("check", file, "--property", "LinearizableReads")).err,
-    /abstract from timers/,
+    /timer abstraction that is not verified/,
   );
 });
 

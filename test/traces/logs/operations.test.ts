@@ -117,3 +117,17 @@ test("prints dates if the logs span several days", async () => {
     /\(03-03 09:59:5\d to 03-03 10:00:20\)/,
   );
 });
+
+test("infers etcd 3.1 or 3.2 only if a leader follows the sender of a response", async () => {
+  const [a, b] = ["aaaaaaaaaaaaaaaa", "bbbbbbbbbbbbbbbb"];
+  const inferVersion = async (type: string) => {
+    const lines = [
+      `${a} [term: 2] received a ${type} message with higher term from ${b} [term: 3]`,
+      `${a} became follower at term 3`,
+      `raft.node: ${a} changed leader from ${a} to ${b} at term 3`,
+    ];
+    return (await readHistoryFromTexts({ "a.log": lines.join("\n") })).members[0]!.version;
+  };
+  assert.equal(await inferVersion("MsgAppResp"), "3.1-3.2");
+  assert.notEqual(await inferVersion("MsgHeartbeat"), "3.1-3.2");
+});

@@ -126,7 +126,7 @@ function findBeginning(
 const beginnings: Record<LeaderLossEpisode["began"], string> = {
   start: "starts",
   return: "rejoins",
-  leaderLost: "is lost as leader",
+  leaderLost: "stops leading",
   transfer: "transfers leadership",
   isolation: "loses contact with the leader",
   unknown: "has no leader",

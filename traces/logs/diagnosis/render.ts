@@ -236,7 +236,7 @@ function buildTimelineRows(
     ? rows
     : [
         ...rows.slice(0, half),
-        ["…", "", `${omitted} more lines, in the JSON`],
+        ["…", "", `${omitted} more lines (see --format json)`],
         ...rows.slice(-half),
       ];
 }

@@ -57,7 +57,7 @@ export function buildDiagnosis(
   const settlement =
     settledBy.length === 0
       ? ""
-      : ` The ${chooseSingularOrPlural(settledBy, "log", "logs")} of ${formatNames(settledBy)} for that time would settle it.`;
+      : ` The ${chooseSingularOrPlural(settledBy, "log", "logs")} of ${formatNames(settledBy)} for that period would settle the cause.`;
   return {
     leader: { ...leader, member: leader.member === null ? null : nameOf(leader.member) },
     cause: toCause(cause),

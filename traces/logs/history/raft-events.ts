@@ -131,7 +131,7 @@ function computeStateDelta(
       return { term, lead, ...(lead === member ? { role: "leader" } : {}) };
     }
     case "castVote":
-      return { vote: line.fields.from };
+      return line.fields.type === "MsgVote" ? { vote: line.fields.from } : {};
     default:
       return leaderlessLineKinds.has(line.kind) ? { lead: null } : {};
   }

@@ -33,19 +33,23 @@ function inferVersionRange(records: readonly LogRecord[]): string | null {
       (parsed?.kind === "tally" && !parsed.wordings.includes("3.1")),
   );
   if (isAtLeast34) return "3.4-3.6";
-  if (has(reportsFalseLeader)) return "3.1-3.2";
+  if (reportsFalseLeader(records)) return "3.1-3.2";
   if (has(({ parsed }) => parsed?.kind === "tally" && !parsed.wordings.includes("3.4")))
     return "3.1-3.3";
   return null;
 }
 
-/**
- * Tests for a direct change of leader from the member itself to another, which suggests a version
- * before 3.3. Those versions treated the sender of any higher-term message other than a vote
- * request as the leader.
- */
-const reportsFalseLeader = ({ parsed }: LogRecord): boolean =>
-  parsed?.kind === "changedLeader" && parsed.fields.from === parsed.fields.node;
+/** Before 3.3, a leader that a response deposes takes the sender of that response for the new leader. */
+function reportsFalseLeader(records: readonly LogRecord[]): boolean {
+  let responder: string | null = null;
+  for (const { parsed } of records) {
+    if (parsed?.kind === "higherTerm")
+      responder = parsed.fields.type.endsWith("Resp") ? parsed.fields.from : null;
+    if (parsed?.kind !== "changedLeader") continue;
+    if (parsed.fields.from === parsed.fields.node && parsed.fields.lead === responder) return true;
+  }
+  return false;
+}
 
 /** Detects settings from logged options. A pre-vote request implies that PreVote is on. */
 export function detectEtcdSettings(records: readonly LogRecord[]): LoggedServerSettings {

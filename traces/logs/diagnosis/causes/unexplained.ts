@@ -18,7 +18,7 @@ import {
 
 const readMoreLogs = createSafeAdvice(
   "seeOtherLogs",
-  "Check the other members' logs, and a longer part of these, before you change anything.",
+  "Check the other members' logs, and the earlier and later lines of these logs, before you change anything.",
 );
 
 const unexplainedOutage = defineCauseDetector({
