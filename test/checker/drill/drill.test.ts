@@ -423,7 +423,7 @@ test("maps each version to its variants and rejects unsupported options", () => 
   );
   assert.throws(
     () => variantsFor("3.3.15", { tickAdvance: "off" }),
-    /--tick-advance off: .*3\.4 is the first/,
+    /--tick-advance off: .*requires 3\.4/,
   );
   assert.throws(() => variantsFor("3.5.9", { logger: "capnslog" }), /supports only zap/);
 });

@@ -131,3 +131,23 @@ test("infers etcd 3.1 or 3.2 only if a leader follows the sender of a response",
   assert.equal(await inferVersion("MsgAppResp"), "3.1-3.2");
   assert.notEqual(await inferVersion("MsgHeartbeat"), "3.1-3.2");
 });
+
+test("does not take a configuration reload for a shutdown", async () => {
+  const { "n1.log": log } = recordings["consul-single-server"]!;
+  const findCause = async (line: string) =>
+    (await explainFiles({ "n1.log": `${log}${line}\n` })).answer.cause.kind;
+  const time = "2026-12-25T19:30:00.000Z";
+  for (const [signal, kind] of [
+    ["hangup", "bootstrap"],
+    ["terminated", "memberDown"],
+  ]) {
+    const fields = {
+      "@level": "info",
+      "@message": "Caught",
+      "@module": "agent",
+      "@timestamp": time,
+    };
+    assert.equal(await findCause(JSON.stringify({ ...fields, signal })), kind);
+    assert.equal(await findCause(`    ${time} [INFO]  agent: Caught: signal=${signal}`), kind);
+  }
+});

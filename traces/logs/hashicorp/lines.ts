@@ -297,6 +297,10 @@ export function parseHashicorpLine(text: string, fields: Fields | null): Hashico
       typeof config === "string" ? `${messageText}: config=${config}` : messageText,
     ) ?? classifyOtherLine(moduleName, levelText);
   if (found === null) return null;
+  // SIGHUP only reloads the configuration, and SIGPIPE is ignored.
+  const signal = isJson ? `${messageText} ${formatJsonField(fields["signal"])}` : messageText;
+  if (found.kind === "stopping" && /hangup|broken pipe|user defined|urgent/.test(signal))
+    return null;
   // A wildcard address does not identify a server.
   const own = /\bNode at (?!\[::\]|0\.0\.0\.0)(\S+) \[/.exec(messageText)?.[1];
   const keyed = isJson

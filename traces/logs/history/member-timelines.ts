@@ -270,6 +270,13 @@ function inferDown(
   if (period.error?.reason === "certificate") return [];
   if (isBeforeLog) period.endMs = Math.min(period.endMs, logStartMs);
   const isRefused = run.some(({ error }) => error?.reason === "refused");
+  // Counter-evidence: a member that resumes after a pause closes its expired streams itself.
+  const ownTimeouts = sliceByTime(
+    observations.summaries.get(period.member)?.reports ?? [],
+    period.startMs - reconnectMs,
+    period.startMs + reconnectMs,
+  ).filter(({ error }) => error?.reason === "timeout");
+  if (!isRefused && ownTimeouts.length > 0) return [];
   const startMs =
     run.find(
       ({ timeMs }) =>
