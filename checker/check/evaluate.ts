@@ -1,4 +1,4 @@
-/** Evaluates properties on a setup: explores its cluster, and records violations as traces. */
+/** Checks properties by exploring a model's state space, and records violations as traces. */
 
 import { basename } from "node:path";
 
@@ -61,7 +61,7 @@ export interface PlannedSearchResult {
 export type SearchRunner = typeof runPlannedSearch;
 
 /**
- * Checks properties with the exact search. Each search's traces are written as soon as it ends.
+ * Checks properties by explicit-state search. Each search's traces are written as soon as it ends.
  *
  * @param pool - Runs the searches in parallel. Without it they run in this thread, one after another.
  */
@@ -117,7 +117,7 @@ async function runPlan(
   };
 }
 
-/** Runs one search of a plan, which has either invariants or progress properties, in this thread. */
+/** Runs one planned search in this thread. A search checks either invariants or progress properties. */
 export async function runPlannedSearch(
   setup: ModelSetup,
   { properties, progress }: RequestedProperties,
@@ -220,7 +220,7 @@ interface Counterexample extends FinishedSearch {
   readonly isShortest: boolean;
 }
 
-/** The unreduced search may use this many times as many states as the reduced one. */
+/** The state limit of the unreduced search, as a multiple of the reduced search's state count. */
 const unreducedStateFactor = 8;
 const minUnreducedStates = 50_000;
 

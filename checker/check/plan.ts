@@ -146,12 +146,12 @@ export function planSearches(
         withCounter(withCounterReductions(searchConfig), property.bound),
       );
   }
-  add({ properties: ofKind("user") }, withUserPropertySearchConfig(searchConfig));
+  add({ properties: ofKind("user") }, withoutStateHidingReductions(searchConfig));
   return searches;
 }
 
 /** Disables every reduction that could hide a state from a user's property. */
-export const withUserPropertySearchConfig = (searchConfig: SearchConfig): SearchConfig =>
+export const withoutStateHidingReductions = (searchConfig: SearchConfig): SearchConfig =>
   withoutStateSpaceReductions(withoutTermNormalization(searchConfig));
 
 /** Returns the reductions that a search of this setup applies. */

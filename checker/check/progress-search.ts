@@ -20,8 +20,8 @@ export interface ProgressSearchResult extends FinishedSearch {
 }
 
 /**
- * The number of states at which a growing graph is first analyzed. A smaller graph is explored
- * completely first, which takes about a second and yields a shorter lasso.
+ * The number of states at which a growing graph is first analyzed. Exploring this many takes about
+ * a second, so smaller graphs are analyzed only once complete, which yields shorter lassos.
  */
 const firstCheckpointStates = 50_000;
 
@@ -35,15 +35,15 @@ const nextCheckpoint = (states: number): number => states * (states < 1_000_000 
 const livelockSearchStates = 1_000_000;
 
 /**
- * The fraction of the time limit spent on the requested network. The rest is reserved for a second
- * search on a stricter network.
+ * The fraction of the time limit given to the search under the requested network model. The rest
+ * is reserved for a second search under a stricter one.
  */
 const requestedNetworkShare = 0.8;
 
 class AnalysisAborted extends Error {}
 
 /**
- * Analyzes the state graph of a setup. If a finding remains undecided, a second search follows on a network
+ * Analyzes the state graph of a setup. If a property remains undecided, searches again on a network
  * without delay, reordering, loss or duplication. Its executions are possible on the requested network too,
  * so a lasso found there is a valid counterexample.
  */
@@ -64,7 +64,8 @@ export async function exploreAndAnalyzeProgress(
     allocateTimeShare(1 / requestedNetworkShare, context),
     findings,
   );
-  // A more permissive network may have an additional path to a stable leader, so reachability does not carry over from a stricter one.
+  // A stable leader that is unreachable on the stricter network may still be reachable on the
+  // requested one, so the second search cannot refute StableLeaderReachable.
   const undecided = findings.filter(
     (name) => name !== "StableLeaderReachable" && isUndecided(name, primary.progress),
   );

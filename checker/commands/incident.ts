@@ -9,7 +9,7 @@ import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import type { VerdictCellData } from "../../traces/viewer/incident-report.tsx";
 import { runInterruptibleSearch } from "../check/search-context.ts";
 import { isRunningFromSource } from "../sweep/worker-entry.ts";
-import { analyzeEtcd314Incident } from "../incident/analyze.ts";
+import { reproduceAndCheckRejoinIncident } from "../incident/analyze.ts";
 import type { Etcd314IncidentAnalysis } from "../incident/analyze.ts";
 import { isDisruptionPrevented, summarizeEtcd314Incident } from "../incident/summarize.ts";
 import type { Etcd314IncidentSummary } from "../incident/summarize.ts";
@@ -45,7 +45,7 @@ export async function runIncidentCommand(
 ): Promise<number> {
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles([incidentLogPath]));
   const analysis = await runInterruptibleSearch(options, (context, signal) =>
-    analyzeEtcd314Incident(history, context, signal),
+    reproduceAndCheckRejoinIncident(history, context, signal),
   );
   const summary = summarizeEtcd314Incident(analysis);
   out(formatSummary(summary));

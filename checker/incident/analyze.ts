@@ -51,7 +51,7 @@ const progressProperties = [
 ];
 
 /** Reproduces the incident's log, and checks its rejoin without and with PreVote. */
-export async function analyzeEtcd314Incident(
+export async function reproduceAndCheckRejoinIncident(
   history: LogHistory,
   context: SearchContext,
   signal: AbortSignal,

@@ -165,8 +165,7 @@ function describeClocks({
 function listBounds({ scenario, searchConfig: { bounds, network } }: ModelSetup): string[] {
   const list = [`${formatCountWithNoun(bounds.capacity, "message")} per channel`];
   const { expiries = 0, heartbeats = 0, soloCampaigns } = scenario.budgets;
-  if (bounds.maxCampaigns !== null)
-    list.push(formatCountWithNoun(bounds.maxCampaigns, "election round"));
+  if (bounds.maxCampaigns !== null) list.push(formatCountWithNoun(bounds.maxCampaigns, "campaign"));
   if (network.timers === "free")
     list.push(
       formatCountWithNoun(expiries, "election timeout"),
@@ -319,7 +318,7 @@ export function formatTableAssumptions(entries: readonly LabeledAssumptions[]): 
   });
 }
 
-/** Returns the header and the completeness of a check as one text, for CI formats. */
+/** Formats a check's assumptions, search status and notes for JUnit and GitHub Actions output. */
 export const formatCheckConfigurationSummary = ({
   assumptions,
   complete,

@@ -12,7 +12,7 @@ import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/expl
 import type { MemberView, UserProperty, ScenarioFile } from "../../../checker/api.ts";
 import { check, parseTrace, replay } from "../../../checker/api.ts";
 import { importUserProperties } from "../../../checker/check/user-files.ts";
-import { withUserPropertySearchConfig } from "../../../checker/check/plan.ts";
+import { withoutStateHidingReductions } from "../../../checker/check/plan.ts";
 import {
   adaptUserProperty,
   withFullStateObservation,
@@ -72,7 +72,7 @@ test("finds a user property's violation that a reduction would hide", async () =
   const { searchConfig } = buildModelSetup(syncRejoin.variant, {
     searchConfig: { delay: syncRejoin.delay },
   });
-  const full = withUserPropertySearchConfig(searchConfig);
+  const full = withoutStateHidingReductions(searchConfig);
   assert.equal(
     await findsViolation(termsBelow153, overrideSearchConfig(full, { termNormalization: true })),
     false,

@@ -63,8 +63,7 @@ export function generateRandomDriverSchedule(
   while (steps.length < length) {
     const name = String(steps.length);
     const draws = [timeout(), timeout(), timeout()];
-    // Alternate every 40 steps between rarely and usually deferring the application of committed
-    // entries.
+    // Defer applying committed entries with probability 1/8 or 7/8, switching every 40 steps.
     const holds = random.below(8) < (Math.floor(steps.length / 40) % 2 === 0 ? 1 : 7);
     const common = { name, draws, ...(holds ? { hold: true } : {}) };
     const reads = hasReads && random.below(6) === 0;

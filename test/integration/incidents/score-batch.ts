@@ -16,8 +16,11 @@ import { explainLogs, findFalseStatements, scoreExplanation, pickWorstGrade } fr
 const command = new Command("incidents:score")
   .argument("<folders...>", "one folder per incident")
   .option("--excerpts", "also score truncated logs")
-  .option("--collections", "also score the logs rotated, merged, and with clocks that differ")
-  .option("--verbose", "print the answer and the truth for each incident that is not right")
+  .option("--collections", "also score rotated, merged and clock-skewed versions of the logs")
+  .option(
+    "--verbose",
+    "print the diagnosis and the ground truth for each incident that was not diagnosed correctly",
+  )
   .parse();
 const options = command.opts<{ excerpts?: true; collections?: true; verbose?: true }>();
 

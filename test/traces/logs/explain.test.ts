@@ -101,7 +101,7 @@ test("finds the incident's nine campaigns, three elections and three step-downs"
   );
 });
 
-test("finds the incident's wrongly assumed leaders, ignored votes, duration and causes", async () => {
+test("finds the incident's non-leaders mistaken for leaders, ignored vote requests, duration and causes", async () => {
   const { text } = await runExplain([incident]);
   const [, rejoin] = (JSON.parse(text) as Explanation).episodes;
   assert.equal(rejoin?.votesIgnoredByLease, 6);
@@ -182,7 +182,7 @@ test("reports two leaders in a term, a double vote and a decreasing term as viol
   );
 });
 
-test("orders events by messages despite clock skew, and reports the skew", async () => {
+test("orders events causally despite clock skew, and reports the skew", async () => {
   const early = [
     [1, `${a} became candidate at term 3`],
     [1, `${a} [logterm: 2, index: 9] sent MsgVote request to ${b} at term 3`],
@@ -299,7 +299,7 @@ test("the summary mentions that the lines of another product were ignored", asyn
   assert.match((await runQuorate("explain", folder, "--quiet")).out, /^Scope: The logs of Consul/m);
 });
 
-test("explain omits etcd's estimates for Nomad logs, and validate rejects them", async () => {
+test("given Nomad logs, explain omits the etcd-specific estimates and validate reports an error", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-nomad-"));
   const log = join(folder, "mill-1.log");
   const lines = [

@@ -1,4 +1,4 @@
-/** Makes incomplete timestamps comparable, by using what the other lines show. */
+/** Makes timestamps comparable by inferring year rollovers and missing time zones from other lines. */
 
 import type { HistoryLine, LogTimestamp, MemberHistory } from "../history/history.ts";
 import type { ParsedLogFile } from "../record.ts";
@@ -9,7 +9,8 @@ import type { ParsedLogFile } from "../record.ts";
 const yearMs = 366 * 86_400_000;
 
 /**
- * If logs without years run from December into January, moves January to June into the next year.
+ * If timestamps without a year span December and January, adds a year to those from January
+ * through June.
  */
 export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
   const findMonth = (timestamp: LogTimestamp | null): number | null =>
@@ -34,8 +35,8 @@ export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly Parsed
 }
 
 /**
- * Gives timestamps without a time zone the zone of the other lines, preferably the member's own.
- * Both kinds occur together when an upgrade replaces etcd's text logger with zap.
+ * Fills in missing time zones from the same member's other lines or, failing that, from another
+ * member's. Timestamps with and without a zone are mixed when an upgrade switches etcd to zap.
  */
 export function assignMissingTimeZones(
   members: readonly MemberHistory[],
