@@ -72,7 +72,7 @@ test("the worst-case time includes the tick in which the election happens", asyn
   const cluster = [member("mn-0"), member("mn-1"), member("sn-2", { condition: "down" })];
   const config = { variant: "etcd-3.5", scenario: scenario({ cluster }), electionTick: 3 };
   assert.deepEqual(await checkAndReplay(config, "TimeToStableLeader"), { TimeToStableLeader: 5 });
-  const { distribution } = await odds(config);
+  const { distribution } = odds(config);
   assert.equal(distribution.at(-1)?.[0], 5, "the longest recovery with a positive probability");
 });
 

@@ -444,7 +444,12 @@ function describeOutage(
   const ofLeader = concurrent.filter(
     (fault) => fault.member === previous?.leader && !isLateStop(fault),
   );
-  const recent = concurrent.filter((fault) => fault.startMs >= startMs - 3 * electionMs);
+  // A member that is shutting down counts towards the quorum until it exits.
+  const recent = concurrent.filter(
+    (fault) =>
+      ((fault.state === "down" ? fault.exitMs : undefined) ?? fault.startMs) >=
+      startMs - 3 * electionMs,
+  );
   const lostQuorum = sliceByTime(observations.electionEvents, startMs, gap.endMs).some(
     ({ kind }) => kind === "lostQuorum",
   );
