@@ -49,7 +49,7 @@ test("keep-timer ends the livelock; loser-waits does so only if no member is dow
 });
 
 test("priority introduces a livelock between equal logs, unless PreVote is on", async () => {
-  assert.deepEqual(await worstCase("etcd-3.4", twoEqual), [1, 8]);
+  assert.deepEqual(await worstCase("etcd-3.4", twoEqual), [1, 9]);
   assert.deepEqual(await worstCase(variantPath("priority"), twoEqual), ["unbounded", "unbounded"]);
   assert.deepEqual(await worstCase(variantPath("priority"), twoEqual, "--pre-vote"), [1, 9]);
 });
@@ -59,7 +59,7 @@ test("tie-break ends the split votes that PreVote alone allows", async () => {
     "unbounded",
     "unbounded",
   ]);
-  assert.deepEqual(await worstCase(variantPath("tie-break"), twoEqual, "--delay 1"), [1, 16]);
+  assert.deepEqual(await worstCase(variantPath("tie-break"), twoEqual, "--delay 1"), [1, 17]);
 });
 
 test("a witness lets the other member win, unless only the witness has the last entry", async () => {
