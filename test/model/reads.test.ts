@@ -62,7 +62,9 @@ slowTest("compares the read modes across networks", async () => {
   const options = { property: "LinearizableReads", format: "md", quiet: true } as const;
   const exit = await runCompareReadsCommand(["etcd-3.1.1"], options, (text) => lines.push(text));
   assert.equal(exit, 1);
-  const rows = lines.join("\n").split("\n").slice(2);
+  const [table = "", ...footer] = lines.join("\n").split("\n\n");
+  assert.match(footer.join("\n"), /^Bounds .*8 messages per channel/m);
+  const rows = table.split("\n").slice(2);
   assert.deepEqual(rows, [
     "| etcd-3.1.1 | quorum | vacuous | vacuous | stale (15 steps) | stale (8 steps) |",
     "| etcd-3.1.1 | lease | vacuous | vacuous | stale (11 steps) | stale (4 steps) |",
