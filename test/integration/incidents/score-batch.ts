@@ -92,5 +92,10 @@ console.table(table, [
 ]);
 const { all } = table;
 const hasTooManyFalseExcerpts = all.falseExcerpts > 0 && all.falseExcerpts >= 0.01 * all.excerpts;
-if (all.false > 0 || all.right < 0.9 * command.args.length || hasTooManyFalseExcerpts)
+if (
+  all.false > 0 ||
+  all.falseCollections > 0 ||
+  all.right < 0.9 * command.args.length ||
+  hasTooManyFalseExcerpts
+)
   process.exitCode = 1;
