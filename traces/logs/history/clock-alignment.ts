@@ -7,7 +7,7 @@
  * suggests that the clocks agree.
  */
 
-import { groupBy, maxBy, median } from "es-toolkit";
+import { maxBy, median } from "es-toolkit";
 
 import { groupToMap } from "../../util/group.ts";
 import type { LogTimestamp } from "./history.ts";
@@ -46,10 +46,10 @@ export function estimateOffsetsFromSharedEvents(
   const logs = new Map(
     [...groupToMap(events, ({ member }) => member)].map(([member, own]) => [
       member,
-      groupBy(own, ({ key, timestamp }) => `${timestamp.basis} ${key}`),
+      groupToMap(own, ({ key, timestamp }) => `${timestamp.basis} ${key}`),
     ]),
   );
-  const first = maxBy([...logs], ([, byKey]) => Object.keys(byKey).length)?.[0];
+  const first = maxBy([...logs], ([, byKey]) => byKey.size)?.[0];
   if (first === undefined) return new Map();
   const offsets = new Map([[first, 0]]);
   const samples = new Map([...logs.keys()].map((member) => [member, [] as OffsetSample[]]));
@@ -76,7 +76,7 @@ export function estimateOffsetsFromSharedEvents(
 const findMajorityOffsetMs = (offsets: ReadonlyMap<string, number>): number =>
   [...offsets.values()].sort((a, b) => a - b)[Math.floor(offsets.size / 2)]!;
 
-type EventsByKey = Readonly<Record<string, readonly SharedLogEvent[]>>;
+type EventsByKey = ReadonlyMap<string, readonly SharedLogEvent[]>;
 
 function* pairEvents(
   own: EventsByKey,
@@ -84,9 +84,9 @@ function* pairEvents(
   alignedOffsetMs: number,
 ): Generator<OffsetSample> {
   const middleMs = ({ ms, resolutionMs }: LogTimestamp): number => ms + resolutionMs / 2;
-  for (const [key, events] of Object.entries(own)) {
+  for (const [key, events] of own) {
     for (const a of events.slice(-maxLinesPerKey)) {
-      for (const b of aligned[key]?.slice(-maxLinesPerKey) ?? []) {
+      for (const b of aligned.get(key)?.slice(-maxLinesPerKey) ?? []) {
         yield {
           offsetMs: middleMs(b.timestamp) + alignedOffsetMs - middleMs(a.timestamp),
           ownMs: a.timestamp.ms,
@@ -99,6 +99,7 @@ function* pairEvents(
   }
 }
 
+/** Lets one unique event outweigh two events that match by chance. */
 const uniqueEventBonus = 4;
 
 /** Counts the separate events among samples. A unique event counts as several. */

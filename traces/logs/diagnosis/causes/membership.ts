@@ -4,7 +4,6 @@
 
 import type { HistoryEvent } from "../../history/causal-order.ts";
 import { isIntervalOngoing, intervalsOverlap, sliceByTime } from "../../history/intervals.ts";
-import { listForcedRecoveries } from "../../history/lifecycle.ts";
 import { groupToMap } from "../../../util/group.ts";
 import { createSafeAdvice } from "../advice.ts";
 import type { OperatorAdvice } from "../advice.ts";
@@ -43,9 +42,9 @@ const memberRemoved = defineCauseDetector({
   detect: (analysis) =>
     analysis.faults
       .filter((fault) => fault.state === "down" && fault.reason === "removed")
+      // A removal whose evidence is a start belongs to the cause `forcedRecovery`.
       .filter(
-        ({ evidence }) =>
-          !listForcedRecoveries(analysis).some(({ event }) => event === evidence[0]),
+        ({ evidence }) => !analysis.serverEvents("started").some((start) => start === evidence[0]),
       )
       .map((period) => {
         const found = combineFaultsIntoDetection([period], analysis);
