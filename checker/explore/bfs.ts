@@ -11,7 +11,13 @@ import { instantiateWasmKernel } from "./load-kernel.ts";
 import type { WasmKernelExports } from "./load-kernel.ts";
 import { chooseStateBitLayout, maxInternedIdBits } from "./packing.ts";
 import type { StateBitLayout } from "./packing.ts";
-import type { InvariantProperty, TransitionSystem, GlobalState } from "./system.ts";
+import type {
+  GlobalState,
+  InvariantProperty,
+  StateOf,
+  SystemTypes,
+  TransitionSystem,
+} from "./system.ts";
 
 /** The first step that violates a property, or leads to a state that does. */
 interface FoundViolation<LocalState, Shared> {
@@ -29,18 +35,10 @@ interface FoundViolation<LocalState, Shared> {
 const smallBatchSize = 256;
 
 /** Drives the WebAssembly kernel one batch at a time, and stores the states that it finds. */
-export class BreadthFirstSearch<
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
-> {
+export class BreadthFirstSearch<T extends SystemTypes> {
   readonly host;
   readonly edges: StateGraphBuilder | null;
-  readonly violations: (FoundViolation<LocalState, Shared> | null)[];
+  readonly violations: (FoundViolation<T["localState"], T["shared"]> | null)[];
   transitions = 0;
   /** The depth of the deepest state found. */
   depth = 0;
@@ -66,16 +64,8 @@ export class BreadthFirstSearch<
    *   region.
    */
   constructor(
-    system: TransitionSystem<
-      LocalState,
-      Shared,
-      Action,
-      Message,
-      SharedEffect,
-      Observation,
-      SharedObservation
-    >,
-    properties: readonly InvariantProperty<Observation, SharedObservation>[],
+    system: TransitionSystem<T>,
+    properties: readonly InvariantProperty<T["observation"], T["sharedObservation"]>[],
     keepsGraph: boolean,
     maxCacheSlots?: number,
   ) {
@@ -155,15 +145,15 @@ export class BreadthFirstSearch<
     this.#levelEnd = this.stateCount;
   }
 
-  stateAt(state: number): GlobalState<LocalState, Shared> {
+  stateAt(state: number): StateOf<T> {
     this.#loadStates(state, 1);
     this.#kernel.unpackState(layout.statesToExpandAddress, layout.workingStateAddress);
     return this.host.stateAt(layout.workingStateAddress);
   }
 
   /** Returns a shortest path from an initial state to `target`, or an empty path if it is -1. */
-  pathTo(target: number): readonly GlobalState<LocalState, Shared>[] {
-    const path: GlobalState<LocalState, Shared>[] = [];
+  pathTo(target: number): readonly StateOf<T>[] {
+    const path: StateOf<T>[] = [];
     for (let state = target; state >= 0; state = this.#parents.read(state, 1)[0] as number) {
       path.push(this.stateAt(state));
     }
@@ -171,7 +161,9 @@ export class BreadthFirstSearch<
   }
 
   /** Returns a flag per state, which is 1 if at least one process satisfies `isFlagged`. */
-  flagStates(isFlagged: (processIndex: number, localState: LocalState) => boolean): Uint8Array {
+  flagStates(
+    isFlagged: (processIndex: number, localState: T["localState"]) => boolean,
+  ): Uint8Array {
     const localFlags = this.host.flagLocalStates(isFlagged);
     const flags = new Uint8Array(this.stateCount);
     if (!localFlags.includes(1)) return flags;

@@ -9,9 +9,10 @@ import * as layout from "./kernel/layout.ts";
 import type { StateBitLayout } from "./packing.ts";
 import type {
   InvariantProperty,
+  StateOf,
   StateRelabelling,
+  SystemTypes,
   TransitionSystem,
-  GlobalState,
 } from "./system.ts";
 
 /** Thrown when a table has more entries than the bit layout or the memory layout can address. */
@@ -36,15 +37,7 @@ interface TransitionListNames {
   readonly refused: readonly string[];
 }
 
-export class WasmKernelHost<
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
-> {
+export class WasmKernelHost<T extends SystemTypes> {
   /**
    * No other thread uses this memory. It is shared so that V8 does not count it toward the heap.
    */
@@ -56,32 +49,26 @@ export class WasmKernelHost<
   /** A view of all regions except the visited set. It stays valid when the shared memory grows. */
   readonly words = new Int32Array(this.memory.buffer);
   /** Each process has its own interner. They share one id space, which starts at 1. */
-  readonly localStates: readonly Interner<LocalState>[];
-  readonly sharedStates: Interner<Shared>;
+  readonly localStates: readonly Interner<T["localState"]>[];
+  readonly sharedStates: Interner<T["shared"]>;
   /** For each property, the number of distinct observations that exercised it. */
   readonly relevant: number[];
   /** Ids that do not fit this layout cause an `IdOverflowError`. */
   bitLayout: StateBitLayout;
-  readonly #system: TransitionSystem<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >;
-  readonly #properties: readonly InvariantProperty<Observation, SharedObservation>[];
+  readonly #system: TransitionSystem<T>;
+  readonly #properties: readonly InvariantProperty<T["observation"], T["sharedObservation"]>[];
   /** The process that owns each local state id. */
   readonly #processOf: number[] = [-1];
-  readonly #messages: Interner<Message>;
-  readonly #sharedEffects: Interner<SharedEffect>;
+  readonly #messages: Interner<T["message"]>;
+  readonly #sharedEffects: Interner<T["sharedEffect"]>;
   readonly #signatures = new Interner<string>((signature) => signature);
-  readonly #observations = new Interner<Observation>((observation) => JSON.stringify(observation));
-  readonly #sharedObservations = new Interner<SharedObservation>((observation) =>
+  readonly #observations = new Interner<T["observation"]>((observation) =>
     JSON.stringify(observation),
   );
-  readonly #relabellings: Interner<StateRelabelling<LocalState, Shared>>;
+  readonly #sharedObservations = new Interner<T["sharedObservation"]>((observation) =>
+    JSON.stringify(observation),
+  );
+  readonly #relabellings: Interner<StateRelabelling<T["localState"], T["shared"]>>;
   readonly #tuples = new TupleTable();
   /** Corrections to the counters, for batches that were counted but then discarded. */
   readonly #corrections: SearchCounters = { actions: {}, boundHits: {} };
@@ -89,16 +76,8 @@ export class WasmKernelHost<
   #arenaEnd = layout.transitionArenaAddress;
 
   constructor(
-    system: TransitionSystem<
-      LocalState,
-      Shared,
-      Action,
-      Message,
-      SharedEffect,
-      Observation,
-      SharedObservation
-    >,
-    properties: readonly InvariantProperty<Observation, SharedObservation>[],
+    system: TransitionSystem<T>,
+    properties: readonly InvariantProperty<T["observation"], T["sharedObservation"]>[],
     bitLayout: StateBitLayout,
   ) {
     if (system.processCount > layout.maxProcessesPerState)
@@ -111,9 +90,9 @@ export class WasmKernelHost<
     this.#properties = properties;
     this.relevant = properties.map(() => 0);
     this.bitLayout = bitLayout;
-    const localStatesById: (LocalState | undefined)[] = [undefined];
+    const localStatesById: (T["localState"] | undefined)[] = [undefined];
     this.localStates = Array.from({ length: system.processCount }, (_, processIndex) => {
-      const onNew = (id: number, localState: LocalState): void => {
+      const onNew = (id: number, localState: T["localState"]): void => {
         if (id >= Math.min(2 ** this.bitLayout.localStateBits, layout.maxLocalStateRecords))
           throw new IdOverflowError("localStates");
         this.#processOf.push(processIndex);
@@ -125,7 +104,7 @@ export class WasmKernelHost<
         localStatesById,
       );
     });
-    const onShared = (id: number, shared: Shared): void => {
+    const onShared = (id: number, shared: T["shared"]): void => {
       if (id >= Math.min(2 ** this.bitLayout.sharedBits, layout.maxSharedStateRecords))
         throw new IdOverflowError("sharedStates");
       this.#writeSharedStateRecord(id, shared);
@@ -133,13 +112,15 @@ export class WasmKernelHost<
     this.sharedStates = new Interner(system.sharedKey, onShared, [undefined]);
     this.#messages = new Interner(system.messageKey);
     this.#sharedEffects = new Interner(system.sharedEffectKey, undefined, [undefined]);
-    const onRelabelling = (id: number, relabelling: StateRelabelling<LocalState, Shared>): void =>
-      this.#writeRelabellingRecord(id, relabelling);
+    const onRelabelling = (
+      id: number,
+      relabelling: StateRelabelling<T["localState"], T["shared"]>,
+    ): void => this.#writeRelabellingRecord(id, relabelling);
     this.#relabellings = new Interner(({ key }) => key, onRelabelling, [undefined]);
   }
 
   /** Interns a state and writes its ids to the kernel's working buffer. */
-  writeWorkingState({ localStates, shared }: GlobalState<LocalState, Shared>): void {
+  writeWorkingState({ localStates, shared }: StateOf<T>): void {
     const ids = localStates.map((localState, processIndex) =>
       this.#internerOf(processIndex).idOf(localState),
     );
@@ -147,7 +128,7 @@ export class WasmKernelHost<
   }
 
   /** Decodes the unpacked state at an address in the kernel's memory. */
-  stateAt(address: number): GlobalState<LocalState, Shared> {
+  stateAt(address: number): StateOf<T> {
     const state = this.words.subarray(
       address >>> 2,
       (address >>> 2) + this.#system.processCount + 1,
@@ -162,7 +143,7 @@ export class WasmKernelHost<
 
   /** Returns a flag for each local state id. */
   flagLocalStates(
-    isFlagged: (processIndex: number, localState: LocalState) => boolean,
+    isFlagged: (processIndex: number, localState: T["localState"]) => boolean,
   ): Uint8Array {
     return Uint8Array.from(this.#processOf, (processIndex, id) =>
       processIndex >= 0 && isFlagged(processIndex, this.#internerOf(processIndex).valueOf(id))
@@ -206,7 +187,7 @@ export class WasmKernelHost<
     }
   }
 
-  #writeLocalStateRecord(processIndex: number, id: number, localState: LocalState): void {
+  #writeLocalStateRecord(processIndex: number, id: number, localState: T["localState"]): void {
     const record = (layout.localStateRecordsAddress + id * layout.localStateRecordBytes) >>> 2;
     const { canonical, observe } = this.#system;
     if (canonical !== null) {
@@ -219,7 +200,7 @@ export class WasmKernelHost<
     );
   }
 
-  #writeSharedStateRecord(id: number, shared: Shared): void {
+  #writeSharedStateRecord(id: number, shared: T["shared"]): void {
     const record = (layout.sharedStateRecordsAddress + id * layout.sharedStateRecordBytes) >>> 2;
     const view = this.#system.view(shared);
     if (!(view >= 0 && view < 256))
@@ -294,7 +275,7 @@ export class WasmKernelHost<
   }
 
   /** Writes the list of outcomes of receiving a message and returns its address. */
-  #writeReceiveOutcomes(id: number, message: Message, view: number): number {
+  #writeReceiveOutcomes(id: number, message: T["message"], view: number): number {
     const processIndex = this.#processOf[id] as number;
     const localState = this.#internerOf(processIndex).valueOf(id);
     const { outcomes, refusedBy } = this.#system.receive(processIndex, localState, message, view);
@@ -318,7 +299,7 @@ export class WasmKernelHost<
     return this.#appendRecord(record);
   }
 
-  #sharedEffectIdOf(sharedEffect: SharedEffect | null): number {
+  #sharedEffectIdOf(sharedEffect: T["sharedEffect"] | null): number {
     return sharedEffect === null ? 0 : this.#sharedEffects.idOf(sharedEffect);
   }
 
@@ -333,7 +314,7 @@ export class WasmKernelHost<
 
   #writeRelabellingRecord(
     id: number,
-    { boundHit, processIndexes, alternative }: StateRelabelling<LocalState, Shared>,
+    { boundHit, processIndexes, alternative }: StateRelabelling<T["localState"], T["shared"]>,
   ): void {
     if (id >= layout.maxRelabellingRecords) throw new IdOverflowError("transitions");
     const permutation = this.localStates.map(
@@ -349,7 +330,7 @@ export class WasmKernelHost<
 
   #relabelLocalState(
     id: number,
-    { apply, processIndexes }: StateRelabelling<LocalState, Shared>,
+    { apply, processIndexes }: StateRelabelling<T["localState"], T["shared"]>,
   ): number {
     const processIndex = this.#processOf[id] as number;
     return this.#internerOf(processIndexes?.[processIndex] ?? processIndex).idOf(
@@ -358,7 +339,7 @@ export class WasmKernelHost<
   }
 
   /** Returns the bit set of properties that a state violates, and updates `relevant`. */
-  #checkState(localStates: readonly Observation[], shared: SharedObservation): number {
+  #checkState(localStates: readonly T["observation"][], shared: T["sharedObservation"]): number {
     const state = { localStates, shared };
     this.#properties.forEach((property, index) => {
       if (property.relevant(state)) this.relevant[index] = (this.relevant[index] as number) + 1;
@@ -439,7 +420,7 @@ export class WasmKernelHost<
     return counts;
   }
 
-  #internerOf(processIndex: number): Interner<LocalState> {
+  #internerOf(processIndex: number): Interner<T["localState"]> {
     const interner = this.localStates[processIndex];
     if (interner === undefined) throw new Error(`process ${processIndex} does not exist`);
     return interner;

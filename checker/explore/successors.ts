@@ -1,48 +1,34 @@
 /** Computes successors in TypeScript, without the kernel's packing or caching, to build traces. */
 
 import type {
-  ProcessTransition,
-  StateRelabelling,
-  TransitionSystem,
   GlobalState,
+  StateOf,
+  StateRelabelling,
+  SystemTypes,
+  TransitionOf,
+  TransitionSystem,
 } from "./system.ts";
 
 /** One step from a global state: a transition of one process, and the delivery of its messages. */
-interface SuccessorStep<LocalState, Shared, Action, Message, SharedEffect> {
+interface SuccessorStep<T extends SystemTypes> {
   readonly processIndex: number;
-  readonly transition: ProcessTransition<LocalState, Action, Message, SharedEffect>;
+  readonly transition: TransitionOf<T>;
   readonly edgeLabels: number;
   /** The target state, before canonicalization. */
-  readonly after: GlobalState<LocalState, Shared>;
+  readonly after: StateOf<T>;
 }
 
-export interface StateSuccessors<LocalState, Shared, Action, Message, SharedEffect> {
-  readonly steps: readonly SuccessorStep<LocalState, Shared, Action, Message, SharedEffect>[];
+export interface StateSuccessors<T extends SystemTypes> {
+  readonly steps: readonly SuccessorStep<T>[];
   /** One bound name for each step that a bound prevented. */
   readonly refused: readonly string[];
 }
 
 /** Lists every step from a state, by process and then in the system's order. */
-export function computeSuccessors<
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
->(
-  system: TransitionSystem<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >,
-  state: GlobalState<LocalState, Shared>,
-): StateSuccessors<LocalState, Shared, Action, Message, SharedEffect> {
+export function computeSuccessors<T extends SystemTypes>(
+  system: TransitionSystem<T>,
+  state: StateOf<T>,
+): StateSuccessors<T> {
   const refused: string[] = [];
   const steps = state.localStates.flatMap((localState, processIndex) => {
     const enabled = system.transitions(processIndex, localState);
@@ -58,35 +44,19 @@ export function computeSuccessors<
  * Returns one step for each combination of outcomes of a transition's messages. It appends the name
  * of each bound that is hit to `refused`.
  */
-export function applyTransition<
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
->(
-  system: TransitionSystem<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >,
-  state: GlobalState<LocalState, Shared>,
+export function applyTransition<T extends SystemTypes>(
+  system: TransitionSystem<T>,
+  state: StateOf<T>,
   processIndex: number,
-  transition: ProcessTransition<LocalState, Action, Message, SharedEffect>,
+  transition: TransitionOf<T>,
   refused: string[],
-): readonly SuccessorStep<LocalState, Shared, Action, Message, SharedEffect>[] {
+): readonly SuccessorStep<T>[] {
   const moved = {
     ...state,
     localStates: state.localStates.with(processIndex, transition.localState),
   };
   return transition.messages
-    .reduce<readonly LabelledState<LocalState, Shared>[]>(
+    .reduce<readonly LabelledState<T>[]>(
       (reached, { to, message }) =>
         reached.flatMap((from) => deliverMessage(system, from, to, message, refused)),
       applyGuard(system, moved, transition.sharedEffect, transition.edgeLabels, refused),
@@ -94,34 +64,18 @@ export function applyTransition<
     .map(({ state, edgeLabels }) => ({ processIndex, transition, edgeLabels, after: state }));
 }
 
-interface LabelledState<LocalState, Shared> {
-  readonly state: GlobalState<LocalState, Shared>;
+interface LabelledState<T extends SystemTypes> {
+  readonly state: StateOf<T>;
   readonly edgeLabels: number;
 }
 
-function applyGuard<
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
->(
-  system: TransitionSystem<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >,
-  state: GlobalState<LocalState, Shared>,
-  sharedEffect: SharedEffect | null,
+function applyGuard<T extends SystemTypes>(
+  system: TransitionSystem<T>,
+  state: StateOf<T>,
+  sharedEffect: T["sharedEffect"] | null,
   edgeLabels: number,
   refused: string[],
-): readonly LabelledState<LocalState, Shared>[] {
+): readonly LabelledState<T>[] {
   if (sharedEffect === null) return [{ state, edgeLabels }];
   const result = system.guard(state.shared, sharedEffect);
   if (result.refusedBy !== null) {
@@ -133,29 +87,13 @@ function applyGuard<
   ];
 }
 
-function deliverMessage<
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
->(
-  system: TransitionSystem<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >,
-  { state, edgeLabels }: LabelledState<LocalState, Shared>,
+function deliverMessage<T extends SystemTypes>(
+  system: TransitionSystem<T>,
+  { state, edgeLabels }: LabelledState<T>,
   to: number,
-  message: Message,
+  message: T["message"],
   refused: string[],
-): readonly LabelledState<LocalState, Shared>[] {
+): readonly LabelledState<T>[] {
   const localState = state.localStates[to];
   if (localState === undefined)
     throw new Error(`a message is addressed to process ${to}, which does not exist`);
@@ -175,48 +113,16 @@ function deliverMessage<
 /**
  * Returns the canonical form of a state, or the state itself if the system has no canonicalizer.
  */
-export const canonicalizeState = <
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
->(
-  system: TransitionSystem<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >,
-  state: GlobalState<LocalState, Shared>,
-): GlobalState<LocalState, Shared> => listCanonicalForms(system, state)[0] ?? state;
+export const canonicalizeState = <T extends SystemTypes>(
+  system: TransitionSystem<T>,
+  state: StateOf<T>,
+): StateOf<T> => listCanonicalForms(system, state)[0] ?? state;
 
 /** Returns the canonical form of a state, followed by a second one if the choice is ambiguous. */
-export function listCanonicalForms<
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
->(
-  system: TransitionSystem<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >,
-  state: GlobalState<LocalState, Shared>,
-): readonly GlobalState<LocalState, Shared>[] {
+export function listCanonicalForms<T extends SystemTypes>(
+  system: TransitionSystem<T>,
+  state: StateOf<T>,
+): readonly StateOf<T>[] {
   const { canonical } = system;
   if (canonical === null) return [state];
   const signatures = state.localStates.map((localState, processIndex) =>
@@ -246,25 +152,9 @@ export function applyRelabelling<LocalState, Shared>(
 }
 
 /** Serializes a state. Two states are equal exactly when their keys are equal. */
-export function globalStateKey<
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
->(
-  system: TransitionSystem<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >,
-  { localStates, shared }: GlobalState<LocalState, Shared>,
+export function globalStateKey<T extends SystemTypes>(
+  system: TransitionSystem<T>,
+  { localStates, shared }: StateOf<T>,
 ): string {
   return JSON.stringify([...localStates.map(system.localStateKey), system.sharedKey(shared)]);
 }

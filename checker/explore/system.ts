@@ -1,58 +1,77 @@
 /** Defines the interface between the explorer and the systems that it explores. */
 
+/** The types that a {@link TransitionSystem} is built from, bundled as one type parameter. */
+export interface SystemTypes {
+  readonly localState: unknown;
+  readonly shared: unknown;
+  readonly action: unknown;
+  readonly message: unknown;
+  readonly sharedEffect: unknown;
+  readonly observation: unknown;
+  readonly sharedObservation: unknown;
+}
+
+/** The global state of a system with the types `T`. */
+export type StateOf<T extends SystemTypes> = GlobalState<T["localState"], T["shared"]>;
+
+/** A transition of one process in a system with the types `T`. */
+export type TransitionOf<T extends SystemTypes> = ProcessTransition<
+  T["localState"],
+  T["action"],
+  T["message"],
+  T["sharedEffect"]
+>;
+
 /**
  * A system of processes, each with a local state, and one shared state. A step changes one local
  * state, passes a guard on the shared state, and may send messages. All functions must be pure,
  * because their results are cached.
  */
-export interface TransitionSystem<
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
-> {
+export interface TransitionSystem<T extends SystemTypes> {
+  /** Never set at run time. TypeScript infers `T` from the declared type of this field. */
+  readonly types?: T;
   readonly name: string;
   readonly processCount: number;
-  readonly initial: readonly GlobalState<LocalState, Shared>[];
+  readonly initial: readonly StateOf<T>[];
   /**
    * Serializes a local state. Two states of one process are equal exactly when their keys are
    * equal.
    */
-  readonly localStateKey: (localState: LocalState) => string;
+  readonly localStateKey: (localState: T["localState"]) => string;
   /** A shorter alternative to `localStateKey`. Keys of different systems are not comparable. */
-  readonly compactLocalStateKey?: (localState: LocalState) => string;
-  readonly sharedKey: (shared: Shared) => string;
-  readonly messageKey: (message: Message) => string;
-  readonly sharedEffectKey: (sharedEffect: SharedEffect) => string;
+  readonly compactLocalStateKey?: (localState: T["localState"]) => string;
+  readonly sharedKey: (shared: T["shared"]) => string;
+  readonly messageKey: (message: T["message"]) => string;
+  readonly sharedEffectKey: (sharedEffect: T["sharedEffect"]) => string;
   /** Lists the transitions that a local state enables. */
   readonly transitions: (
     processIndex: number,
-    localState: LocalState,
-  ) => EnabledTransitions<LocalState, Action, Message, SharedEffect>;
+    localState: T["localState"],
+  ) => EnabledTransitions<T["localState"], T["action"], T["message"], T["sharedEffect"]>;
   /** Returns the shared state after an effect, or the bound that forbids it. */
-  readonly guard: (shared: Shared, sharedEffect: SharedEffect) => TransitionGuardResult<Shared>;
+  readonly guard: (
+    shared: T["shared"],
+    sharedEffect: T["sharedEffect"],
+  ) => TransitionGuardResult<T["shared"]>;
   /**
    * Returns the part of the shared state that `receive` depends on, as an integer from 0 to 255.
    */
-  readonly view: (shared: Shared) => number;
+  readonly view: (shared: T["shared"]) => number;
   /** Returns the possible outcomes of a message's arrival. There are none if a bound is hit. */
   readonly receive: (
     processIndex: number,
-    localState: LocalState,
-    message: Message,
+    localState: T["localState"],
+    message: T["message"],
     view: number,
-  ) => MessageReceiveResult<LocalState, SharedEffect>;
+  ) => MessageReceiveResult<T["localState"], T["sharedEffect"]>;
   /** Maps equivalent states to one representative. Null disables this. */
-  readonly canonical: StateCanonicalizer<LocalState, Shared> | null;
+  readonly canonical: StateCanonicalizer<T["localState"], T["shared"]> | null;
   /**
    * Returns the part of a local state that properties read. Their results are cached by
    * observation, so a smaller observation means fewer evaluations.
    */
-  readonly observe: (processIndex: number, localState: LocalState) => Observation;
-  readonly observeShared: (shared: Shared) => SharedObservation;
+  readonly observe: (processIndex: number, localState: T["localState"]) => T["observation"];
+  readonly observeShared: (shared: T["shared"]) => T["sharedObservation"];
   /** Every action kind and bound that may occur, so that a report can list those that never did. */
   readonly actionKinds: readonly string[];
   readonly bounds: readonly string[];

@@ -1,5 +1,6 @@
 /** The interface between a cluster and the explorer. */
 
+import type { ClusterAction } from "./actions.ts";
 import type {
   applySharedEffect,
   SharedEffect,
@@ -17,6 +18,16 @@ import type { MemberTransition } from "./member-transition.ts";
 
 /** A cluster with its rules, scenario and search configuration. It is a `TransitionSystem`. */
 export interface ClusterTransitionSystem {
+  /** Never set at run time. The explorer's generic functions infer their types from this field. */
+  readonly types?: {
+    readonly localState: Member;
+    readonly shared: ClusterEnvironment;
+    readonly action: ClusterAction;
+    readonly message: Message;
+    readonly sharedEffect: SharedEffect;
+    readonly observation: MemberObservation;
+    readonly sharedObservation: EnvironmentObservation;
+  };
   readonly name: string;
   readonly processCount: number;
   readonly members: readonly MemberIdentity[];

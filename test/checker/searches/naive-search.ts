@@ -9,31 +9,15 @@ import {
   applyTransition,
 } from "../../../checker/explore/successors.ts";
 import type { StateSuccessors } from "../../../checker/explore/successors.ts";
-import type { GlobalState, TransitionSystem } from "../../../checker/explore/system.ts";
+import type { StateOf, SystemTypes, TransitionSystem } from "../../../checker/explore/system.ts";
 
 /**
  * Returns the steps of the first process's ample transition, or all steps if no process has one.
  */
-export function computeReducedSuccessors<
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
->(
-  system: TransitionSystem<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >,
-  state: GlobalState<LocalState, Shared>,
-): StateSuccessors<LocalState, Shared, Action, Message, SharedEffect> {
+export function computeReducedSuccessors<T extends SystemTypes>(
+  system: TransitionSystem<T>,
+  state: StateOf<T>,
+): StateSuccessors<T> {
   for (const [processIndex, localState] of state.localStates.entries()) {
     const { transitions, ample } = system.transitions(processIndex, localState);
     const transition = ample === null ? undefined : transitions[ample];
@@ -58,35 +42,15 @@ export interface NaiveSearchResult {
 }
 
 /** Runs a breadth-first search. It is too slow for all but small systems. */
-export function runNaiveSearch<
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
->(
-  system: TransitionSystem<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >,
+export function runNaiveSearch<T extends SystemTypes>(
+  system: TransitionSystem<T>,
 ): NaiveSearchResult {
   const depths = new Map<string, number>();
   const refused: Record<string, number> = {};
-  type States = GlobalState<LocalState, Shared>[];
+  type States = StateOf<T>[];
   let level: States = [];
   let transitions = 0;
-  const visit = (
-    state: GlobalState<LocalState, Shared>,
-    depth: number,
-    nextLevel: States,
-  ): void => {
+  const visit = (state: StateOf<T>, depth: number, nextLevel: States): void => {
     for (const form of listCanonicalForms(system, state)) {
       transitions += 1;
       const key = globalStateKey(system, form);
@@ -99,7 +63,7 @@ export function runNaiveSearch<
   transitions = 0;
   let depth = 0;
   while (level.length > 0) {
-    const next: GlobalState<LocalState, Shared>[] = [];
+    const next: StateOf<T>[] = [];
     for (const state of level) {
       const successors = computeReducedSuccessors(system, state);
       for (const name of successors.refused) refused[name] = (refused[name] ?? 0) + 1;

@@ -6,32 +6,16 @@ import type { ProgressFindings } from "../../../checker/analysis/progress.ts";
 import type { StateSpaceSearchOptions, SearchResult } from "../../../checker/explore/explore.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/explore.ts";
-import type { TransitionSystem } from "../../../checker/explore/system.ts";
+import type { SystemTypes, TransitionSystem } from "../../../checker/explore/system.ts";
 import { generateRandomWalk } from "../../../checker/check/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { RecordableClusterModel } from "../../../traces/trace/record.ts";
 
 /** Explores a system completely, by default without a clock, limits or progress output. */
-export const exploreWithTestDefaults = <
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  SharedObservation,
->(
-  system: TransitionSystem<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >,
-  options: Partial<StateSpaceSearchOptions<Observation, SharedObservation>> = {},
-): Promise<SearchResult<LocalState, Shared>> =>
+export const exploreWithTestDefaults = <T extends SystemTypes>(
+  system: TransitionSystem<T>,
+  options: Partial<StateSpaceSearchOptions<T["observation"], T["sharedObservation"]>> = {},
+): Promise<SearchResult<T["localState"], T["shared"]>> =>
   exploreStateSpace(system, {
     properties: [],
     limits: noSearchLimits,

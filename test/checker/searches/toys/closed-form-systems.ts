@@ -2,15 +2,15 @@
 
 import type { ProcessTransition, TransitionSystem } from "../../../../checker/explore/system.ts";
 
-type ToySystem<LocalState> = TransitionSystem<
-  LocalState,
-  number,
-  string,
-  null,
-  number,
-  LocalState,
-  number
->;
+type ToySystem<LocalState> = TransitionSystem<{
+  localState: LocalState;
+  shared: number;
+  action: string;
+  message: null;
+  sharedEffect: number;
+  observation: LocalState;
+  sharedObservation: number;
+}>;
 type ToyTransition<LocalState> = ProcessTransition<LocalState, string, null, number>;
 
 const buildTransition = <LocalState>(

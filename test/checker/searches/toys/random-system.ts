@@ -60,15 +60,15 @@ export interface RandomSystemTables {
   readonly anchor: number;
 }
 
-export type RandomTransitionSystem = TransitionSystem<
-  LocalState,
-  number,
-  string,
-  Message,
-  number,
-  number,
-  number
->;
+export type RandomTransitionSystem = TransitionSystem<{
+  localState: LocalState;
+  shared: number;
+  action: string;
+  message: Message;
+  sharedEffect: number;
+  observation: number;
+  sharedObservation: number;
+}>;
 
 /** Generates null with probability `nullWeight / 10`. */
 const orNull = <Value>(

@@ -78,15 +78,15 @@ interface Observation {
   readonly term: number;
 }
 
-export type ElectionBenchmarkSystem = TransitionSystem<
-  LocalState,
-  Shared,
-  Action,
-  Message,
-  SharedEffect,
-  Observation,
-  null
->;
+export type ElectionBenchmarkSystem = TransitionSystem<{
+  localState: LocalState;
+  shared: Shared;
+  action: Action;
+  message: Message;
+  sharedEffect: SharedEffect;
+  observation: Observation;
+  sharedObservation: null;
+}>;
 
 interface Outcome {
   readonly node: Node;

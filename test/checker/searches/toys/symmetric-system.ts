@@ -52,15 +52,15 @@ export interface SymmetricSystemTables {
   readonly receiveRows: readonly (readonly OutcomeRow[])[];
 }
 
-export type SymmetricTransitionSystem = TransitionSystem<
-  LocalState,
-  Budgets,
-  string,
-  Message,
-  number,
-  string,
-  number
->;
+export type SymmetricTransitionSystem = TransitionSystem<{
+  localState: LocalState;
+  shared: Budgets;
+  action: string;
+  message: Message;
+  sharedEffect: number;
+  observation: string;
+  sharedObservation: number;
+}>;
 
 export const arbitrarySymmetricSystemTables: fc.Arbitrary<SymmetricSystemTables> = fc.record({
   processCount: fc.integer({ min: 2, max: 3 }),
