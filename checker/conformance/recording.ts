@@ -40,7 +40,7 @@ const node = Type.Unsafe<NodeId>(positive);
 const nodeOrNone = Type.Unsafe<NodeId>(nonNegative);
 const boolean = Type.Boolean();
 const text = Type.String();
-/** A field that is only compared with the model's value needs no detailed schema. */
+/** Accepts any object. It is used for fields that are only compared with the model's values. */
 const unvalidatedObject = Type.Unsafe<unknown>({ type: "object" });
 
 const changeTypes = [
@@ -69,7 +69,7 @@ const progress = Type.Object({
   paused: boolean,
   recentActive: boolean,
   inflights: Type.Array(index),
-  /** Present in 3.6 and later. */
+  /** The highest commit index sent to the peer. Only version 3.6 and later record it. */
   sentCommit: Type.Optional(index),
   pendingSnapshot: Type.Optional(index),
 });
@@ -96,14 +96,15 @@ const stateFields = {
   leadTransferee: nodeOrNone,
   base: entry,
   log: Type.Array(entry),
-  /** Present in 3.4 and later. */
+  /** The index of the latest pending configuration change. Only version 3.4 and later record it. */
   pendingConfIndex: Type.Optional(index),
-  /** The applied configuration, if membership can change. `baseConf` is that of the snapshot. */
+  /** The applied configuration. It is present only if membership can change. */
   conf: Type.Optional(conf),
+  /** The configuration stored in the snapshot. */
   baseConf: Type.Optional(conf),
   /** The progress of each member, present only on a leader. */
   prs: Type.Optional(Type.Record(Type.String(), progress)),
-  /** Absent if no read is pending or postponed. */
+  /** The pending and postponed ReadIndex requests. It is omitted if there are none. */
   reads: Type.Optional(reads),
 };
 const state = Type.Object(stateFields);
@@ -124,15 +125,21 @@ const message = Type.Object({
   reject: boolean,
   rejectHint: index,
   entries: Type.Array(entry),
-  /** For ReadIndex messages this is the request id, which the library stores as an entry. */
+  /**
+   * The message context. For ReadIndex messages, it holds the request ID, which the library stores
+   * as an entry.
+   */
   context: text,
-  /** Present only in a MsgSnap. */
+  /** The snapshot metadata of a MsgSnap. */
   snapshot: Type.Optional(Type.Object({ term, index, conf })),
 });
 export type RecordedMessage = InferReadonly<typeof message>;
 
 const header = Type.Object({
-  /** The version of etcd or, since 3.6, of the separate raft module. Examples are "3.1.4" and "3.6.0". */
+  /**
+   * The version of etcd or, since 3.6, of the separate raft module. Examples are "3.1.4" and
+   * "3.6.0".
+   */
   raft: text,
   trace: text,
   config: Type.Object({
@@ -142,9 +149,9 @@ const header = Type.Object({
     checkQuorum: boolean,
     preVote: boolean,
     maxInflight: positive,
-    /** Null means unlimited, and 0 means at most one entry per MsgApp. */
+    /** The size limit of a MsgApp: null for no limit, or 0 for at most one entry. */
     maxSizePerMsg: Type.Unsafe<0 | null>({ type: ["integer", "null"] }),
-    /** Defaults to "safe". */
+    /** The library's ReadOnlyOption. It defaults to "safe". */
     readOnly: Type.Optional(stringEnum("safe", "leaseBased")),
   }),
   initial: Type.Array(initial),
@@ -177,7 +184,7 @@ const nodeActionSchema = <const Name extends string, Fields extends TProperties>
       type: Type.Literal(type),
       node: positive,
       draws: Type.Optional(Type.Array(nonNegative)),
-      /** If set, committed entries are not applied in this step. */
+      /** Whether the node defers applying committed entries to a later step. */
       hold: Type.Optional(boolean),
       ...fields,
     }),
@@ -234,7 +241,10 @@ const schemas: Readonly<Record<string, TSchema>> = {
 };
 let ajv: Ajv2020 | undefined;
 
-/** Compiles a schema on first use; ajv caches the result. */
+/**
+ * Returns the validator for a kind of line, or undefined if the kind is unknown. Schemas are
+ * compiled on first use and cached by ajv.
+ */
 function findValidator(kind: string): ValidateFunction | undefined {
   ajv ??= new Ajv2020({ strict: false, verbose: true });
   return Object.hasOwn(schemas, kind) ? ajv.compile(schemas[kind]!) : undefined;

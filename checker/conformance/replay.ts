@@ -37,11 +37,13 @@ import { createNode } from "../../model/raft/restart.ts";
 import { mergeEntryRuns, expandEntryTerms } from "../../model/raft/log.ts";
 import { etcd314Rules, etcd36Rules } from "../../model/cluster/variants.ts";
 
+/** A field whose recorded value differs from the value that the model computes. */
 export interface RecordingMismatch {
   /** The path of the field, such as `after.prs["2"].next`. */
   readonly field: string;
-  /** Either value is undefined if that side lacks the field. */
+  /** The value in the recording, or undefined if the recording lacks the field. */
   readonly recorded: JsonValue | undefined;
+  /** The value in the model, or undefined if the model lacks the field. */
   readonly computed: JsonValue | undefined;
 }
 
@@ -52,14 +54,14 @@ export interface RecordingReplayer {
   readonly initialMismatch: RecordingMismatch | null;
 }
 
-/** The state of the replayed cluster. Message ids count from 1. */
+/** The state of the replayed cluster. Message IDs start at 1. */
 interface ReplayState {
   readonly nodes: Map<number, NodeState>;
   readonly inFlight: Map<number, Message>;
   lastMessageId: number;
 }
 
-/** Puts a message in flight and returns its id. */
+/** Puts a message in flight and returns its ID. */
 function addMessage(cluster: ReplayState, message: Message): number {
   cluster.lastMessageId += 1;
   cluster.inFlight.set(cluster.lastMessageId, message);
