@@ -1,4 +1,7 @@
-/** Compares the measurements and logs of a drill with the model's prediction. */
+/**
+ * Compares the measurements and logs of a drill (a fault injection experiment on real etcd servers)
+ * with the model's prediction.
+ */
 
 import { sumBy } from "es-toolkit";
 
@@ -38,11 +41,12 @@ import { electionTickOf } from "./servers.ts";
 import type { EtcdServerSettings } from "./servers.ts";
 
 /**
- * The state limit of a search, by whether its worst case is expected to be bounded. A small search
- * finds a livelock, but proving a bound requires a complete search.
+ * The maximum number of states to explore, depending on whether the worst case is expected to be
+ * bounded. A partial search is enough to find a livelock, but proving a bound requires a complete
+ * search.
  */
 const maxStates = { unbounded: 400_000, bounded: 3_000_000 } as const;
-/** A search stops after this time, and the worst cases that it has not decided are unknown. */
+/** The time limit of a search. Worst cases that are undecided by then are reported as unknown. */
 const maxSeconds = 60;
 
 /**
@@ -110,10 +114,12 @@ function createWorstCaseLookup(
  * in phase.
  */
 const toleranceTicks = 1;
-/** A measurement with a lower probability than this is taken to contradict the model. */
+/** The probability below which a measurement is considered to contradict the model. */
 const minProbability = 1e-5;
 
-/** The assumptions under which measurements are compared with the model, as the report lists them. */
+/**
+ * The assumptions under which measurements are compared with the model, as the report lists them.
+ */
 export const drillComparisonAssumptions = [
   "Bounds assume that a message arrives before its receiver's next tick. Probabilities assume that it " +
     "arrives before any member's next tick.",
@@ -194,7 +200,7 @@ export function compareDrillWithModel(
 }
 
 function checkDistribution(
-  { runs, isRepresentative: isTypical }: ComparableDrillRuns,
+  { runs, isRepresentative }: ComparableDrillRuns,
   odds: RecoveryTimeOdds,
 ): readonly DrillCheckResult[] {
   const { distribution, tickMs } = odds;
@@ -208,7 +214,7 @@ function checkDistribution(
     tailProbability(timeToStableMs) > minProbability;
   return [
     { description: "each time is possible in the model", holds: runs.every(isPossible) },
-    ...(isTypical
+    ...(isRepresentative
       ? [
           {
             description: "the times follow the model's distribution",
@@ -219,7 +225,7 @@ function checkDistribution(
   ];
 }
 
-/** Validation stops after this time, and the remaining lines count as unmatched. */
+/** The time limit of log validation. Lines that are not reached by then count as unmatched. */
 const maxValidationMs = 60_000;
 
 /** Runs `explain` and `validate` on the members' logs and summarizes the results. */

@@ -1,6 +1,6 @@
 /**
- * Clients that write and read one key at every member during a drill. A read is stale if any client
- * had observed a later revision before the read was invoked.
+ * Clients that write and read one key at every member while faults are injected. A read is stale if
+ * any client had observed a later revision before the read was invoked.
  */
 
 import { request } from "node:http";
@@ -15,16 +15,18 @@ import type { DrillMemberName } from "./network.ts";
 /** An entry of a Jepsen-style history. Each operation has an invocation and a completion. */
 export interface ClientHistoryEntry {
   readonly process: number;
-  /** As in Jepsen, "info" means that the outcome of a write is unknown. */
+  /** The type of the entry. As in Jepsen, "info" marks a write whose outcome is unknown. */
   readonly type: "invoke" | "ok" | "fail" | "info";
   readonly f: "read" | "write";
   readonly value: number | null;
   /** Nanoseconds since the start of the history. */
   readonly time: number;
   readonly member: DrillMemberName;
-  /** A serializable read is served locally, without a quorum. */
+  /** Whether the read is serializable, which means that it is served locally without a quorum. */
   readonly isSerializable: boolean;
-  /** The key's revision: 0 if it was never written, null unless the operation succeeded. */
+  /**
+   * The key's revision, or 0 if it was never written. It is null unless the operation succeeded.
+   */
   readonly revision: number | null;
 }
 
@@ -195,7 +197,7 @@ export const formatClientHistory = (
     .map((operation) => `${JSON.stringify(operation)}\n`)
     .join("");
 
-/** Counts the acknowledged writes, and the operations that were refused or timed out. */
+/** Counts the acknowledged writes, and the operations that failed or timed out. */
 export function countClientOperationOutcomes(history: readonly ClientHistoryEntry[]): {
   writes: number;
   failedWrites: number;
@@ -211,8 +213,8 @@ export function countClientOperationOutcomes(history: readonly ClientHistoryEntr
 }
 
 /**
- * Tests whether no write or no linearizable read succeeded, in which case the absence of stale
- * reads proves nothing.
+ * Returns whether the absence of stale reads proves nothing, because either all writes or all
+ * linearizable reads failed.
  */
 export const isStaleReadCheckInconclusive = ({
   clients,

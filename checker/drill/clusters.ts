@@ -1,4 +1,4 @@
-/** Distributes the runs of a drill over several concurrent clusters. */
+/** Distributes the runs of a drill (a fault injection experiment) over concurrent etcd clusters. */
 
 import { availableParallelism } from "node:os";
 
@@ -32,14 +32,14 @@ interface DrillClusterOptions {
   readonly runs: number;
   readonly usesNamespaces: boolean;
   readonly hasClients: boolean;
-  /** Receives each cluster that is started. The caller must close them. */
+  /** The set to which each started cluster is added. The caller must close these clusters. */
   readonly started: Set<DrillCluster>;
   readonly onProgress: (message: string) => void;
 }
 
 /**
- * How many clusters run at once on each core. A cluster uses only a few percent of a core, so
- * heartbeats are still sent on time.
+ * The number of clusters that run concurrently on each core. A cluster uses only a few percent of a
+ * core, so heartbeats are still sent on time.
  */
 const clustersPerCore = 4;
 /** The timeout of a client request, in election timeouts. It lets a request outlast an election. */

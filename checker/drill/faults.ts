@@ -1,4 +1,7 @@
-/** The faults that a drill can inject, each with its equivalent scenario in the model. */
+/**
+ * The faults that `quorate drill` can inject into real servers, each with its equivalent scenario
+ * in the model.
+ */
 
 import type { ScenarioFileMember, ScenarioFile } from "../../traces/schema/documents.ts";
 
@@ -6,9 +9,14 @@ export interface DrillFault {
   readonly description: string;
   /** Whether to isolate a follower, cut its link to the leader, or pause the leader. */
   readonly target: "follower" | "link" | "leader";
-  /** The fault lasts until the follower campaigns, or for the returned number of ticks. */
+  /**
+   * How long the fault lasts: until the follower campaigns, or for the returned number of ticks.
+   */
   readonly duration: "untilCampaign" | ((electionTick: number) => number);
-  /** With "restarts", the follower is killed, and restarted after the network has healed. */
+  /**
+   * How the fault ends. With "restarts", the follower is killed and then restarted after the
+   * network has healed.
+   */
   readonly recovery: "restarts" | "heals" | "never";
   /** Returns the model's scenario, as a name or as the contents of a file. */
   readonly scenario: (preVote: boolean, electionTick: number) => string | ScenarioFile;
@@ -41,9 +49,12 @@ const createPauseScenario = (pauseTicks: number): ScenarioFile => ({
   budgets: { partitions: 1 },
 });
 
-/** Followers receive a heartbeat every tick, so a pause of half a timeout causes no campaign. */
+/** Returns a pause of half an election timeout, which is too short to cause a campaign. */
 const shortPauseTicks = (electionTick: number): number => Math.floor(electionTick / 2);
-/** A pause of two timeouts exceeds every randomized timeout, so some follower campaigns. */
+/**
+ * Returns a pause of two election timeouts. It exceeds every randomized timeout, so at least one
+ * follower campaigns.
+ */
 const longPauseTicks = (electionTick: number): number => 2 * electionTick;
 
 export const drillFaults: Readonly<Record<DrillFaultName, DrillFault>> = {

@@ -9,7 +9,10 @@ import { drillFaults } from "./faults.ts";
 /** The probability of rejecting a correct model. */
 export const ksTestSignificanceLevel = 0.01;
 
-/** With fewer runs, the critical value exceeds 0.3 and the test has little power. */
+/**
+ * The minimum sample size. With fewer runs, the critical value exceeds 0.3 and the test has little
+ * power.
+ */
 export const minRunsForKsTest = 30;
 
 /**
@@ -52,6 +55,7 @@ export function selectComparableDrillRuns({
   };
 }
 
+/** The result of a Kolmogorov-Smirnov test. */
 export interface KsTestResult {
   /** The recovery time of each run, rounded up to ticks, in ascending order. */
   readonly ticks: readonly number[];

@@ -1,6 +1,7 @@
 /**
  * Reproduces the model's shortest counterexample for etcd#20418 on real servers. No message is
- * forged, lost or reordered: messages to the leader are delayed, and the leader is paused.
+ * forged, lost or reordered. The only faults are delaying messages to the leader and pausing the
+ * leader.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,11 +14,14 @@ import { waitForStableLeader, waitForClusterCondition } from "./nemesis.ts";
 import type { TrafficInterceptor } from "./proxy.ts";
 import type { DrillCluster, EtcdServerSettings } from "./servers.ts";
 
-/** Long enough for exactly one retry of the ReadIndex request (etcd's `readIndexRetryTime`). */
+/**
+ * How long to wait so that etcd retries the ReadIndex request exactly once (see its
+ * `readIndexRetryTime`).
+ */
 const retryWaitMs = 750;
-/** Long enough for a server to pass a client's read to Raft. */
+/** How long to wait for a server to pass a client's read to Raft. */
 const readWaitMs = 30;
-/** Long enough for the old leader to process the released messages. */
+/** How long to wait for the old leader to process the released messages. */
 const deliveryWaitMs = 150;
 
 interface HeldMessage {
@@ -75,7 +79,10 @@ export function createMessageDelayer(): MessageDelayer {
   };
 }
 
-/** Detects a MsgReadIndex in a stream: an 8-byte length, then the protobuf fields type and to. */
+/**
+ * Returns whether a chunk of a Raft stream contains a MsgReadIndex. Such a message starts with an
+ * 8-byte length, followed by the protobuf fields `type` and `to`.
+ */
 function hasReadIndex(bytes: Buffer): boolean {
   const signature = Buffer.from([0x08, 15, 0x10]);
   for (

@@ -21,16 +21,18 @@ export class DrillClusterError extends Error {}
  * member without a leader would campaign within that time.
  */
 const quietTimeouts = 2;
-/** The drill gives up waiting after this many election timeouts. */
+/** The maximum time to wait for a condition, in election timeouts. */
 const maxWaitTimeouts = 100;
 /**
  * How long to wait after a campaign is logged, in heartbeat intervals: long enough for the new term
  * to reach the disk, but too short for a second campaign.
  */
 const persistHeartbeats = 2;
-/** A killed member stays down for this many election timeouts, so that its messages drain. */
+/** How long a killed member stays down so that its messages drain, in election timeouts. */
 const downtimeTimeouts = 1;
-/** An event loop delay of this many heartbeats indicates that the machine is overloaded. */
+/**
+ * The event loop delay above which the machine is considered overloaded, in heartbeat intervals.
+ */
 const overloadHeartbeats = 2;
 
 /** A fault and the members that it affects. */
@@ -142,7 +144,7 @@ async function healFault({
   const restartLine = findRestartLine();
   if (restartLine === undefined) return healed;
   // In the model, peers connect immediately. From 3.1.13 on, a server advances its timer only after
-  // they connect, so the measurement starts at that advance.
+  // they connect, so the measurement starts when the timer is advanced.
   const tickAdvance = serverEvents.findLast(
     ({ kind, member }) => kind === "tickAdvance" && member === follower,
   );

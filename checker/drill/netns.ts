@@ -14,16 +14,24 @@ import type { DrillNetwork } from "./network.ts";
 
 /**
  * A network of namespaces. Unlike a plain `DrillNetwork`, it accepts arbitrary member names and can
- * disconnect several members at once.
+ * disconnect several members at the same time.
  */
 export interface NamespaceNetwork extends DrillNetwork {
   readonly addressOf: (member: string) => string;
   readonly commandOn: (member: string, command: readonly string[]) => readonly string[];
-  /** Wraps `command` so that it runs on the bridge, from where it reaches every connected member. */
+  /**
+   * Wraps `command` so that it runs on the bridge, from where it reaches every connected member.
+   */
   readonly commandOnBridge: (command: readonly string[]) => readonly string[];
-  /** While its interface is down, a member gets "network is unreachable". */
+  /**
+   * Brings a member's interface up or down. While it is down, the member's connections fail with
+   * "network is unreachable".
+   */
   readonly setInterfaceUp: (member: string, isUp: boolean) => Promise<void>;
-  /** While a member is detached from the bridge, its packets are dropped silently. */
+  /**
+   * Attaches a member to the bridge or detaches it. A detached member's packets are dropped
+   * silently.
+   */
   readonly setAttached: (member: string, isAttached: boolean) => Promise<void>;
 }
 
@@ -52,14 +60,16 @@ export async function createNamespaceNetwork(
   }
 }
 
-/** The two ends of a broken link. A second element of null isolates the member completely. */
+/**
+ * The two ends of a broken link. If the second is null, all links of the first member are broken.
+ */
 type BrokenLink = readonly [string, string | null];
 
 /**
  * Creates a namespace for each member and attaches it to the bridge.
  *
- * @param bridge - The pid that holds the bridge's namespace.
- * @param createNamespace - Starts a process that holds a new namespace, and returns its pid.
+ * @param bridge - The PID of the process that holds the bridge's namespace.
+ * @param createNamespace - Starts a process that holds a new namespace, and returns its PID.
  */
 async function createHosts(
   names: readonly string[],

@@ -1,4 +1,4 @@
-/** The member names of a drill, and the interface of its network. */
+/** The member names and the network interface of the etcd clusters that `quorate drill` starts. */
 
 export const drillMemberNames = ["mn-0", "mn-1", "sn-2"] as const;
 export type DrillMemberName = (typeof drillMemberNames)[number];
@@ -8,10 +8,13 @@ export interface DrillNetwork {
   readonly urlsOf: (member: DrillMemberName) => { readonly listen: string; readonly peer: string };
   /** Wraps `command` so that it runs on the member's host. */
   readonly commandOn: (member: DrillMemberName, command: readonly string[]) => readonly string[];
-  /** Cuts the link to `other`, or all of the member's links if it is null, until `heal`. */
+  /**
+   * Cuts the link between `member` and `other` until `heal` is called. If `other` is null, it cuts
+   * all links of `member`.
+   */
   readonly breakLinks: (member: DrillMemberName, other: DrillMemberName | null) => Promise<void>;
   readonly heal: () => Promise<void>;
-  /** Discards the TCP state of the member's host. The proxy network has none. */
+  /** Discards the TCP state of the member's host. This is a no-op for the proxy network. */
   readonly reboot: (member: DrillMemberName) => Promise<void>;
   /** Releases all resources synchronously, so that a signal handler can call it. */
   readonly close: () => void;

@@ -2,9 +2,9 @@
  * The fallback network for systems without namespaces: a loopback TCP proxy in front of each
  * member.
  *
- * All peers of a member use one URL, so the proxy identifies the caller by the `X-Server-From`
- * header of etcd's Raft transport. To cut a link, it closes the link's connections and refuses new
- * ones. Messages in flight are lost, as in the model.
+ * All peers connect to a member at the same URL, so the proxy identifies the caller by the
+ * `X-Server-From` header of etcd's Raft transport. To cut a link, it closes the link's connections
+ * and refuses new ones. Messages in flight are lost, as in the model.
  */
 
 import { connect, createServer } from "node:net";
@@ -25,7 +25,7 @@ export type TrafficInterceptor = (
 /**
  * Starts a proxy for each member.
  *
- * @param idOf - Returns a member's hexadecimal id, or null if it has not logged one yet.
+ * @param idOf - Returns a member's hexadecimal ID, or null if it has not logged one yet.
  * @param socketOf - Returns the Unix socket on which a member listens for peers.
  */
 export async function createProxyNetwork(
@@ -46,7 +46,7 @@ export async function createProxyNetwork(
       const id = idOf(member);
       const otherId = other === null ? null : idOf(other);
       // Isolation also drops anonymous connections, because etcd's health prober sends no member
-      // id.
+      // ID.
       breakLinks((from, to) =>
         other === null
           ? from === null || from === id || to === member
@@ -60,8 +60,8 @@ export async function createProxyNetwork(
 }
 
 /**
- * Decides whether the link from a member id to a member name is cut. `from` is null for the health
- * prober's connections, which may later be reused for Raft messages.
+ * Returns whether a link is cut. `from` is the sender's member ID and `to` is the receiver's name.
+ * `from` is null for the health prober's connections, which may later be reused for Raft messages.
  */
 export type BrokenLinkPredicate = (from: string | null, to: string) => boolean;
 
@@ -147,10 +147,13 @@ function forwardResponses(
   member.on("end", () => caller.end());
 }
 
-/** The proxy stops looking for the end of an HTTP header here. etcd's headers are all smaller. */
+/**
+ * The maximum number of bytes to scan for the end of an HTTP header. etcd's headers are all
+ * smaller.
+ */
 const maxHeaderBytes = 16_384;
 
-/** Reads the HTTP header, then calls back with the caller's id and the bytes consumed. */
+/** Reads the HTTP header, then calls back with the caller's ID and the bytes consumed. */
 function readHeader(socket: Socket, onHeader: (from: string | null, head: Buffer) => void): void {
   let buffered = Buffer.alloc(0);
   const onData = (chunk: Buffer): void => {

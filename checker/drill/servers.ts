@@ -1,7 +1,7 @@
 /**
- * Starts and controls the three etcd servers of a drill. A drill cannot affect other etcd servers
- * on the machine: it signals only its own child processes, and keeps data and sockets in its own
- * temporary folder.
+ * Starts and controls the three etcd servers into which `quorate drill` injects faults. Other etcd
+ * servers on the machine are unaffected, because the drill signals only its child processes and
+ * keeps data and sockets in a private temporary folder.
  */
 
 import { spawn } from "node:child_process";
@@ -32,7 +32,10 @@ export interface EtcdBinary {
   readonly version: string;
 }
 
-/** Before 3.4, the drill cannot configure PreVote, the logger or the initial tick advance. */
+/**
+ * Returns whether the binary predates etcd 3.4. For such versions, the drill cannot configure
+ * PreVote, the logger or the initial tick advance.
+ */
 export const isOlderThanEtcd34 = ({ version }: EtcdBinary): boolean => /^3\.[0-3]\./.test(version);
 
 /** The configuration that all servers of a cluster share. */
@@ -52,7 +55,7 @@ export const electionTickOf = ({ electionMs, heartbeatMs }: EtcdServerSettings):
 
 /** A Raft log line of a running server. */
 export interface ObservedRaftLine {
-  /** The line's own timestamp in Unix milliseconds; the line may be received later. */
+  /** The timestamp printed in the line, in Unix milliseconds. The line may be received later. */
   readonly atMs: number;
   readonly member: DrillMemberName;
   readonly line: ParsedRaftLine;
@@ -63,6 +66,7 @@ interface ObservedServerEvent extends Omit<ObservedRaftLine, "line"> {
   readonly kind: ServerLogEvent["kind"];
 }
 
+/** A cluster of three etcd processes, with its network and its logs. */
 export interface DrillCluster {
   readonly logFiles: readonly string[];
   readonly network: DrillNetwork;
@@ -74,7 +78,7 @@ export interface DrillCluster {
   readonly kill: (member: DrillMemberName) => Promise<void>;
   /** Pauses or resumes a member with SIGSTOP or SIGCONT. */
   readonly setPaused: (member: DrillMemberName, isPaused: boolean) => void;
-  /** Returns a member's hexadecimal id, or null if it has not logged one yet. */
+  /** Returns a member's hexadecimal ID, or null if it has not logged one yet. */
   readonly idOf: (member: DrillMemberName) => string | null;
   /** Returns the path of a member's client socket. */
   readonly socketOf: (member: DrillMemberName) => string;
@@ -264,8 +268,8 @@ export interface ServerProcess {
 
 /**
  * A shell script that runs the server with a watchdog. The watchdog kills the server when its pipe
- * closes, which happens even if the drill gets SIGKILL. If the server exits first, the watchdog is
- * dismissed, because the pid may be reused.
+ * closes, which happens even if the drill gets SIGKILL. If the server exits first, the watchdog
+ * exits without sending a signal, because the PID may have been reused.
  */
 const watchdogScript = `
 ( read -r over <&3 || kill -9 $$ ) >/dev/null 2>&1 &
