@@ -1,4 +1,4 @@
-/** Explains the incident, and computes the recovery time with PreVote. */
+/** Diagnoses the sample incident from its logs, and computes the recovery time with PreVote. */
 
 import { explain, odds, parseLogs } from "quorate";
 

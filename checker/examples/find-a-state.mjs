@@ -1,4 +1,7 @@
-/** Finds a path to a state as the counterexample to an invariant that excludes it. */
+/**
+ * Finds a path to a state in which mn-0 is the leader. It checks the invariant that mn-0 never
+ * leads, and the counterexample is the path.
+ */
 
 import { check, exportTrace } from "quorate";
 

@@ -1,5 +1,6 @@
-// A capped analogue of the backoff that apache/kafka#19747 replaces: each consecutive lost campaign
-// adds one election timeout, up to two. etcd has no such counter, so it is kept in `own`.
+// Modeled on the backoff that apache/kafka#19747 replaces. Each consecutive lost campaign lengthens
+// the wait by one election timeout, up to a maximum of two. etcd does not count lost campaigns, so
+// the module keeps the count in `node.own`.
 
 import type { VariantModule } from "quorate";
 

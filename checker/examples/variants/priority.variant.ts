@@ -1,5 +1,5 @@
 // Based on tikv/raft-rs#361: if the logs are equal, a member does not vote for a candidate of lower
-// priority. Here the priority is the member id.
+// priority. Here the priority is the member ID.
 
 import type { VariantModule } from "quorate";
 

@@ -1,5 +1,5 @@
-// Based on tikv/raft-rs#420: of two pre-candidates with equal logs, only the one with the higher id
-// gets the pre-vote of the other.
+// Based on tikv/raft-rs#420: if two pre-candidates have equal logs, each grants its pre-vote only
+// to a member with a higher ID.
 
 import type { VariantModule } from "quorate";
 
