@@ -12,7 +12,7 @@ import type { KnownBug, KnownBugScenario } from "./known-bug.ts";
 const [a, b, c, d, e] = ["mn-0", "mn-1", "sn-2", "mn-3", "sn-4"];
 const entries = (last: number, term = 5): ScenarioFileMember["log"] => [{ term, last }];
 
-/** Two followers have equal logs, and their leader has just crashed. */
+/** A scenario in which two followers have equal logs and their leader has just crashed. */
 const leaderCrashed: Exclude<KnownBugScenario, string> = {
   cluster: [
     { name: a, term: 5, vote: c, lead: c, log: entries(10), commit: 10 },

@@ -1,4 +1,4 @@
-/** The description of a published Raft bug that the model can reproduce. */
+/** Types that describe a published Raft bug and how the model reproduces it. */
 
 import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
@@ -13,11 +13,14 @@ export interface KnownBug {
   readonly source: string;
   /** The variant to which `rules` and the bug are added. */
   readonly extends: string;
+  /** The rule overrides that apply both with the bug and with the fix. */
   readonly rules?: Partial<VersionRules>;
+  /** The rule overrides that introduce the bug. */
   readonly bug: Partial<VersionRules>;
   /** The rules that replace `bug`, or null if Raft has no fix. */
   readonly fix: Partial<VersionRules> | null;
   readonly fixDescription: string;
+  /** The scenario that triggers the bug. */
   readonly start: KnownBugScenario;
   readonly searchConfig?: SearchConfigOverrides;
   /** The property that the bug violates and the fix restores. */
@@ -30,5 +33,7 @@ export type KnownBugScenario =
   | Omit<ScenarioFile, "format" | "version" | "name" | "description" | "extends">
   | ScenarioWithBase;
 
-/** A scenario that names its base. The default base is "rejoin". */
+/**
+ * A scenario that extends a named built-in scenario. Scenarios without `extends` extend "rejoin".
+ */
 type ScenarioWithBase = Pick<ScenarioFile, "extends" | "budgets" | "electionTick">;
