@@ -1,4 +1,7 @@
-/** Turns a module's step function into the transitions of a search, and audits each of them. */
+/**
+ * Converts the step function of a variant module into transitions for the explorer, and checks that
+ * each transition is deterministic and compatible with term normalization.
+ */
 
 import { createHash } from "node:crypto";
 
@@ -34,7 +37,7 @@ const maxCachedTransitions = 50_000;
  * Returns the cached transitions of a module. Each is checked for determinism and, if the search
  * normalizes terms, for the assumptions of that reduction.
  *
- * @param file - Names the module in error messages.
+ * @param file - The module's file name, for error messages.
  */
 export function createAuditedModuleTransitions(
   file: string,
@@ -78,7 +81,8 @@ export function createAuditedModuleTransitions(
     try {
       auditTermNormalization(file, step, call, normalizedFromTerm, constants, seed);
     } catch (error) {
-      // A probe also fails if the module is nondeterministic, which is the better diagnosis.
+      // The audit also fails if the module is nondeterministic, so check for that first, since it
+      // gives a more accurate error.
       for (let i = 0; i < 100; i++) assertRepeatable(call);
       throw error;
     }
@@ -125,8 +129,8 @@ export function createAuditedModuleTransitions(
     restart(node, advance, rules) {
       const options = { timeouts: "lazy", normalizedFromTerm: null } as const;
       const [branch, ...others] = branches(node, { kind: "restart", advance }, rules, options);
-      // This restart precedes the initial state, so no invariant would notice if it lost persistent
-      // state.
+      // This restart precedes the initial state, so the invariants would not detect a loss of
+      // persistent state. Check for that here.
       const keepsState = (["term", "vote", "commit", "log"] as const).every((field) =>
         isJsonEqual(node[field], branch?.step.node[field]),
       );
@@ -146,8 +150,8 @@ export function createAuditedModuleTransitions(
 }
 
 /**
- * Makes the events that searches count agree with the change of state, so that a module cannot hide
- * a campaign, an election or a step-down by what it logs.
+ * Adds or removes events so that they match the state change. Searches count campaigns, elections
+ * and step-downs from events, and these counts must not depend on what a module logs.
  */
 function reconcileEvents(
   before: NodeState,

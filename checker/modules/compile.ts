@@ -1,4 +1,4 @@
-/** Compiles a module's file with everything that it imports, and evaluates the result. */
+/** Bundles a variant module with its imports, and evaluates the result. */
 
 import { createHash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
@@ -15,7 +15,7 @@ import { UsageError } from "../usage-error.ts";
 import { runWithoutClocksOrRandomness } from "./purity.ts";
 import type { ModuleVariables } from "./purity.ts";
 
-/** Returns 96 bits of the SHA-256 of source texts, in hex. Line endings do not matter. */
+/** Returns 96 bits of the SHA-256 of source texts, in hex. Line endings are normalized first. */
 export function hashSourceTexts(texts: readonly string[]): string {
   const normalized = JSON.stringify(texts.map((text) => text.replaceAll("\r\n", "\n")));
   return createHash("sha256").update(normalized).digest("hex").slice(0, 24);
@@ -71,13 +71,15 @@ export function compileVariantModule(file: string): {
 
 /** A variant module that has been run, but not yet validated. */
 export interface EvaluatedVariantModule {
-  /** The value of its export `variant`. */
+  /** The value that the module exports as `variant`. */
   readonly exported: unknown;
-  /** Its code, as JavaScript. */
+  /** The compiled JavaScript code. */
   readonly code: string;
-  /** Returns the current values of its top-level variables. */
+  /** Returns the current values of the module's top-level variables. */
   readonly readVariables: () => ModuleVariables;
-  /** Returns " at FILE:LINE" for an error that its code threw, or "" if the location is unknown. */
+  /**
+   * Returns " at FILE:LINE" for an error that the module threw, or "" if the location is unknown.
+   */
   readonly locateError: (error: unknown) => string;
 }
 

@@ -1,4 +1,7 @@
-/** Calls the `step` of a JavaScript module, and enforces the rules that a single call can violate. */
+/**
+ * Calls the `step` function of a variant module, and checks that each call is pure and returns a
+ * valid result.
+ */
 
 import { freeze } from "immer";
 
@@ -22,8 +25,8 @@ const frozenWrite = /read only property|not extensible|Cannot (delete|redefine) 
  * Wraps a module's step function. Its arguments are frozen, its result is validated, and `drawn`
  * is the number of random timeouts that it read.
  *
- * The returned function throws a `VariantModuleError` if the module throws, reads a clock or a random
- * number, writes to an argument or a top-level variable, or returns a malformed result.
+ * The returned function throws a `VariantModuleError` if the module throws, reads a clock or a
+ * random number, writes to an argument or a top-level variable, or returns a malformed result.
  */
 export function createContractCheckedStep(
   file: string,
@@ -36,7 +39,9 @@ export function createContractCheckedStep(
   const base = createBaseStep();
   const findChangedVariable = watchModuleVariables(readVariables);
 
-  /** Gives equal states one representation. The initial own state is represented by its absence. */
+  /**
+   * Returns the canonical form of a state. The `own` field is omitted if it has its initial value.
+   */
   function canonicalize({ own = initialOwn, ...fields }: NodeState): NodeState {
     const log = { base: fields.log.base, runs: mergeEntryRuns(fields.log.runs) };
     const node = { ...fields, log, timeoutOpen: false };
@@ -83,7 +88,7 @@ export function createContractCheckedStep(
       const problem = `step() changes the top-level variable "${variable}"; keep state in node.own instead`;
       throw new VariantModuleError(file, problem, call);
     }
-    // A rejection that nobody handles would end the process before the error below is reported.
+    // An unhandled rejection would terminate the process before the error below is reported.
     if (returned instanceof Promise) returned.catch(() => undefined);
     const problem = findStepResultProblem(returned, before, rules);
     if (problem !== null) {
@@ -121,7 +126,8 @@ function createBaseStep(): ConcreteTimeoutStepFunction {
       !equalExcept("draws", last.input, input) ||
       !equalExcept("timeout", last.node, node)
     ) {
-      // A deep freeze stops at a frozen object. Inspecting `input.draws` would count as reading them.
+      // Freeze the input shallowly first, so that the deep freeze below skips it. Otherwise, the
+      // deep freeze would access `input.draws`, and all draws would be counted as used.
       Object.freeze(input);
       freeze(input.message, true);
       last = freeze({ node, input, rules, result: stepNodeUnfrozen(node, input, rules) }, true);
@@ -133,7 +139,7 @@ function createBaseStep(): ConcreteTimeoutStepFunction {
   };
 }
 
-/** Compares all fields but one by identity. */
+/** Returns whether two objects are shallowly equal, except for the field `ignored`. */
 function equalExcept<T extends object>(ignored: keyof T, a: T, b: T): boolean {
   for (const key in a) if (key !== ignored && a[key] !== b[key]) return false;
   return Object.keys(a).length === Object.keys(b).length;

@@ -1,9 +1,10 @@
 /**
- * Loads variants that are code: a module's file, an object given to the API, or etcd's library.
+ * Loads variants that are defined by code: a module file, an object passed to the API, or etcd's
+ * Raft library.
  *
- * Loading a variant runs its code, so load only names that the user gave. Traces and queued jobs
- * are untrusted and hold only a hash, which `ensureVariantModuleLoaded` looks up among the modules
- * that are already loaded.
+ * Loading a variant runs its code, so only variants that the user specifies may be loaded. Traces
+ * and queued jobs are untrusted and hold only a hash, which `ensureVariantModuleLoaded` looks up
+ * among the modules that are already loaded.
  */
 
 import { basename } from "node:path";
@@ -28,7 +29,10 @@ import type { ConstantsToProbe } from "./source-constants.ts";
 import type { ConcreteTimeoutStepFunction } from "./step-call.ts";
 import type { VariantModule } from "./types.ts";
 
-/** The data that a worker thread needs to instantiate a module without reading the user's files again. */
+/**
+ * The data that a worker thread needs to instantiate a module without reading the user's files
+ * again.
+ */
 type ModuleSource =
   | { readonly kind: "script"; readonly file: string; readonly script: string }
   | {
@@ -83,7 +87,7 @@ export function loadModuleOrLibraryVariant(name: string, resolveBase: ResolveBas
   return variant;
 }
 
-/** Loads a module that was given as an object. It can run only on the calling thread. */
+/** Loads a module that was passed as an object. It can run only on the calling thread. */
 export function loadVariantModuleObject(
   module: VariantModule<unknown>,
   resolveBase: ResolveBase,
@@ -105,7 +109,7 @@ export function loadVariantModuleObject(
  * Makes the module of a variant available on this thread.
  *
  * @returns Its step function, or null if the variant has built-in rules.
- * @throws UsageError if the user has not named a module with that hash.
+ * @throws UsageError if no module with the variant's hash has been loaded.
  */
 export function ensureVariantModuleLoaded({
   name,
@@ -147,7 +151,10 @@ export function assertNotVariantModule(variant: RaftVariant, feature: string): R
   );
 }
 
-/** @throws UsageError if a module shares its name with another variant, whose traces it would overwrite. */
+/**
+ * Throws a `UsageError` if a module has the same name as another variant, because their traces
+ * would overwrite each other.
+ */
 export function assertDistinctModuleNames(variants: readonly RaftVariant[]): void {
   const hashByName = new Map(variants.map(({ name, rules }) => [name, rules.module]));
   const clash = variants.find(({ name, rules }) => hashByName.get(name) !== rules.module);

@@ -1,15 +1,16 @@
 /**
  * Checks the assumptions of term normalization (model/reductions/canonical.ts) on a transition.
  *
- * A normalized state stands for all states that differ from it by a shift of the terms, by the
- * length of long gaps between terms or indexes, or by how old entries are divided among old terms.
- * That is sound if terms never decrease, old entries never move to another index, and the step
- * commutes with each of those changes.
+ * A normalized state represents all states that differ from it by a shift of the terms, by the
+ * length of long gaps between terms or indexes, or by the way entries are divided among old terms.
+ * The reduction is sound if terms never decrease, old entries never move to another index, and the
+ * step commutes with each of those changes.
  *
  * The first two conditions are checked exactly. The third concerns infinitely many states, so it is
- * tested by repeating the step with the terms and indexes that probes.ts chooses. That exposes
- * thresholds, remainders, comparisons with a constant, and terms or indexes kept in `own`. It can
- * miss a rule about a value that the module computes, or about several values at once.
+ * tested by repeating the step with the terms and indexes that probes.ts chooses. This detects
+ * thresholds, modulo operations, comparisons with a constant, and terms or indexes stored in
+ * `node.own`. It can miss a condition on a value that the module computes, or on a combination of
+ * several values.
  */
 
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
@@ -30,11 +31,11 @@ import { VariantModuleError, describeFirstDifference, stepResultKey } from "./st
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
 
 /**
- * Thrown when a module breaks an assumption of term normalization. The caller may repeat the search
- * without that reduction.
+ * Thrown when a module violates an assumption of term normalization. The caller may repeat the
+ * search without that reduction.
  */
 export class TermNormalizationError extends VariantModuleError {
-  /** The broken assumption, as a clause. */
+  /** A description of the violation, such as "the module goes back to an earlier term". */
   readonly reason: string;
 
   constructor(file: string, reason: string, call: StepFunctionCall) {
@@ -44,10 +45,10 @@ export class TermNormalizationError extends VariantModuleError {
 }
 
 /**
- * Audits one call of `step`.
+ * Checks that one call of `step` satisfies the assumptions of term normalization.
  *
- * @param seed - Varies the probes from one transition to the next.
- * @throws TermNormalizationError if the call breaks an assumption.
+ * @param seed - Selects the terms and indexes to try, so that they vary between transitions.
+ * @throws TermNormalizationError if the call violates an assumption.
  */
 export function auditTermNormalization(
   file: string,
@@ -108,7 +109,8 @@ export function auditTermNormalization(
       sent: renumbered.sent.map(split.message),
     };
     const isSame = stepResultKey(actual) === stepResultKey({ ...expected, events: result.events });
-    // The probe must not read more draws than the original call: the search would not vary them.
+    // The probe must not read more draws than the original call, because the search would not
+    // explore the values of the extra draws.
     if (isSame && actual.drawn <= result.drawn) continue;
     const difference = describeFirstDifference({ ...actual, events: [] }, expected);
     const reason = `the module depends on the values of terms or indexes (at term ${probe.node.term}, ${difference})`;
@@ -116,7 +118,10 @@ export function auditTermNormalization(
   }
 }
 
-/** Undoes the merging of old terms: entries up to `boundary` move to the term before their own. */
+/**
+ * Returns functions that split a merged old term in two, by decrementing the term of old entries up
+ * to index `boundary`.
+ */
 function splitOldTerms(firstLiveTerm: number, boundary: number) {
   function termAt(value: Term, position: number): Term {
     return value > 0 && value < firstLiveTerm && position <= boundary ? asTerm(value - 1) : value;
@@ -150,7 +155,10 @@ function splitOldTerms(firstLiveTerm: number, boundary: number) {
   };
 }
 
-/** Tests whether an entry of an earlier term appears outside the indexes that its term had. */
+/**
+ * Tests whether an entry of an earlier term appears outside the index range that its term covered
+ * before the step.
+ */
 function movesOldEntries(
   node: NodeState,
   message: Message | null,

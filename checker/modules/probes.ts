@@ -1,4 +1,8 @@
-/** Chooses the terms and log indexes with which the audit of term normalization repeats a step. */
+/**
+ * Chooses the probes for normalization-audit.ts. A probe is an alternative assignment of terms and
+ * log indexes with which a step is repeated, to check that its result does not depend on their
+ * concrete values.
+ */
 
 import { uniqBy } from "es-toolkit";
 
@@ -15,7 +19,7 @@ interface TermsAndIndexes {
 }
 
 /**
- * The length from which a gap counts as long, and so is resized by probes. Normalization sets long
+ * The minimum length of a long gap. Probes resize only long gaps. Normalization sets long
  * gaps to about 2^20 and leaves short ones unchanged.
  */
 const minLongGap = 1000;
@@ -23,16 +27,16 @@ const minLongGap = 1000;
 const shortestGap = 3;
 const hugeGap = 2 ** 33;
 /**
- * The maximum number of probes per transition for a module's constants. If they need more, each
- * transition gets a different sample.
+ * The maximum number of probes per transition that are derived from a module's constants. If there
+ * are more, each transition uses a different sample.
  */
 const maxConstantProbes = 32;
 
 /**
  * Lists other values that the terms and indexes of a normalized transition may represent.
  *
- * @param minTerm - The least value of the first term. If that term is 0, it is never shifted.
- * @param seed - Varies the probes from one transition to the next.
+ * @param minTerm - The minimum value of the first term. If that term is 0, it is never shifted.
+ * @param seed - Selects the probes, so that they vary between transitions.
  */
 export function chooseNormalizationProbes(
   normalized: TermsAndIndexes,
@@ -75,7 +79,7 @@ export function chooseNormalizationProbes(
     lowest,
     resize(1 + (seed % 11), 4 + (seed % 29)),
     resize(hugeGap + 1 + 2 * (seed % 1009), hugeGap),
-    // Equal gaps would hide a rule about their ratio, such as "has 90% of the log".
+    // Use unequal gaps to detect conditions on their ratio, such as "has 90% of the log".
     resize(0, shortestGap, hugeGap),
     ...takeSample([...termProbes, ...indexProbes], seed),
   ];
@@ -83,9 +87,10 @@ export function chooseNormalizationProbes(
 
 /**
  * For each value and each pair of points, lengthens one long gap between the two points so that
- * their distance equals the value. The first point is 0, so every point also takes each value.
+ * their distance equals the value. The first point is 0, so this also places each point at each of
+ * the values.
  *
- * @param normalized - The points before resizing, which show the gaps that are long.
+ * @param normalized - The points before resizing, which determine which gaps are long.
  * @param shortest - The same points with the shortest possible gaps.
  */
 function stretchToValues(

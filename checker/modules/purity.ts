@@ -1,6 +1,7 @@
 /**
- * Detects a module's use of clocks, randomness and mutable top-level variables. Repeating a call is
- * not enough, because these may only rarely change the result.
+ * Detects when a variant module uses clocks, randomness or mutable top-level variables. Comparing
+ * the results of repeated calls is not enough, because such a dependency may affect the result only
+ * rarely.
  */
 
 import nodeCrypto from "node:crypto";

@@ -23,8 +23,8 @@ export const logIndexFieldNames: ReadonlySet<string> = new Set([
 export const termFieldNames: ReadonlySet<string> = new Set(["term", "logTerm"]);
 
 /**
- * Copies `value`, applying `map` to the numbers in `fields`. A module's own state (`own`) is left
- * unchanged.
+ * Returns a deep copy of `value` in which `map` is applied to the numbers in `fields`. The custom
+ * state of a variant module (`node.own`) is left unchanged.
  */
 export function mapNumericFields<T>(
   value: T,
@@ -64,7 +64,10 @@ export function resizeGapsBetweenPoints(
   return moved;
 }
 
-/** Maps `from[i]` to `to[i]`. Any other number keeps its distance from the nearest point. */
+/**
+ * Returns a function that maps `from[i]` to `to[i]`. Any other number keeps its offset from the
+ * nearest point in `from`.
+ */
 export function createNearestPointMapping(
   from: readonly number[],
   to: readonly number[],

@@ -1,4 +1,4 @@
-/** Validates what a module's `step` returns, before it becomes part of a state. */
+/** Validates the result of a variant module's `step` function before it becomes part of a state. */
 
 import { inspect } from "node:util";
 
@@ -27,7 +27,10 @@ import { formatRaftEvent, raftLineTemplates } from "../../traces/logs/etcd/raft-
 import { describeSchemaError } from "../../traces/schema/read.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 
-/** Builds the schema of a closed object. A new field of `T` does not compile until it is listed. */
+/**
+ * Builds the schema of an object that allows no additional properties. Omitting a field of `T` from
+ * `properties` is a compile error.
+ */
 function closedObjectSchema<T>(
   properties: Record<keyof T, object>,
   ...optional: (keyof T)[]
@@ -152,10 +155,16 @@ function createResultSchema(members: number): object {
 
 const validatorsBySize: ValidateFunction<RaftStepResult>[] = [];
 
-/** A follower forwards these to its leader, possibly in the name of the original sender. */
+/**
+ * The message types that a follower forwards to its leader. Their `from` field may be the original
+ * sender.
+ */
 const forwardedTypes: readonly MessageType[] = ["MsgProp", "MsgTransferLeader", "MsgReadIndex"];
 
-/** Describes the first defect in the result of a step from `before`, or returns null if it is valid. */
+/**
+ * Describes the first problem in the result of a step from `before`, or returns null if it is
+ * valid.
+ */
 export function findStepResultProblem(
   result: unknown,
   before: NodeState,
@@ -208,8 +217,9 @@ function hasAscendingIndexes(start: number, runs: readonly LogEntryRun[]): boole
 }
 
 /**
- * Describes the first defect in a module's own state, or returns null if it is valid. Values that
- * JSON would lose, such as a Set, are defects, because different states would get the same key.
+ * Describes the first problem in a module's custom state (`node.own`), or returns null if it is
+ * valid. Values that JSON cannot represent, such as a Set, are rejected because different states
+ * would get the same key.
  */
 export function findOwnStateProblem(own: unknown): string | null {
   if (own === undefined) return null;

@@ -1,12 +1,15 @@
-/** Finds the numbers in a module's code with which it may compare a term or a log index. */
+/**
+ * Finds the numeric constants in a variant module that it may compare with a term or a log index.
+ * normalization-audit.ts repeats steps with these values to detect such comparisons.
+ */
 
-/** The values that the audit of term normalization gives to terms, indexes and their distances. */
+/** The values that the audit assigns to terms, to indexes and to the distances between them. */
 export interface ConstantsToProbe {
   readonly terms: readonly number[];
   readonly indexes: readonly number[];
   /**
-   * A common multiple of the constants if the code takes a remainder, and otherwise null. Adding it
-   * to a value that is too small to probe preserves the value's remainders.
+   * A common multiple of the constants, or null if the code does not use the `%` operator. Adding
+   * it to a value that is too small to probe preserves the value's remainders.
    */
   readonly period: number | null;
 }
@@ -15,7 +18,10 @@ const commentOrString = /\/\/.*|\/\*[\s\S]*?\*\/|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'
 const numericLiteral = /(?<![\w$.])(?:0x[\da-f_]+|\d[\d_]*(?:\.\d+)?(?:e\d+)?)/gi;
 const indexName = /applied|commit|hint|index|inflights|last|match|next|snapshot/i;
 
-/** Larger constants are ignored: a probe adds up several, and the sum must be a safe integer. */
+/**
+ * The largest constant to try. The audit adds several constants, and the sum must be a safe
+ * integer.
+ */
 const maxConstant = 2 ** 45;
 
 /**
@@ -32,7 +38,7 @@ export function findConstantsToProbe(
     Number(text.replaceAll("_", "")),
   );
   const takesRemainder = code.includes("%");
-  // Distances below 3 are never normalized, so smaller constants matter only as remainders.
+  // Distances below 3 are never normalized, so smaller constants matter only as divisors.
   const minConstant = takesRemainder ? 2 : 3;
   const constants = [...new Set([...literals, ...values])].filter(
     (value): value is number =>
@@ -46,7 +52,10 @@ export function findConstantsToProbe(
   };
 }
 
-/** Multiplies the factors, starting with the smallest, for as long as the product can be probed. */
+/**
+ * Multiplies the factors, starting with the smallest, as long as the product does not exceed
+ * `maxConstant`.
+ */
 function multiplyWithinLimit(factors: readonly number[]): number {
   return factors
     .toSorted((a, b) => a - b)

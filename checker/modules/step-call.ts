@@ -1,4 +1,4 @@
-/** Defines calls of a module's step function, their comparison, and the error for a faulty call. */
+/** Types and helpers for recording and comparing calls to the step function of a variant module. */
 
 import { messageKey, nodeStateKey } from "../../model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
@@ -12,7 +12,10 @@ export type InputWithChosenTimeouts = InputWithoutTimeoutDraws & {
   readonly draws: readonly number[];
 };
 
-/** A step function whose election timeouts are single values, never ranges of undrawn values. */
+/**
+ * A step function whose election timeouts are concrete values, rather than the ranges that the
+ * explorer uses (see timeouts.ts).
+ */
 export type ConcreteTimeoutStepFunction = (
   node: NodeState,
   input: InputWithChosenTimeouts,
@@ -28,8 +31,8 @@ export interface StepFunctionCall {
 }
 
 /**
- * Thrown when a module breaks its contract. The message gives the module's file, the input and the
- * member's state.
+ * Thrown when a module violates its contract. The message includes the module's file, the input and
+ * the member's state.
  */
 export class VariantModuleError extends UsageError {
   constructor(
@@ -43,8 +46,8 @@ export class VariantModuleError extends UsageError {
 }
 
 /**
- * Returns a key that two results share if and only if no search can tell them apart. The texts of
- * log lines and panics are left out.
+ * Returns a key that is equal for two results if and only if a search cannot distinguish them. The
+ * key omits the text of log lines and panic messages.
  */
 export function stepResultKey({ node, sent, events, panic, readStates }: RaftStepResult): string {
   if (panic !== null) return "panic";
@@ -52,7 +55,7 @@ export function stepResultKey({ node, sent, events, panic, readStates }: RaftSte
   return `${nodeStateKey(node)}|${sent.map(messageKey).join()}|${kinds}|${JSON.stringify(readStates)}`;
 }
 
-/** Names the first field in which two values differ, such as "node.term is 3 instead of 2". */
+/** Describes the first field in which two values differ, such as "node.term is 3 instead of 2". */
 export function describeFirstDifference(actual: object, expected: object): string {
   const difference = findJsonDifference(actual, expected);
   if (difference === null) return "the results differ";

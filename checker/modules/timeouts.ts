@@ -1,10 +1,10 @@
 /**
  * Supports lazily drawn election timeouts for variant modules, which see only concrete values.
  *
- * The explorer represents a timeout that has not mattered yet as a range of equally likely values.
- * A module is run for every value in that range and for every new draw. Results that differ only in
- * the timeout are merged into ranges again. Nothing is assumed about how the module uses the
- * timeout, so the set of executions and their probabilities are exact.
+ * The explorer represents a timeout whose value has not yet affected the execution as a range of
+ * equally likely values. A module is run for every value in that range and for every new draw.
+ * Results that differ only in the timeout are merged into ranges again. Nothing is assumed about
+ * how the module uses the timeout, so the set of executions and their probabilities are exact.
  */
 
 import { groupBy } from "es-toolkit";
@@ -16,7 +16,9 @@ import type { RaftRules } from "../../model/raft/rules.ts";
 import { stepResultKey } from "./step-call.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
 
-/** The length of `input.draws`. No step of etcd draws more timeouts. */
+/**
+ * The length of `input.draws`, which is the maximum number of timeouts that etcd draws in one step.
+ */
 const maxDraws = 4;
 
 interface StepCallWithProbability extends StepFunctionCall {
@@ -39,8 +41,8 @@ export function callStepForAllTimeouts(
   }
 
   /**
-   * Repeats `call` for every value of each draw that it reads after the first `fixed`. In `call`
-   * itself, those draws have their lowest value.
+   * Repeats `call` for every value of each draw that it reads, keeping the first `fixed` draws
+   * unchanged. The remaining draws of `call` must have their lowest value.
    */
   function varyDraws(call: StepFunctionCall, fixed: number, probability: number): void {
     if (fixed >= Math.min(call.result.drawn, maxDraws)) {

@@ -1,4 +1,4 @@
-/** The types that the author of a variant module works with. The package exports them. */
+/** The public types for writing a variant module. */
 
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "../../model/raft/node.ts";
@@ -7,7 +7,10 @@ import type { RaftRules } from "../../model/raft/rules.ts";
 /** Replaces the model's branded numbers by plain ones, so that modules need no casts. */
 type Unbranded<T> = T extends number ? number : { readonly [Key in keyof T]: Unbranded<T[Key]> };
 
-/** The Raft state of one member, as in etcd's `raft` struct, and the module's own state. */
+/**
+ * The Raft state of one member, as in etcd's `raft` struct, plus the module's custom state in
+ * `own`.
+ */
 export type VariantNode<Own = VariantModuleState> = Unbranded<
   Omit<NodeState, "own" | "timeoutOpen" | "maxTimeout">
 > & { readonly own: Own };
@@ -15,7 +18,7 @@ export type VariantNode<Own = VariantModuleState> = Unbranded<
 /**
  * A tick, a message, a client request or a restart. `draws` holds independent random election
  * timeouts from `electionTick` to `2 * electionTick - 1`, and is the only source of randomness that
- * a module may use: the checker tries every value of each one that is read.
+ * a module may use. The checker tries every possible value of each draw that the module reads.
  */
 export type VariantInput = Unbranded<NodeInput> & { readonly draws: readonly number[] };
 
@@ -31,7 +34,7 @@ export type VariantResult<Own = VariantModuleState> = {
 >;
 
 /**
- * A change to Raft. A module exports it under the name `variant`.
+ * A modification of the Raft protocol. A module exports it under the name `variant`.
  *
  * @example
  * export const variant: VariantModule = {

@@ -21,7 +21,7 @@ import { UsageError } from "../../usage-error.ts";
 import { hashSourceTexts } from "../compile.ts";
 import { findUnsupportedLibraryChange } from "./patch-limits.ts";
 
-/** Debian installs the sources of Go libraries here. */
+/** The folder in which Debian installs the sources of Go libraries. */
 const debianGoPath = "/usr/share/gocode";
 export const debianEtcdRaftFolder = `${debianGoPath}/src/go.etcd.io/etcd/raft`;
 
@@ -38,9 +38,9 @@ interface BuiltDriver {
  * the driver saves and restores all of the library's state. Verified binaries are kept in the
  * user's cache folder.
  *
- * @param folder - The `raft` folder of etcd 3.4. It is only read.
- * @throws UsageError if Go or the library is missing, if a search could not explore a patch, or if
- *   building or verifying fails.
+ * @param folder - The `raft` folder of etcd 3.4. It is not modified.
+ * @throws UsageError if Go or the library is missing, if the library has an unsupported patch, or
+ *   if building or verifying fails.
  */
 export function buildEtcdDriver(folder: string = debianEtcdRaftFolder): BuiltDriver {
   const install = "On Debian 12: apt-get install golang-go golang-etcd-server-dev";
@@ -79,7 +79,7 @@ export function buildEtcdDriver(folder: string = debianEtcdRaftFolder): BuiltDri
     const driverCopy = join(buildFolder, "main");
     writeSources(libraryCopy, library);
     writeSources(driverCopy, driver);
-    // An overlay puts the copy in the place of the package, so Go's build cache stays valid.
+    // Replace the package with the copy through an overlay, so that Go's build cache stays valid.
     const replacements: Record<string, string> = {};
     for (const [path] of packaged) replacements[join(debianEtcdRaftFolder, path)] = "";
     for (const [path] of library)

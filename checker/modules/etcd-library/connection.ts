@@ -1,4 +1,7 @@
-/** Connects to the Go driver. Requests are synchronous, because the explorer cannot await a transition. */
+/**
+ * Connects to the Go program that drives etcd's Raft library. Requests are synchronous, because the
+ * explorer cannot await a transition.
+ */
 
 import { execFileSync, spawn } from "node:child_process";
 import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";
@@ -17,13 +20,17 @@ export interface EtcdDriverConnection {
   readonly close: () => void;
 }
 
-/** Starts the driver. It is reached through named pipes, which Node can read with blocking calls. */
+/**
+ * Starts the driver and connects to it through named pipes, which Node can read with blocking
+ * calls.
+ */
 export function connectToEtcdDriver(binary: string): EtcdDriverConnection {
   const folder = mkdtempSync(join(tmpdir(), "quorate-pipes-"));
   const pipes = [join(folder, "requests"), join(folder, "responses")] as const;
   execFileSync("mkfifo", pipes);
-  // The shell opens the pipes even if the binary cannot start, so that nothing below blocks forever.
-  // The driver is detached because a search that Ctrl-C stops still needs it to record its traces.
+  // The shell opens the pipes even if the binary cannot start, so that nothing below blocks
+  // forever. The driver is detached so that it survives Ctrl-C, because an interrupted search still
+  // needs it to record traces.
   spawn("/bin/sh", ["-c", 'exec "$0" 3<"$1" 4>"$2"', binary, ...pipes], {
     stdio: ["ignore", "ignore", "inherit"],
     env: { GOMAXPROCS: "1", GOGC: "800" },

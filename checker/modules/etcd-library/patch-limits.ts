@@ -1,16 +1,22 @@
-/** Finds changes to etcd's library whose effects a search would not explore. */
+/**
+ * Detects patches to etcd's Raft library that the checker cannot explore, such as new sources of
+ * randomness.
+ */
 
 /** The Go files of a library, by relative path. */
 type GoFiles = ReadonlyMap<string, string>;
 
-/** The driver steps a `RawNode` from a given state, so it never starts or runs a `Node`. */
+/**
+ * The files whose code never runs, because the driver steps a `RawNode` from a given state and
+ * never starts a `Node`.
+ */
 const bypassedFiles = ["node.go", "bootstrap.go"];
 
 /** The packages that a patch may import. None of them offers a clock, randomness or input. */
 const purePackage =
   /^(bytes|errors|fmt|math|math\/bits|sort|strconv|strings|go\.etcd\.io\/etcd\/raft\/(confchange|quorum|raftpb|tracker))$/;
 
-/** The driver can choose the result of a draw only from this range. */
+/** The only random number call whose result the driver can control. */
 const supportedDraw = "globalRand.Intn(r.electionTimeout)";
 
 const commentOrLiteral = /\/\/.*|\/\*[^]*?\*\/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`/g;

@@ -1,4 +1,7 @@
-/** A step function backed by etcd's library: the driver restores a node and applies one input. */
+/**
+ * Implements a step function with etcd's Raft library. For each step, the Go driver restores a node
+ * and applies one input to it.
+ */
 
 import type { RaftEvent } from "../../../model/raft/events.ts";
 import type { ReadIndexResult, RaftStepResult } from "../../../model/raft/inputs.ts";
@@ -42,9 +45,9 @@ import { UsageError } from "../../usage-error.ts";
 const libraryVersion = "3.4.23";
 
 /**
- * The library stores every entry, but term normalization stretches a log to millions of entries. A
- * run of more than `maxExactGap` entries that no index in the state points into is therefore
- * shortened.
+ * The largest gap between two log indexes of a state that is passed to the library unchanged. Term
+ * normalization can produce logs with millions of entries, and the library stores every entry, so
+ * larger gaps are reduced to `shortenedGap`.
  */
 const maxExactGap = 32;
 const shortenedGap = 5;
@@ -52,7 +55,7 @@ const shortenedGap = 5;
 /**
  * Returns a step function that runs each step in the driver.
  *
- * @param name - Names the library in error messages.
+ * @param name - The library's name, for error messages.
  */
 export function createEtcdLibraryStep(
   name: string,
@@ -96,7 +99,10 @@ export function createEtcdLibraryStep(
   };
 }
 
-/** The rules that are options of the library or behavior of its server. */
+/**
+ * The rules that can be changed, because they are either library options or implemented by the
+ * server.
+ */
 const configurableRules = ["checkQuorum", "preVote", "readOnly", "restartTicks", "repeatedRead"];
 
 /**
@@ -116,7 +122,10 @@ function rejectOtherRules(name: string, rules: RaftRules): void {
 /** Matches the indexes in the panics of log.go, such as "tocommit(9) is out of range". */
 const indexInPanic = /(?<=(?:commit|committed|Index|pplied|after)\(|entry )\d+/g;
 
-/** Wraps the library's step so that it throws a `VariantModuleError` where the model's step differs. */
+/**
+ * Wraps the library's step so that it throws a `VariantModuleError` if its result differs from the
+ * model's.
+ */
 export function withModelConformanceCheck(
   name: string,
   libraryStep: ConcreteTimeoutStepFunction,
@@ -225,10 +234,14 @@ function parseResult(
     : { ...result, readStates: readStates as readonly ReadIndexResult[] };
 }
 
-/** Returns null for a line that the model has no event for, such as one that a patch added. */
+/**
+ * Converts a log line to an event. Returns null if the model has no such event, as for a line added
+ * by a patch.
+ */
 function parseEvent(text: string, { id }: NodeState): RaftEvent | null {
   const parsed = parseRaftLine(text);
-  // The parser keeps the change in a refusedChange line as text, which cannot be printed again.
+  // The parser keeps the change in a refusedChange line as text, so the event could not be
+  // formatted as a log line again.
   if (parsed === null || !(parsed.kind in raftLineTemplates) || parsed.kind === "refusedChange")
     return null;
   const event: Record<string, unknown> = { kind: parsed.kind, node: id };

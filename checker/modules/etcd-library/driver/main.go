@@ -2,10 +2,10 @@
 // descriptor 3 and writes one response per line to descriptor 4, so the library may print freely.
 // Responses are lines of the recordings that `quorate conform` reads.
 //
-// A request with a config starts a trace from the given nodes and messages. A request with an action
-// takes one step of the current trace. If a request has both, the response describes only the step.
-// After each step the driver does what a server would do: it stores new entries, applies committed
-// ones, and puts outgoing messages in flight.
+// A request with a config starts a trace from the given nodes and messages. A request with an
+// action takes one step of the current trace. If a request has both, the response describes only
+// the step. After each step the driver does what a server would do: it stores new entries, applies
+// committed ones, and puts outgoing messages in flight.
 //
 // In the library's folder, `driver verify` checks that all state of the library can be saved, and
 // `driver layout` prints the declarations that layout.txt lists.
@@ -32,7 +32,8 @@ type refusal struct {
 	Refused string `json:"refused"`
 }
 
-// maxWait limits one request. The client blocks on it, and would hang if a patched library looped.
+// maxWait is the time limit of one request. Without it, the client would hang if a patched library
+// entered an infinite loop.
 const maxWait = time.Minute
 
 var watchdog = time.AfterFunc(maxWait, func() {
@@ -77,7 +78,7 @@ func serve(in io.Reader, out io.Writer) {
 	}
 }
 
-// A session holds the current trace, which is nil at first and after a panic.
+// A session holds the current trace, which is nil initially and after a panic.
 type session struct{ trace *trace }
 
 func (s *session) handle(r request) (result response) {

@@ -45,12 +45,13 @@ type action struct {
 	Change *raft.ProbeChange `json:"change,omitempty"`
 	// Index is the last index that compact discards.
 	Index uint64 `json:"index,omitempty"`
-	// Of and Reject tell reportSnapshot the receiver of the snapshot and whether the transfer failed.
+	// Of and Reject are the arguments of reportSnapshot: the receiver of the snapshot and whether the
+	// transfer failed.
 	Of     uint64 `json:"of,omitempty"`
 	Reject bool   `json:"reject,omitempty"`
 	// Hold prevents committed entries from being applied in this step.
 	Hold bool `json:"hold,omitempty"`
-	// Context is the request id of readIndex.
+	// Context is the request ID of readIndex.
 	Context string `json:"context,omitempty"`
 }
 
@@ -60,7 +61,7 @@ type actionLine struct {
 	Node   uint64           `json:"node,omitempty"`
 	After  *raft.ProbeState `json:"after,omitempty"`
 	Sent   []message        `json:"sent,omitempty"`
-	// ReadStates holds the ReadIndex results for the node's own server.
+	// ReadStates holds the ReadIndex results of local requests.
 	ReadStates []readState `json:"readStates,omitempty"`
 	Log        [][2]string `json:"log,omitempty"`
 	NodeLog    []string    `json:"nodeLog,omitempty"`
@@ -115,7 +116,7 @@ func encodeMessage(m pb.Message, id int) message {
 	}
 }
 
-// isRead reports whether messages of this type carry a ReadIndex request id as their only entry.
+// isRead reports whether messages of this type carry a ReadIndex request ID as their only entry.
 func isRead(kind pb.MessageType) bool {
 	return kind == pb.MsgReadIndex || kind == pb.MsgReadIndexResp
 }
@@ -180,7 +181,8 @@ func decodeConfState(recorded *raft.ProbeConf) pb.ConfState {
 
 var payload = []byte("x")
 
-// A logger collects the log lines of one step. Fatal panics instead of ending the process.
+// A logger collects the log lines of one step. Its Fatal methods panic instead of exiting the
+// process.
 type logger struct{ lines [][2]string }
 
 func (l *logger) record(level, text string) { l.lines = append(l.lines, [2]string{level, text}) }

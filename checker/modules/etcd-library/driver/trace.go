@@ -1,4 +1,4 @@
-// This file runs a cluster of RawNodes, and stands in for their servers, disks and network.
+// This file runs a cluster of RawNodes, and simulates their servers, disks and network.
 
 package main
 
@@ -13,7 +13,7 @@ import (
 
 const libraryVersion = "3.4.23"
 
-// A trace holds the nodes and the messages in flight. Message ids count up from 1.
+// A trace holds the nodes and the messages in flight. Message IDs start at 1.
 type trace struct {
 	header   header
 	nodes    map[uint64]*node
@@ -259,8 +259,8 @@ func (n *node) apply(entry pb.Entry) error {
 	return nil
 }
 
-// send puts a message in flight and returns its id. It copies the entries, because the library
-// modifies those of a proposal.
+// send puts a message in flight and returns its ID. It copies the entries, because the library
+// modifies the entries of a proposal in place.
 func (t *trace) send(m pb.Message) int {
 	m.Entries = append([]pb.Entry(nil), m.Entries...)
 	t.lastID++
@@ -346,7 +346,8 @@ func (t *trace) restart(n *node, a action) error {
 	return nil
 }
 
-// runOnNode calls act on the action's node, and records the resulting state, messages and log lines.
+// runOnNode calls act on the action's node, and records the resulting state, messages and log
+// lines.
 func (t *trace) runOnNode(a action, act func(*node) error) response {
 	n := t.nodes[a.Node]
 	if n == nil {
@@ -397,7 +398,8 @@ func (t *trace) recordStep(n *node, line *actionLine, holds bool, act func(*node
 	return stepErr, nil
 }
 
-// logLeaderChange returns the line that the run loop in node.go would log. A RawNode has no such loop.
+// logLeaderChange returns the line that the run loop in node.go would log. A RawNode has no such
+// loop.
 func (n *node) logLeaderChange(id uint64) []string {
 	lead, term := raft.ProbeLead(n.raw)
 	before := n.lead

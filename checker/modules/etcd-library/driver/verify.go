@@ -1,5 +1,6 @@
-// The explorer restores a node before every step. State that the driver does not save would be reset
-// each time, and a search could report "holds" for a broken library. Two checks guard against that.
+// The explorer restores a node before every step. State that the driver does not save would be
+// reset each time, and a search could report "holds" for a broken library. verifyLayout and
+// verifyRestore guard against this.
 
 package main
 
@@ -20,7 +21,8 @@ import (
 	"go.etcd.io/etcd/raft"
 )
 
-// knownLayout lists the struct fields and package variables of etcd 3.4.23, one owner per line.
+// knownLayout lists the struct fields and package variables of etcd 3.4.23, with one line per
+// struct or package.
 //
 //go:embed layout.txt
 var knownLayout string
@@ -140,8 +142,9 @@ func listDeclarations(pkg string, spec ast.Spec) (declarations []declaration) {
 	return declarations
 }
 
-// verifyRestore takes random walks on live nodes and repeats every step on a restored node. That
-// finds state which no new declaration reveals, such as a closure or a new use of an unsaved field.
+// verifyRestore takes random walks on live nodes and repeats every step on a restored node. This
+// detects unsaved state that verifyLayout cannot see, such as a closure or a new use of an unsaved
+// field.
 func verifyRestore() error {
 	const walks, steps, electionTick = 8, 400, 5
 	for seed := int64(0); seed < walks; seed++ {
@@ -194,7 +197,7 @@ func verifyRestore() error {
 	return nil
 }
 
-// describeEffect returns the state and messages after a step, without the ids of the messages.
+// describeEffect returns the state and messages after a step, without the message IDs.
 func describeEffect(result response) string {
 	if line, ok := result.(actionLine); ok {
 		sent := append([]message{}, line.Sent...)

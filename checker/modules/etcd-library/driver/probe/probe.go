@@ -39,7 +39,8 @@ func (e *ProbeEntry) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, &[]interface{}{&e.Term, &e.Index, &e.Change})
 }
 
-// NewProbeEntry converts an entry of a log or a message, and discards any other payload than a change.
+// NewProbeEntry converts an entry of a log or a message, and discards its payload unless it is a
+// configuration change.
 func NewProbeEntry(entry pb.Entry) ProbeEntry {
 	converted := ProbeEntry{Term: entry.Term, Index: entry.Index}
 	if entry.Type == pb.EntryConfChange {
@@ -103,7 +104,8 @@ type ProbeState struct {
 
 var addedFields []reflect.StructField
 
-// ProbeSaveFieldsExcept makes every other field of the raft struct a part of ProbeState.Own.
+// ProbeSaveFieldsExcept registers the fields of the raft struct that are not in known, so that they
+// are saved in ProbeState.Own.
 func ProbeSaveFieldsExcept(known map[string]bool) {
 	for _, field := range reflect.VisibleFields(reflect.TypeOf(raft{})) {
 		if !known[field.Name] {
@@ -123,7 +125,7 @@ type ProbeReads struct {
 	Postponed []ProbeRequest `json:"postponed"`
 }
 
-// ProbeRequest is a ReadIndex request. From is 0 if the node's own server made it.
+// ProbeRequest is a ReadIndex request. From is 0 if the request originated locally.
 type ProbeRequest struct {
 	Context string `json:"context"`
 	From    uint64 `json:"from"`
@@ -321,7 +323,8 @@ func restoreProgress(progress *tracker.Progress, saved ProbeProgress) error {
 // ProbeLead returns the node's current leader and term.
 func ProbeLead(rn *RawNode) (lead, term uint64) { return rn.raft.lead, rn.raft.Term }
 
-// ProbeTransfer is like RawNode.TransferLeader, but sets the message's To field as the recordings do.
+// ProbeTransfer is like RawNode.TransferLeader, but sets the message's To field as the recordings
+// do.
 func ProbeTransfer(rn *RawNode, to uint64) error {
 	return rn.raft.Step(pb.Message{Type: pb.MsgTransferLeader, From: to, To: rn.raft.id})
 }
