@@ -1,7 +1,7 @@
 /**
- * Lists the steps that could have printed a log line. A candidate step consists of an input and
- * whatever the log reveals about the member's preceding state. The caller runs the model to see
- * whether the step really prints the line.
+ * Lists the steps of the model that could have printed a given etcd log line. Each such step
+ * consists of an input and the constraints that the log places on the member's preceding state. The
+ * caller runs the model to check whether the step actually prints the line.
  */
 
 import { noNode } from "../../model/raft/ids.ts";
@@ -39,17 +39,20 @@ export interface StepPrecondition {
   readonly membership?: Membership;
   /** The membership that results from a change that is yet to be applied. */
   readonly pendingMembership?: Membership;
-  /** True if a membership change is committed but the server has not applied it. */
+  /** Whether a membership change is committed but the server has not applied it. */
   readonly hasUnappliedChange?: boolean;
-  /** The elapsed ticks of the election timer. If it is absent, a follower's lease has expired. */
+  /**
+   * The elapsed ticks of the election timer. If omitted, a follower's lease is assumed to have
+   * expired.
+   */
   readonly elapsed?: number;
-  /** The vote responses received so far, excluding that of `responder`. */
+  /** The vote responses received so far, excluding the response from `responder`. */
   readonly voteCounts?: { readonly granted: number; readonly rejected: number };
   /** The member whose vote response the step delivers. */
   readonly responder?: NodeId;
-  /** True if the candidate is one vote short of a quorum. */
+  /** Whether the candidate is one vote short of a quorum. */
   readonly needsOneMoreVote?: boolean;
-  /** True for a leader that has heard from no peer since its last quorum check. */
+  /** Whether the member is a leader that has heard from no peer since its last quorum check. */
   readonly hasNoActivePeer?: boolean;
 }
 
@@ -88,7 +91,9 @@ export function listCandidateStepsForLogLine(
   }));
 }
 
-/** Lines about membership and snapshots do not contain the member's term. */
+/**
+ * The kinds of line that do not contain the member's term. They concern membership and snapshots.
+ */
 const termlessKinds = new Set([
   "switchedConfiguration",
   "restoringSnapshot",
@@ -109,7 +114,9 @@ function inferTermAt(lines: readonly ExpectedLogLine[], lineIndex: number): numb
   return getNumericLogField(lineWithTerm, "term") - (isLaterCandidacy ? 1 : 0);
 }
 
-/** The kinds of line that always begin a step. Other kinds may continue one. */
+/**
+ * The kinds of line that always begin a step. Other kinds may also appear in the middle of a step.
+ */
 const stepStartKinds = new Set([
   "restoringSnapshot",
   "startingElection",
@@ -151,8 +158,8 @@ function takeStepLines(
 }
 
 /**
- * The most lines that one step can print. It allows for a campaign, which prints one line per peer,
- * in a cluster of seven members.
+ * The maximum number of lines that one step can print. A campaign prints one line per peer, and
+ * this limit is sufficient for a cluster of seven members.
  */
 const maxLinesPerStep = 16;
 
@@ -194,7 +201,8 @@ function collectEvidence(
     },
     lead,
     voteResponse,
-    // Search only the first two lines: a later tally belongs to a campaign that this step starts.
+    // Search only the first two lines, because a later tally belongs to a campaign that this step
+    // starts.
     tally: step.slice(0, 2).find(({ kind }) => kind === "tally"),
     restart: find("newRaft"),
     follower: find("becameFollower"),
@@ -285,7 +293,7 @@ const createTimeoutStep = (term: number, { rules }: CandidateStepContext): Candi
 });
 
 /**
- * Lists the steps that make the member a candidate of `term`: a timeout, or a successful pre-vote.
+ * Lists the steps that make the member a candidate in `term`: a timeout, or a successful pre-vote.
  */
 const listCandidacySteps = (
   term: number,
@@ -445,7 +453,8 @@ function listConfigurationSteps(
 }
 
 /**
- * Returns the step that delivers a snapshot. The logged term is that of the snapshot's last entry.
+ * Returns the step that delivers a snapshot. The term in the log line is the term of the snapshot's
+ * last entry.
  */
 function createSnapshotStep(
   line: ExpectedLogLine,
@@ -538,7 +547,10 @@ function listBecomeFollowerSteps(
   ];
 }
 
-/** Lists the steps that can change the known leader, for when no preceding line shows the cause. */
+/**
+ * Lists the steps that can change the member's leader. It is used when no preceding line shows the
+ * cause of the change.
+ */
 function listLeaderChangeSteps(
   line: ExpectedLogLine,
   evidence: StepEvidence,

@@ -31,9 +31,9 @@ export class ClockZone {
   }
 
   /**
-   * Requires `min <= a - b <= max`.
+   * Adds the constraint `min <= a - b <= max`.
    *
-   * @returns False, leaving the zone unchanged, if no assignment would remain.
+   * @returns False if the constraint cannot be satisfied, in which case the zone is unchanged.
    */
   constrain(a: number, b: number, min: number, max: number): boolean {
     if (min > max || min > this.max(a, b) || -max > this.max(b, a)) return false;
@@ -61,7 +61,7 @@ export class ClockZone {
     return this.bounds.every((bound, i) => bound >= other.bounds[i]!);
   }
 
-  /** Requires `a - b <= max`, and tightens all bounds that follow from it. */
+  /** Adds the constraint `a - b <= max`, and tightens all bounds that follow from it. */
   private tighten(a: number, b: number, max: number): void {
     if (max >= this.max(a, b)) return;
     for (let i = 0; i < this.size; i += 1) {

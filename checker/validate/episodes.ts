@@ -1,7 +1,7 @@
 /**
  * Splits a history into episodes: the periods from a restart or disruption until the members agree
- * on a leader again. etcd logs neither client writes nor heartbeats, so the quiet time between two
- * episodes cannot be reconstructed, and each episode is reproduced on its own.
+ * on a leader again. etcd logs neither client writes nor heartbeats, so the time between two
+ * episodes cannot be reconstructed, and each episode is reproduced separately.
  */
 
 import { asNodeId } from "../../model/raft/ids.ts";
@@ -34,7 +34,7 @@ export const electionLineKinds: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A member's Raft state as far as its log shows it. `vote` and `lead` are hexadecimal member IDs,
+ * A member's Raft state as derived from its log. `vote` and `lead` are hexadecimal member IDs,
  * or "0" for none.
  */
 export interface LoggedMemberState {
@@ -50,12 +50,13 @@ interface EpisodeLine extends ExpectedLogLine {
 
 /** A member's log lines and known state during one episode. */
 export interface EpisodeMember extends MemberSeenInLogs {
-  /** The election lines of this episode, or null if the member's log was not given. */
+  /** The election lines of this episode, or null if the member's log was not provided. */
   readonly lines: readonly EpisodeLine[] | null;
   /** The state shown by the member's earlier lines. */
   readonly stateBefore: LoggedMemberState;
   /**
-   * The Raft lines of this member's restart if that restart begins the episode; otherwise empty.
+   * The Raft lines that this member logged when it restarted. It is empty unless that restart
+   * begins the episode.
    */
   readonly restartLines: readonly ExpectedLogLine[];
   /** Whether the episode is followed in this member's log by more lines, a restart, or nothing. */
@@ -78,19 +79,22 @@ export interface LogEpisode {
  */
 const triggerKinds = new Set(["startingElection", "quorumNotActive", "startedElectionForTransfer"]);
 
-/** The cap on the uncertainty of a clock's estimated offset, however loosely messages bound it. */
+/**
+ * The maximum error assumed for a clock's estimated offset, even if the message timestamps allow a
+ * larger one.
+ */
 const maxClockErrorMs = 1000;
 
 /**
- * After a silence this long, any election line may start a new episode. After a shorter one, a line
- * such as a late vote response still belongs to the preceding episode.
+ * The gap between two log lines after which any election line may start a new episode. After a
+ * shorter gap, a line such as a late vote response still belongs to the preceding episode.
  */
 const quietMs = 5000;
 
 /**
- * Returns the episodes in which a member restarts, or a leader is elected or loses its quorum, in
- * order. If there are none, returns those with failed campaigns only. The bootstrap of a new
- * cluster is not an episode.
+ * Returns, in chronological order, the episodes in which a member restarts, a leader is elected or
+ * a leader loses its quorum. If there are none, returns the episodes that contain only failed
+ * campaigns. The bootstrap of a new cluster is not an episode.
  */
 export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
   const { all, clocks } = computeCausalOrder(history);
@@ -115,8 +119,7 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
     const latestTerm = Math.max(
       ...cursors.map(({ state: { term = 0, lead = "0" } }) => (lead === "0" ? 0 : term)),
     );
-    // A member whose process logs nothing more may have stopped, so its view of the leader is
-    // ignored.
+    // Ignore members whose process logs no further lines, because they may have stopped.
     const states = cursors
       .filter((cursor) => classifyNextLine(cursor) === "lines")
       .map(({ state }) => state);
@@ -158,7 +161,7 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
       return {
         ...member,
         ...current[i]!,
-        // A member that no line mentions still needs an identity in the trace.
+        // The trace needs an ID and a name even for a member that never appears in the logs.
         ...(member.id === "" && { id: String(i + 1), name: `unknown-${i + 1}` }),
         node: asNodeId(i + 1),
         lines: member.lines === null ? null : current[i]!.lines,
@@ -198,8 +201,8 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
         !previousPrecededRequest &&
         membersAgreeOnLeader()
       ) {
-        // From etcd 3.5 on, a transfer prints two trigger lines in one step; keep them in one
-        // episode.
+        // From etcd 3.5 on, a transfer prints two lines of `triggerKinds` in one step. Keep them in
+        // the same episode.
         if (current[i]!.lines.at(-1)?.kind !== "startedElectionForTransfer") finishEpisode();
       }
       previousPrecededRequest = precedesRequest;
@@ -228,7 +231,7 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
 export const listEpisodeLines = ({ members }: LogEpisode): EpisodeLine[] =>
   members.flatMap(({ lines }) => lines ?? []).sort((a, b) => a.position - b.position);
 
-/** Returns the election lines that belong to none of the episodes, member by member. */
+/** Returns the election lines that belong to none of the episodes, grouped by member. */
 export function listLinesOutsideEpisodes(
   history: LogHistory,
   episodes: readonly LogEpisode[],

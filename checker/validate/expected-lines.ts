@@ -15,18 +15,21 @@ export interface ExpectedLogLine {
   readonly kind: string;
   /** The parsed fields, in which members are hexadecimal IDs. */
   readonly fields: Readonly<Record<string, unknown>>;
-  /** True for the first validated line of a process. */
+  /** Whether this is the first validated line since the server process started. */
   readonly beginsProcess: boolean;
 }
 
 /** A member of the cluster, with the lines of its log if that was provided. */
 export interface MemberSeenInLogs {
-  /** The member's number, from 1. Like etcd, validation orders members by ID. */
+  /** The member's number, starting at 1. Like etcd, validation orders members by ID. */
   readonly node: NodeId;
   readonly name: string;
   /** The hexadecimal ID, or "" if no line mentions this member. */
   readonly id: string;
-  /** The lines to validate. Null if the log was not provided, so the member may do anything. */
+  /**
+   * The lines to validate, or null if the log was not provided. In that case, the member's behavior
+   * is unconstrained.
+   */
   readonly lines: readonly ExpectedLogLine[] | null;
   /** The number of Raft lines whose kind is not in `validatedLineKinds`. */
   readonly ignored: number;
@@ -68,7 +71,7 @@ export const validatedLineKinds: ReadonlySet<string> = new Set([
 export function listMembersSeenInLogs(
   history: Pick<LogHistory, "members" | "absent"> & Partial<Pick<LogHistory, "clusterSize">>,
 ): readonly MemberSeenInLogs[] {
-  // Skip members whose ID is unknown: they have no Raft lines to validate.
+  // Skip members whose ID is unknown, because they have no Raft lines to validate.
   const named = [...history.members, ...history.absent].filter(({ id }) =>
     /^[0-9a-f]{1,16}$/.test(id),
   );
@@ -164,9 +167,10 @@ export function parseMembershipLine(
 }
 
 /**
- * Lists the possible memberships at the start of a member's log: the member plus the recipients of
- * its vote requests before its first configuration line, and each configuration in any log whose
- * voters include all of those. The entry `undefined` means that all members vote.
+ * Lists the possible memberships at the start of a member's log. One possibility consists of the
+ * member and the peers to which it sent vote requests before its first configuration line. The
+ * others are the configurations, from any log, whose voters include all of these members. The entry
+ * `undefined` means that all members are voters.
  */
 export function listPossibleInitialMemberships(
   { node, lines }: MemberSeenInLogs,

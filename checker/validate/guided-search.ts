@@ -1,12 +1,14 @@
 /**
- * Searches the cluster model for an execution that prints the lines of an episode.
+ * Searches the cluster model for an execution that prints the log lines of an episode (the period
+ * from a disruption until the members agree on a leader, see episodes.ts).
  *
  * A step is explored only if it prints its member's next lines or prints nothing, at a time that
  * the timestamps allow. The search starts with a synchronous network and no faults, and then allows
- * one more deviation from that at a time, as in delay-bounded scheduling (Emmi, Qadeer and
- * Rakamarić, 2011). If the search stops matching new lines, it moves on to the next bound, and
- * returns to the unfinished lower bounds in a later pass. As a result, a trace has few deviations
- * but not always the fewest. The search is incomplete: a trace may exist even if none is found.
+ * one additional deviation, such as a late message or a crash, at a time. This is the approach of
+ * delay-bounded scheduling (Emmi, Qadeer and Rakamarić, 2011). If the search stops matching new
+ * lines, it moves on to the next bound, and returns to the unfinished lower bounds in a later pass.
+ * As a result, a trace has few deviations but not always the fewest. The search is incomplete: a
+ * trace may exist even if none is found.
  */
 
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
@@ -43,7 +45,7 @@ export interface GuidedSearchNode extends EpisodeMatchProgress {
   readonly matchedLines: number;
   /** The total number of ticks of all members since the last matched line. */
   readonly silentTicks: number;
-  /** The members that have ticked, the least recent first. */
+  /** The members that have ticked, ordered from least to most recent tick. */
   readonly tickOrder: readonly number[];
   readonly previous: { readonly node: GuidedSearchNode; readonly action: ClusterAction } | null;
 }
@@ -61,7 +63,9 @@ interface GuidedSearchResult {
   readonly stopReason: "states" | "time" | "exhausted" | null;
 }
 
-/** The search counts deviations itself, so the model's budgets must never run out. */
+/**
+ * A fault budget that is never exhausted. The search bounds faults by counting deviations instead.
+ */
 const unlimited = 1_000_000;
 
 /**
@@ -76,8 +80,8 @@ export const guidedSearchConfig: SearchConfig = overrideSearchConfig(defaultSear
 });
 
 /**
- * How long an execution may go without matching a line, in election timeouts. Waiting longer is
- * pointless, because a member without a leader logs a campaign within two timeouts.
+ * How long an execution may go without matching a line, in election timeouts. There is no need to
+ * wait longer, because a member without a leader logs a campaign within two timeouts.
  */
 const maxSilentTimeouts = 3;
 
@@ -86,8 +90,8 @@ const maxStatesWithoutProgress = 10_000;
 const maxStatesWithoutProgressAfterDeviation = 1500;
 
 /**
- * How much the deviation bound grows with each pass. A pass also extends its bound to this many
- * deviations beyond any execution that matches more lines than all earlier ones.
+ * How much the deviation bound grows with each pass. Whenever an execution matches more lines than
+ * any before it, the bound is also raised to this many deviations above that execution's count.
  */
 const deviationsPerPass = 4;
 
@@ -247,8 +251,8 @@ export class LogGuidedSearch {
       const enqueueSuccessor = (transition: MemberTransition, cost: number | null): void => {
         const printed = cost === null ? null : this.countMatches(node, i, transition);
         if (cost === null || printed === null) return;
-        // In the initial state, try crashes and partitions before other steps that print nothing:
-        // there are only a few of them, and one of them often causes the episode.
+        // In the initial state, try crashes and partitions before other steps that print nothing.
+        // There are only a few of them, and they are a common cause of elections.
         const priorityBoost =
           node.previous === null && (transition.kind === "crash" || transition.kind === "isolate")
             ? 1
@@ -305,8 +309,9 @@ export class LogGuidedSearch {
           return null;
         const isAhead = localStates.some(({ up }, j) => up && node.ticks[j]! < node.ticks[i]!);
         const awaitsPeers = member.pendingAdvanceTicks > 0 && !member.isolated;
-        // Members normally tick in the same order in every round. Jitter can swap two ticks that
-        // are close together, so ticking out of turn is allowed but counts as a deviation.
+        // Members normally tick in the same order in every heartbeat interval. Jitter can swap two
+        // ticks that are close together, so ticking out of turn is allowed but counts as a
+        // deviation.
         const isOutOfTurn =
           isAhead || (node.ticks[i]! > 0 && node.tickOrder.find((j) => localStates[j]!.up) !== i);
         const lacksFault = this.suspectedMember !== null && node.previous === null;
@@ -341,8 +346,8 @@ export class LogGuidedSearch {
    */
   private expectsContact({ cursors }: GuidedSearchNode, i: number): boolean {
     const { members } = this.episode;
-    // The partition of the suspected member does not heal before the first line is matched. No
-    // partition heals before the last campaign that the member starts in isolation.
+    // The partition of the suspected member does not heal before the first line is matched. In
+    // addition, a partition does not heal until the isolated member has started its last campaign.
     const pending = members[i]!.lines?.slice(cursors[i]) ?? [];
     if (i === this.suspectedMember && cursors.every((cursor) => cursor === 0)) return false;
     const lastPosition =

@@ -1,7 +1,8 @@
 /**
- * Derives the cluster's state at the start of an episode from the logs. Fields that the logs do not
- * show default to those of a healthy cluster, in which every member follows the leader and has the
- * leader's log. A wrong default can make the search fail, but cannot cause a false match.
+ * Derives the cluster's state at the start of an episode (see episodes.ts) from the logs. Fields
+ * that the logs do not show default to those of a healthy cluster, in which every member follows
+ * the leader and has the leader's log. A wrong default can make the search fail, but cannot cause a
+ * false match.
  */
 
 import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
@@ -95,7 +96,10 @@ export function rewindBeforeLatestClientWrites(
   );
 }
 
-/** Lists each report of a member's last Raft entry in the episode's lines, restart lines first. */
+/**
+ * Lists the term and index of a member's last Raft entry wherever the episode's log lines mention
+ * them. Values from restart lines come first.
+ */
 export function listLoggedLastEntries(
   episode: LogEpisode,
 ): (LogEnd & { readonly member: string })[] {
@@ -136,7 +140,7 @@ function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
 }
 
 /**
- * Infers the state of a member whose log is missing. If the episode begins with a MsgAppResp of a
+ * Infers the state of a member whose log is missing. If the episode begins with a MsgAppResp with a
  * higher term from that member, the member is assumed to have already campaigned in that term.
  */
 function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode): LoggedMemberState {
@@ -147,8 +151,8 @@ function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode):
 }
 
 /**
- * Fills the gaps in `member.stateBefore` from the first lines of the episode that reveal each
- * field.
+ * Fills in the unknown fields of `member.stateBefore` from the first lines of the episode that
+ * reveal each field.
  */
 function inferFromLaterLines({ lines, stateBefore }: EpisodeMember): LoggedMemberState {
   let { term, vote, lead } = stateBefore;

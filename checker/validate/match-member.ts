@@ -1,6 +1,7 @@
 /**
  * Checks whether the model can print one member's log, given arbitrary messages from its peers.
- * Among the states that reach each line, the search keeps those with the fewest missing lines.
+ * A log may lack a few lines that the model prints, so at each position the search keeps the states
+ * that assume the fewest missing lines.
  */
 
 import { stepNode } from "../../model/raft/step.ts";
@@ -29,7 +30,10 @@ interface MatchedStep {
   /** The member's state after the step. */
   readonly state: InferredMemberState;
   readonly previous: MatchedStep | null;
-  /** The first line that the step prints but the log lacks, or null if no line is missing. */
+  /**
+   * The mismatch at the first line that the step prints but the log lacks, or null if no line is
+   * missing.
+   */
   readonly nearMiss: RejectedCandidateStep | null;
 }
 
@@ -74,7 +78,10 @@ const maxMissingLines = (lines: number): number => 2 + Math.floor(lines / 25);
 interface SearchNode {
   readonly state: InferredMemberState;
   readonly lastStep: MatchedStep | null;
-  /** True if the last step was not persisted, so that only a restart may follow. */
+  /**
+   * Whether the last step is assumed not to have been persisted, in which case only a restart may
+   * follow.
+   */
   readonly isUnpersisted?: boolean;
 }
 
@@ -171,7 +178,8 @@ function createStepContext(
 }
 
 /**
- * Adds the result of a step to the frontier, merging equal states and preferring few missing lines.
+ * Adds the result of a step to the frontier, merging equal states and preferring those with fewer
+ * missing lines.
  */
 function addToFrontier(frontier: Map<number, SearchNode[]>, lastStep: MatchedStep): void {
   const { state } = lastStep;
@@ -333,9 +341,9 @@ interface LineMatch {
   readonly to: number;
   readonly missing: number;
   /**
-   * The first event that the log lacks, or null. The log agrees with the step up to `agreementEnd`.
-   */
+   * The first event that the log lacks, or null if there is none. */
   readonly mismatchedEvent: RaftEvent | null;
+  /** The index of the first line at which the log and the step disagree, or `to` if they agree. */
   readonly agreementEnd: number;
 }
 
@@ -391,7 +399,8 @@ export function matchEventsToLines(
 
 const memberIdFields = new Set(["node", "from", "to", "lead", "vote"]);
 /**
- * Fields that are not compared: the server's applied and stored state, and the peers in "newRaft".
+ * The log fields that are not compared with the model. They describe the server's applied and
+ * stored state, and the peers in a "newRaft" line.
  */
 export const unmodelledLogFields: ReadonlySet<string> = new Set([
   "peers",

@@ -1,6 +1,6 @@
 /**
- * Explains why a log line is impossible: which steps almost print it, and which lines of other
- * members contradict it.
+ * Explains why the model cannot print a log line, by finding the steps that come closest to
+ * printing it and the lines of other members that contradict it.
  */
 
 import { stepNode } from "../../model/raft/step.ts";
@@ -133,7 +133,7 @@ interface Contradiction {
 
 /**
  * Finds lines that contradict another member's log. Matching a single log allows arbitrary messages
- * from peers, but the peers' own logs show which votes they requested and cast, and which terms
+ * from peers, but the peers' logs show which votes they requested and cast, and which terms
  * they led.
  */
 export function findCrossLogContradictions(
@@ -183,7 +183,7 @@ export function findCrossLogContradictions(
     const conflicting = [...(leaders.get(leaderTerm) ?? [])].find(
       ([leader]) => leader !== (isMessage ? from : id),
     );
-    // If two members became leader of one term, blame the later of the two lines.
+    // If two members became leader in the same term, report the later of the two lines.
     if (
       conflicting === undefined ||
       (!isMessage && timestampMsOf(conflicting[1]) > timestampMsOf(line))

@@ -16,7 +16,10 @@ const formatQuantity = (count: number, noun: string): string =>
 export const formatReportNote = (note: string): string =>
   wrapText(`Note: ${note}.`, "", "  ", 79).join("\n");
 
-/** Formats whether each member's log, taken on its own, conforms to the variant. */
+/**
+ * Formats the conformance verdict and, if the logs do not conform, the first line that the model
+ * cannot print.
+ */
 export function formatValidationReport(validation: LogValidationReport): string {
   const {
     verdict,
@@ -67,7 +70,7 @@ const stopReasons: Record<NonNullable<EpisodeMatchSummary["stopReason"]>, string
 };
 
 /**
- * Formats the result of the search for one episode.
+ * Formats the result of searching for a trace that reproduces one episode (see episodes.ts).
  *
  * @param timerSource - The source of the heartbeat interval and the election timeout.
  * @param files - The paths under which the trace was saved.

@@ -1,4 +1,8 @@
-/** Turns the episodes of a history into traces of the model that print the same log lines. */
+/**
+ * Finds traces of the model that print the same lines as real etcd logs. Each trace covers one
+ * episode, which is the period from a disruption until the members agree on a leader (see
+ * episodes.ts).
+ */
 
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
@@ -25,7 +29,7 @@ import { EpisodeTimingConstraints } from "./timing.ts";
  */
 export type TimerSettings = Pick<Scenario, "tickMs" | "electionTick">;
 
-/** The default limit on the states of one episode's search. */
+/** The default maximum number of states to explore for one episode. */
 export const defaultMaxStatesPerEpisode = 50_000;
 
 /** The result of searching for an execution that prints the lines of an episode. */
@@ -190,7 +194,8 @@ function findStrictestSetup(
 }
 
 /**
- * Returns the steps that take the actions from the initial state, or null if one is not enabled.
+ * Applies the actions in order from the initial state. Returns the resulting steps, or null if an
+ * action is not enabled.
  */
 function takeActions(
   machine: RecordableClusterModel,

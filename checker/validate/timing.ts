@@ -3,7 +3,7 @@
  *
  * Each member ticks periodically with an unknown phase, and writes timestamps from a clock with an
  * unknown constant offset. Every tick and every matched line bounds the difference between the
- * current time and one of these unknowns. A clock zone represents all solutions of these
+ * current time and one of these unknowns. A {@link ClockZone} represents all solutions of these
  * constraints symbolically. All times are integer milliseconds.
  */
 
@@ -11,7 +11,7 @@ import type { ExpectedLogLine } from "./expected-lines.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { ClockZone } from "./clock-zone.ts";
 
-/** The variable for the time at which the episode starts. */
+/** The variable for the time at which the episode (see episodes.ts) starts. */
 const start = 0;
 /** The variable for the time of the latest step. */
 const now = 1;
@@ -97,8 +97,8 @@ export class EpisodeTimingConstraints {
    * Picks one solution of an execution's final zone, with clocks close to their estimated offsets.
    *
    * @param positions - The progress at the start and after each step.
-   * @returns The time of each step since the start, and each timestamped member's clock at the
-   *   start.
+   * @returns The time of each step relative to the start, and the initial clock reading of each
+   *   member whose log has timestamps.
    */
   solve(
     finalZone: ClockZone,
@@ -140,7 +140,10 @@ export class EpisodeTimingConstraints {
     return { stepTimesMs, clockStartMs: Object.fromEntries(clocks) };
   }
 
-  /** Returns the interval, on the member's own clock, in which a line's step may have happened. */
+  /**
+   * Returns the interval, on the member's local clock, in which the step that printed a line may
+   * have happened.
+   */
   private timeWindowOf(expected: ExpectedLogLine | undefined): [earliest: number, latest: number] {
     const timestamp = expected?.line.timestamp ?? null;
     if (timestamp === null) return [-Infinity, Infinity];

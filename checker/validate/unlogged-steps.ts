@@ -1,7 +1,8 @@
 /**
  * Infers what happened to a member between two lines of its log. Appends, commits and ticks are not
  * logged, so the validator assumes as many as the next line requires. Changes of term, vote, leader
- * and role are logged, so each one that has to be assumed counts as a missing line.
+ * and role are logged, so each such change that has to be assumed counts as a line missing from the
+ * log.
  */
 
 import { noNode } from "../../model/raft/ids.ts";
@@ -142,7 +143,7 @@ function advanceToTerm(
 /**
  * Returns the Raft log that the precondition requires, or the reason why it is impossible.
  *
- * A log never becomes less up to date, because entries are replaced only by those of a later
+ * A log never becomes less up to date, because entries are replaced only by entries from a later
  * leader. The exception is a restart, which may lose unpersisted entries, but never committed ones.
  */
 function inferLog(
@@ -197,8 +198,8 @@ function inferLoggedFields(
     role === "candidate" || role === "leader" ? node.id : (precondition.vote ?? node.vote);
   if (node.vote !== noNode && vote !== node.vote)
     return `it has already voted in term ${node.term}`;
-  // Before etcd 3.3, a member may mistake any sender of a higher term for the leader, so the leader
-  // that it knows can change within a term.
+  // Before etcd 3.3, a member may mistake the sender of any message with a higher term for the
+  // leader, so its `lead` field can change within a term.
   const isLeaderCertain = knowledge === "complete" && rules.higherTermLead === "leadersOnly";
   const lead = inferLeader({ ...node, role, vote }, isLeaderCertain, precondition);
   if (lead === null) return `it follows another leader in term ${node.term}`;
@@ -237,7 +238,8 @@ function inferRole(
 }
 
 /**
- * Returns the leader that the member must know before the step, or null if that is contradictory.
+ * Returns the value that the member's `lead` field must have before the step, or null if the
+ * precondition contradicts its state.
  */
 function inferLeader(
   node: NodeState,

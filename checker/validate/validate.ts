@@ -1,6 +1,6 @@
 /**
- * Checks whether a history conforms to a variant. It does if the model can print each member's log,
- * and the logs agree on votes and leaders.
+ * Checks whether the logs of a cluster conform to a variant of the model. They conform if the model
+ * can print each member's log and the logs agree on votes and leaders.
  */
 
 import { minBy, sumBy } from "es-toolkit";
@@ -187,8 +187,8 @@ const defaultElectionTick = 10;
 const defaultTickMs = 100;
 
 /**
- * Returns the election timeout in ticks: the logged setting or etcd's default, raised if a "lease
- * is not expired" line reports more remaining ticks than that.
+ * Returns the election timeout in ticks, from the logged settings or else etcd's default. If a
+ * "lease is not expired" line reports more remaining ticks, that number is returned instead.
  */
 export function inferElectionTick({ members }: Pick<LogHistory, "members">): number {
   const logged = members.map(({ settings }) => settings);
@@ -219,7 +219,7 @@ export function rankLikelyVariants({ members }: Pick<LogHistory, "members">): re
     versions.flatMap((version) => selectVariantForEtcdVersion(version, settings) ?? []);
   const names = loggedVersion === null ? [] : namesOf([loggedVersion]);
   // Without a logged version, the logs may also come from another program that embeds the Raft
-  // library and leaves CheckQuorum off, so try "raft-basic" last.
+  // library and does not enable CheckQuorum, so try "raft-basic" last.
   const all =
     names.length > 0 ? names : [...namesOf([inferredVersion, ...fallbackVersions]), "raft-basic"];
   return [...new Set(all)];
@@ -227,7 +227,10 @@ export function rankLikelyVariants({ members }: Pick<LogHistory, "members">): re
 
 const fallbackVersions = ["3.5", "3.4", "3.6", "3.3", "3.1"];
 
-/** Infers from settings or votes whether PreVote is on. Returns null if the logs do not show it. */
+/**
+ * Infers from settings or votes whether PreVote is enabled. Returns null if the logs do not show
+ * it.
+ */
 function inferPreVote(members: readonly MemberHistory[]): boolean | null {
   const configured = members.flatMap(({ settings }) => settings.preVote ?? []);
   const hasPreVotes = members.some(({ raft }) =>
