@@ -1,4 +1,7 @@
-/** Computes one row of a comparison: the safety, worst cases, liveness and odds of a setup. */
+/**
+ * Computes a row of the `quorate compare` table: the safety and liveness verdicts, worst cases and
+ * recovery time distribution ("odds") of one model.
+ */
 
 import { sumBy, uniq } from "es-toolkit";
 
@@ -37,7 +40,10 @@ import { listAppliedReductions, withProgressReductions } from "./plan.ts";
 import type { ModelSetup } from "./setup.ts";
 import { withModuleSafeguards } from "./module-safeguards.ts";
 
-/** Computes one row. If `write` is given, it receives a trace for each finding. */
+/**
+ * Computes the comparison row of a model. If `write` is given, it is called with each
+ * counterexample and worst-case trace.
+ */
 export async function computeComparisonRow(
   setup: ModelSetup,
   context: SearchContext,
@@ -68,7 +74,8 @@ export async function computeProgressRow(
   );
   const [{ progress, explored }] = analyses;
   note("odds");
-  // Skip the odds if a variant module has ruled out term normalization: the Markov chain needs it.
+  // The Markov chain requires term normalization, so skip the odds if normalization was found to be
+  // unsound for the variant module.
   const canNormalize =
     variant.rules.module === undefined || searchConfig.reductions.termNormalization;
   const hasTime = explored.stopReason !== "time" && !context.isInterrupted();
@@ -157,7 +164,7 @@ const collectTraceFiles = (results: SafetyResults["results"]): VariantComparison
     results.flatMap(({ property, trace }) => (trace === undefined ? [] : [[property, trace]])),
   );
 
-/** Adds the state and transition counts of further searches to a row. */
+/** Adds the state and transition counts of the given searches to a row's totals. */
 const addSearchStatistics = (
   row: VariantComparisonRow,
   searches: readonly Pick<SearchStatistics, "states" | "transitions" | "depth">[],
@@ -169,8 +176,8 @@ const addSearchStatistics = (
 });
 
 /**
- * Returns the odds if they are exact for the row's network, and otherwise null. A table cell has no
- * room for the caveats that approximate odds need.
+ * Returns the recovery time distribution if it is exact for the row's network, and null otherwise.
+ * Approximate results are omitted because the table cannot show their caveats.
  */
 function computeExactOdds(setup: ModelSetup): RecoveryTimeOdds | null {
   const { network } = overrideSearchConfig(defaultSearchConfig, syncNetworkOverrides);

@@ -27,7 +27,10 @@ import type { ClusterInvariant } from "../properties/invariants.ts";
 
 const hashDigits = 12;
 
-/** Creates an unreduced state machine, on which a replay may take any step of the model. */
+/**
+ * Creates a state machine that offers every enabled step of the cluster, for recording and
+ * replaying traces.
+ */
 export function createUnreducedStateMachine(
   cluster: ClusterTransitionSystem,
 ): RecordableClusterModel {
@@ -73,6 +76,7 @@ interface LabeledStep {
   readonly edgeLabels: number;
 }
 
+/** Returns the steps that are enabled in a state, each with its edge labels. */
 export const listEnabledSteps = (
   cluster: ClusterTransitionSystem,
   state: RecordableClusterState,
@@ -83,7 +87,7 @@ export const listEnabledSteps = (
     return { step: { action, events, sent, after }, edgeLabels };
   });
 
-/** Describes how a step or its target state violates a property, or returns null. */
+/** Describes how a step or its target state violates a property. Returns null if neither does. */
 export function describeStepViolation(
   cluster: ClusterTransitionSystem,
   { checkState, checkTransition }: ClusterInvariant,
@@ -105,7 +109,10 @@ export function describeStepViolation(
   return null;
 }
 
-/** Replaces member numbers with names in the message of a violation: "member 2 has" becomes "mn-1 has". */
+/**
+ * Replaces member numbers with names in the message of a violation: "member 2 has" becomes "mn-1
+ * has".
+ */
 export const substituteMemberNames = (text: string, members: readonly MemberIdentity[]): string =>
   text.replaceAll(
     /\bmember (\d+)\b/g,
@@ -115,10 +122,12 @@ export const substituteMemberNames = (text: string, members: readonly MemberIden
 type StepPredicate = (before: RecordableClusterState, after: RecordableClusterState) => boolean;
 
 /**
- * Finds concrete steps along a path of canonical states, given without its initial state.
+ * Returns the concrete steps that follow a path of canonical states. `states` excludes the initial
+ * state.
  *
  * @param isLast - A condition that the last step must satisfy.
- * @returns Null if the path is spurious, which can happen only if normalization truncated a large gap between logs (canonical.ts).
+ * @returns The steps, or null if no concrete execution follows the path. That can happen only if
+ *   normalization truncated a large gap between logs (see canonical.ts).
  */
 export function concretizePath(
   cluster: ClusterTransitionSystem,
@@ -141,7 +150,7 @@ export function concretizePath(
   return taken;
 }
 
-/** The target and the labels of an edge. */
+/** An edge of a path in the state graph, given by its target state and its labels. */
 export interface StatePathEdge {
   readonly to: RecordableClusterState;
   readonly edgeLabels: number;
@@ -150,7 +159,8 @@ export interface StatePathEdge {
 /**
  * Returns the concrete steps of each edge of a path, or null if the path is spurious. An abstract
  * state and its concrete state list their steps in the same order, so steps are matched by
- * position. An edge includes the ample deliveries that follow it (idle-members.ts).
+ * position. An edge can correspond to several steps, because partial-order reduction merges the
+ * deliveries that follow a step into its edge (see idle-members.ts).
  */
 export function concretizeGraphPath(
   cluster: ClusterTransitionSystem,
@@ -185,7 +195,11 @@ export function concretizeGraphPath(
   return stepsByEdge;
 }
 
-/** Returns the position of an ample step that has no message or shared effect, or -1. */
+/**
+ * Returns the index, among the enabled steps, of a step in the ample set of the partial-order
+ * reduction that sends no message and does not change the shared state. Returns -1 if there is
+ * none.
+ */
 function findSilentAmpleStep(
   cluster: ClusterTransitionSystem,
   state: RecordableClusterState,
@@ -205,8 +219,8 @@ function findSilentAmpleStep(
 }
 
 /**
- * Creates a test for whether `canonical` represents a state. It tries every permutation, because
- * members with equal sort keys may be in any order (symmetry.ts).
+ * Returns a predicate that tests whether `canonical` represents a state. It tries every
+ * permutation, because members with equal sort keys may appear in any order (see symmetry.ts).
  */
 function isRepresentativeOf(
   cluster: ClusterTransitionSystem,
@@ -240,6 +254,7 @@ function sortedSignatures(
 /** The fields of a trace that determine its state machine. */
 export type TraceSetup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof SearchConfig>;
 
+/** Creates the transition system in which a trace was recorded. */
 export const createClusterForTrace = ({
   variant,
   rules,

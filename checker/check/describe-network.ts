@@ -3,7 +3,10 @@
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 
-/** The default network of `check`, `compare`, `odds` and `links`. */
+/**
+ * The overrides that select the synchronous network, which is the default of `check`, `compare`,
+ * `odds` and `links`.
+ */
 export const syncNetworkOverrides = { delay: "sync" } as const;
 
 const networkNames = {
@@ -12,7 +15,9 @@ const networkNames = {
   lockstep: "lockstep network",
 };
 
-/** Names the network model, followed by the settings that differ from their defaults. */
+/**
+ * Returns the name of the network model, followed by the settings that differ from their defaults.
+ */
 export function describeNetworkModel({
   network: { delay, order, loss, dup, skew },
 }: SearchConfig): string {

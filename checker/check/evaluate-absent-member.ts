@@ -1,4 +1,7 @@
-/** Converts the proof that an absent member cannot disrupt the leader into verdicts with their bounds. */
+/**
+ * Derives verdicts from the proof that a partitioned or restarting ("absent") member cannot disrupt
+ * the leader. The proof itself is in abstraction/absent-member.ts.
+ */
 
 import { zeroFaultBudgets } from "../../model/cluster/config.ts";
 import type { PropertyResult } from "../../traces/schema/documents.ts";
@@ -24,10 +27,11 @@ const faultsOfAbsentMember = [
 ];
 
 /**
- * Tries to prove that the leader never changes, which decides some of the requested properties.
+ * Tries to prove that the leader never changes. If the proof succeeds, the requested properties
+ * that follow from it need no further search.
  *
- * @returns A report section in which those properties hold, or null if the exact search has to
- *   decide them.
+ * @returns A report section in which those properties hold, or null if the proof does not apply or
+ *   does not succeed.
  */
 export async function evaluateWithAbsentMemberProof(
   requestedSetup: ModelSetup,
@@ -51,19 +55,19 @@ export async function evaluateWithAbsentMemberProof(
     { ...subject, states, transitions, depth, boundHits, frontier, stopReason, actions: {} },
   ];
   const budgets = { ...zeroFaultBudgets, proposals: scenario.budgets.proposals };
-  const { pauseTicks: _pause, unlimitedFaults: _unlimited, ...faultless } = scenario;
-  const others = describeAssumptions(
-    { ...setup, scenario: { ...faultless, budgets, targets: [] } },
+  const { pauseTicks: _pause, unlimitedFaults: _unlimited, ...baseScenario } = scenario;
+  const remainingAssumptions = describeAssumptions(
+    { ...setup, scenario: { ...baseScenario, budgets, targets: [] } },
     false,
   );
   const assumptions = {
-    ...others,
+    ...remainingAssumptions,
     faults: [
       `${proof.memberName}: any number of partitions, pauses and restarts, any clock drift, and any ` +
         "delay, loss, duplication and reordering on its links",
-      ...others.faults,
+      ...remainingAssumptions.faults,
     ],
-    excludedFaults: others.excludedFaults.map((name) =>
+    excludedFaults: remainingAssumptions.excludedFaults.map((name) =>
       faultsOfAbsentMember.includes(name) ? `other ${name}` : name,
     ),
   };
@@ -87,6 +91,7 @@ export async function evaluateWithAbsentMemberProof(
 
 type Consequence = Pick<PropertyResult, "property" | "worst" | "reason">;
 
+/** Returns a result for each requested property that holds if the leader never changes. */
 function listConsequences({ properties, progress }: RequestedProperties): Consequence[] {
   const consequences: Consequence[] = [];
   for (const { name, analysis } of progress) {

@@ -1,4 +1,8 @@
-/** Runs the term-by-term search for a variant, and turns its outcome into verdicts with their bounds. */
+/**
+ * Checks a variant's safety on the asynchronous network and converts the outcome into verdicts. The
+ * check uses the term-by-term search (see abstraction/async-safety.ts), which explores an
+ * over-approximation of the protocol one term at a time.
+ */
 
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { stepNodeUnfrozen } from "../../model/raft/step.ts";
@@ -22,7 +26,10 @@ import type { ModelSetup, ModelSetupOptions } from "./setup.ts";
 
 const method = "term-by-term";
 
-/** Returns the exact model in which the counterexamples of the term-by-term search are recorded. */
+/**
+ * Returns the concrete, unreduced model in which the counterexamples of the term-by-term search are
+ * recorded.
+ */
 export function createAsyncNetworkSetup(
   variant: RaftVariant | string,
   options: Pick<ModelSetupOptions, "members" | "tickMs" | "electionTick"> = {},
@@ -36,8 +43,9 @@ export function createAsyncNetworkSetup(
 }
 
 /**
- * Checks safety on every network. If the rules break an assumption of the search, every invariant is
- * unknown. For a variant module the search only looks for violations, so a run that finds none has no results.
+ * Checks safety on any network. If the rules violate an assumption of the search, the verdict of
+ * every invariant is unknown. The search can find violations in a variant module but cannot verify
+ * it, so the section has no results if a module's search completes without a violation.
  *
  * @returns The report section, and whether the search's soundness argument applies to the variant.
  */
@@ -70,7 +78,7 @@ export async function evaluateAsyncSafety(
       ...setup.searchConfig,
       method,
       property: property.name,
-      ...decide(property, outcome),
+      ...decideVerdict(property, outcome),
     });
     const trace = counterexamples.get(property);
     const file = trace === undefined ? null : write(trace, "violated");
@@ -101,8 +109,9 @@ export async function evaluateAsyncSafety(
 }
 
 /**
- * Returns the variant's step function. A variant module needs concrete timeouts, so it always gets
- * the shortest one. That loses no executions, because clock drift is unbounded.
+ * Returns the variant's step function. A variant module needs concrete timeouts, so it is always
+ * given the minimum election timeout. This excludes no executions, because clock drift is
+ * unbounded.
  */
 function selectStep(variant: RaftVariant): AsyncSafetyRequest["step"] {
   const moduleStep = ensureVariantModuleLoaded(variant);
@@ -116,9 +125,10 @@ function selectStep(variant: RaftVariant): AsyncSafetyRequest["step"] {
 }
 
 /**
- * Explains why the search cannot prove safety for these rules: they break an assumption or come
- * from a variant module. Returns null otherwise, and also if a violation is suspected or a module's
- * search stopped early, because the verdicts already say so.
+ * Returns the reason why the search cannot prove safety for this variant: its rules violate an
+ * assumption of the search, or it is a variant module. Returns null if neither applies. Also
+ * returns null if the search found a possible violation or a module's search stopped early, because
+ * the verdicts already report those outcomes.
  */
 function describeObstacle(variant: RaftVariant, outcome: AsyncSafetyOutcome): string | null {
   const { suspected, brokenAssumption, stopReason, states } = outcome;
@@ -132,7 +142,7 @@ function describeObstacle(variant: RaftVariant, outcome: AsyncSafetyOutcome): st
   );
 }
 
-function decide(
+function decideVerdict(
   property: ClusterInvariant,
   { counterexamples, suspected, vacuous, isVerified, brokenAssumption }: AsyncSafetyOutcome,
 ): Pick<PropertyResult, "verdict" | "reason" | "depth"> {

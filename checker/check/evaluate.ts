@@ -58,12 +58,14 @@ export interface PlannedSearchResult {
   readonly explorations: readonly SearchStatistics[];
 }
 
+/** A function that runs one planned search, either on the calling thread or on a worker thread. */
 export type SearchRunner = typeof runPlannedSearch;
 
 /**
  * Checks properties by explicit-state search. Each search's traces are written as soon as it ends.
  *
- * @param pool - Runs the searches in parallel. Without it they run in this thread, one after another.
+ * @param pool - Runs the searches in parallel. If it is omitted, they run sequentially on the
+ *   calling thread.
  */
 export async function evaluateProperties(
   setup: ModelSetup,
@@ -117,7 +119,10 @@ async function runPlan(
   };
 }
 
-/** Runs one planned search in this thread. A search checks either invariants or progress properties. */
+/**
+ * Runs one planned search on the calling thread. A search checks either invariants or progress
+ * properties (liveness and worst cases).
+ */
 export async function runPlannedSearch(
   setup: ModelSetup,
   { properties, progress }: RequestedProperties,
@@ -226,7 +231,8 @@ const minUnreducedStates = 50_000;
 
 /**
  * Returns the shortest known violation of each property, or null. Partial-order reduction can add
- * needless steps, so a limited second search runs without it.
+ * needless steps, so if it was enabled, a second search with a state limit looks for shorter
+ * violations without it.
  */
 async function findShortestViolations(
   search: FinishedSearch,
@@ -307,8 +313,8 @@ function buildInvariantResult(
     trace === null && isComplete ? findInvariantVacuity(property, explored, relevant) : null;
   let verdict: Verdict = isComplete ? "holds" : "unknown";
   if (vacuity !== null) verdict = "vacuous";
-  // For read properties, the budget of timer expiries is part of the model. For any other property
-  // it truncates the search, so the absence of a violation proves nothing.
+  // For read properties, the limit on timer expirations is part of the model. For any other
+  // property, the limit truncates the search, so finding no violation does not verify the property.
   if (searchConfig.network.timers === "free" && property.kind !== "reads") verdict = "unknown";
   if (trace !== null) verdict = "violated";
   const notes = [

@@ -1,4 +1,7 @@
-/** Rejects configurations that are well-formed but would not check what they appear to check. */
+/**
+ * Rejects configurations that are well-formed but contain an option that has no effect, or a
+ * property that the model cannot decide.
+ */
 
 import type { FaultBudgets } from "../../model/cluster/config.ts";
 import {
@@ -18,7 +21,8 @@ import type { ModelSetup } from "./setup.ts";
 
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.
- * Inherited budgets are exempt, so `--crashes 0` is valid although it leaves a restart unused.
+ * Fault budgets inherited from a built-in scenario or a command's defaults are not checked. For
+ * example, `--crashes 0` is valid even if the scenario's restart can then never occur.
  */
 export function rejectIneffectiveOptions(
   setup: ModelSetup,
@@ -38,8 +42,8 @@ export function rejectIneffectiveOptions(
   };
   for (const [name, problem] of findUnusableBudgets(setup)) {
     const count = budgets[name] ?? 0;
-    // Reject even a limit of 0 on expiries or heartbeats: when clocks drive the timers, neither is
-    // counted, so the limit would be silently ignored.
+    // Timer expirations and heartbeats are not counted when clocks drive the timers. Any limit on
+    // them would be silently ignored, so reject it even if it is 0.
     const isTimerLimit =
       (name === "expiries" || name === "heartbeats") && budgets[name] !== undefined;
     if ((count > 0 || isTimerLimit) && count !== inherited[name]) reject(name, problem);
@@ -74,7 +78,7 @@ export function rejectIneffectiveOptions(
   }
 }
 
-/** Returns the budgets that no execution can spend, each with the reason. */
+/** Returns the fault budgets that no execution can use, each mapped to the reason. */
 export function findUnusableBudgets({
   variant,
   scenario,
@@ -145,8 +149,9 @@ export function findUnusableBudgets({
 }
 
 /**
- * Tests whether a running member knows a leader initially, or some member may win an election. The test
- * is conservative: it returns false only if permanent faults separate every member from a quorum.
+ * Tests whether a running member knows a leader initially, or some member may win an election. The
+ * test is conservative: it returns false only if permanent faults separate every member from a
+ * quorum.
  */
 function canAnyMemberKnowLeader(
   { variant, scenario }: ModelSetup,
@@ -176,7 +181,10 @@ function canAnyMemberKnowLeader(
   });
 }
 
-/** Throws `UsageError` if the model cannot decide a property, because it has no client reads or does not count time. */
+/**
+ * Throws `UsageError` if the model cannot decide a property, because it has no client reads or does
+ * not count time.
+ */
 export function rejectUndecidableProperties(
   { scenario, searchConfig }: ModelSetup,
   requested: RequestedProperties,

@@ -1,4 +1,4 @@
-/** Keeps the searches of a variant module sound and finite. */
+/** Ensures that searches remain sound and terminate when the variant is a user-supplied module. */
 
 import { TermNormalizationError } from "../modules/normalization-audit.ts";
 import { withoutTermNormalization } from "./plan.ts";
@@ -8,16 +8,18 @@ import type { ModelSetup } from "./setup.ts";
 
 /**
  * The default state limit for a variant module. Its search might otherwise never end, because most
- * reductions are off and the module may have an unbounded counter.
+ * reductions are disabled and the module may have an unbounded counter.
  */
 const defaultMaxStates = 3_000_000;
 
 /**
- * Runs `search`. A module gets a default state limit unless the user has set a limit. If the module
- * breaks an assumption of term normalization, everything is searched again with concrete terms and
- * a bound on election rounds, and `search` receives a note for the report.
+ * Runs `search`, with two safeguards if the variant is a module. First, a default state limit
+ * applies unless the user has set a state or time limit. Second, if the module violates an
+ * assumption of term normalization, `search` is called again with normalization disabled, a bound
+ * on campaigns, and a note to include in the report.
  *
- * @throws TermNormalizationError instead, if the user gave `--term-normalization`.
+ * @throws TermNormalizationError if the module violates such an assumption and the user explicitly
+ *   passed `--term-normalization`.
  */
 export async function withModuleSafeguards<T>(
   setup: ModelSetup,

@@ -37,11 +37,14 @@ import type { ModelSetup } from "./setup.ts";
 
 export interface OddsOptions {
   /**
-   * The durations, in seconds, whose tail probability to report. Default:
-   * `incidentDurationSeconds`.
+   * The durations, in seconds, for which to report the probability that recovery takes at least
+   * that long. Defaults to {@link incidentDurationSeconds}.
    */
   readonly atLeast?: readonly number[] | undefined;
-  /** The state limit for each tick order. */
+  /**
+   * The maximum number of states in each Markov chain. There is one chain for each order in which
+   * the members can tick.
+   */
   readonly maxStates?: number | undefined;
 }
 
@@ -51,14 +54,17 @@ export interface OddsOptions {
  */
 export const incidentDurationSeconds = 13;
 
-/** Tests whether every figure is exact, up to rounding. */
+/** Tests whether all probabilities and statistics in the result are exact, up to rounding. */
 export const areOddsExact = ({
   approximations = [],
   truncatedProbability,
 }: RecoveryTimeOdds): boolean =>
   approximations.length === 0 && truncatedProbability <= probabilityTolerance;
 
-/** Names the faults and operator actions that a scenario allows at any time, without a probability. */
+/**
+ * Returns the names of the faults and operator actions that a scenario allows. They may occur at
+ * any time, so the model cannot assign them a probability.
+ */
 export function listFaultsWithoutProbability({
   budgets,
   steps,
@@ -107,11 +113,13 @@ function assertOddsApply({ scenario }: ModelSetup): void {
 }
 
 /**
- * Computes the distribution of the time to a stable leader, always on a synchronous network. Every source of inexactness is listed in `approximations`.
+ * Computes the distribution of the time to a stable leader, always on a synchronous network. Every
+ * source of inexactness is listed in `approximations`.
  *
- * Time is counted in rounds, in which every member ticks once. An election in round n takes n ticks, and a
- * stable initial state takes 0. `TimeToStableLeader` (analysis/progress.ts) instead counts the ticks of the
- * slowest clock before the election. That is n - 1, unless the last tick of the round causes the election.
+ * Time is counted in tick rounds, in which every member ticks once. An election in tick round n
+ * counts as n ticks, and a stable initial state counts as 0. The `TimeToStableLeader` property (see
+ * analysis/progress.ts) instead counts the ticks of the slowest clock before the election, which
+ * gives n - 1 unless the last tick of the round causes the election.
  */
 export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): RecoveryTimeOdds {
   const { variant, scenario } = setup;
@@ -178,7 +186,10 @@ function listSimplifications(setup: ModelSetup): string[] {
   return simplifications;
 }
 
-/** Above this number of entries, replicating them one at a time makes the chain too slow to build. */
+/**
+ * The largest difference in log length for which entries are replicated one at a time. With a
+ * larger difference, building the Markov chain would take too long.
+ */
 const maxSingleEntries = 50;
 
 function sendsSingleEntries(setup: ModelSetup): boolean {
@@ -197,14 +208,15 @@ interface ChainSolution {
 }
 
 /**
- * The election timeout, in ticks, that is solved and then scaled up if the requested timeout has
- * too many states.
+ * The election timeout, in ticks, to fall back to if the chain for the requested timeout has too
+ * many states. The resulting distribution is scaled up to the requested timeout.
  */
 const scalingBaseTicks = 12;
 
 /**
- * Solves the chain, or scales up the solution for a shorter timeout. The reported error is that of
- * scaling from half of `scalingBaseTicks` to `scalingBaseTicks`.
+ * Solves the Markov chain or, if it is too large, scales up the solution for a shorter timeout. The
+ * scaling error is estimated by scaling the solution for half of `scalingBaseTicks` and comparing
+ * it with the exact solution for `scalingBaseTicks`.
  */
 function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
   const { electionTick, members, memberOverrides = {} } = setup.scenario;
@@ -220,14 +232,15 @@ function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
   };
   const builder = createBuilder(electionTick);
   const hasUniformTimeout = Object.values(memberOverrides).every(
-    (own) => own.electionTick === undefined,
+    (overrides) => overrides.electionTick === undefined,
   );
   const mayScale =
     electionTick > scalingBaseTicks &&
     members === 3 &&
     options.maxStates === undefined &&
     hasUniformTimeout;
-  // All tick orders have about the same number of states, so the first one decides whether to scale.
+  // All tick orders have about the same number of states, so the first one decides whether to
+  // scale.
   if (!mayScale || !builder.build(orders[0] ?? []).isTruncated)
     return solveAllOrders(builder, orders);
   const half = solveAllOrders(createBuilder(scalingBaseTicks / 2), orders);
@@ -293,7 +306,7 @@ const listOddsAssumptions = (orders: number): readonly string[] => [
 
 /**
  * Creates the cluster for the Markov chain. Clock skew needs no bound here, because the chain ticks
- * every member once per round.
+ * every member once per tick round.
  */
 function createChainCluster(setup: ModelSetup): ClusterTransitionSystem {
   const oneEntryPerAppend = sendsSingleEntries(setup);

@@ -1,4 +1,7 @@
-/** Withholds guarantees for a library whose model omits some of its real executions. */
+/**
+ * Downgrades verdicts for hashicorp/raft. The model omits some executions of that library, so a
+ * search that finds no violation does not verify a property.
+ */
 
 import type { PropertyResult } from "../../traces/schema/documents.ts";
 import type { ProgressFindings } from "../analysis/progress.ts";
@@ -10,15 +13,18 @@ export const omittedExecutionsNote =
 const withheldVerdict = { verdict: "unknown", reason: "no violation in the model" } as const;
 
 /**
- * Tests whether some member has the timers of hashicorp/raft. They run in continuous time, which the
- * model's ticks only approximate; checker/README.md lists the differences.
+ * Tests whether some member has the timers of hashicorp/raft. They run in continuous time, which
+ * the model's ticks only approximate; checker/README.md lists the differences.
  */
 export function omitsRealExecutions({ variant, scenario }: ModelSetup): boolean {
   const rules = [variant.rules, ...Object.values(scenario.memberOverrides ?? {})];
   return rules.some(({ followerTimer }) => followerTimer === "freeRunning");
 }
 
-/** Turns "holds" into "unknown" if a violation could be among the executions that the model omits. */
+/**
+ * Changes the verdict "holds" to "unknown" if the model omits executions that could violate the
+ * property.
+ */
 export function withholdIfModelOmitsExecutions(
   setup: ModelSetup,
   result: PropertyResult,
@@ -27,7 +33,7 @@ export function withholdIfModelOmitsExecutions(
   return { ...result, ...withheldVerdict, notes: [omittedExecutionsNote, ...(result.notes ?? [])] };
 }
 
-/** Turns finite worst cases into lower bounds, and liveness properties that hold into unknown ones. */
+/** Changes finite worst cases to lower bounds, and liveness verdicts from "holds" to "unknown". */
 export function withholdProgressGuarantees(progress: ProgressFindings): ProgressFindings {
   const worst = progress.worst.map((finding) =>
     typeof finding.worst === "number"

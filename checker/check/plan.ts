@@ -1,5 +1,7 @@
 /**
- * Decides which properties are searched for together, and under which reductions. A reduction may merge only states that none of the search's properties distinguishes. No other file chooses reductions.
+ * Groups properties into searches and selects the state-space reductions for each search. A
+ * reduction is sound only if no property of the search distinguishes the states that it merges. All
+ * decisions about which reductions to enable are made in this file.
  */
 
 import {
@@ -21,25 +23,34 @@ import type { ModelSetup } from "./setup.ts";
 import { toFlagName } from "./flags.ts";
 import { UsageError } from "../usage-error.ts";
 
+/** The properties that one search checks, and the configuration with which it runs. */
 export interface PlannedSearch extends RequestedProperties {
   readonly searchConfig: SearchConfig;
 }
 
-/** Symmetry is sound, because safety invariants compare members only with each other or with their earlier state. */
+/**
+ * Enables the reductions for safety invariants. Symmetry reduction is sound because these
+ * invariants compare members only with each other or with their earlier state.
+ */
 const withSafetyReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true, abstraction: "safety" });
 /**
- * Symmetry is sound, because counters do not refer to members. No abstraction is enabled, because
- * none is known to preserve the counts.
+ * Enables the reductions for properties that bound the number of campaigns or step-downs. Symmetry
+ * reduction is sound because the counts do not refer to particular members. No abstraction is
+ * enabled, because none is known to preserve the counts.
  */
 const withCounterReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true });
-/** Symmetry is sound, because the read property compares log indexes and refers to no particular member. */
+/**
+ * Enables the reductions for LinearizableReads. Symmetry reduction is sound because the property
+ * compares log indexes and refers to no particular member.
+ */
 const withReadReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true, abstraction: "reads" });
 /**
- * Symmetry is off, because a cycle in the symmetry-reduced graph may correspond to an execution
- * that ends with the members permuted, and so is not a cycle.
+ * Enables the reductions for liveness properties and worst cases. Symmetry reduction is disabled
+ * because a cycle in the symmetry-reduced graph may correspond to an execution that ends with the
+ * members permuted, and so is not a cycle.
  */
 export const withProgressReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: false, abstraction: "progress" });
@@ -76,9 +87,9 @@ export const withoutStateSpaceReductions = (searchConfig: SearchConfig): SearchC
   });
 
 /**
- * Selects the reductions for a Markov chain. Partial-order reduction is off, because the chain has
- * its own schedule. With one entry per append, term normalization is off too, because a normalized
- * state does not record how many entries a member lacks.
+ * Selects the reductions for a Markov chain. Partial-order reduction is disabled because the chain
+ * uses a fixed schedule. If each append carries only one entry, term normalization is disabled too,
+ * because a normalized state does not record how many entries a member lacks.
  */
 export const withMarkovChainReductions = (
   searchConfig: SearchConfig,
@@ -90,21 +101,30 @@ export const withMarkovChainReductions = (
     symmetry,
   });
 
-/** Tests whether the options allow the term-by-term search, which relies on all three of these reductions. */
+/**
+ * Tests whether the options allow the term-by-term search (see abstraction/async-safety.ts), which
+ * requires abstraction, symmetry reduction and term normalization.
+ */
 export const allowsTermByTermSearch = ({
   abstraction,
   symmetry,
   termNormalization,
 }: ModelOptions): boolean => ![abstraction, symmetry, termNormalization].includes(false);
 
-/** Disables term normalization. A livelock then has infinitely many states, so campaigns are bounded. */
+/**
+ * Disables term normalization. A livelock then has infinitely many states, so this also bounds the
+ * number of campaigns.
+ */
 export const withoutTermNormalization = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, {
     termNormalization: false,
     maxCampaigns: searchConfig.bounds.maxCampaigns ?? defaultMaxCampaignsWithoutNormalization,
   });
 
-/** Makes the model count up to one event more than the property allows. A lower `--max-campaigns` stays in force. */
+/**
+ * Configures the model to count campaigns or step-downs up to `max + 1`, which is enough to detect
+ * a violation. A lower `--max-campaigns` takes precedence.
+ */
 function withCounter(
   searchConfig: SearchConfig,
   { counter, max }: NonNullable<ClusterInvariant["bound"]>,
@@ -138,7 +158,8 @@ export function planSearches(
   );
   // Check catch-up without the progress abstraction, which merges stable states whose logs differ.
   add({ progress: catchUp }, withoutAbstraction(withProgressReductions(searchConfig)));
-  // A counter multiplies the number of states, so each gets its own search.
+  // A counter multiplies the number of states, so each property that needs a counter is checked in
+  // a separate search.
   for (const property of properties) {
     if (property.bound !== undefined)
       add(
@@ -167,7 +188,10 @@ export function listAppliedReductions({
   );
 }
 
-/** Returns the reduction options of a setup, with those that have no effect on it switched off. */
+/**
+ * Returns the reduction options of a setup, with every reduction that does not apply to the setup
+ * marked as disabled.
+ */
 export function resolveEffectiveReductions(setup: ModelSetup): Required<ReductionOptions> {
   const used = new Set(listAppliedReductions(setup).map((name) => reductionRegistry[name].option));
   const { timeouts, abstraction = "safety" } = setup.searchConfig.reductions;

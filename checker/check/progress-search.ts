@@ -25,27 +25,30 @@ export interface ProgressSearchResult extends FinishedSearch {
  */
 const firstCheckpointStates = 50_000;
 
-/** Checkpoints are spaced geometrically, so together they cost about as much as the final analysis. */
+/**
+ * Checkpoints are spaced geometrically, so together they cost about as much as the final analysis.
+ */
 const nextCheckpoint = (states: number): number => states * (states < 1_000_000 ? 2 : 4);
 
 /**
- * Below this many states, a lasso in which the leader never changes does not end the search,
- * because a lasso with failed elections would be a clearer counterexample.
+ * The number of states up to which the search continues after finding a lasso in which the leader
+ * never changes. A lasso with failed elections would be a clearer counterexample.
  */
 const livelockSearchStates = 1_000_000;
 
 /**
  * The fraction of the time limit given to the search under the requested network model. The rest
- * is reserved for a second search under a stricter one.
+ * is reserved for a second search on a network with fewer faults (see {@link
+ * exploreAndAnalyzeProgress}).
  */
 const requestedNetworkShare = 0.8;
 
 class AnalysisAborted extends Error {}
 
 /**
- * Analyzes the state graph of a setup. If a property remains undecided, searches again on a network
- * without delay, reordering, loss or duplication. Its executions are possible on the requested network too,
- * so a lasso found there is a valid counterexample.
+ * Analyzes the state graph of a setup. If a property remains undecided, searches again on a
+ * stricter network without delay, reordering, loss or duplication. Every execution on that network
+ * is also possible on the requested network, so a lasso found there is a valid counterexample.
  */
 export async function exploreAndAnalyzeProgress(
   setup: ModelSetup,
@@ -108,7 +111,7 @@ async function searchAndAnalyze(
   let checkpoint = firstCheckpointStates;
 
   const throwIfAborted = (): void => {
-    // The first analysis is small, and always finishes so that there is something to report.
+    // Never abort the first analysis. It is small, and the report needs at least one result.
     if (latest === undefined) return;
     if (context.isInterrupted() || remainingSearchLimits(context).maxSeconds === 0)
       throw new AnalysisAborted();

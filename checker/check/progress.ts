@@ -1,4 +1,7 @@
-/** Derives the result and the trace of each progress property from the analysis of a state graph. */
+/**
+ * Derives the result and the trace of each progress property (a liveness property or a worst case)
+ * from the analysis of a state graph.
+ */
 
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
@@ -20,13 +23,17 @@ import { createModelCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 import { withholdVacuousProgress } from "./vacuity.ts";
 
+/** The outcome of a search, together with the model that was explored. */
 export interface FinishedSearch {
   readonly setup: ModelSetup;
   readonly cluster: ClusterTransitionSystem;
   readonly explored: ClusterSearchResult;
 }
 
-/** A result with its evidence: a counterexample, a lasso, or an execution that attains the worst case. */
+/**
+ * A result with its evidence: a counterexample, a lasso, or an execution that attains the worst
+ * case.
+ */
 export interface ResultWithTrace {
   readonly result: PropertyResult;
   readonly trace: Trace | null;
@@ -113,8 +120,9 @@ function decideProperty(
 }
 
 /**
- * Withholds findings that are vacuous, that an execution missing from the model could contradict,
- * or whose path has no concrete execution.
+ * Downgrades the findings that the search does not justify. These are findings that are vacuous,
+ * that could be contradicted by an execution missing from the model, or whose path has no concrete
+ * execution.
  */
 export function withholdUnsupportedFindings(
   findings: ProgressFindings,
@@ -183,7 +191,8 @@ function recordFindingTrace(
       : recordTrace(header, machine, steps.flat());
   }
   const { stem, cycle } = evidence.lasso;
-  // Abstracted values may still change in the first iterations, so the cycle starts after them.
+  // Values that the abstraction hides may still change during the first iterations of the cycle.
+  // Add warm-up iterations until a state repeats without the abstraction.
   for (let warmUp = 0; warmUp < maxWarmUpIterations; warmUp += 1) {
     const loopIterations = Array.from({ length: warmUp + 2 }, () => edgesOf(cycle)).flat();
     const steps = concretizeGraphPath(cluster, [...edgesOf(stem), ...loopIterations]);

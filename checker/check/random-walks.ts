@@ -1,5 +1,6 @@
 /**
- * Runs random walks and shrinks their counterexamples. A walk can reach states beyond the bounds of an exhaustive search, but it verifies nothing.
+ * Runs random walks and shrinks their counterexamples. A walk can reach states beyond the bounds of
+ * an exhaustive search, but it cannot verify a property.
  */
 
 import type { ClusterAction } from "../../model/cluster/actions.ts";
@@ -9,7 +10,7 @@ import type {
   RecordableClusterStep,
 } from "../../traces/trace/record.ts";
 
-/** Describes how a step violates a property, or returns null. */
+/** Describes how a step violates a property. Returns null if the step does not violate it. */
 export type StepViolationCheck = (
   before: RecordableClusterState,
   after: RecordableClusterState,
@@ -20,9 +21,9 @@ export interface RandomWalkResults {
   readonly walks: number;
   /** The total number of steps. */
   readonly steps: number;
-  /** For each property, the first violating walk, or null. */
+  /** For each property, the first walk that violates it, or null if no walk does. */
   readonly found: readonly (ViolatingWalk | null)[];
-  /** Why the simulation stopped before its last walk, or null. */
+  /** The reason why the simulation was stopped early, or null if it was not. */
   readonly stopReason: "time" | "interrupted" | null;
 }
 
@@ -33,20 +34,21 @@ export interface ViolatingWalk {
 }
 
 export interface RandomWalkOptions {
-  /** The seed of the first walk; each further walk adds 1. */
+  /** The seed of the first walk. It is incremented for each subsequent walk. */
   readonly seed: number;
   readonly walks: number;
-  /** The maximum length of a walk. */
+  /** The maximum number of steps in a walk. */
   readonly steps: number;
   /** Called after each step. Returns the reason to stop, or null to continue. */
   readonly stop: () => RandomWalkResults["stopReason"];
-  /** Tests whether the violations found so far end the simulation. */
+  /** Tests whether the simulation should end, given the violations found so far. */
   readonly isDone: (found: RandomWalkResults["found"]) => boolean;
   readonly onWalk: (walks: number, steps: number) => void;
 }
 
 /**
- * Runs random walks. Each gets a new machine, because a machine's step cache grows without bound.
+ * Runs random walks and returns the first violation of each property. Each walk uses a new state
+ * machine, because a machine's step cache grows without bound.
  */
 export async function runRandomWalks(
   createMachine: () => RecordableClusterModel,
@@ -82,8 +84,8 @@ export async function runRandomWalks(
 type ActionKind = ClusterAction["kind"];
 
 /**
- * The relative weight of each kind of enabled action. Ticks and deliveries outweigh faults, because with equal
- * weights no leader would last long enough to replicate and commit entries.
+ * The relative weight of each kind of enabled action. Ticks and deliveries outweigh faults, because
+ * with equal weights no leader would last long enough to replicate and commit entries.
  */
 const actionWeights: Readonly<Record<Exclude<ActionKind, "read" | "retryRead">, number>> = {
   tick: 8,
@@ -109,7 +111,7 @@ const readWeight = 3;
 const biasFactors = [0.05, 0.3, 1, 1, 3] as const;
 
 /**
- * Yields random enabled steps until none is left. The seed determines the walk and its bias towards
+ * Yields random enabled steps until none is left. The seed determines the walk and its bias toward
  * certain kinds of action.
  */
 export function* generateRandomWalk(
@@ -166,9 +168,9 @@ export function createSeededRandom(seed: number): SeededRandom {
 }
 
 /**
- * Shortens a counterexample by delta debugging (Zeller and Hildebrandt, ddmin), first over ranges of actions and
- * then over pairs. The result ends with its first violating step. Removing any single action from it, or any
- * pair if it is short, no longer violates the property.
+ * Shortens a counterexample by delta debugging (Zeller and Hildebrandt, ddmin), first over ranges
+ * of actions and then over pairs. Pairs are tried only if the path has at most `maxLengthForPairs`
+ * steps. The returned path ends at its first violating step.
  */
 export function shrinkCounterexample(
   machine: RecordableClusterModel,
@@ -209,8 +211,9 @@ const listIndexPairs = (count: number): readonly (readonly number[])[] =>
 const maxLengthForPairs = 40;
 
 /**
- * Replays the actions that are enabled, ignoring differences in terms and indexes. Returns null if
- * no violation occurs.
+ * Replays a list of actions, skipping those that are not enabled. Actions are matched regardless of
+ * their terms and indexes. Returns the steps up to the first violation, or null if no violation
+ * occurs.
  */
 function replayActions(
   machine: RecordableClusterModel,

@@ -1,4 +1,7 @@
-/** Maps the names of format version 1 to their replacements, for use in error messages. */
+/**
+ * Maps obsolete property, flag and command names to their replacements, so that error messages can
+ * suggest the current name.
+ */
 
 const renamedProperties = new Map([
   ["Rounds", "ElectionRounds"],

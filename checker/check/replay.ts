@@ -1,4 +1,7 @@
-/** Replays a trace in the model and verifies its claim. */
+/**
+ * Replays a trace in the model, and verifies that it demonstrates the violation or worst case that
+ * it reports.
+ */
 
 import { edgeLabelBits, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
@@ -38,10 +41,11 @@ import { ensureVariantModuleLoaded } from "../modules/load.ts";
 import { UsageError } from "../usage-error.ts";
 
 /**
- * Verifies a trace's rules, steps and claimed result.
+ * Verifies that a trace's rules and steps match the model, and that the steps lead to the result
+ * that the trace reports.
  *
- * @param property - The invariant that a counterexample violates. If it is a user's property and
- *   null is passed, the claim is not checked.
+ * @param property - The invariant that a counterexample violates. Pass null if it is a user-defined
+ *   property that has not been loaded, in which case the violation is not verified.
  */
 export function verifyTrace(trace: Trace, property: ClusterInvariant | null): TraceReplayResult {
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
@@ -51,8 +55,8 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
     trace.rules.module === undefined &&
     !isJsonEqual(builtIn.rules, trace.rules)
   ) {
-    const why = `its rules are not those of ${trace.variant}; change its variant name or its rules.`;
-    return { ok: false, step: -1, error: why };
+    const problem = `its rules are not those of ${trace.variant}; change its variant name or its rules.`;
+    return { ok: false, step: -1, error: problem };
   }
   const cluster = createClusterForTrace(trace);
   const system =
@@ -61,14 +65,14 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
       : cluster;
   const replayed = replayTraceSteps(trace, createUnreducedStateMachine(system));
   if (!replayed.ok) return replayed;
-  // A walk makes no claim about a property.
+  // A walk reports no result, so there is nothing more to verify.
   if (trace.kind === "walk") return replayed;
   const name = trace.property;
   if (trace.kind !== "counterexample") {
-    const why = findUnsupportedClaim(trace, system, replayed.states);
-    return why === null
+    const problem = findUnsupportedClaim(trace, system, replayed.states);
+    return problem === null
       ? replayed
-      : { ok: false, step: -1, error: `every step replays, but ${why}.` };
+      : { ok: false, step: -1, error: `every step replays, but ${problem}.` };
   }
   if (property === null) {
     if (trace.propertyFile !== undefined && findProgressProperty(name) === null) return replayed;
@@ -83,10 +87,10 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
     describeStepViolation(system, property, states[i - 1] ?? after, after),
   );
   const first = reasons.findIndex((reason) => reason !== null);
-  const reject = (why: string): TraceReplayResult => ({
+  const reject = (problem: string): TraceReplayResult => ({
     ok: false,
     step: Math.max(-1, first - 1),
-    error: why,
+    error: problem,
   });
   if (first === -1) return reject(`every step replays, but none violates ${name}.`);
   const { violatedAt = trace.steps.length - 1 } = trace;
@@ -103,7 +107,10 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
 
 /* Verification of lassos and worst-case witnesses. */
 
-/** Describes a claim that a lasso or witness does not support, or returns null. */
+/**
+ * Checks that a lasso or worst-case witness demonstrates the result that it reports. Returns a
+ * description of the discrepancy, or null if there is none.
+ */
 function findUnsupportedClaim(
   trace: Trace,
   cluster: ClusterTransitionSystem,
@@ -125,12 +132,12 @@ function findUnsupportedClaim(
     return reason === expected ? null : `its reason should be "${expected}"`;
   }
   if (kind === "witness") {
-    const why = findCountMismatch(
+    const problem = findCountMismatch(
       property,
       reason,
       computeMetric(property.analysis, stepLabels, cluster, states),
     );
-    if (why === null || property.analysis !== "TimeToStableLeader") return why;
+    if (problem === null || property.analysis !== "TimeToStableLeader") return problem;
     return findCountMismatch(
       property,
       reason,
@@ -146,7 +153,8 @@ function findUnsupportedClaim(
   const [cycle, cycleStates] = [stepLabels.slice(loop, end), states.slice(loop, end + 1)];
   const isRefuted =
     cycleRefutes[property.analysis](cycle, cycleStates) ||
-    // A leader is also unstable if it can remain indefinitely and still be deposed later.
+    // A cycle in which the leader never changes also refutes stability if that leader can still be
+    // deposed after any number of iterations.
     (stabilityFindings.includes(property.analysis) &&
       canLeaderChange(cluster, states[loop] ?? cluster.initial[0]));
   if (!isRefuted) return `nothing in its cycle breaks ${name}`;
@@ -159,7 +167,10 @@ function findUnsupportedClaim(
 const isLiveness = (analysis: ProgressProperty["analysis"]): analysis is LivenessPropertyName =>
   Object.hasOwn(livenessViolationMessages, analysis);
 
-/** Follows one fault-free execution that delivers messages first, and tests whether time keeps passing on it. */
+/**
+ * Tests whether time keeps advancing from a state. It follows a single fault-free execution in
+ * which deliveries take priority over other steps.
+ */
 function keepsTicking(cluster: ClusterTransitionSystem, from: RecordableClusterState): boolean {
   const maxSteps = 1000;
   let state = from;
@@ -176,11 +187,17 @@ function keepsTicking(cluster: ClusterTransitionSystem, from: RecordableClusterS
   return lastTick > maxSteps / 2;
 }
 
-/** Tests whether the leader of a state can no longer change without a fault. This requires a search. */
+/**
+ * Tests whether a state has a leader that cannot be replaced without a fault. This runs a search,
+ * so it is expensive.
+ */
 const isStableState = (cluster: ClusterTransitionSystem, state: RecordableClusterState): boolean =>
   hasLeaderWithQuorum(state.localStates) && !canLeaderChange(cluster, state);
 
-/** Removes the time label from steps in stable states. */
+/**
+ * Clears the time label of every step that starts in a stable state, so that those ticks are not
+ * counted.
+ */
 const removeStableTime = (
   stepLabels: readonly number[],
   cluster: ClusterTransitionSystem,
@@ -223,7 +240,10 @@ const countDisruptions = (
     );
   }).length;
 
-/** Tests whether the cycle has an election, a step-down, or a state without a working leader. */
+/**
+ * Tests whether the cycle has an election, a step-down, or a state without a leader that has a
+ * quorum.
+ */
 const hasUnstableLeadership: CycleCheck = (cycle, states) =>
   hasLabel(edgeLabelBits.election | edgeLabelBits.stepDown)(cycle) ||
   states.some(({ localStates }) => !hasLeaderWithQuorum(localStates));
@@ -234,7 +254,7 @@ const stabilityFindings: readonly ProgressProperty["analysis"][] = [
   "StableLeaderReachable",
 ];
 
-/** The state limit of the search for a later change of leader. */
+/** The maximum number of states that {@link canLeaderChange} explores. */
 const maxStates = 20_000;
 
 /** Tests whether an election or step-down is reachable without further faults. */
@@ -263,7 +283,9 @@ const neverSatisfies =
     return states.every(({ localStates }) => property?.isSatisfied(localStates) === false);
   };
 
-/** For each finding, tests whether repeating a cycle forever refutes it. */
+/**
+ * For each progress property, a function that tests whether repeating a cycle forever refutes it.
+ */
 const cycleRefutes: Readonly<Record<ProgressProperty["analysis"], CycleCheck>> = {
   ElectionRounds: hasLabel(edgeLabelBits.campaign),
   Elections: hasLabel(edgeLabelBits.election),
@@ -273,7 +295,8 @@ const cycleRefutes: Readonly<Record<ProgressProperty["analysis"], CycleCheck>> =
   EventuallyStableLeader: hasUnstableLeadership,
   EventuallyFollowed: neverSatisfies("EventuallyFollowed"),
   EventuallyCaughtUp: neverSatisfies("EventuallyCaughtUp"),
-  // Necessary but not sufficient: only a search shows that no other execution leaves the cycle.
+  // This condition is necessary but not sufficient. Showing that no execution from the cycle
+  // reaches a stable leader would require a search.
   StableLeaderReachable: hasUnstableLeadership,
 };
 
@@ -307,7 +330,10 @@ function computeMetric(
   }
 }
 
-/** Describes how a witness's actual count differs from the one in its `reason`, or returns null. */
+/**
+ * Compares a witness's actual count with the count stated in its `reason`. Returns a description of
+ * the mismatch, or null if they agree.
+ */
 function findCountMismatch(
   { analysis }: ProgressProperty,
   reason: string,
@@ -323,7 +349,7 @@ function findCountMismatch(
     : `it has ${count} ${unit}${count === 1 ? "" : "s"}, which differs from its stated reason`;
 }
 
-/** @throws UsageError unless `variant` is the module with which the trace was recorded. */
+/** Throws `UsageError` unless `variant` is the module with which the trace was recorded. */
 export function assertTraceMatchesModule(trace: Trace, { name, rules }: RaftVariant): void {
   const expected = trace.rules.module;
   if (expected === undefined) {

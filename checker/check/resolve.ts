@@ -47,8 +47,8 @@ export const pickModelOptions = (options: object): ModelOptions =>
 /**
  * Validates the options and applies them to the variant and the scenario.
  *
- * @param defaults - A command's own defaults. They override the scenario but, unlike `options`, are
- *   not rejected if they have no effect.
+ * @param defaults - The default options of the calling command. They override the scenario but,
+ *   unlike `options`, are not rejected if they have no effect.
  * @throws UsageError if an option is unknown, malformed, contradictory or without effect.
  */
 export function resolveModelOptions(
@@ -78,10 +78,11 @@ export function resolveModelOptions(
 }
 
 /**
- * Resolves a check into one request per model. Each property gets the model that it would get alone:
- * without an explicit scenario, read properties use "reads" and all others the default scenario.
+ * Resolves a check into one request per model. Unless a scenario is given, read properties are
+ * checked in the "reads" scenario and all other properties in the default scenario. A property is
+ * therefore checked on the same model regardless of which other properties are requested.
  *
- * @param properties - Null selects the default properties.
+ * @param properties - The properties to check, or null for the default properties.
  * @throws UsageError if the options are invalid, or a property cannot be decided under them.
  */
 export function resolveCheckRequests(

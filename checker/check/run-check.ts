@@ -1,4 +1,9 @@
-/** Selects the engines for a check, and runs them: the over-approximations first, then the exact search. */
+/**
+ * Plans and runs a check. Two searches of over-approximations run first, if they apply: the
+ * term-by-term search for safety on any network (evaluate-async-safety.ts) and the proof that an
+ * absent member cannot disrupt the leader (evaluate-absent-member.ts). The remaining properties are
+ * checked by the exact search, an explicit-state search of the scenario (evaluate.ts).
+ */
 
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
@@ -17,36 +22,43 @@ import type { SearchContext, TraceWriter } from "./search-context.ts";
 import type { CheckReportSection } from "../report/check.ts";
 import type { ModelSetup } from "./setup.ts";
 
+/** A check request, together with the searches that were selected for it. */
 export interface PlannedCheck extends CheckRequest {
-  /** The term-by-term search that precedes the exact one, if any. */
+  /** The settings of the term-by-term search, if it is to run before the exact search. */
   readonly asyncSafety?: {
     readonly setup: ModelSetup;
     readonly maxEntries: number;
     /**
-     * If true, the exact search checks safety only if the term-by-term search does not apply to the
-     * variant's rules.
+     * Whether the term-by-term search replaces the exact search for safety invariants. If it turns
+     * out not to apply to the variant's rules, the exact search still checks them.
      */
     readonly replacesExact: boolean;
-    /** Whether a violation ends the whole check. This is so if the user named no properties. */
+    /**
+     * Whether a violation ends the whole check. It is true if the user did not select any
+     * properties.
+     */
     readonly stopsOnViolation: boolean;
   };
 }
 
-/** Two log entries expose every mutant's bug, including the one in Figure 8 of the Raft paper. */
+/**
+ * The default maximum log length. Two entries are enough to expose the bug in every mutant,
+ * including the one in Figure 8 of the Raft paper.
+ */
 const defaultMaxEntries = 2;
 
 const timingOptions = ["tickMs", "electionTick", "electionTimeout"];
 
 /**
  * The options with which the term-by-term search can replace the exact one. Any other option sets
- * faults, bounds or reductions, which only the exact search honours.
+ * faults, bounds or reductions, which only the exact search supports.
  */
 const asyncSafetyOptions = ["network", "delay", "members", "preVote", ...timingOptions];
 
 /**
- * Resolves the options of `check`. Without a scenario, safety is also checked on every network.
+ * Resolves the options of `check`. Without a scenario, safety is also checked on any network.
  *
- * @param properties - Null selects the default properties.
+ * @param properties - The properties to check, or null for the default properties.
  * @throws UsageError if an option is invalid or has no effect.
  */
 export function planCheck(
@@ -84,7 +96,7 @@ export function planCheck(
   return checks;
 }
 
-/** Runs a check, and returns one section for each engine that took part. */
+/** Runs a check, and returns one report section for each search method that was used. */
 export async function runCheck(
   { setup, requested, asyncSafety }: PlannedCheck,
   parentContext: SearchContext,

@@ -1,4 +1,7 @@
-/** Provides the limits, clock, progress reporting, interrupt handling and trace output that a command's searches share. */
+/**
+ * Provides the limits, clock, progress reporting, interrupt handling and trace output that a
+ * command's searches share.
+ */
 
 import { totalmem } from "node:os";
 import { join } from "node:path";
@@ -11,9 +14,13 @@ import { formatTraceFileName, writeDocument } from "../../traces/schema/write.ts
 import type { SearchLimits, SearchProgress } from "../explore/explore.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 
+/** The limits, clock and callbacks with which a search runs. */
 export interface SearchContext {
   readonly limits: SearchLimits;
-  /** The value of `nowMs` when the time limit started. If absent, the limit starts with the next search. */
+  /**
+   * The value of `nowMs` when the time limit started. If absent, the limit starts with the next
+   * search.
+   */
   readonly startMs?: number;
   readonly progress: ProgressReporter;
   readonly nowMs: () => number;
@@ -36,6 +43,7 @@ function availableMemoryBytes(): number {
   return containerBytes > 0 ? Math.min(containerBytes, totalmem()) : totalmem();
 }
 
+/** Fills in the default state and time limits, and adds the memory limits for this machine. */
 export const resolveSearchLimits = ({
   maxStates,
   maxSeconds,
@@ -48,8 +56,8 @@ export const resolveSearchLimits = ({
 });
 
 /**
- * Lifts Node's default heap limit of at most 4 GB for a worker thread. The larger young generation suits a
- * search, which creates many short-lived objects.
+ * Returns the resource limits of a worker thread, which replace Node's default heap limit of at
+ * most 4 GB. The young generation is enlarged because a search creates many short-lived objects.
  */
 export const workerResourceLimits = (): ResourceLimits => ({
   maxOldGenerationSizeMb: Math.floor((availableMemoryBytes() * memoryShare) / 2 ** 20),
@@ -71,15 +79,16 @@ function isHeapFull(): boolean {
 }
 
 /**
- * Reports progress on standard error. On a terminal it rewrites one line; otherwise it prints a line every few seconds.
+ * Reports progress on standard error. On a terminal it rewrites one line; otherwise it prints a
+ * line every few seconds.
  */
 export interface ProgressReporter {
   readonly show: (label: string, current: SearchProgress) => void;
-  /** Shows a phase without numbers, such as an analysis. */
+  /** Shows a transient status message, such as the name of the current phase. */
   readonly note: (text: string) => void;
-  /** Prints a permanent line. */
+  /** Prints a line that later updates do not overwrite. */
   readonly print: (text: string) => void;
-  /** Clears the line. */
+  /** Clears the progress line. */
   readonly done: () => void;
 }
 
@@ -113,7 +122,10 @@ export const allocateTimeShare = (count: number, context: SearchContext): Search
   limits: remainingSearchLimits(context, count),
 });
 
-/** Maps items with up to `concurrency` tasks at once. A task gets an equal share of the time that is left when it starts. */
+/**
+ * Runs `task` on each item, with at most `concurrency` tasks running concurrently, and returns the
+ * results in order. Each task is given an equal share of the time that remains when it starts.
+ */
 export async function mapWithTimeShares<Item, Result>(
   items: readonly Item[],
   concurrency: number,
@@ -145,6 +157,7 @@ export const createSilentSearchContext = (limits: SearchLimits): SearchContext =
 
 const plainLineIntervalMs = 5000;
 
+/** Creates a reporter that writes to standard error, or a silent reporter if `isQuiet` is set. */
 export function createProgressReporter(isQuiet: boolean): ProgressReporter {
   if (isQuiet) return silentProgressReporter;
   const stream = process.stderr;
@@ -188,12 +201,16 @@ export function formatSearchProgress({
   );
 }
 
-/** npm and tsx forward SIGINT, so signals within this interval count as one Ctrl-C. */
+/**
+ * Signals that arrive within this interval count as a single Ctrl-C. npm and tsx forward SIGINT, so
+ * the process may receive it more than once.
+ */
 const repeatedSignalWindowMs = 500;
 
 /**
- * Runs searches with progress on standard error. The first Ctrl-C aborts the signal: searches stop,
- * and the command prints its partial results. A second Ctrl-C ends the process.
+ * Runs `search` and reports its progress on standard error. The first Ctrl-C aborts the signal
+ * passed to `search`, so that the command can stop and print partial results. A second Ctrl-C
+ * terminates the process.
  */
 export async function runInterruptibleSearch<Result>(
   options: SearchLimitOptions & { readonly quiet: boolean },
@@ -227,7 +244,8 @@ export async function runInterruptibleSearch<Result>(
 export type TraceWriter = (trace: Trace, verdict?: Verdict) => string | null;
 
 /**
- * Creates a writer that saves traces in `subfolder` of `folder`. Returned names are relative to `folder`.
+ * Creates a writer that saves traces in `subfolder` of `folder`. Returned names are relative to
+ * `folder`.
  */
 export const createTraceWriter =
   (folder: string, subfolder = ""): TraceWriter =>

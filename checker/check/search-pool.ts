@@ -1,6 +1,7 @@
 /**
- * Runs the exact searches of one command on worker threads. Besides using several cores, a worker can have a
- * larger heap than Node gives the main thread, and it can be interrupted even during a synchronous analysis.
+ * Runs the explicit-state searches of one command on worker threads. Besides using several cores, a
+ * worker can have a larger heap than Node gives the main thread, and it can be interrupted even
+ * during a synchronous analysis.
  */
 
 import { Worker } from "node:worker_threads";
@@ -24,7 +25,10 @@ export interface SearchWorkerInput {
   readonly setup: ModelSetup;
   readonly propertyNames: readonly string[];
   readonly maxStates: number;
-  /** Milliseconds since the epoch, so that starting the worker counts against the limit. */
+  /**
+   * The deadline in milliseconds since the epoch. It is absolute so that the worker's startup time
+   * counts against the time limit.
+   */
   readonly deadlineMs: number;
   /** A shared flag, set to 1 to stop the search. */
   readonly interrupted: Int32Array;
@@ -35,7 +39,10 @@ export type SearchWorkerMessage =
   | { readonly kind: "violation"; readonly property: string; readonly depth: number }
   | { readonly kind: "done"; readonly outcome: PlannedSearchResult };
 
-/** Creates a runner for up to `size` searches at once. All stop when `signal` is aborted or one of them fails. */
+/**
+ * Creates a runner that executes up to `size` searches concurrently. All searches stop when
+ * `signal` is aborted or any search fails.
+ */
 export function createSearchPool(size: number, signal: AbortSignal): SearchRunner {
   const workerSlots = new Semaphore(size);
   const interrupted = new Int32Array(new SharedArrayBuffer(4));
@@ -74,7 +81,10 @@ export function createSearchPool(size: number, signal: AbortSignal): SearchRunne
   };
 }
 
-/** Each search gets a new worker, so that its memory is released as soon as it ends. */
+/**
+ * Runs a search on a new worker thread. Workers are not reused, so that a search's memory is
+ * released as soon as it ends.
+ */
 async function runInWorker(
   workerData: SearchWorkerInput,
   { progress, onViolation }: SearchContext,
@@ -107,7 +117,10 @@ async function runInWorker(
   }
 }
 
-/** Estimates whether a model's searches take only a second or two, about as long as starting a worker. */
+/**
+ * Estimates whether a model's searches take only a second or two, about as long as starting a
+ * worker.
+ */
 export function isSmallModel({ scenario, searchConfig: { network } }: ModelSetup): boolean {
   const { members, electionTick, budgets, broken, flappingLinks } = scenario;
   const hasFaults =

@@ -54,15 +54,24 @@ import {
   ensureVariantModuleLoaded,
 } from "../modules/load.ts";
 
+/**
+ * A fully resolved model: the protocol rules, the scenario, and the network, bounds and reductions.
+ */
 export interface ModelSetup {
   readonly variant: RaftVariant;
   readonly scenario: Scenario;
   readonly searchConfig: SearchConfig;
-  /** Set if the user requires term normalization for a module, which makes a failed audit an error. */
+  /**
+   * Whether the user explicitly enabled term normalization for a variant module. If so, a module
+   * that violates its assumptions causes an error instead of a search without normalization.
+   */
   readonly requiresTermNormalization?: true;
 }
 
-/** Model options with the budgets and the search configuration grouped. Omitted values come from the scenario. */
+/**
+ * Model options with the budgets and the search configuration grouped. Omitted values come from the
+ * scenario.
+ */
 export interface ModelSetupOptions
   extends
     InitialStateOptions,
@@ -78,11 +87,12 @@ export const variantsAndMutants: readonly RaftVariant[] = [
 ];
 
 /**
- * Applies trusted options to a variant and a scenario. User input must go through `resolveModelOptions`,
- * which also validates it.
+ * Applies trusted options to a variant and a scenario. User input must go through
+ * `resolveModelOptions`, which also validates it.
  *
  * @param given - A variant name, the path or contents of a variant file, or a resolved variant.
- * @param defaultDelay - Used unless the options or the scenario choose a network.
+ * @param defaultDelay - The message delay to use if neither the options nor the scenario select a
+ *   network.
  * @throws UsageError if a name is unknown or the options contradict the scenario.
  */
 export function buildModelSetup(
@@ -115,7 +125,8 @@ export function buildModelSetup(
       `${variant.name}: reads on the async network use a timer abstraction that is not verified for variant modules; use --network sync or --delay N.`,
     );
   }
-  // Only hashicorp/raft has free-running timers. Reject reads for it: they are not modeled.
+  // Reject client reads for hashicorp/raft, because they are not modeled. It is the only library
+  // with free-running timers.
   const allRules = [variant.rules, ...Object.values(scenario.memberOverrides ?? {})];
   if (
     allRules.some(({ followerTimer }) => followerTimer === "freeRunning") &&
@@ -160,6 +171,7 @@ function parseFaultOptions(
   };
 }
 
+/** Creates the transition system of a setup, loading its variant module if necessary. */
 export function createModelCluster({
   variant,
   scenario,
@@ -221,7 +233,10 @@ function findScenario(name: string): Scenario {
   );
 }
 
-/** Switches PreVote on or off. Returns the built-in variant with the resulting rules, if there is one. */
+/**
+ * Enables or disables PreVote. Returns the built-in variant with the resulting rules, if there is
+ * one.
+ */
 function withPreVote(variant: RaftVariant, preVote: boolean | undefined): RaftVariant {
   if (preVote === undefined || preVote === variant.rules.preVote) return variant;
   const rules = { ...variant.rules, preVote };
@@ -285,7 +300,8 @@ function buildSearchConfig(given: SearchConfigOverrides, { expiries }: FaultBudg
     given.termNormalization === false ? defaultMaxCampaignsWithoutNormalization : null;
   const skew = given.skew ?? (given.delay === "async" ? "async" : 1);
   const config = overrideSearchConfig(defaultSearchConfig, { maxCampaigns, ...given, skew });
-  // Free timers may expire at any time, but only `expiries` times, so they need that budget.
+  // With `timers: "free"`, a timer may expire at any time and only the `expiries` budget limits how
+  // often. That mode is therefore selected only if the budget is set.
   const hasFreeTimers = given.delay === "async" && skew === "async" && expiries !== undefined;
   return hasFreeTimers ? overrideSearchConfig(config, { timers: "free" }) : config;
 }

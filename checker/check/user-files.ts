@@ -58,7 +58,9 @@ export const readVariantFile = (path: string): RaftVariant =>
   buildVariant(readTextFile(path), path);
 export const readScenarioFile = (path: string): Scenario => buildScenario(readTextFile(path), path);
 
-/** Validates a variant object as if it were a file. `where` names it in errors. */
+/**
+ * Validates a variant object as if it were a file. `where` identifies the object in error messages.
+ */
 export const parseVariantDocument = (file: VariantFile, where: string): RaftVariant =>
   buildVariant(JSON.stringify(file), where);
 export const parseScenarioDocument = (file: ScenarioFile, where: string): Scenario =>
@@ -335,7 +337,10 @@ function rejectBuiltInName(
 
 /* Properties. */
 
-/** Resolves property names, groups, module paths and property objects. Returns null if there are none. */
+/**
+ * Resolves property names, groups, module paths and property objects. Returns null if there are
+ * none.
+ */
 export async function loadProperties(
   given: readonly (string | UserProperty)[],
 ): Promise<RequestedProperties | null> {
@@ -363,7 +368,7 @@ export async function loadProperties(
   return resolveProperties(names, userProperties);
 }
 
-/** Looks up built-in properties and groups by name, and appends the user's own properties. */
+/** Looks up built-in properties and groups by name, and appends the user-defined properties. */
 export function resolveProperties(
   given: readonly string[],
   userProperties: readonly AdaptedUserProperty[] = [],

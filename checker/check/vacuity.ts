@@ -1,4 +1,4 @@
-/** Recognizes searches that found no violation only because the model could not have shown one. */
+/** Detects vacuous results, in which a property holds only because the model never exercises it. */
 
 import { edgeLabelBits } from "../../model/cluster/edge-labels.ts";
 import { checkAlwaysReachable } from "../analysis/liveness.ts";
@@ -20,7 +20,8 @@ interface Search {
 const noStepsReason = "no member ever takes a step";
 
 /**
- * Returns why an invariant that a complete search did not violate is vacuous, or null if it was exercised.
+ * Checks an invariant for vacuity after a complete search found no violation. Returns the reason
+ * why it is vacuous, or null if the search exercised it.
  *
  * @param relevantStates - The number of states that satisfied the property's `relevant` predicate.
  */
@@ -36,7 +37,10 @@ export function findInvariantVacuity(
     : "no reachable state exercises it";
 }
 
-/** Withdraws the bounds and "holds" verdicts that the graph does not support. Violations are kept. */
+/**
+ * Downgrades worst cases and "holds" verdicts to vacuous or unknown if the state graph does not
+ * justify them. Violations are not changed.
+ */
 export function withholdVacuousProgress(
   progress: ProgressFindings,
   search: Search,
@@ -110,7 +114,10 @@ function hasTimelock({ graph }: ClusterSearchResult): boolean {
   return checkAlwaysReachable(graph, canTick, { excludedLabels: 0 }).kind === "violated";
 }
 
-/** Returns the caveats for a model in which a budget, not a clock, limits the timer expiries. */
+/**
+ * Returns the notes to print if timer expirations are limited by a budget instead of being driven
+ * by clocks. Returns an empty list for any other model.
+ */
 export function listTimeoutBudgetCaveats({
   scenario: { budgets },
   searchConfig,

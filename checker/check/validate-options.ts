@@ -10,8 +10,8 @@ import { UsageError } from "../usage-error.ts";
  * Creates a validator for an object with the given fields and no others. The schema is compiled on
  * first use.
  *
- * @param label - Names the object in error messages.
- * @param formatName - Spells a field name in error messages.
+ * @param label - The name of the object in error messages.
+ * @param formatName - Formats a field name for error messages.
  * @returns A function that throws `UsageError`, or returns its argument without undefined fields.
  */
 export function createOptionsValidator(
