@@ -42,8 +42,9 @@ const standardStreams: OutputStreams = {
 };
 
 /**
- * Writes to standard output. If that is a file, Node's stream would ignore a partial write, such as
- * on a full disk. So we write to the descriptor until all bytes are written or a write fails.
+ * Writes to standard output. If it is redirected to a file, Node's stream ignores partial writes,
+ * which occur when the disk is full. In that case, we write to the file descriptor directly until
+ * all bytes are written or a write fails.
  */
 function print(text: string): void {
   const stdout: Writable = process.stdout;
@@ -58,7 +59,7 @@ function print(text: string): void {
   }
 }
 
-/** Omits the defaults false and [] from an option's help text. */
+/** Returns an option's help text. The default value is omitted if it is false or an empty array. */
 function describeOption(option: Option): string {
   const defaultValue: unknown = option.defaultValue;
   const isTrivial =
@@ -66,7 +67,7 @@ function describeOption(option: Option): string {
   return isTrivial ? option.description : new Help().optionDescription(option);
 }
 
-/** The commands by heading, in the order of `--help`. */
+/** The commands, grouped by heading, in the order in which `--help` lists them. */
 const commandGroups = {
   "Main commands:": [
     addIncidentCommand,
@@ -103,7 +104,10 @@ function addJsonAlias(command: Command): void {
   command.on("option:json", () => command.setOptionValueWithSource("format", "json", "cli"));
 }
 
-/** Runs the command line and returns the exit code. A usage error is printed; any other error is thrown. */
+/**
+ * Runs the command line and returns the exit code. A usage error is printed; any other error is
+ * thrown.
+ */
 export async function runCli(
   args: readonly string[],
   { out, err } = standardStreams,
@@ -151,7 +155,10 @@ export async function runCli(
   }
 }
 
-/** The exit code of an internal error (EX_SOFTWARE), which is distinct from every verdict. */
+/**
+ * The exit code of an internal error (EX_SOFTWARE), which differs from the exit code of every
+ * verdict.
+ */
 const internalErrorExitCode = 70;
 
 function exitWithInternalError(error: unknown): void {
@@ -163,8 +170,8 @@ function exitWithInternalError(error: unknown): void {
 }
 
 /**
- * Handles output errors. A closed pipe (`quorate … | head`) is ignored, so the exit code is still
- * the verdict. Any other error exits with 2.
+ * Handles output errors. A closed pipe (`quorate … | head`) is ignored, so that the exit code still
+ * reflects the verdict. Any other error sets the exit code to 2.
  */
 function guardOutput(): void {
   process.stderr.on("error", () => undefined);

@@ -31,7 +31,7 @@ import { formatTerminalTable } from "../report/table.ts";
 import { UsageError, formatCommandHint, unwrapOrThrowUsageError } from "../usage-error.ts";
 
 export interface BugsCommandOptions {
-  /** A variant, by name or file, to test against every known bug. */
+  /** The name or file of a variant to test for the known bugs. */
   readonly variant?: string;
   readonly out?: string;
   readonly format: "text" | "json";
@@ -45,9 +45,15 @@ export interface KnownBugResult {
   readonly isFix?: boolean;
   readonly result: PropertyResult;
   readonly summary: CheckConfigurationSummary;
-  /** The worst-case ticks to a stable leader, or null if unbounded or not computed. */
+  /**
+   * The worst-case number of ticks until a leader is stable, or null if it is unbounded or was not
+   * computed.
+   */
   readonly ticks: number | null;
-  /** The most informative trace: a lasso if there is one, or the worst case under the fix. */
+  /**
+   * The trace to show in the report: the counterexample if the property is violated, and otherwise
+   * the execution with the longest recovery time. It is null if there is neither.
+   */
   readonly trace: Trace | null;
   readonly explorations: readonly SearchStatistics[];
 }
@@ -55,8 +61,9 @@ export interface KnownBugResult {
 const maxSeconds = 120;
 
 /**
- * Runs `bugs`. Returns 0 if every bug is reproduced and every fix verified, or if the variant has
- * none of the bugs; 1 if not; 3 if a search was incomplete.
+ * Runs `quorate bugs` and returns the exit code. It is 0 if every bug is reproduced and every fix
+ * is verified or, with `--variant`, if the variant has none of the bugs. It is 1 for an unexpected
+ * verdict, and 3 if a search was incomplete.
  */
 export async function runBugsCommand(
   name: string | undefined,
@@ -99,7 +106,7 @@ function findKnownBug(name: string): KnownBug {
 
 const fixedVariantName = ({ name }: KnownBug): string => `${name}+fix`;
 
-/** Returns the rules with the bug, then those with the fix, if there is one. */
+/** Returns the variant that has the bug, followed by the fixed variant if the bug has a fix. */
 export function buildBuggyAndFixedVariants(bug: KnownBug): readonly RaftVariant[] {
   const rules = { ...resolveVariant(bug.extends).rules, ...bug.rules };
   const withBug = {
@@ -136,7 +143,10 @@ function buildBugSetup(
   });
 }
 
-/** Checks a known bug's property, and also looks for a lasso and the recovery time. */
+/**
+ * Checks a known bug's property on a variant. For a liveness property or a worst case, also
+ * searches for a livelock and computes the worst-case recovery time.
+ */
 export async function checkKnownBug(
   bug: KnownBug,
   variant: RaftVariant,
@@ -257,7 +267,10 @@ const buildReport = (bugResults: readonly KnownBugResult[]): CheckReport => ({
   explorations: bugResults.flatMap(({ explorations }) => explorations),
 });
 
-/** Computes the exit code. A bug that has no fix does not count against a user's variant. */
+/**
+ * Computes the exit code. For a custom variant, a bug that has no known fix is not treated as a
+ * failure.
+ */
 function computeExitCode(bugResults: readonly KnownBugResult[], isCustomVariant: boolean): number {
   const isExpected = (result: KnownBugResult): boolean =>
     isCustomVariant
@@ -342,7 +355,10 @@ function formatBugTable(bugResults: readonly KnownBugResult[]): readonly string[
   return [formatTerminalTable({ head: ["known bug", "with the bug", "with the fix"], rows })];
 }
 
-/** Lists the scenarios in which a user's variant fails, with their fixes, and names the others. */
+/**
+ * Formats the results for a custom variant. Each bug that the variant has is listed with its fix,
+ * and the remaining bugs are listed by name only.
+ */
 function formatVariantResults(
   bugResults: readonly KnownBugResult[],
   { name }: RaftVariant,
@@ -383,7 +399,7 @@ const livenessOutcomes: Readonly<
   EventuallyCaughtUp: { violated: "a member never catches up", holds: "every member catches up" },
 };
 
-/** Summarizes a result in a few words. */
+/** Returns a short description of a result for a table cell. */
 function summarizeResult({ result, ticks }: KnownBugResult): string {
   const { verdict, property, worst, depth, reason } = result;
   if (verdict === "vacuous") return "vacuous: the property is not exercised";

@@ -31,14 +31,15 @@ export interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
   readonly maxEntries?: number;
   readonly jobs?: number;
   readonly expect: readonly string[];
-  /** The directory for traces; false saves none. */
+  /** The directory in which to save traces, or false to disable saving them. */
   readonly out?: string | false;
   readonly format: "text" | "json" | "junit" | "github";
-  /** Also prints the statistics and bound hits of each search. */
+  /** Whether to print every invariant, every counterexample and the statistics of each search. */
   readonly verbose: boolean;
   readonly quiet: boolean;
 }
 
+/** Runs `quorate check` on the named variants, prints the report, and returns the exit code. */
 export async function runCheckCommand(
   names: readonly string[],
   options: CheckCommandOptions,
@@ -88,7 +89,9 @@ export async function runCheckCommand(
   return computeCheckExitCode(report.results);
 }
 
-/** Returns the number of worker threads to use; with 0, all searches run in the main thread. */
+/**
+ * Returns the number of worker threads to use, or 0 if all searches should run on the main thread.
+ */
 function countWorkers(
   checks: readonly PlannedCheck[],
   { jobs, maxStates = Infinity }: CheckCommandOptions,
@@ -100,7 +103,10 @@ function countWorkers(
   return isSmall ? 0 : availableParallelism();
 }
 
-/** Checks one variant and saves its counterexamples. An explicit `--out` also saves worst-case executions. */
+/**
+ * Checks one variant and saves its counterexamples. If `--out` is given, worst-case executions are
+ * saved too.
+ */
 async function checkVariant(
   check: PlannedCheck,
   options: CheckCommandOptions,
@@ -142,7 +148,10 @@ function buildReport(
   };
 }
 
-/** Announces a violation while the search for the other properties continues. */
+/**
+ * Creates a callback that reports a violation immediately, while the search continues for the other
+ * properties.
+ */
 function createViolationReporter(
   name: string,
   { properties }: RequestedProperties,

@@ -46,7 +46,10 @@ interface Network {
   readonly options: ModelOptions;
 }
 
-/** Timed networks have far more states, so they are limited to one read and a short timeout. */
+/**
+ * The options for the networks on which ticks are counted. These networks have far more states, so
+ * they are limited to one read and a short election timeout.
+ */
 const timedOptions = { scenario: "reads", electionTick: 3, reads: 1, readRetries: 0 } as const;
 
 const networks: readonly Network[] = [
@@ -60,7 +63,8 @@ const networks: readonly Network[] = [
 ];
 
 /**
- * Checks quorum and lease reads of each variant. Returns 1 for a stale read and 3 if incomplete.
+ * Checks the quorum reads and lease reads of each variant. Returns the exit code: 1 if a stale read
+ * is possible, 3 if any verdict is unknown or vacuous, and 0 otherwise.
  */
 export async function runCompareReadsCommand(
   names: readonly string[],

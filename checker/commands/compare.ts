@@ -35,7 +35,7 @@ import { formatMarkdownTable, wrapText } from "../../traces/util/format.ts";
 import type { ComparisonRowGroup } from "../report/table.ts";
 import { terminalColors, getTerminalWidth } from "../report/terminal.ts";
 
-/** These options take several values, and each value gets its own rows. */
+/** The options that accept several values. Each value produces a separate set of rows. */
 interface MultiValueOptions {
   readonly electionTick?: readonly number[];
   readonly network?: readonly NonNullable<ModelOptions["network"]>[];
@@ -46,7 +46,7 @@ interface MultiValueOptions {
 
 export interface CompareCommandOptions
   extends Omit<ModelOptions, keyof MultiValueOptions>, SearchLimitOptions, MultiValueOptions {
-  /** Restricts the comparison to one property; see compare-reads.ts. */
+  /** The single property to compare, if any. See compare-reads.ts. */
   readonly property?: string;
   readonly out?: string;
   readonly format: "text" | "json" | "md";
@@ -77,7 +77,10 @@ export async function runCompareCommand(
 
 const defaultVariants = ["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3.5"];
 
-/** In a scenario that replaces a member, each of these orders gets a row, unless `--changes` selects one. */
+/**
+ * The sequences of membership changes to compare in a scenario that replaces a member. Each
+ * produces a row, unless `--changes` specifies a sequence.
+ */
 const replacementOrders = [
   ["remove", "add"],
   ["add", "remove"],
@@ -120,7 +123,8 @@ interface FinishedRow {
 }
 
 /**
- * Runs the jobs and prints rows in job order. As text, each table is printed once it is complete.
+ * Runs the jobs and prints their rows in job order. In text format, each table is printed as soon
+ * as all of its rows are complete.
  */
 async function runComparison(
   jobs: readonly AnalysisJob[],
@@ -148,8 +152,8 @@ async function runComparison(
         for (const line of formatTextTables(finishedRows(unprinted.shift() ?? []))) out(line);
       }
     };
-    // Start each group's last job first. Of the default variants, the last and the first take
-    // longest, so they should not be left until the end.
+    // Start the last job of each group first. Among the default variants, the first and the last
+    // take the longest, and starting them early reduces the total time.
     const ordered = groupByNetwork(jobs).flatMap((subset) => [
       ...subset.slice(-1),
       ...subset.slice(0, -1),
@@ -171,7 +175,10 @@ async function runComparison(
   return comparison;
 }
 
-/** Runs the progress search and the safety search of each row as separate jobs, so that they can run in parallel. */
+/**
+ * Runs the progress search (liveness and worst cases) and the safety search of each row as separate
+ * jobs, so that they can run in parallel.
+ */
 async function runRowJobs(
   jobs: readonly AnalysisJob[],
   execute: JobExecutor,
@@ -213,8 +220,8 @@ async function runRowJobs(
 }
 
 /**
- * Lists the searches that make up a row. A variant module gets a single job, so that its searches
- * share the transitions that have already been computed and audited.
+ * Lists the searches that make up a row. A variant module is checked in a single job, so that its
+ * searches share the transitions that have already been computed and audited.
  */
 const listSearchesOfRow = ({ setup }: AnalysisJob): readonly string[] =>
   setup.variant.rules.module === undefined ? ["progress", "safety"] : ["compare"];
@@ -224,7 +231,9 @@ interface TimedResult {
   readonly elapsedMs: number;
 }
 
-/** A search that reached a limit. The same search on a more permissive network would reach it too. */
+/**
+ * A search that reached a limit. The same search on a more permissive network would reach it too.
+ */
 interface IncompleteSearch {
   readonly search: AnalysisJob;
   readonly result: SweepJobResult;
@@ -239,7 +248,10 @@ const isIncomplete = (result: SweepJobResult): boolean =>
 const isResourceLimit = (stopReason: string | null): boolean =>
   stopReason === "states" || stopReason === "time" || stopReason === "memory";
 
-/** Tests whether two jobs differ only in that the first has a network at least as strict. */
+/**
+ * Tests whether two jobs are identical except for their networks, and the second job's network
+ * allows every execution of the first job's network.
+ */
 function isStricter({ setup: strict }: AnalysisJob, { setup: permissive }: AnalysisJob): boolean {
   const [a, b] = [strict.searchConfig.network, permissive.searchConfig.network];
   const { delay, order, loss, dup } = b;
@@ -320,7 +332,10 @@ const formatMarkdownGroup = (group: ComparisonRowGroup): string =>
     "```",
   ].join("\n");
 
-/** Names a row by its variant, and by whatever else distinguishes it within its table. */
+/**
+ * Returns the label of a row: its variant, plus any settings that distinguish it from the other
+ * rows of its table.
+ */
 function labelRow(
   { variant, electionTick, steps }: VariantComparisonRow,
   { rows }: ComparisonRowGroup,

@@ -21,7 +21,10 @@ interface Counts {
   readonly differences: number;
 }
 
-/** Prints the first mismatch of each trace, then the totals. Returns 1 on any mismatch, else 0. */
+/**
+ * Prints the first mismatch of each trace, then the totals. Returns exit code 1 if there is a
+ * mismatch, and 0 otherwise.
+ */
 export async function runConformCommand(
   paths: readonly string[],
   out: (line: string) => void,
@@ -40,7 +43,10 @@ const addCounts = (a: Counts, b: Counts): Counts => ({
   differences: a.differences + b.differences,
 });
 
-/** Replays one file. After a trace's first mismatch, its remaining actions are only counted. */
+/**
+ * Replays one file. After a trace's first mismatch, its remaining actions are counted but not
+ * replayed.
+ */
 async function conformFile(file: string, out: (line: string) => void): Promise<Counts> {
   let trace: { readonly header: RecordingHeader; readonly replay: RecordingReplayer } | null = null;
   let [traces, actions, differences] = [0, 0, 0];

@@ -20,12 +20,18 @@ interface StaleReadDrillOptions {
 
 export interface StaleReadDrillResult {
   readonly text: string;
-  /** 1 if a read was stale, 3 if no write succeeded in any run (inconclusive), otherwise 0. */
+  /**
+   * The exit code: 1 if a read was stale, 3 if the drill was inconclusive because no write
+   * succeeded, and 0 otherwise.
+   */
   readonly exitCode: number;
   readonly histories: readonly (readonly ClientHistoryEntry[])[];
 }
 
-/** Runs the fault on one cluster at a time, because it is sensitive to timing. */
+/**
+ * Tries to trigger a stale read on `runs` clusters and summarizes the results. The clusters run
+ * sequentially, because the bug is sensitive to timing.
+ */
 export async function runStaleReadDrill(
   program: EtcdBinary,
   setting: EtcdServerSettings,
@@ -47,7 +53,10 @@ export async function runStaleReadDrill(
   return summarizeStaleReadDrill(program.version, setting.preVote, histories);
 }
 
-/** Reports how many of the runs' client histories contain a stale read, and shows the first. */
+/**
+ * Reports how many of the runs' client histories contain a stale read, and includes the first such
+ * history.
+ */
 export function summarizeStaleReadDrill(
   version: string,
   preVote: boolean,

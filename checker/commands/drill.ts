@@ -1,4 +1,4 @@
-/** `quorate drill`: injects faults into real servers and compares them with the model. */
+/** `quorate drill`: injects faults into real servers and compares their behavior with the model. */
 
 import { spawnSync } from "node:child_process";
 import { accessSync, constants, copyFileSync, writeFileSync } from "node:fs";
@@ -50,7 +50,7 @@ export interface DrillCommandOptions {
   readonly preVote: Switch;
   readonly tickAdvance: Switch;
   readonly logger: "zap" | "capnslog";
-  /** Runs client reads and writes throughout the drill. */
+  /** Whether to run client reads and writes throughout the drill. */
   readonly clients: boolean;
   readonly out?: string;
   readonly format: "text" | "json" | "md";
@@ -58,7 +58,8 @@ export interface DrillCommandOptions {
 }
 
 /**
- * Runs `drill`. Returns 0 if servers and model agree, 1 if not, and 3 if stopped or inconclusive.
+ * Runs `quorate drill` and returns the exit code: 0 if the servers agree with the model, 1 if they
+ * do not, and 3 if the drill was inconclusive.
  *
  * @throws UsageError if the drill cannot run.
  */
@@ -163,13 +164,17 @@ async function probeNamespaces(): Promise<string | null> {
   }
 }
 
+/**
+ * Returns the combinations of server settings under which to run a fault. Throws `UsageError` if
+ * the etcd version does not support a requested setting.
+ */
 export function listDrillServerSettings(
   options: Pick<
     DrillCommandOptions,
     "clients" | "heartbeatMs" | "electionMs" | "preVote" | "tickAdvance" | "logger"
   >,
   program: EtcdBinary,
-  { recovery: ends }: DrillFault,
+  { recovery }: DrillFault,
 ): readonly EtcdServerSettings[] {
   const { heartbeatMs, electionMs } = options;
   const isOld = isOlderThanEtcd34(program);
@@ -188,7 +193,7 @@ export function listDrillServerSettings(
   const values = (choice: Switch): readonly boolean[] =>
     choice === "both" ? [false, true] : [choice === "on"];
   // Tick advance matters only for a member that restarts.
-  const hasOneTickAdvance = isOld || (ends !== "restarts" && options.tickAdvance === "both");
+  const hasOneTickAdvance = isOld || (recovery !== "restarts" && options.tickAdvance === "both");
   return values(isOld ? "off" : options.preVote).flatMap((preVote) =>
     values(hasOneTickAdvance ? "on" : options.tickAdvance)
       .toReversed()
@@ -201,7 +206,8 @@ export function listDrillServerSettings(
 }
 
 /**
- * Runs the servers first and the model afterwards, so that they do not compete for the processor.
+ * Runs the tasks and returns one report row for each. The model's predictions are computed after
+ * the servers have stopped, so that the two do not compete for the CPU.
  */
 async function runDrillRows(
   tasks: readonly (DrillFaultAndSettings & { readonly name: DrillFaultName })[],
@@ -254,7 +260,9 @@ async function runDrillRows(
   });
 }
 
-/** Runs a drill and stops its servers however the process ends. */
+/**
+ * Runs a drill and shuts down its clusters when it finishes, throws, or is interrupted by a signal.
+ */
 async function withClusterCleanup<Result>(
   runDrill: (started: Set<DrillCluster>) => Promise<Result>,
 ): Promise<Result> {
@@ -312,6 +320,10 @@ function withWriteErrors(write: () => void): void {
   }
 }
 
+/**
+ * Throws `UsageError` if etcd would reject the timer settings, or if checking them in the model
+ * would take too long.
+ */
 export function validateDrillTiming(heartbeatMs: number, electionMs: number): void {
   const reject = (problem: string): never => {
     throw new UsageError(`--election-ms ${electionMs}: ${problem}`);

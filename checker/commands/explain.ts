@@ -28,22 +28,23 @@ import { followStdinLogs } from "./follow.ts";
 
 export interface ExplainCommandOptions {
   readonly format: "text" | "md" | "json" | "html";
-  /** Add the timeline, the evidence and the model's odds. */
+  /** Whether to include the timeline, the evidence and the model's recovery time estimates. */
   readonly full?: boolean;
   readonly member: readonly string[];
   /** The version to assume for members whose logs do not state it. */
   readonly etcdVersion?: string;
   /**
-   * Whether to compute the model's predictions. By default, the effect of the advice is predicted,
-   * and the odds of each episode are added only with `full`.
+   * Whether to compute the model's predictions. By default, the effect of the recommended settings
+   * is predicted, and the recovery times of each episode (a period of elections in the logs) are
+   * estimated only if `full` is set.
    */
   readonly model?: boolean;
   readonly quiet: boolean;
 }
 
 /**
- * Runs `explain`. Returns 0 on success, 1 for a safety violation, and 3 if the diagnosis is
- * incomplete.
+ * Runs `quorate explain` and returns the exit code: 0 on success, 1 if the logs show a safety
+ * violation, and 3 if the diagnosis is incomplete.
  *
  * @throws UsageError if the logs are unreadable.
  */
@@ -53,16 +54,16 @@ export async function runExplainCommand(
   out: (text: string) => void,
 ): Promise<number> {
   const progress = createProgressReporter(options.quiet);
-  const history = await historyFrom(
+  const history = await readHistory(
     paths.length === 0 && isPiped() ? ["-"] : paths,
     options,
     progress,
   );
   const { model, full = false } = options;
-  const isGainAsked = model !== false;
+  const predictsEffect = model !== false;
   const explanation = explainHistoryWithOdds(
     history,
-    { gain: isGainAsked, episodes: model ?? full },
+    { gain: predictsEffect, episodes: model ?? full },
     progress,
   );
   progress.done();
@@ -71,20 +72,21 @@ export async function runExplainCommand(
       out(JSON.stringify(explanation, null, 1));
       break;
     case "html":
-      out(await htmlOf(history, explanation));
+      out(await renderHtml(history, explanation));
       break;
     case "md":
       out(renderExplanationMarkdown(explanation));
       break;
     case "text":
       out(
-        (options.full === true ? renderFullDiagnosis(explanation) : shortLines(explanation)).join(
-          "\n",
-        ),
+        (options.full === true
+          ? renderFullDiagnosis(explanation)
+          : renderSummary(explanation)
+        ).join("\n"),
       );
       break;
   }
-  return exitCodeOf(explanation);
+  return computeExitCode(explanation);
 }
 
 /** Tests whether standard input is a pipe or a file. */
@@ -97,137 +99,154 @@ function isPiped(): boolean {
   }
 }
 
-/** Reads the given logs, or this machine's own if no path is given. */
-async function historyFrom(
+/** Reads the given logs, or searches this machine for logs if no path is given. */
+async function readHistory(
   paths: readonly string[],
   options: ExplainCommandOptions,
   progress: ProgressReporter,
 ): Promise<LogHistory> {
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const version = options.etcdVersion;
-  const reading = {
+  const readOptions = {
     members,
     ...(version === undefined ? {} : { version }),
     onRead: createReadProgress(progress),
   };
-  if (paths.length === 0) return await ownHistory(reading, progress);
+  if (paths.length === 0) return await readLocalHistory(readOptions, progress);
   if (!paths.includes("-"))
-    return unwrapOrThrowUsageError(await readHistoryFromFiles(paths, reading));
+    return unwrapOrThrowUsageError(await readHistoryFromFiles(paths, readOptions));
   return await runInterruptibleSearch(options, async (context, signal) => {
     const { source, onStart } = followStdinLogs(context.progress.print, signal);
     const sources = paths.map((path) => (path === "-" ? source : path));
-    return unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { ...reading, onStart }));
+    return unwrapOrThrowUsageError(
+      await readHistoryFromFiles(sources, { ...readOptions, onStart }),
+    );
   });
 }
 
-const msWithoutProgress = 1000;
-const msBetweenShows = 100;
+const progressDelayMs = 1000;
+const progressIntervalMs = 100;
 
 /** Creates a callback that shows the progress of a long read. */
-function createReadProgress(progress: ProgressReporter): (bytes: number, all: number) => void {
-  let nextMs = performance.now() + msWithoutProgress;
-  return (bytes, all) => {
+function createReadProgress(progress: ProgressReporter): (bytes: number, total: number) => void {
+  let nextMs = performance.now() + progressDelayMs;
+  return (bytes, total) => {
     if (!process.stderr.isTTY || performance.now() < nextMs) return;
-    nextMs = performance.now() + msBetweenShows;
+    nextMs = performance.now() + progressIntervalMs;
     progress.note(
-      `Reading logs: ${Math.floor((100 * bytes) / Math.max(1, all))} % of ${Math.ceil(all / 1e6)} MB`,
+      `Reading logs: ${Math.floor((100 * bytes) / Math.max(1, total))} % of ${Math.ceil(total / 1e6)} MB`,
     );
   };
 }
 
-async function ownHistory(
-  reading: LogFileReadOptions,
+async function readLocalHistory(
+  readOptions: LogFileReadOptions,
   progress: ProgressReporter,
 ): Promise<LogHistory> {
-  const refusals: string[] = [];
+  const errors: string[] = [];
   for (const { place, sources } of discoverLocalLogs()) {
-    const read = await readHistoryFromFiles(sources, reading);
+    const read = await readHistoryFromFiles(sources, readOptions);
     if (read.ok) {
       progress.print(`Read ${place}.`);
       return read.value;
     }
-    refusals.push(read.error);
+    errors.push(read.error);
   }
-  const [refusal] = refusals;
-  const asRoot = process.getuid?.() === 0 ? "" : " Run it as root (sudo), or";
+  const [firstError] = errors;
+  const sudoHint = process.getuid?.() === 0 ? "" : " Run it as root (sudo), or";
   throw new UsageError(
-    (refusal === undefined
+    (firstError === undefined
       ? "no etcd logs were found on this machine."
-      : `no logs of etcd on this machine: ${refusal}`) +
-      `${asRoot === "" ? " Give" : `${asRoot} give`} a file or a folder, or pipe them in: ` +
+      : `no logs of etcd on this machine: ${firstError}`) +
+      `${sudoHint === "" ? " Give" : `${sudoHint} give`} a file or a folder, or pipe them in: ` +
       "kubectl logs -n kube-system etcd-NODE | quorate explain",
   );
 }
 
 /** The maximum width of the summary, even on a wider terminal. */
-const widest = 100;
+const maxSummaryWidth = 100;
 
-const shortLines = (explanation: Explanation): readonly string[] =>
-  renderDiagnosisSummary(explanation, Math.min(getTerminalWidth(), widest), terminalColors.bold);
+const renderSummary = (explanation: Explanation): readonly string[] =>
+  renderDiagnosisSummary(
+    explanation,
+    Math.min(getTerminalWidth(), maxSummaryWidth),
+    terminalColors.bold,
+  );
 
 /**
- * Which predictions to compute: `gain` is the effect of the recommended settings, and `episodes`
- * the odds of each episode in the logs, which take longer to compute.
+ * Selects the predictions that the model computes for an explanation.
  */
-interface ModelUse {
+interface PredictionOptions {
+  /** Whether to predict the effect of the recommended settings. */
   readonly gain: boolean;
+  /**
+   * Whether to estimate the recovery times of each period of elections in the logs, which is
+   * slower.
+   */
   readonly episodes: boolean;
 }
 
 /** Explains a history and adds the model's predictions. */
 export const explainHistoryWithOdds = (
   history: LogHistory,
-  { gain, episodes }: ModelUse,
+  { gain, episodes }: PredictionOptions,
   progress: ProgressReporter,
 ): Explanation =>
   explainHistory(history, {
     // Predict the effect only for three members, because five take ten times as long.
     effectModel: gain
-      ? (query) => (query.members === 3 ? oddsFor(query, gainStatesMax) : null)
+      ? (query) => (query.members === 3 ? estimateRecoveryTime(query, maxStatesForEffect) : null)
       : null,
     remedyModel: episodes ? createRejoinModel(progress) : null,
   });
 
 /** Renders the HTML report. The renderer is loaded on demand. */
-async function htmlOf(history: LogHistory, explanation: Explanation): Promise<string> {
+async function renderHtml(history: LogHistory, explanation: Explanation): Promise<string> {
   const { renderExplanationPage } = await import("../../traces/viewer/page.tsx");
   return (await renderExplanationPage(history, explanation)).trimEnd();
 }
 
-function exitCodeOf({ checks, complete }: Explanation): number {
+function computeExitCode({ checks, complete }: Explanation): number {
   if (checks.some(({ holds }) => !holds)) return 1;
   return complete ? 0 : 3;
 }
 
-/** Creates a memoized model, because episodes repeat the same queries. */
+/**
+ * Creates a recovery time estimator. It is memoized, because the same query often recurs within one
+ * log.
+ */
 function createRejoinModel(progress: ProgressReporter): RejoinRecoveryTimeEstimator {
-  const known = new Map<string, RecoveryTimeEstimate | null>();
+  const cache = new Map<string, RecoveryTimeEstimate | null>();
   return (query) => {
     const key = JSON.stringify(query);
-    const before = known.get(key);
-    if (before !== undefined) return before;
+    const cached = cache.get(key);
+    if (cached !== undefined) return cached;
     progress.note(`computing recovery times for ${query.variant}`);
-    const odds = oddsFor(query);
-    known.set(key, odds);
+    const odds = estimateRecoveryTime(query);
+    cache.set(key, odds);
     return odds;
   };
 }
 
-/** Above these limits, computing the odds takes too long. */
-const electionTickMax = 20;
-const statesOfFive = 2_000;
 /**
- * The state limit per tick order for predicting the effect of the advice. It keeps a prediction for
- * three members under two CPU seconds.
+ * The longest election timeout, in ticks, for which recovery times are estimated. Longer timeouts
+ * take too long to analyze.
  */
-const gainStatesMax = 900;
+const maxElectionTick = 20;
+/** The state limit of each Markov chain for a five-member cluster. */
+const maxStatesForFiveMembers = 2_000;
+/**
+ * The state limit of each Markov chain when predicting the effect of the recommended settings. It
+ * keeps a prediction for three members under two seconds of CPU time.
+ */
+const maxStatesForEffect = 900;
 
-function oddsFor(
+function estimateRecoveryTime(
   query: RejoinRecoveryTimeQuery,
-  maxStates = query.members === 5 ? statesOfFive : undefined,
+  maxStates = query.members === 5 ? maxStatesForFiveMembers : undefined,
 ): RecoveryTimeEstimate | null {
   const { variant, scenario, members, electionTick, tickMs, outageMs } = query;
-  if (electionTick < 2 || electionTick > electionTickMax) return null;
+  if (electionTick < 2 || electionTick > maxElectionTick) return null;
   const setup = buildModelSetup(variant, { scenario, members, electionTick, tickMs });
   const atLeast = outageMs === null ? [] : [outageMs / 1000];
   const odds = computeOdds(setup, { atLeast, maxStates });

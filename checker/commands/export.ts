@@ -1,4 +1,7 @@
-/** `quorate export` converts a trace to another format, and `quorate replay` verifies it against the model. */
+/**
+ * `quorate export` converts a trace to another format, and `quorate replay` verifies it against the
+ * model.
+ */
 
 import type { Trace } from "../../traces/schema/documents.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
@@ -13,9 +16,9 @@ import { traceExporters } from "./exporters.ts";
 import { resolveVariant } from "../check/setup.ts";
 
 /**
- * Converts a trace to one of `exportFormats`.
+ * Verifies a trace and converts it to one of the formats in {@link traceExporters}.
  *
- * @throws UsageError if the trace does not replay.
+ * @throws UsageError if the format is unknown or the trace does not replay.
  */
 export async function verifyAndExportTrace(
   trace: Trace,
@@ -37,13 +40,16 @@ export async function verifyAndExportTrace(
 }
 
 export interface ReplayCommandOptions {
-  /** The file of the user's own property, if the trace is about one. */
+  /** The file that defines the trace's property, if it is a user-defined property. */
   readonly property?: string;
   /** The variant module with which the trace was recorded. */
   readonly variant?: string;
 }
 
-/** Replays a trace and rechecks its property. Returns 0 if the model confirms the trace, else 1. */
+/**
+ * Replays a trace and rechecks its property. Returns exit code 0 if the trace is valid in the
+ * model, and 1 otherwise.
+ */
 export async function runReplayCommand(
   path: string,
   out: (text: string) => void,

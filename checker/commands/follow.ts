@@ -1,4 +1,6 @@
-/** Reads standard input while it is still being written, and reports each change of the diagnosis. */
+/**
+ * Reads standard input while it is still being written, and reports each change of the diagnosis.
+ */
 
 import { addAbortSignal } from "node:stream";
 
@@ -12,8 +14,8 @@ export interface LiveLogSource {
 }
 
 /**
- * The delay before the first update. Input that ends sooner is treated as a complete log, and gets
- * only the final diagnosis.
+ * The delay before the first update. Input that ends sooner is treated as a complete log, so only
+ * its final diagnosis is printed.
  */
 const firstUpdateMs = 3000;
 const updateIntervalMs = 250;

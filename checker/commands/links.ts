@@ -33,11 +33,20 @@ import { assertNotVariantModule } from "../modules/load.ts";
 
 export interface LinksCommandOptions {
   readonly members: number;
-  /** Defaults to etcd's 10 for three members, and to 5 for five members, which have far more states. */
+  /**
+   * The election timeout in ticks. Defaults to 10 (as in etcd) for three members, and to 5 for five
+   * members, whose state space is much larger.
+   */
   readonly electionTick?: number;
-  /** Restricts the analysis to one pattern, in the syntax of `check --broken`. */
+  /**
+   * The single pattern of broken links to analyze, in the syntax of `check --broken`. By default,
+   * all patterns are analyzed.
+   */
   readonly broken?: readonly string[];
-  /** Includes one-way cuts. This is supported for three members only. */
+  /**
+   * Whether to include links that are broken in only one direction. This is supported for three
+   * members only.
+   */
   readonly oneWay: boolean;
   readonly maxStates: number;
   readonly quiet: boolean;
@@ -46,15 +55,17 @@ export interface LinksCommandOptions {
 
 const defaultElectionTick: Readonly<Record<number, number>> = { 3: 10, 5: 5 };
 /**
- * The longest election timeout for each cluster size. The analysis packs all timers into one
- * number, which a longer timeout would overflow.
+ * The longest election timeout for each cluster size. The analysis packs all timers into a single
+ * number, which would overflow with a longer timeout.
  */
 const maxElectionTick: Readonly<Record<number, number>> = { 3: 50, 5: 7 };
 
-/** The member that leads initially in the leader-crash scenario (scenarios.ts). */
+/** The ID of the initial leader in the leader-crash scenario (see scenarios.ts). */
 const leader = 3;
 
-/** Prints the table, and returns exit code 3 if a search was incomplete or interrupted, otherwise 0. */
+/**
+ * Prints the table, and returns exit code 3 if a search was incomplete or interrupted, otherwise 0.
+ */
 export async function runLinksCommand(
   names: readonly string[],
   options: LinksCommandOptions,
@@ -136,7 +147,10 @@ function validateSizes(members: number, electionTick: number, oneWay: boolean): 
   if (oneWay && members !== 3) throw new UsageError("--one-way requires --members 3.");
 }
 
-/** Broken links between members, by number: `1--2` both ways, `1->2` one way. */
+/**
+ * A set of broken links between members, which are identified by number. `1--2` is broken in both
+ * directions, and `1->2` in one direction.
+ */
 type Pattern = readonly string[];
 
 /** Lists the patterns up to permutation of followers, with the fewest cut links first. */
@@ -144,12 +158,12 @@ function listPatterns(members: number, oneWay: boolean): readonly Pattern[] {
   const numbers = Array.from({ length: members }, (_, i) => i + 1);
   const followers = numbers.filter((number) => number !== leader);
   const pairs = numbers.flatMap((number) =>
-    numbers.slice(number).map((other) => [number, other] as const),
+    numbers.slice(number).map((second) => [number, second] as const),
   );
   const all = pairs.reduce<readonly Pattern[]>(
-    (patterns, [first, other]) => {
-      const oneWays = oneWay ? [[`${first}->${other}`], [`${other}->${first}`]] : [];
-      const choices = [[], [`${first}--${other}`], ...oneWays];
+    (patterns, [first, second]) => {
+      const oneWays = oneWay ? [[`${first}->${second}`], [`${second}->${first}`]] : [];
+      const choices = [[], [`${first}--${second}`], ...oneWays];
       return patterns.flatMap((links) => choices.map((broken) => [...links, ...broken]));
     },
     [[]],
@@ -281,13 +295,16 @@ function formatLinksTable(table: BrokenLinksReport, isMarkdown: boolean): readon
   ];
 }
 
-/** With more patterns than this, those that do not disrupt the leader are counted instead of listed. */
+/**
+ * The maximum number of patterns to list in full. If there are more, the patterns that do not
+ * disrupt the leader are only counted.
+ */
 const maxListedPatterns = 40;
 
-/** Lists the cut links or, for five members, the working links if there are fewer of those. */
+/** Lists the cut links or, for five members, the working links if that list is shorter. */
 function describeLinks(broken: readonly string[], members: number): string {
   const names = defaultMemberIdentities(members).map(({ name }) => name);
-  const all = names.flatMap((name, i) => names.slice(i + 1).map((other) => `${name}--${other}`));
+  const all = names.flatMap((name, i) => names.slice(i + 1).map((second) => `${name}--${second}`));
   const working = all.filter((link) => !broken.includes(link));
   if (broken.length === 0) return "none";
   if (members === 3 || broken.length <= all.length / 2) return broken.join(", ");

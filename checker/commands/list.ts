@@ -14,7 +14,7 @@ import { traceExporters } from "./exporters.ts";
 
 /** Variants that differ from an etcd release only in its options, such as etcd-3.1.4+prevote. */
 const combinations = etcdVariants.filter(({ name }) => name.includes("+"));
-const switches = ["termNormalization", "por", "symmetry", "abstraction"];
+const reductionFlags = ["termNormalization", "por", "symmetry", "abstraction"];
 
 const topics = {
   variants: [
@@ -45,7 +45,7 @@ const topics = {
         "sync (the default): every message arrives before the next tick of any member; async: unbounded delay",
     },
     ...Object.entries(searchOptionDescriptions).map(([name, description]) =>
-      switches.includes(name)
+      reductionFlags.includes(name)
         ? {
             name: `--no-${toFlagName(name)}`,
             description: `switch off a reduction (${description})`,

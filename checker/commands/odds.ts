@@ -20,14 +20,20 @@ import type { ModelSetup } from "../check/setup.ts";
 import { describeAssumptions } from "../report/assumptions.ts";
 
 export interface OddsCommandOptions extends ModelOptions {
-  /** The durations, in seconds, whose tail probability to print. */
+  /**
+   * The durations, in seconds, for which to print the probability that recovery takes at least that
+   * long.
+   */
   readonly atLeast: readonly number[];
-  /** The state limit for each tick order. */
+  /**
+   * The maximum number of states in each Markov chain. There is one chain for each order in which
+   * the members can tick.
+   */
   readonly maxStates?: number;
   readonly format: "text" | "json";
 }
 
-/** Prints the odds, and returns exit code 0 if they are exact and 3 otherwise. */
+/** Prints the distribution, and returns exit code 0 if it is exact and 3 otherwise. */
 export function runOddsCommand(
   variant: string,
   options: OddsCommandOptions,
@@ -97,7 +103,10 @@ function describeModelAndLinks(setup: ModelSetup): string {
 
 const maxHistogramRows = 14;
 const barWidth = 48;
-/** The histogram ends once less than this probability remains. */
+/**
+ * The histogram's last row combines the tail of the distribution, starting where less than this
+ * probability remains.
+ */
 const histogramTailProbability = 0.004;
 
 /** Draws a histogram in which each row covers one tick or a range of ticks. */

@@ -58,7 +58,8 @@ export function parseDurationSeconds(text: string): number {
 }
 
 /**
- * Creates a parser for durations such as 300ms or 1.5s. As in etcd, a bare number is milliseconds.
+ * Creates a parser for durations such as 300ms or 1.5s. As in etcd, a bare number is in
+ * milliseconds.
  */
 export const createMillisecondsParser =
   (minimum: number) =>
@@ -133,7 +134,7 @@ export const createFormatOption = (
     .choices(names)
     .default(names[0]);
 
-/** How a command prints its output and reports its exit code. */
+/** The callbacks through which a command prints its output and reports its exit code. */
 export interface CommandContext {
   readonly out: (text: string) => void;
   readonly setExitCode: (code: number) => void;
@@ -169,7 +170,10 @@ export const addModelOptions = (command: Command): Command =>
       .option("--loss <n>", searchOptionDescriptions.loss, parseCount),
   );
 
-/** Like `addModelOptions`, but the options that a comparison can vary accept several values. */
+/**
+ * Adds the same options as {@link addModelOptions}, except that the options that `compare` can vary
+ * accept several values.
+ */
 export const addMultiValueModelOptions = (command: Command): Command =>
   addFaultOptions(
     addInitialStateOptions(command)
@@ -258,8 +262,8 @@ const addFaultOptions = (command: Command): Command => {
 };
 
 /**
- * Adds the flags that switch reductions on or off. They are hidden from `--help`, because each
- * reduction is on by default wherever it is sound; `quorate list reductions` documents them.
+ * Adds the flags that enable or disable reductions. They are hidden from `--help`, because each
+ * reduction is enabled by default wherever it is sound. `quorate list reductions` documents them.
  */
 function addReductionOptions(command: Command): Command {
   command.addOption(new Option("--timeouts <when>").choices(["lazy", "eager"]).hideHelp());

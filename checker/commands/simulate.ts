@@ -57,7 +57,8 @@ export interface SimulateCommandOptions extends ModelOptions {
 /**
  * Runs random walks until the first unexpected violation.
  *
- * @returns 1 for an unexpected violation; 3 if interrupted, or if an expected violation was not found; otherwise 0.
+ * @returns 1 for an unexpected violation; 3 if interrupted, or if an expected violation was not
+ *   found; otherwise 0.
  */
 export async function runSimulateCommand(
   name: string,
@@ -168,11 +169,17 @@ export async function runSimulateCommand(
   return code === 0 && simulation.stopReason === "interrupted" ? 3 : code;
 }
 
-/** Tests whether a result is worth printing: it is a violation or has an expected verdict. */
+/**
+ * Tests whether a result should be printed, which is the case if it is a violation or was named in
+ * `--expect`.
+ */
 const isReported = ({ verdict, expected }: SimulatedPropertyResult): boolean =>
   verdict === "violated" || expected !== undefined;
 
-/** Safety must hold under every fault, so every fault is unlimited unless the user bounds it. */
+/**
+ * The default options of a simulation. Safety must hold under any fault, so every fault budget is
+ * unlimited unless the user sets it.
+ */
 const simulationDefaults: ModelOptions = {
   ...createUniformBudgets(unlimitedBudget),
   network: "async",

@@ -64,7 +64,10 @@ export async function runWorkerCommand({
   );
 }
 
-/** Returns a signal that the first SIGINT or SIGTERM aborts. A second one ends the process. */
+/**
+ * Returns a signal that is aborted on the first SIGINT or SIGTERM. Sending the same signal again
+ * terminates the process.
+ */
 function createShutdownSignal(): AbortSignal {
   const abort = new AbortController();
   for (const name of ["SIGINT", "SIGTERM"] as const) process.once(name, () => abort.abort());
@@ -72,8 +75,9 @@ function createShutdownSignal(): AbortSignal {
 }
 
 /**
- * Runs `sweep`. Returns the exit code: 2 if a job failed with a usage error, else 1 for a
- * violation, else 3 for a missing or unknown result, else 0.
+ * Runs `quorate sweep` and returns the exit code. In order of precedence, it is 2 if a job failed
+ * with a usage error, 1 if a property is violated, 3 if a result is missing or unknown, and 0
+ * otherwise.
  */
 export async function runSweepCommand(
   path: string,
@@ -183,7 +187,10 @@ function isUndecided(result: SweepJobResult): boolean {
   }
 }
 
-/** Lists the parameters whose values differ between cells. */
+/**
+ * Lists the parameters whose values differ between the cells of a sweep. A cell is one combination
+ * of parameter values.
+ */
 function listVariedParameters({ cells }: SweepReport): (keyof SweepCell["parameters"])[] {
   const names = uniq(
     cells.flatMap(({ parameters }) => Object.keys(parameters)),
@@ -191,7 +198,10 @@ function listVariedParameters({ cells }: SweepReport): (keyof SweepCell["paramet
   return names.filter((name) => new Set(cells.map(({ parameters }) => parameters[name])).size > 1);
 }
 
-/** Formats the networks, bounds and faults of the cells. A cell is named by its varied parameters. */
+/**
+ * Formats the networks, bounds and faults of the cells. Each cell is labeled with the values of the
+ * parameters that vary.
+ */
 function formatSweepBounds(report: SweepReport): string[] {
   const varied = listVariedParameters(report);
   const entries = report.cells.flatMap(({ parameters, result }) => {

@@ -1,4 +1,8 @@
-/** `quorate validate`: checks whether logs conform to a variant. */
+/**
+ * `quorate validate`: checks whether logs conform to a variant. With `--out`, it also splits the
+ * logs into episodes (periods of elections, see validate/episodes.ts) and searches for a trace that
+ * reproduces each episode.
+ */
 
 import { existsSync, readdirSync } from "node:fs";
 
@@ -30,9 +34,12 @@ export interface ValidateCommandOptions {
   readonly electionTick?: number;
   readonly maxSeconds: number;
   readonly format: "text" | "json";
-  /** The directory for matching traces. Without it, only each member's own log is checked. */
+  /**
+   * The directory for matching traces. If it is omitted, each member's log is only checked in
+   * isolation.
+   */
   readonly out?: string;
-  /** In milliseconds. */
+  /** The heartbeat interval in milliseconds. */
   readonly heartbeatInterval?: number;
   /** The maximum number of states to search for each episode. */
   readonly maxStates?: number;
@@ -97,7 +104,10 @@ export async function runValidateCommand(
   return exitCode;
 }
 
-/** Reproduces each episode, and saves and reports its trace before it starts on the next. */
+/**
+ * Searches for a trace of each episode. Each trace is saved and reported before the next search
+ * starts.
+ */
 async function writeMatchingTraces(
   history: LogHistory,
   episodes: readonly LogEpisode[],
@@ -143,8 +153,8 @@ async function writeMatchingTraces(
 }
 
 /**
- * Returns a note about the election lines outside every episode, which no trace covers, or null if
- * there are none.
+ * Returns a note about the election log lines that belong to no episode and are therefore not
+ * covered by any trace. Returns null if there are none.
  */
 function describeSkippedLines(history: LogHistory, episodes: readonly LogEpisode[]): string | null {
   const skipped = listLinesOutsideEpisodes(history, episodes);
@@ -156,7 +166,10 @@ function describeSkippedLines(history: LogHistory, episodes: readonly LogEpisode
   );
 }
 
-/** Names the traces in the directory that could be mistaken for results of this run, if any. */
+/**
+ * Returns a note about traces from an earlier run in the output directory, which could be mistaken
+ * for results of this run. Returns null if there are none.
+ */
 function describeStaleTraces(
   directory: string,
   matches: readonly EpisodeMatchSummary[],
@@ -171,7 +184,11 @@ function describeStaleTraces(
   return `${directory} also contains results of an earlier run: ${stale.join(", ")}`;
 }
 
-/** Takes each timer setting from the options, the startup lines, an estimate or etcd's default. */
+/**
+ * Determines the heartbeat interval and the election timeout. Each is taken from the first
+ * available source: the options, the startup lines in the logs, an estimate from the logs, or
+ * etcd's default.
+ */
 function resolveTimers(
   history: LogHistory,
   options: ValidateCommandOptions,

@@ -37,9 +37,11 @@ export interface Etcd314IncidentAnalysis {
   readonly reproduction: EpisodeReproduction;
   /** The results for etcd 3.1.4, starting just after the partitioned member has rebooted. */
   readonly withoutPreVote: CheckResultWithRecoveryOdds;
-  /** The same version and state, with PreVote enabled. */
+  /** The results for the same version and initial state, with PreVote enabled. */
   readonly withPreVote: CheckResultWithRecoveryOdds;
-  /** The results for etcd 3.4 (the first with --pre-vote), starting before the partition. */
+  /**
+   * The results for etcd 3.4 (the first release with --pre-vote), starting before the partition.
+   */
   readonly prevention: CheckResultWithTraces;
 }
 
@@ -50,7 +52,10 @@ const progressProperties = [
   "TimeToStableLeader",
 ];
 
-/** Reproduces the incident's log, and checks its rejoin without and with PreVote. */
+/**
+ * Finds a trace that reproduces the incident's log, and checks the model of the member's rejoin
+ * both without and with PreVote.
+ */
 export async function reproduceAndCheckRejoinIncident(
   history: LogHistory,
   context: SearchContext,
@@ -62,7 +67,8 @@ export async function reproduceAndCheckRejoinIncident(
   const [episode] = splitIntoEpisodes(history);
   if (episode === undefined) throw new Error("the incident's log contains no rejoin");
 
-  // The largest search runs on a second core while this thread does the rest.
+  // Run the safety search, which is the largest, on a worker thread while this thread runs the
+  // others.
   const thread = createJobThread({ memoryFraction: 0.5 });
   signal.addEventListener("abort", thread.interrupt, { once: true });
   try {
@@ -79,12 +85,13 @@ export async function reproduceAndCheckRejoinIncident(
       context,
     );
     const prevention = await checkPrevention(context);
-    const { result: answer, error: failed } = await safety;
-    if (answer?.format !== "quorate-report") throw new Error(`the safety search failed: ${failed}`);
+    const { result: safetyReport, error } = await safety;
+    if (safetyReport?.format !== "quorate-report")
+      throw new Error(`the safety search failed: ${error}`);
     const withoutPreVote = {
       ...progress,
-      results: [...answer.results, ...progress.results],
-      explorations: [...answer.explorations, ...progress.explorations],
+      results: [...safetyReport.results, ...progress.results],
+      explorations: [...safetyReport.explorations, ...progress.explorations],
     };
     return {
       episode,

@@ -24,6 +24,9 @@ import type {
 
 export type Etcd314IncidentSummary = Omit<IncidentReport, "history" | "explanation">;
 
+/**
+ * Builds the summary of the analysis: the root cause, the verdict table, the bounds and the fix.
+ */
 export function summarizeEtcd314Incident(
   analysis: Etcd314IncidentAnalysis,
 ): Etcd314IncidentSummary {
