@@ -1,4 +1,6 @@
-/** Describes what a check assumed, so that no report shows a verdict without its bounds. */
+/**
+ * Describes the assumptions and bounds of a check, which every report prints next to its verdicts.
+ */
 
 import { groupBy, uniq } from "es-toolkit";
 
@@ -17,7 +19,7 @@ import { createUnreducedStateMachine } from "../check/concretize.ts";
 import { createModelCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 
-/** A budget of this size is never exhausted by a simulation, and is printed as unlimited. */
+/** A fault budget so large that no simulation exhausts it. Reports print it as unlimited. */
 export const unlimitedBudget = 1_000_000;
 
 const budgetNouns: Readonly<
@@ -38,7 +40,10 @@ const budgetNouns: Readonly<
 
 const fairness = "every running member ticks; every message that is not lost arrives";
 
-/** Records the model that was checked, and whether its searches visited every state within the bounds. */
+/**
+ * Summarizes the model that was checked, and whether its searches visited every state within the
+ * bounds.
+ */
 export function buildCheckConfigurationSummary(
   setup: ModelSetup,
   requested: RequestedProperties,
@@ -66,7 +71,7 @@ export function buildCheckConfigurationSummary(
   };
 }
 
-/** Names the faults and client requests that the budgets allow but that no execution contains. */
+/** Lists the faults and client requests that the budgets allow but that no execution contains. */
 function listUnspentBudgets(
   setup: ModelSetup,
   explorations: readonly SearchStatistics[],
@@ -287,7 +292,7 @@ export interface LabeledAssumptions {
   readonly fields: Readonly<Record<string, string>>;
 }
 
-/** Returns the bounds and faults of a table entry, by the label under which they are printed. */
+/** Returns the bounds and faults of a table entry, keyed by their labels in the report. */
 export const describeBoundsAndFaults = ({
   bounds,
   faults,
@@ -299,14 +304,14 @@ export const describeBoundsAndFaults = ({
 });
 
 /**
- * Formats the assumptions below a table. If the entries disagree on a field, each of its values is
- * printed with the labels of the entries that have it.
+ * Formats the assumptions that are printed below a table. If a field differs between entries, each
+ * distinct value is printed with the labels of the entries to which it applies.
  */
 export function formatTableAssumptions(entries: readonly LabeledAssumptions[]): string[] {
   const names = uniq(entries.flatMap(({ fields }) => Object.keys(fields)));
   return names.flatMap((name) => {
-    const having = entries.filter(({ fields }) => name in fields);
-    const groups = Object.entries(groupBy(having, ({ fields }) => fields[name]!));
+    const entriesWithField = entries.filter(({ fields }) => name in fields);
+    const groups = Object.entries(groupBy(entriesWithField, ({ fields }) => fields[name]!));
     return groups.flatMap(([text, group], i) => {
       const title = i === 0 ? name : "";
       if (groups.length === 1) return text === "" ? [] : formatField(title, text);

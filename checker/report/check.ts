@@ -1,4 +1,7 @@
-/** Formats the text report of `quorate check`: assumptions, verdicts, counterexamples and search statistics. */
+/**
+ * Formats the text report of `quorate check`: assumptions, verdicts, counterexamples and search
+ * statistics.
+ */
 
 import { join } from "node:path";
 
@@ -30,9 +33,12 @@ export interface CheckReportSection {
 }
 
 export interface CheckReportTextOptions {
-  /** The directory that the results' file names are relative to; null if nothing was saved. */
+  /**
+   * The directory that contains the saved traces, or null if none were saved. File names in the
+   * results are relative to it.
+   */
   readonly directory: string | null;
-  /** Lists every invariant, every counterexample and each search's statistics. */
+  /** Whether to list every invariant, every counterexample and the statistics of each search. */
   readonly verbose: boolean;
 }
 
@@ -77,13 +83,18 @@ function formatSection(section: CheckReportSection, verbose: boolean): (readonly
   ];
 }
 
-/** Counterexamples of one kind usually show the same bug, so only the shortest of each kind is printed. */
+/**
+ * Returns the shortest trace of each kind (finite counterexample, lasso or worst-case witness).
+ * Traces of the same kind usually show the same bug.
+ */
 function selectCounterexamples(traces: readonly Trace[]): Trace[] {
   const sorted = traces.toSorted((a, b) => a.steps.length - b.steps.length);
   return sorted.filter((trace) => trace === sorted.find(({ kind }) => kind === trace.kind));
 }
 
-/** Merges the rows of safety invariants that are not violated and have the same verdict and notes. */
+/**
+ * Merges the rows of safety invariants that are not violated and have the same verdict and notes.
+ */
 function collapseSafety(results: readonly PropertyResult[]): readonly PropertyResult[] {
   const safety = results.filter(isSafetyResult);
   if (safety.length < safetyProperties.length) return results;
@@ -193,8 +204,8 @@ function formatStatistics(
 }
 
 /**
- * Notes that a liveness verdict applies only to the network model that was checked, and suggests
- * another to check.
+ * Returns a note that a liveness verdict applies only to the network model that was checked, with a
+ * suggestion for another network model to check.
  */
 function formatNetworkNote({
   summary,
@@ -227,7 +238,10 @@ function formatNetworkNote({
   return [];
 }
 
-/** Reminds the reader, next to the overall result, that safety was checked only in the scenario. */
+/**
+ * Returns a warning for each variant whose safety could not be verified on any network. The
+ * warnings are printed next to the overall result.
+ */
 function formatUnverified(sections: readonly CheckReportSection[]): string[] {
   return sections
     .filter(({ summary, results }) => summary.method === "term-by-term" && results.length === 0)

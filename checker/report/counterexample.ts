@@ -24,13 +24,18 @@ interface Row {
   readonly step: number;
   readonly time: string;
   readonly text: string;
-  /** The members after the event. */
+  /** The state of each member after the event. */
   readonly members: MemberStatesByName;
-  /** Whether to print unchanged members too. */
+  /**
+   * Whether the row is a heading, which shows the state of every member even if it is unchanged.
+   */
   readonly isHeading?: true;
 }
 
-/** Returns the lines of the table. A lasso's cycle is shown once, although the trace holds it twice. */
+/**
+ * Returns the lines of the table. A lasso's cycle is shown once, although the trace contains two
+ * iterations.
+ */
 export function formatCounterexample(trace: Trace): string[] {
   const timeline = buildTraceTimeline(trace);
   // With unsynchronized clocks there is no common time, so rows are numbered by step.
@@ -63,23 +68,23 @@ function listEvents(timeline: ExecutionTimeline, isTimed: boolean, includesLogs:
       isTimed && first.timeMs !== null ? (first.timeMs / 1000).toFixed(1) : `${first.index + 1}`;
     rows.push({ step: first.index, time, text, members: last.after });
   };
-  for (const passage of summarizeTimeline({ ...timeline, loop: null })) {
-    const steps = timeline.steps.slice(passage.firstStep, passage.lastStep + 1);
+  for (const segment of summarizeTimeline({ ...timeline, loop: null })) {
+    const steps = timeline.steps.slice(segment.firstStep, segment.lastStep + 1);
     const [first, last] = [steps[0], steps.at(-1)];
     if (first === undefined || last === undefined) continue;
-    if (passage.kind === "event") {
+    if (segment.kind === "event") {
       const details = steps.flatMap((timelineStep) =>
         describeSilentEffects(timelineStep, includesLogs),
       );
-      const passageEvents = steps.flatMap((timelineStep) => timelineStep.events);
+      const segmentEvents = steps.flatMap((timelineStep) => timelineStep.events);
       const clauses = [
-        ...new Set(passageEvents.flatMap((fact) => abbreviateEvent(fact, passageEvents) ?? [])),
+        ...new Set(segmentEvents.flatMap((event) => abbreviateEvent(event, segmentEvents) ?? [])),
         ...details,
       ];
       addRow(
         first,
         last,
-        clauses.length > 0 ? clauses.join("; ") : withoutPeriod(passage.description),
+        clauses.length > 0 ? clauses.join("; ") : withoutPeriod(segment.description),
       );
       continue;
     }
@@ -92,18 +97,19 @@ function listEvents(timeline: ExecutionTimeline, isTimed: boolean, includesLogs:
 }
 
 /**
- * Describes an event briefly, without the terms that the table's columns show. Identical responses of several
- * members yield the same text. Returns null if another event of the same row implies this one.
+ * Returns a short description of an event, or null if another event in the same row implies it.
+ * Terms are omitted because the table's columns show them. Identical vote responses from several
+ * members produce the same text, so that the caller can deduplicate them.
  */
 function abbreviateEvent(
-  fact: TimelineEvent,
+  event: TimelineEvent,
   groupEvents: readonly TimelineEvent[],
 ): string | null {
-  const { member } = fact;
+  const { member } = event;
   const has = (name: string, ...kinds: readonly TimelineEvent["kind"][]): boolean =>
     groupEvents.some((other) => other.member === name && kinds.includes(other.kind));
-  if ("candidate" in fact) {
-    const { kind, candidate, hasStaleLog: isBehind } = fact;
+  if ("candidate" in event) {
+    const { kind, candidate, hasStaleLog: isBehind } = event;
     if (has(candidate, "elected")) return null;
     const sameResponses = groupEvents.filter(
       (other) =>
@@ -122,17 +128,17 @@ function abbreviateEvent(
     };
     return subject + responses[kind];
   }
-  if (fact.kind === "campaign") return `${member} campaigns`;
-  if (fact.kind === "preCampaign") return `${member} requests pre-votes`;
-  if (fact.kind === "elected") {
+  if (event.kind === "campaign") return `${member} campaigns`;
+  if (event.kind === "preCampaign") return `${member} requests pre-votes`;
+  if (event.kind === "elected") {
     const subject = has(member, "campaign") ? "" : `${member} is `;
-    return `${subject}elected by ${fact.voters?.join(", ") || "its own vote"}`;
+    return `${subject}elected by ${event.voters?.join(", ") || "its own vote"}`;
   }
-  if (fact.kind === "deposed" && fact.by !== null)
-    return `${member} steps down (${fact.by.type} from ${fact.by.from})`;
-  if (fact.kind === "falseLead") return `${member} wrongly treats ${fact.lead} as leader`;
-  if (fact.kind === "follows" || fact.kind === "violated") return null;
-  return withoutPeriod(summarizeEvents([fact]));
+  if (event.kind === "deposed" && event.by !== null)
+    return `${member} steps down (${event.by.type} from ${event.by.from})`;
+  if (event.kind === "falseLead") return `${member} wrongly treats ${event.lead} as leader`;
+  if (event.kind === "follows" || event.kind === "violated") return null;
+  return withoutPeriod(summarizeEvents([event]));
 }
 
 /** Describes the effects of a step that etcd does not log, such as a lost message or a commit. */
@@ -145,7 +151,7 @@ function describeSilentEffects(timelineStep: TimelineStep, includesLogs: boolean
   }
   const [before, after] = [timelineStep.before.get(member), timelineStep.after.get(member)];
   if (!includesLogs || before === undefined || after === undefined) return details;
-  if (before.log !== after.log && !events.some((fact) => fact.kind === "elected")) {
+  if (before.log !== after.log && !events.some((event) => event.kind === "elected")) {
     details.push(`${member}'s log now ends at index ${after.index}, term ${after.logTerm}`);
   }
   if (before.commit !== after.commit) details.push(`${member} sets commit to ${after.commit}`);
@@ -154,7 +160,9 @@ function describeSilentEffects(timelineStep: TimelineStep, includesLogs: boolean
 
 const withoutPeriod = (sentence: string): string => sentence.replace(/\.$/, "");
 
-/** Keeps one iteration of the cycle, rotated to begin with an event, and adds a heading before it. */
+/**
+ * Keeps one iteration of the cycle, rotated to begin with an event, and adds a heading before it.
+ */
 function markCycle({ loop, steps }: ExecutionTimeline, events: readonly Row[]): readonly Row[] {
   if (loop === null) return events;
   const start =

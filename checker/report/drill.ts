@@ -1,4 +1,8 @@
-/** Formats the report of a drill: the verdict, then the measurements beside the predictions. */
+/**
+ * Formats the report of `quorate drill`, which injects faults into real etcd servers. The report
+ * states whether the servers agree with the model, and then compares the measurements with the
+ * model's predictions.
+ */
 
 import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import type {
@@ -97,7 +101,10 @@ function describeExcludedRuns(row: DrillConfigurationResult): readonly string[] 
 
 const idleAdvice = "Run it again while the machine is idle.";
 
-/** Summarizes each kind of client read. */
+/**
+ * Summarizes the client operations, including the number of stale linearizable and serializable
+ * reads.
+ */
 function formatClientResults({
   fault,
   variant,
@@ -117,8 +124,7 @@ function formatClientResults({
   return lines.map((line) => `${fault}, ${variant}: ${line}.`);
 }
 
-/* Compares the times of many runs with the model's distribution. */
-
+/** Compares the measured recovery times with the distribution that the model predicts. */
 function formatDistributionComparison(row: DrillConfigurationResult): readonly string[] {
   const { fault, variant, model } = row;
   const { runs } = selectComparableDrillRuns(row);
@@ -145,7 +151,7 @@ function formatDistributionComparison(row: DrillConfigurationResult): readonly s
   ];
 }
 
-/** The quantiles of the model's distribution that get a row. */
+/** The quantiles of the model's distribution that are shown in the table. */
 const tabulatedQuantiles = [0.25, 0.5, 0.75, 0.9, 0.99];
 
 function buildMeasurementTable(
@@ -194,7 +200,10 @@ function buildMeasurementTable(
 const average = (numbers: readonly number[]): number =>
   numbers.reduce((sum, number) => sum + number, 0) / Math.max(1, numbers.length);
 
-/** Describes how likely the longest measured time is in this many runs. */
+/**
+ * Describes the probability, according to the model, that a run takes at least as long as the
+ * longest measured run.
+ */
 function describeLongestRun({ distribution }: RecoveryTimeOdds, ticks: readonly number[]): string {
   const tail = distribution.reduce(
     (sum, [tickCount, probability]) => (tickCount >= (ticks.at(-1) ?? 0) ? sum + probability : sum),
@@ -203,13 +212,16 @@ function describeLongestRun({ distribution }: RecoveryTimeOdds, ticks: readonly 
   return tail === 0 ? "never" : `1 in ${Math.round(1 / tail)} takes at least as long`;
 }
 
-/* With few runs or without odds, the table shows means, followed by the model's predictions in parentheses. */
-
 function formatBound(limit: number | "unbounded" | null): string {
   if (limit === null) return "unknown";
   return limit === "unbounded" ? "unbounded" : limit === 0 ? "none" : `at most ${limit}`;
 }
 
+/**
+ * Builds a table of the measured means, each followed by the model's prediction in parentheses. The
+ * text report uses it when there are too few runs to compare distributions, or no predicted
+ * distribution.
+ */
 export function buildDrillTable(rows: readonly DrillConfigurationResult[]): TextTable {
   const cells = rows.map((row): Readonly<Record<string, string>> => {
     const { fault, variant, runs, model } = row;

@@ -77,7 +77,11 @@ export const combineVerdicts = (results: readonly Pick<PropertyResult, "verdict"
 export const isInconclusiveVerdict = (verdict: Verdict): boolean =>
   verdict === "unknown" || verdict === "vacuous";
 
-/** Returns 0 if all results are as expected, 3 if the unexpected ones are inconclusive or all are vacuous, else 1. */
+/**
+ * Returns the exit code of a check. It is 0 if every verdict is as expected, and 1 if an unexpected
+ * verdict is "holds" or "violated". It is 3 if all unexpected verdicts are inconclusive, or if
+ * every property is vacuous and none has an explicit expectation.
+ */
 export function computeCheckExitCode(results: readonly PropertyResult[]): 0 | 1 | 3 {
   const unexpected = results.filter((result) => !hasExpectedVerdict(result));
   if (unexpected.length > 0)

@@ -28,8 +28,8 @@ function formatTestCase(result: PropertyResult): readonly string[] {
 }
 
 /**
- * XML 1.0 forbids some characters even when escaped, so they are replaced. Line endings are escaped because
- * parsers would otherwise normalize them to spaces in attributes.
+ * Escapes text for XML. Characters that XML 1.0 forbids even when escaped are replaced with "?".
+ * Line endings are escaped because parsers would otherwise normalize them to spaces in attributes.
  */
 const escapeXml = (text: string): string =>
   text

@@ -14,7 +14,7 @@ export interface TextTable {
 
 const columnGap = "  ";
 
-/** Formats a table with aligned columns, and coloured verdicts on a terminal. */
+/** Formats a table with aligned columns, coloring the verdicts if the output is a terminal. */
 export function formatTerminalTable({ head, rows }: TextTable): string {
   const widths = head.map((title, i) =>
     Math.max(title.length, ...rows.map((row) => row[i]?.length ?? 0)),
@@ -81,7 +81,7 @@ export const formatCsvTable = ({ head, rows }: TextTable): string =>
     )
     .join("\n");
 
-/* A comparison has one table for each scenario and network. */
+// Tables for `quorate compare`, which prints one table for each scenario and network.
 
 export interface ComparisonColumn {
   readonly title: string;
@@ -110,7 +110,10 @@ function secondsCell(row: VariantComparisonRow): string {
 
 const formatDecimal = (value: number | null): string => (value === null ? "–" : value.toFixed(2));
 
-/** Formats with two significant digits, so that a small probability is not shown as 0. */
+/**
+ * Formats a probability as a percentage with two significant digits, so that a small probability is
+ * not shown as 0.
+ */
 export function formatProbability(value: number | null): string {
   if (value === null) return "–";
   if (value === 0) return "0";
@@ -135,7 +138,9 @@ export const comparisonColumns: readonly ComparisonColumn[] = [
   },
 ];
 
-/** These columns apply only to a synchronous network. */
+/**
+ * The columns for the recovery time distribution, which is computed only for a synchronous network.
+ */
 export const oddsColumns: readonly ComparisonColumn[] = [
   { title: "recovery, mean (s)", cell: ({ meanSeconds }) => formatDecimal(meanSeconds) },
   { title: "recovery, p99 (s)", cell: ({ p99Seconds }) => formatDecimal(p99Seconds) },
@@ -145,7 +150,7 @@ export const oddsColumns: readonly ComparisonColumn[] = [
   },
 ];
 
-/** The columns for member replacement. */
+/** The additional columns for scenarios that replace a member. */
 const replacementColumns: readonly ComparisonColumn[] = [
   { title: "steps", cell: ({ steps = "" }) => steps },
   { title: "the cluster's leader", cell: leaderCell },
@@ -185,7 +190,10 @@ export function groupRowsByNetwork(
   }));
 }
 
-/** Builds the table for one network. The election timeout gets a column if it varies. */
+/**
+ * Builds the table for one network. It has a column for the election timeout only if the timeout
+ * differs between rows.
+ */
 export function buildComparisonTable(rows: readonly VariantComparisonRow[]): TextTable {
   const hasOdds = rows.some(({ meanSeconds }) => meanSeconds !== null);
   const variesTimeout = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
@@ -229,7 +237,7 @@ export function describeRowCaveats({
   return caveats;
 }
 
-/** Returns the bounds, faults and reductions of a row, by the label under which they are printed. */
+/** Returns the bounds, faults and reductions of a row, keyed by their labels in the report. */
 export function describeRowAssumptions({
   members,
   assumptions,

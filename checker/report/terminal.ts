@@ -5,8 +5,8 @@ import pc from "picocolors";
 const { stdout } = process;
 
 /**
- * Colors are enabled only on a terminal. This overrides picocolors' default, which would also color
- * redirected output whenever `CI` is set.
+ * The color functions, which are enabled only if standard output is a terminal. This overrides
+ * picocolors' default, which would also color redirected output whenever `CI` is set.
  */
 export const terminalColors = pc.createColors(stdout.isTTY === true && !process.env["NO_COLOR"]);
 
@@ -14,12 +14,13 @@ export const terminalColors = pc.createColors(stdout.isTTY === true && !process.
 export const getTerminalWidth = (): number => (stdout.isTTY === true && stdout.columns) || 80;
 
 /**
- * Replaces control characters with JSON escapes such as `\u001b`. Color sequences are kept, because only
- * quorate writes them: those in a log are removed when it is read.
+ * Replaces control characters with JSON escapes such as `\u001b`. ANSI color sequences are
+ * preserved. They can only come from quorate itself, because color sequences in log files are
+ * stripped during parsing.
  */
 export const escapeControlCharacters = (text: string): string =>
   text.replaceAll(
-    // eslint-disable-next-line no-control-regex -- these are the characters that are meant
+    // eslint-disable-next-line no-control-regex -- the pattern is intended to match control characters
     /\u001b\[[0-9;]*m|[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
     (found) => (found.length > 1 ? found : toUnicodeEscape(found)),
   );

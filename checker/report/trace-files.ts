@@ -10,23 +10,28 @@ import {
 } from "../../traces/schema/write.ts";
 import { UsageError } from "../usage-error.ts";
 
-/** Saves traces in one directory. A failed write does not throw, so that the command can print its results before it reports the error. */
+/**
+ * Saves traces in one directory. A failed write does not throw, so that the command can print its
+ * results before it reports the error.
+ */
 export class TraceFileSaver {
   /** The output directory, or null if nothing is saved. */
   readonly directory: string | null;
   #error: string | null = null;
 
-  /** @param out - The value of `--out`: false for `--no-out`, undefined for the default directory. */
+  /**
+   * @param out - The value of `--out`: false for `--no-out`, undefined for the default directory.
+   */
   constructor(out: string | false | undefined) {
     this.directory = out === false ? null : (out ?? "traces-out");
   }
 
-  /** Returns the name of the file within the directory, or null if it was not saved. */
+  /** Saves a trace as JSON. Returns the file name, or null if it was not saved. */
   saveJson(trace: Trace): string | null {
     return this.#save(formatTraceFileName(trace), serializeDocument(trace));
   }
 
-  /** Returns the name of the file within the directory, or null if it was not saved. */
+  /** Saves a trace as an HTML report. Returns the file name, or null if it was not saved. */
   async saveHtml(trace: Trace): Promise<string | null> {
     if (this.directory === null || this.#error !== null) return null;
     const { renderTracePage } = await import("../../traces/viewer/page.tsx");
@@ -35,7 +40,7 @@ export class TraceFileSaver {
     return this.#save(name.replace(/\.trace\.json$/, ".html"), html);
   }
 
-  /** @throws UsageError for the first file that could not be written. */
+  /** Throws a `UsageError` for the first failed write, if there was one. */
   throwIfFailed(): void {
     if (this.#error !== null) throw new UsageError(this.#error);
   }

@@ -38,7 +38,10 @@ import {
 export interface AnalysisJob {
   /** A hash of the setup, the limits and `analysis`. */
   readonly id: string;
-  /** "compare", "progress" (a comparison without safety), "odds", or comma-separated properties. */
+  /**
+   * The analysis to run: "compare", "progress" (a comparison without safety), "odds", or a
+   * comma-separated list of properties.
+   */
   readonly analysis: string;
   readonly setup: ModelSetup;
   readonly asyncSafety?: PlannedCheck["asyncSafety"];
@@ -182,11 +185,14 @@ export function cartesianProduct<Values extends Readonly<Record<string, readonly
 
 /** A job that belongs to a sweep plan. */
 interface SweepJob extends AnalysisJob {
-  /** The parameter values of this cell. */
+  /** The combination of parameter values, or "cell" of the plan's matrix, that the job runs. */
   readonly parameters: SweepParameters;
 }
 
-/** All jobs are created up front, so their number is limited to bound memory. */
+/**
+ * The maximum number of jobs in a plan. All jobs are created in advance, so this limit bounds
+ * memory use.
+ */
 const maxCells = 100_000;
 
 /**

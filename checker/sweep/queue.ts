@@ -25,7 +25,10 @@ interface QueueOptions {
 }
 
 const secondsPerDay = 24 * 60 * 60;
-/** Results are kept for a day, so that an interrupted sweep can resume. Failures expire sooner. */
+/**
+ * How long Redis keeps finished jobs. Results are kept for a day so that an interrupted sweep can
+ * resume, and failures for a minute.
+ */
 const retention = { removeOnComplete: { age: secondsPerDay }, removeOnFail: { age: 60 } };
 
 /** The maximum number of jobs that a sweep keeps in the queue. */
@@ -33,7 +36,8 @@ const maxQueuedJobs = 500;
 const pollIntervalMs = 250;
 
 /**
- * Creates an executor that uses the queue. It resubmits lost jobs, so it survives Redis restarts.
+ * Creates an executor that submits jobs to the Redis queue. It resubmits lost jobs, so it survives
+ * Redis restarts.
  */
 export const createRedisQueueExecutor =
   ({ url, sourceVersion, log }: QueueOptions): JobExecutor =>
@@ -43,8 +47,9 @@ export const createRedisQueueExecutor =
     logConnectionChanges(queue, log);
     let hasNoWorker = false;
     /**
-     * The jobs that this sweep has seen unfinished. The result of any other job was left by an
-     * earlier sweep, so that job is run again if it failed or was cut short.
+     * The jobs that this sweep has observed in an unfinished state. If a finished job is not in
+     * this set, its result comes from an earlier sweep, and the job is run again if it failed or
+     * stopped early.
      */
     const seenUnfinished = new Set<AnalysisJob>();
     const poll = async (waiting: readonly AnalysisJob[]): Promise<readonly AnalysisJob[]> => {
@@ -117,7 +122,9 @@ const listVariantNames = (result: SweepJobResult): readonly string[] => {
   return rows.map(({ variant }) => variant);
 };
 
-/** Runs queued jobs until `signal` is aborted. Unfinished jobs then go to other workers. */
+/**
+ * Runs queued jobs until `signal` is aborted. Unfinished jobs are then reassigned to other workers.
+ */
 export async function runRedisQueueWorker(
   { url, sourceVersion, log }: QueueOptions,
   threadCount: number,

@@ -1,4 +1,6 @@
-/** Caches job results on disk, one file each, so that a sweep runs only new jobs. */
+/**
+ * Caches job results on disk, in one file per job, so that a sweep does not repeat earlier jobs.
+ */
 
 import { createHash } from "node:crypto";
 import { readFileSync, readdirSync } from "node:fs";
@@ -12,9 +14,9 @@ import { writeFileAtomic } from "../../traces/schema/write.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 
 interface ResultCache {
-  /** Returns null if the result is missing or unreadable. */
+  /** Returns the cached result of a job, or null if it is missing or unreadable. */
   readonly get: (id: string) => SweepJobResult | null;
-  /** Stores a result, unless its search was stopped by time, memory or a signal. */
+  /** Stores a result, unless its search was stopped by a time limit, a memory limit or a signal. */
   readonly put: (id: string, result: SweepJobResult) => void;
 }
 
@@ -78,7 +80,7 @@ export function jobStopReasonOf(result: SweepJobResult): string | null {
   }
 }
 
-/** Serializes with sorted keys, so that equal values have equal hashes. */
+/** Serializes a value as JSON with sorted keys, so that equal values have equal hashes. */
 export const toCanonicalJson = (value: unknown): string =>
   JSON.stringify(value, (_key, inner: unknown) =>
     typeof inner !== "object" || inner === null || Array.isArray(inner)
@@ -92,7 +94,10 @@ const hashHexDigits = 24;
 export const computeContentHash = (text: string): string =>
   createHash("sha256").update(text).digest("hex").slice(0, hashHexDigits);
 
-/** The build sets this with esbuild's `define`. It is undefined when quorate runs from source. */
+/**
+ * The hash of the sources, which the build injects with esbuild's `define`. It is undefined when
+ * quorate runs from source.
+ */
 declare const QUORATE_RULES_VERSION: string | undefined;
 
 /**

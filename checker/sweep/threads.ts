@@ -13,11 +13,13 @@ import type { AnalysisJobOptions, AnalysisJob } from "./jobs.ts";
 export interface JobOutcome {
   readonly result: SweepJobResult | null;
   readonly error?: string;
-  /** Set if the job failed because of the user's input, such as a variant module that throws. */
+  /** Whether the job failed because of the user's input, such as a variant module that throws. */
   readonly isUsageError?: boolean;
 }
 
-/** Runs jobs. Resolves when all have an outcome, or soon after `signal` is aborted. */
+/**
+ * Runs jobs. The promise resolves when every job has an outcome, or soon after `signal` is aborted.
+ */
 export type JobExecutor = (
   jobs: Iterable<AnalysisJob>,
   onOutcome: (job: AnalysisJob, outcome: JobOutcome, elapsedMs: number) => void,
@@ -74,7 +76,10 @@ export const createThreadPoolExecutor =
   };
 
 interface JobThread {
-  /** Runs one job at a time. If the thread dies, the job fails and the next gets a new thread. */
+  /**
+   * Runs a job. Only one job may run at a time. If the thread dies, the job fails and a new thread
+   * is started for the next job.
+   */
   readonly run: (job: AnalysisJob) => Promise<JobOutcome>;
   /** Stops the current search, which returns a partial result. */
   readonly interrupt: () => void;
