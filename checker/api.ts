@@ -1,5 +1,6 @@
 /**
- * The public library interface. Its functions take and return plain data, and never print or write files.
+ * The public library interface. Its functions take and return plain data, and never print or write
+ * files.
  *
  * Options have the camelCase names of the command-line flags, and the same defaults. Invalid input,
  * including an unknown option, throws {@link UsageError}; any other error is a bug in quorate.
@@ -102,18 +103,25 @@ const toCatalogEntry = ({ name, description }: CatalogEntry): CatalogEntry => ({
   description,
 });
 
-/** The built-in variants and mutants. A release such as "etcd-3.4.41" is also a valid variant name. */
+/**
+ * The built-in variants and mutants. A release such as "etcd-3.4.41" is also a valid variant name.
+ */
 export const variants: readonly CatalogEntry[] = variantsAndMutants.map(toCatalogEntry);
-/** The built-in scenarios: an initial state, with the faults that may follow. */
+/** The built-in scenarios. Each defines an initial state and the faults that may occur from it. */
 export const scenarios: readonly CatalogEntry[] = namedScenarios.map(toCatalogEntry);
-/** The built-in properties. In a name, replace ":k" or ":t" with a number, as in "ElectionRounds:8". */
+/**
+ * The built-in properties. In a name, replace ":k" or ":t" with a number, as in "ElectionRounds:8".
+ */
 export const properties: readonly CatalogEntry[] = propertyCatalog.map(toCatalogEntry);
 /** The formats that {@link exportTrace} can produce. */
 export const exportFormats: readonly CatalogEntry[] = traceExporters.map(toCatalogEntry);
 
 /** The model to check: protocol rules, initial state, network, faults and bounds. */
 export interface ModelConfig extends ModelOptions {
-  /** Without a `scenario`, safety is also checked on any network, up to this log length. Default: 2. */
+  /**
+   * The maximum log length for the check of safety on any network, which runs only if no `scenario`
+   * is given. Default: 2.
+   */
   readonly maxEntries?: number;
   /** A name from {@link variants}, the path of a module or JSON file, or the contents of either. */
   readonly variant: string | VariantFile | VariantModule;
@@ -123,28 +131,41 @@ export interface ModelConfig extends ModelOptions {
 export interface SearchOptions {
   /** The maximum number of states in each search. */
   readonly maxStates?: number;
-  /** The maximum duration of the whole call. */
+  /** The maximum duration of the whole call, in seconds. */
   readonly maxSeconds?: number;
-  /** An `AbortSignal`. Aborting returns the results so far; it does not reject the promise. */
+  /**
+   * An `AbortSignal` that stops the search. When it is aborted, the promise resolves with the
+   * results found so far.
+   */
   readonly signal?: { readonly aborted: boolean };
   /** Receives the progress of the current search a few times per second. */
   readonly onProgress?: (progress: SearchProgress) => void;
 }
 
+/** The options of {@link check}. */
 export interface CheckOptions extends SearchOptions {
   /**
-   * Names from {@link properties}, the groups "safety" and "liveness", or your own properties.
-   * Default: "safety", "EventuallyStableLeader" and "ElectionRounds"; on the async network, only "safety".
+   * The properties to check: names from {@link properties}, the groups "safety" and "liveness", or
+   * custom properties. Defaults to "safety", "EventuallyStableLeader" and "ElectionRounds", or to
+   * "safety" alone on the asynchronous network.
    */
   readonly properties?: readonly (string | UserProperty)[];
 }
 
+/** The result of {@link check}. */
 export interface CheckResult {
-  /** The assumptions and bounds of each model that was checked. A verdict is valid only within them. */
+  /**
+   * The assumptions and bounds of each model that was checked. A verdict is valid only within them.
+   */
   readonly checks: readonly CheckConfigurationSummary[];
-  /** The verdicts, in the order in which the searches ran. A safety property has one per check. */
+  /**
+   * The verdicts, in the order in which the searches ran. A safety property has a separate verdict
+   * for each entry of `checks` that covers it.
+   */
   readonly results: readonly PropertyResult[];
-  /** Maps each property name to its counterexample, or to an execution that attains its worst case. */
+  /**
+   * Maps each property name to its counterexample, or to an execution that attains its worst case.
+   */
   readonly traces: Readonly<Record<string, Trace>>;
   /** The size of each search, and why it stopped. */
   readonly explorations: readonly SearchStatistics[];
@@ -167,12 +188,14 @@ const validateCheckOptions = createOptionsValidator("options", {
 });
 
 /**
- * Explores every execution of a model within its bounds and evaluates properties, like `quorate check`.
+ * Explores every execution of a model within its bounds and evaluates properties, like `quorate
+ * check`.
  *
  * @param config - The variant, and any options that differ from the defaults.
  * @param options - The properties to check, and limits on the search.
  * @returns The verdicts with their traces and bounds. A violation is a result, not an error.
- * @throws {@link UsageError} if an option is unknown, invalid or without effect, or a user property throws.
+ * @throws {@link UsageError} if an option is unknown, invalid or without effect, or a user property
+ *   throws.
  * @example
  * ```ts
  * const { results, traces } = await check(
@@ -207,7 +230,10 @@ export async function check(config: ModelConfig, options: CheckOptions = {}): Pr
   return { checks, results, traces, explorations };
 }
 
-/** Validates an inline variant like a file, even if it lacks the `format` field. */
+/**
+ * Resolves a variant that is given as a name, a path, a module or an object. An object is validated
+ * in the same way as a variant file.
+ */
 function toVariant(variant: ModelConfig["variant"]) {
   if (typeof variant === "string") return resolveVariant(variant);
   // Treat a bare step function or an imported namespace as a module too, so that the error message
@@ -235,14 +261,18 @@ function createContext({ signal, onProgress, ...limits }: SearchOptions): Search
   };
 }
 
+/** The configuration of {@link odds}. */
 export interface OddsConfig
   extends InitialStateOptions, Partial<FaultBudgets>, Pick<ModelConfig, "variant"> {
   /**
-   * For each of these durations, the probability that recovery takes at least that long is
-   * computed. Default: [13].
+   * The durations, in seconds, for which to compute the probability that recovery takes at least
+   * that long. Default: [13].
    */
   readonly atLeastSeconds?: readonly number[];
-  /** The maximum number of states for each tick order. */
+  /**
+   * The maximum number of states in each Markov chain. There is one chain for each order in which
+   * the members can tick.
+   */
   readonly maxStates?: number;
 }
 
@@ -258,7 +288,8 @@ const validateOddsConfig = createOptionsValidator(
 );
 
 /**
- * Computes the distribution of the time to a stable leader on the sync network, like `quorate odds`.
+ * Computes the distribution of the time to a stable leader on the sync network, like `quorate
+ * odds`.
  *
  * @param config - The variant, initial state and timing. All fault budgets must be 0.
  * @returns The distribution in ticks, with its mean, percentiles and assumptions.
@@ -276,6 +307,7 @@ export function odds(config: OddsConfig): RecoveryTimeOdds {
   });
 }
 
+/** The options of {@link parseLogs}. */
 export interface ParseLogsOptions {
   /** Member names that replace those found in the logs. */
   readonly members?: readonly MemberAlias[];
@@ -333,6 +365,7 @@ function requireHistory(history: Partial<LogHistory> | undefined): void {
     throw new UsageError("history: expected the awaited result of parseLogs().");
 }
 
+/** The options of {@link explain}. */
 export interface ExplainOptions {
   /** Whether to run the model to estimate the effect of each recommended setting. Default: true. */
   readonly model?: boolean;
@@ -345,7 +378,8 @@ const validateExplainOptions = createOptionsValidator("options", { model: { type
  *
  * @param history - The result of {@link parseLogs}.
  * @param options - Whether to include the model's estimates.
- * @returns The cluster's status, the cause and the recommended actions, with the log lines as evidence.
+ * @returns The cluster's status, the cause and the recommended actions, with the log lines as
+ *   evidence.
  * @throws {@link UsageError} if an argument is invalid.
  * @example
  * ```ts
@@ -364,12 +398,13 @@ export async function explain(
   );
 }
 
+/** The options of {@link validate}. */
 export interface ValidateOptions {
   /** A variant name or file. Default: "auto", which selects it from the version in the logs. */
   readonly variant?: string;
   /** The election timeout in ticks, if the logs do not state it. */
   readonly electionTick?: number;
-  /** The verdict is "unknown" after this time. Default: 10. */
+  /** The time limit in seconds. If it is reached, the verdict is "unknown". Default: 10. */
   readonly maxSeconds?: number;
 }
 
@@ -383,8 +418,10 @@ const validateValidationOptions = createOptionsValidator("options", {
  * Checks whether a history conforms to a variant's rules, like `quorate validate`.
  *
  * @param history - The result of {@link parseLogs}.
- * @param options - The variant, the time limit, and the election timeout if the logs do not state it.
- * @returns The verdict. If the history does not conform, also the first impossible line and the rule it breaks.
+ * @param options - The variant, the time limit, and the election timeout if the logs do not state
+ *   it.
+ * @returns The validation report. If the history does not conform, the report includes the first
+ *   impossible line and the rule that it breaks.
  * @throws {@link UsageError} if an argument is invalid or the variant is unknown.
  * @example
  * ```ts
@@ -429,7 +466,8 @@ export function parseTrace(text: string): Trace {
  *
  * @param trace - A trace from {@link check} or {@link parseTrace}.
  * @param format - A name from {@link exportFormats}.
- * @param variant - The module that recorded the trace, unless this process has already loaded it.
+ * @param variant - The variant module with which the trace was recorded. It may be omitted if this
+ *   process has already loaded it.
  * @returns The contents of the exported file.
  * @throws {@link UsageError} if the format is unknown or the trace is invalid.
  * @example
@@ -445,10 +483,14 @@ export async function exportTrace(
   return await verifyAndExportTrace(prepareTrace(trace, variant), format);
 }
 
+/** The result of {@link replay}. */
 export type ReplayResult =
   /** `states` holds the initial state and the state after each step. */
   | { readonly ok: true; readonly states: readonly StateView[] }
-  /** `step` is the index of the first step that differs from the model, or -1 if the mismatch concerns the whole trace. */
+  /**
+   * `step` is the index of the first step that differs from the model, or -1 if the mismatch
+   * concerns the whole trace.
+   */
   | { readonly ok: false; readonly step: number; readonly error: string };
 
 /**
@@ -456,8 +498,10 @@ export type ReplayResult =
  * match, and a counterexample must violate its property.
  *
  * @param trace - A trace from {@link check} or {@link parseTrace}.
- * @param property - Your own property, if the trace is about one. Without it, only the steps are verified.
- * @param variant - The module that recorded the trace, unless this process has already loaded it.
+ * @param property - The custom property that the trace violates, if any. If it is omitted, only the
+ *   steps of such a trace are verified.
+ * @param variant - The variant module with which the trace was recorded. It may be omitted if this
+ *   process has already loaded it.
  * @returns The states of the execution, or the first mismatch.
  * @throws {@link UsageError} if the trace or the property is malformed.
  * @example

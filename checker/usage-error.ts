@@ -2,7 +2,8 @@ import type { Result } from "../traces/util/result.ts";
 import { isRunningFromSource } from "./sweep/worker-entry.ts";
 
 /**
- * Reports invalid input, for which the command line exits with 2. The message gives the location, the problem and what was expected.
+ * An error caused by invalid input, for which the command line exits with code 2. The message gives
+ * the location, the problem and what was expected.
  */
 export class UsageError extends Error {
   override readonly name = "UsageError";
@@ -24,7 +25,10 @@ export function unwrapOrThrowUsageError<Value>(result: Result<Value>, where?: st
   return result.value;
 }
 
-/** Returns a command line that the user can copy. It starts quorate the same way as the current process. */
+/**
+ * Returns a command line that the user can copy. It starts quorate the same way as the current
+ * process.
+ */
 export function formatCommandHint(args: string): string {
   const isRunByNpx = process.env["npm_command"] === "exec";
   const program = isRunningFromSource

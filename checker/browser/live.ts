@@ -44,6 +44,7 @@ export function listNextTraceSteps({
   };
 }
 
+/** Replays the first `after` steps of a trace and returns the resulting state. */
 function replayPrefix(
   { loop, loopIterations, history, ...trace }: Trace,
   after: number,
