@@ -30,8 +30,8 @@ export const clusterActionKinds = [
 /** One step of a trace: what happens, and at which member. */
 export type ClusterAction =
   /**
-   * `fires` says whether an undrawn timeout expires on this tick; it is false if there is no
-   * choice.
+   * A tick of the member's clock. If the random election timeout has not been drawn yet and could
+   * expire on this tick, `fires` selects whether it does. Otherwise `fires` is false.
    */
   | {
       readonly kind: "tick";
@@ -39,7 +39,7 @@ export type ClusterAction =
       readonly fires: boolean;
       readonly draws: TimeoutDraws;
     }
-  /** "duplicate" delivers a message and leaves a copy in the channel. */
+  /** The delivery of a message. With "duplicate", a copy of the message stays in the channel. */
   | {
       readonly kind: "deliver" | "duplicate";
       readonly member: NodeId;
@@ -70,7 +70,10 @@ export type ClusterAction =
       readonly draws: TimeoutDraws;
     }
   | { readonly kind: "crash" | "peersConnect"; readonly member: NodeId }
-  /** Affects `link` if it is given, and otherwise all links of the member. */
+  /**
+   * A partition or its repair. It affects `link` if that is set, and otherwise all links of the
+   * member.
+   */
   | {
       readonly kind: "isolate" | "cut" | "heal";
       readonly member: NodeId;

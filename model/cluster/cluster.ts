@@ -44,8 +44,8 @@ import {
 import type { Scenario } from "./scenarios.ts";
 
 /**
- * Creates the transition system without reductions; reductions/compose.ts adds them. Member `n` has
- * process index `n - 1`.
+ * Creates the transition system of a cluster. Reductions are added separately, in
+ * reductions/compose.ts. Member `n` has process index `n - 1`.
  */
 export function createUnreducedCluster(
   name: string,

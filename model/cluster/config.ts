@@ -19,8 +19,8 @@ export interface NetworkModel {
   /** The maximum difference between the clocks of running members, in ticks. */
   readonly skew: number | "async";
   /**
-   * With "free", ticks are not counted: a timer may expire at any time, as often as the `expiries`
-   * and `heartbeats` budgets allow (free-timers.ts).
+   * If set to "free", the model does not count ticks. A timer may then expire at any time, as often
+   * as the `expiries` and `heartbeats` budgets allow. See free-timers.ts.
    */
   readonly timers?: "free";
 }
@@ -34,28 +34,34 @@ export interface SearchBounds {
   /** The maximum number of campaigns per execution, or null for no limit. */
   readonly maxCampaigns: number | null;
   /**
-   * The value at which the step-down counter saturates, or null to disable it. It never blocks a
-   * step.
+   * The value at which the step-down counter saturates, or null to disable the counter. Unlike the
+   * other limits, this one never blocks a step.
    */
   readonly countedStepDowns: number | null;
 }
 
 /** Optimizations that preserve verdicts. Their soundness arguments are in model/reductions. */
 export interface ReductionOptions {
-  /** Whether a random timeout is drawn once it matters ("lazy") or at every reset ("eager"). */
+  /**
+   * Whether a random election timeout is drawn only when a tick depends on its value ("lazy") or at
+   * every timer reset ("eager").
+   */
   readonly timeouts: "lazy" | "eager";
-  /** Merges states that differ only in the numbering of terms and log indexes. */
+  /** Whether to merge states that differ only in the numbering of terms and log indexes. */
   readonly termNormalization: boolean;
-  /** Partial-order reduction: deliveries that commute with all other steps are taken first. */
+  /**
+   * Whether to use partial-order reduction, which explores independent deliveries in one order
+   * only.
+   */
   readonly por: boolean;
   /**
-   * Merges states that differ only by a permutation of members. If absent, it is chosen per search
-   * from the properties being checked.
+   * Whether to merge states that differ only by a permutation of members. If absent, the checker
+   * decides for each search, based on the properties being checked.
    */
   readonly symmetry?: boolean;
   /**
-   * Merges states that this class of properties cannot distinguish. If absent, it is chosen per
-   * search from the properties being checked.
+   * The class of properties being checked. States that no property of this class can distinguish
+   * are merged. If absent, the checker selects the class for each search.
    */
   readonly abstraction?: "progress" | "safety" | "reads" | "none";
 }
@@ -73,7 +79,7 @@ export interface SearchConfig {
  */
 export const defaultMaxCampaignsWithoutNormalization = 4;
 
-/** Individual fields of a search configuration, without their grouping. */
+/** Overrides for the fields of a {@link SearchConfig}, as a flat object. */
 export type SearchConfigOverrides = Partial<NetworkModel & SearchBounds & ReductionOptions>;
 
 const groupOfField = {
@@ -151,7 +157,7 @@ export const faultBudgetDescriptions = {
   transfers: "leader transfers",
 };
 
-/** Help texts for the budgets of client reads and of free timers. */
+/** Help texts for the budgets of client reads and of timer expiries (see `NetworkModel.timers`). */
 export const readBudgetDescriptions = {
   reads: "client reads",
   readRetries: "retries of a ReadIndex request",
@@ -163,25 +169,25 @@ export const readBudgetDescriptions = {
 export interface FaultBudgets {
   readonly crashes: number;
   readonly restarts: number;
-  /** Partitions that isolate one member. */
+  /** The number of partitions, each of which isolates one member. */
   readonly partitions: number;
   readonly heals: number;
-  /** Campaigns of isolated members. They are unlimited by default. */
+  /** The number of campaigns that isolated members may start. If absent, it is unlimited. */
   readonly soloCampaigns?: number;
-  /** Client writes. */
+  /** The number of client writes. */
   readonly proposals: number;
-  /** Leader transfers. */
+  /** The number of leader transfers. */
   readonly transfers: number;
-  /** Client reads. The default is 0. */
+  /** The number of client reads. The default is 0. */
   readonly reads?: number;
-  /** Retries of a ReadIndex request. The default is 0. */
+  /** The number of ReadIndex retries. The default is 0. */
   readonly readRetries?: number;
   /**
-   * Election timeouts on the async network. If absent, ticks are counted and timeouts are
-   * unlimited.
+   * The number of election timeouts that may expire on an asynchronous network. If absent, the
+   * model counts ticks and does not limit timeouts.
    */
   readonly expiries?: number;
-  /** Periodic heartbeats, which are limited only if `expiries` is set. The default is 0. */
+  /** The number of periodic heartbeats. It applies only if `expiries` is set. The default is 0. */
   readonly heartbeats?: number;
 }
 
@@ -196,7 +202,10 @@ export const createUniformBudgets = (count: number): FaultBudgets => ({
 });
 export const zeroFaultBudgets = createUniformBudgets(0);
 
-/** A LAN whose round trip is shorter than a tick, with clocks at most one tick apart. */
+/**
+ * The default configuration. It models a LAN whose round-trip time is shorter than a tick, with
+ * clocks at most one tick apart.
+ */
 export const defaultSearchConfig: SearchConfig = {
   network: { delay: 0, order: "fifo", loss: 0, dup: 0, skew: 1 },
   bounds: { capacity: 8, maxCampaigns: null, countedStepDowns: null },
@@ -204,9 +213,9 @@ export const defaultSearchConfig: SearchConfig = {
 };
 
 /**
- * The steps with which an operator replaces a member. Each can be taken once a leader would accept
- * it. The new member is added either as a voter, or as a learner that is promoted once it has
- * caught up. The old member is removed.
+ * The steps with which an operator replaces a member. A step is enabled as soon as a leader would
+ * accept it. The new member is added either as a voter, or as a learner that is promoted once it
+ * has caught up. The old member is removed.
  */
 export const memberReplacementSteps = ["add", "learner", "promote", "remove"] as const;
 export type MemberReplacementStep = (typeof memberReplacementSteps)[number];

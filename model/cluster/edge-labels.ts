@@ -18,5 +18,7 @@ export const edgeLabelBits = {
 /** The bits above the flags hold the sender of the message that deposed a leader, or 0. */
 const senderShift = 5;
 
+/** Returns the edge label bits that identify the member whose message deposed a leader. */
 export const encodeStepDownSender = (sender: NodeId): number => sender << senderShift;
+/** Returns the member whose message deposed a leader on this edge, or 0 if there is none. */
 export const decodeStepDownSender = (edgeLabels: number): number => edgeLabels >> senderShift;

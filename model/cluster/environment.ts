@@ -8,14 +8,19 @@ import { edgeLabelBits } from "./edge-labels.ts";
 
 /** The state of a cluster that belongs to no single member. */
 export interface ClusterEnvironment {
-  /** For each member, its ticks ahead of the slowest running member, or -1 while it is down. */
+  /**
+   * The number of ticks by which each member is ahead of the slowest running member, or -1 for a
+   * member that is down.
+   */
   readonly clocks: readonly number[];
   readonly remainingBudget: RemainingBudget;
   readonly campaigns: number;
   readonly stepDowns: number;
   /** The number of messages in flight. It is counted only on a synchronous network. */
   readonly inFlight: number;
-  /** Absent if the scenario has no reads. */
+  /**
+   * The client history for the linearizability check. It is absent if the scenario has no reads.
+   */
   readonly clients?: ReadLinearizabilityState;
 }
 
@@ -26,9 +31,12 @@ export interface ClusterEnvironment {
 export interface ReadLinearizabilityState {
   /** The highest commit index of any member. Writes up to it may have been acknowledged. */
   readonly committed: LogIndex;
-  /** For each member, `committed` at the time its pending read was invoked, or 0 if it has none. */
+  /**
+   * The lowest index at which each member may serve its pending read, which is the value of
+   * `committed` when the read was invoked. It is 0 if the member has no pending read.
+   */
   readonly floors: readonly LogIndex[];
-  /** The last read if it was stale, and otherwise null. */
+  /** The most recent read if it was served below its floor, and otherwise null. */
   readonly stale: {
     readonly processIndex: number;
     readonly index: LogIndex;
@@ -36,6 +44,7 @@ export interface ReadLinearizabilityState {
   } | null;
 }
 
+/** The number of faults and client requests of each kind that may still occur. */
 export interface RemainingBudget extends FaultBudgets {
   readonly losses: number;
   readonly dups: number;
@@ -48,10 +57,10 @@ const budgetKinds = [
   ...Object.keys(faultBudgetDescriptions),
 ] as readonly BudgetKind[];
 
-/** The optional budgets, for client reads and for free timers. */
+/** The optional budgets, which limit client reads and timer expiries (see free-timers.ts). */
 const readBudgetKinds = Object.keys(readBudgetDescriptions) as readonly BudgetKind[];
 
-/** The budgets whose transitions are labelled as faults. */
+/** The budgets whose transitions are labeled as faults. */
 const faultBudgetKinds: readonly BudgetKind[] = [
   "losses",
   "dups",
@@ -70,7 +79,7 @@ export const clusterBoundNames = [
   "farGap",
 ] as const;
 
-/** The bound names of a scenario with client reads or free timers. */
+/** The names of the bounds in a search with client reads or free timers (see free-timers.ts). */
 export const clusterBoundNamesWithReads = [...clusterBoundNames, ...readBudgetKinds] as const;
 
 /** The change that a member's transition makes to the environment. */
@@ -100,10 +109,12 @@ export interface ClientReadEffect {
   readonly isFinished: boolean;
 }
 
+/** Serializes an effect. Two effects are equal exactly when their keys are equal. */
 export const sharedEffectKey = (sharedEffect: SharedEffect): string =>
   `${sharedEffect.processIndex} ${sharedEffect.clock} ${sharedEffect.spends} ${sharedEffect.campaigns} ${sharedEffect.stepDowns} ${sharedEffect.inFlight}` +
   (sharedEffect.read === undefined ? "" : ` ${Object.values(sharedEffect.read).join()}`);
 
+/** Serializes an environment. Two environments are equal exactly when their keys are equal. */
 export const environmentKey = (environment: ClusterEnvironment): string => {
   const { clocks, remainingBudget, campaigns, stepDowns, inFlight } = environment;
   const budgets = budgetKinds.map((name) => remainingBudget[name]).join();
@@ -224,7 +235,10 @@ function clientsAfter(
   };
 }
 
-/** In lockstep, a member may tick only after the members before it. */
+/**
+ * Tests whether the tick order allows an effect. In lockstep, members tick in the order of their
+ * numbers.
+ */
 const isInTurn = (
   { clocks }: ClusterEnvironment,
   { processIndex, clock }: SharedEffect,
@@ -270,7 +284,7 @@ function clockAfter(ticks: number, clock: NonNullable<SharedEffect["clock"]>): n
   }
 }
 
-/** Reorders the per-member fields of the environment. */
+/** Reorders the per-member fields of the environment, moving process `i` to `processIndexes[i]`. */
 export function permuteEnvironment(
   environment: ClusterEnvironment,
   processIndexes: readonly number[],
@@ -292,6 +306,7 @@ export function permuteEnvironment(
   };
 }
 
+/** Returns the part of the environment that properties can observe. */
 export const observeEnvironment = (environment: ClusterEnvironment): EnvironmentObservation => {
   const { campaigns, stepDowns, clients, remainingBudget } = environment;
   if (clients === undefined) return { campaigns, stepDowns };
@@ -306,6 +321,9 @@ export interface EnvironmentObservation {
    */
   readonly campaigns: number;
   readonly stepDowns: number;
-  /** Whether a read is pending or the read budget is spent, and the last read if it was stale. */
+  /**
+   * The state of client reads, if the scenario has any. `hasRead` is true if a read is pending or
+   * the read budget is spent. `stale` is the most recent read if that read was stale.
+   */
   readonly reads?: { readonly hasRead: boolean; readonly stale: ReadLinearizabilityState["stale"] };
 }

@@ -1,5 +1,6 @@
 /**
- * Abstracts timers away (`network.timers`) in safety searches with unbounded delay and clock skew.
+ * Free timers (`network.timers`): an abstraction for safety searches with unbounded delay and clock
+ * skew, in which ticks are not counted and a timer may expire at any time.
  *
  * In such a search, a member can tick any number of times before anything else happens, so the
  * exact value of its timer does not limit what it can do next: a follower's election timeout may
@@ -29,6 +30,7 @@ interface TimerExpiry {
   readonly spends: BudgetKind;
 }
 
+/** Lists the timers that can expire at a member, each with the budget that its expiry spends. */
 export function listFreeTimerExpiryChoices(
   member: Member,
   rules: RaftRules,
@@ -44,7 +46,7 @@ export function listFreeTimerExpiryChoices(
   ];
 }
 
-/** Returns a leader that has no active peer and checks its quorum on the next tick. */
+/** Returns a copy of a leader's state in which the next tick fails the quorum check. */
 const beforeFailedQuorumCheck = memoizeByObject(({ electionTick }: RaftRules) =>
   memoizeByObject((node: NodeState): NodeState => ({
     ...node,
@@ -53,7 +55,7 @@ const beforeFailedQuorumCheck = memoizeByObject(({ electionTick }: RaftRules) =>
   })),
 );
 
-/** Returns a function that sets a node's timers to the state that represents all timer states. */
+/** Returns a function that replaces a node's timers with fixed representative values. */
 export function createFreeTimerNormalizer(
   memberRules: readonly RaftRules[],
 ): (node: NodeState) => NodeState {

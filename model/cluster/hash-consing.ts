@@ -1,6 +1,7 @@
 /**
- * Hash-consing of node states and messages. Keys, signatures and relabellings are memoized by
- * object identity, so they are computed far less often when equal values share one object.
+ * Hash-consing of node states and messages. State keys and the results of canonicalization are
+ * memoized by object identity, so they are computed far less often when equal values share one
+ * object.
  */
 
 import { memoizeByObject } from "../memoize.ts";
@@ -10,7 +11,8 @@ import type { SearchConfig } from "./config.ts";
 import { messageKey, nodeStateKey } from "./member.ts";
 
 /**
- * Each function returns the canonical object for a value: the first equal one that it was given.
+ * Tables that map each value to one shared object, which is the first equal value that was looked
+ * up.
  */
 interface HashConsTables {
   readonly node: (node: NodeState) => NodeState;
@@ -23,7 +25,7 @@ export const createHashConsTables = (): HashConsTables => ({
 });
 
 /**
- * Returns the tables that all relabellings of one search share. They are garbage collected together
+ * Returns the tables that the reductions of one search share. They are garbage collected together
  * with the search's `SearchConfig`.
  */
 export const hashConsTablesFor = memoizeByObject<SearchConfig, HashConsTables>(

@@ -20,7 +20,7 @@ export interface MemberTransition {
   readonly sharedEffect: SharedEffect | null;
   readonly messages: readonly { readonly to: number; readonly message: Message }[];
   readonly edgeLabels: number;
-  /** The events to record in a trace. Environment transitions have none. */
+  /** The events to record in a trace. The list is empty if the transition involves no Raft step. */
   readonly events: readonly RaftEvent[];
   /** Every message that Raft sent, including dropped ones. */
   readonly sent: readonly Message[];
@@ -58,13 +58,17 @@ export interface StepSummary {
   readonly isRemoved: boolean;
 }
 
+/**
+ * Extracts the effects of a Raft step on the cluster. `isModule` is true if a variant module (see
+ * variant-modules.ts) computed the step.
+ */
 export function summarizeStep(
   before: NodeState,
   { node, sent, events, panic }: RaftStepResult,
   isModule = false,
 ): StepSummary {
-  const hasEvent = (wanted: RaftEvent["kind"]): boolean =>
-    events.some(({ kind }) => kind === wanted);
+  const hasEvent = (eventKind: RaftEvent["kind"]): boolean =>
+    events.some(({ kind }) => kind === eventKind);
   return {
     node: panic === null ? clearDeadFields(node, isModule) : null,
     messages: sent.map((message) => ({ to: message.to - 1, message })),
@@ -144,7 +148,7 @@ export function createMemberTransition(
   };
 }
 
-/** Filters out the messages whose link is cut. */
+/** Removes the messages that would travel over a cut link. */
 const filterDeliverable = (
   member: Member,
   messages: MemberTransition["messages"],
@@ -154,9 +158,10 @@ const filterDeliverable = (
     : messages;
 
 /**
- * Clears values that no rule reads again, so that they do not distinguish equivalent states. These
- * are the index of an applied membership change, and the ticks beyond the timeout of a member that
- * cannot campaign. A variant module may read both, so its nodes are left unchanged.
+ * Clears values that the protocol never reads again, so that they do not distinguish equivalent
+ * states. These are the index of an applied membership change, and any elapsed ticks past the
+ * election timeout, which accumulate at a member that cannot campaign. A variant module may read
+ * both values, so nothing is cleared if `isModule` is set.
  *
  * Differs from etcd: the library keeps both values.
  */

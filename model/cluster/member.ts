@@ -19,8 +19,8 @@ import { noNode } from "../raft/ids.ts";
 import type { SearchConfig } from "./config.ts";
 
 /**
- * Assigns consecutive IDs to distinct nodes and messages. IDs are comparable only within one
- * instance.
+ * Assigns consecutive IDs to distinct nodes and messages. IDs from different sets of interners are
+ * not comparable.
  */
 export interface StateInterners {
   readonly node: (node: NodeState) => number;
@@ -45,10 +45,14 @@ function createInterner<Value extends object>(
 }
 
 /*
- * Two values have the same key if and only if they are equal, ignoring numbers in panic messages.
+ * The functions below serialize states into string keys. Two values have the same key if and only
+ * if they are equal, ignoring numbers in panic messages.
  */
 
-/** Requires an entry for every field, so that a new field cannot be left out of the key. */
+/**
+ * A key function for each field of `Value`. All fields are required, so omitting a new field is a
+ * compile error.
+ */
 type FieldKeys<Value> = {
   readonly [Field in keyof Value]-?: (value: Value[Field]) => string | undefined;
 };
@@ -148,32 +152,46 @@ export const messageKey: (message: Message) => string = memoizeByObject(
 
 export interface InFlightMessage {
   readonly message: Message;
-  /** The receiver's ticks since the message was sent. It stays 0 if delay is unbounded. */
+  /**
+   * The number of times that the receiver has ticked since the message was sent. It stays 0 if
+   * delay is unbounded.
+   */
   readonly age: number;
 }
 
-/** A link that drops messages to member `to` and, unless `oneWay` is set, from it. */
+/**
+ * A cut link. It drops messages to member `to` and, unless `oneWay` is set, messages from that
+ * member.
+ */
 export interface BrokenLink {
   readonly to: NodeId;
   readonly oneWay: boolean;
 }
 
+/** The local state of one member: its Raft node, the server around the node, and its inbox. */
 export interface Member {
   readonly node: NodeState;
   readonly up: boolean;
   /** Whether the member is isolated from all others. */
   readonly isolated: boolean;
-  /** Individually cut links, if any. Each is stored at one of its two ends. */
+  /**
+   * The links that are cut individually, if any. Each link is stored at only one of its two
+   * members.
+   */
   readonly broken?: readonly BrokenLink[] | undefined;
   /** If the member is paused, the number of ticks that it will still miss. */
   readonly paused?: number | undefined;
   /**
-   * The remaining ticks of the tick advance, with which etcd fast-forwards the election timer after
-   * a restart. `advancing` is true while those ticks are being taken.
+   * The number of ticks that remain in the tick advance, with which etcd fast-forwards the election
+   * timer after a restart.
    */
   readonly pendingAdvanceTicks: number;
+  /** Whether the tick advance is in progress. The member takes no other step until it ends. */
   readonly advancing: boolean;
-  /** Ticks spent waiting for peers to connect after a restart, bounded by the message delay. */
+  /**
+   * The number of ticks spent waiting for peers to connect after a restart. It is bounded by the
+   * message delay.
+   */
   readonly peerWaitTicks: number;
   readonly panic: string | null;
   /** The server's read state, which is absent before its first read. */
@@ -185,10 +203,11 @@ export interface Member {
   readonly inbox: readonly InFlightMessage[];
 }
 
+/** The state of a server's read loop (see reads.ts). */
 export interface ServerReadState {
-  /** The number of ReadIndex requests sent, used to generate their ids. */
+  /** The number of ReadIndex requests sent, used to generate their IDs. */
   readonly count: number;
-  /** The request ids that can complete the pending read. It is empty if no read is pending. */
+  /** The request IDs that can complete the pending read. It is empty if no read is pending. */
   readonly waiting: readonly string[];
 }
 
@@ -208,7 +227,7 @@ const createMemberKeyFunction = (
     advancing: String,
     peerWaitTicks: String,
     // Mask the numbers in a panic message. They are log indexes that term normalization cannot
-    // renumber, so they would keep equivalent states apart.
+    // renumber, so equivalent states would otherwise get different keys.
     panic: (panic) => JSON.stringify(panic && panic.replaceAll(/\d+/g, "N")),
     inbox: (inbox) => inbox.map(({ message, age }) => `${age}:${keyOfMessage(message)}`).join("&"),
     broken: (links) => links?.map(({ to, oneWay }) => `${oneWay ? ">" : "-"}${to}`).join(" "),
@@ -222,8 +241,8 @@ export const memberKey: (member: Member) => string = createMemberKeyFunction(
 );
 
 /**
- * Returns a faster equivalent of `memberKey`. Its keys are comparable only among users of the same
- * interners.
+ * Returns a faster equivalent of `memberKey`. Two of its keys are comparable only if they were
+ * built with the same interners.
  */
 export function createInternedMemberKeyFunction({
   node,
@@ -295,6 +314,7 @@ export function setLinkBroken(member: Member, link: BrokenLink, isBroken: boolea
   return links.length === 0 ? others : { ...others, broken: links };
 }
 
+/** Tests whether the channel from `from` to this member has room for another message. */
 export const hasChannelCapacity = (
   member: Member,
   from: NodeId,

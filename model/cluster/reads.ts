@@ -20,7 +20,7 @@ import { noNode } from "../raft/ids.ts";
 import type { LogIndex } from "../raft/ids.ts";
 import type { RaftRules } from "../raft/rules.ts";
 
-/** A ReadIndex request that a server can send, and the member after sending it. */
+/** A ReadIndex request that a server can send, and the member's state after sending it. */
 interface ServerReadRequest {
   readonly kind: "read" | "retryRead";
   readonly context: string;
@@ -29,7 +29,10 @@ interface ServerReadRequest {
 
 const noServerReads: ServerReadState = { count: 0, waiting: [] };
 
-/** Returns the server's next possible request, or null. At most one read is pending at a time. */
+/**
+ * Returns the next ReadIndex request that the server can send, or null if it cannot send one. At
+ * most one read is pending at a time.
+ */
 export function createNextServerReadRequest(
   member: Member,
   { repeatedRead, module }: RaftRules,
@@ -76,7 +79,8 @@ function applyReadResult(
   const { localState, kind, readStates = [] } = transition;
   const { serverReads = noServerReads, node } = localState;
   const hasNewLead = node.lead !== noNode && node.lead !== before.node.lead;
-  // The server uses only the last of several results (etcdserver/raft.go `start`).
+  // If a step returns several read states, the server uses only the last one (etcdserver/raft.go
+  // `start`).
   const last = readStates.at(-1);
   const isAwaited = last !== undefined && serverReads.waiting.includes(last.context);
   const servedIndex: LogIndex | null = isAwaited && !hasNewLead ? last.index : null;

@@ -18,31 +18,38 @@ import { lastIndex } from "../raft/log.ts";
 import { compactLog, membershipOf } from "../raft/membership.ts";
 import { findModuleTransitions } from "./variant-modules.ts";
 
-/** A member's number in the model, its name, and its id in etcd's logs. */
+/** A member's number in the model, its name, and its ID in etcd's logs. */
 export interface MemberIdentity {
   readonly node: NodeId;
   readonly name: string;
-  /** Hexadecimal, without leading zeros. */
+  /** The etcd member ID in hexadecimal, without leading zeros. */
   readonly id: string;
 }
 
-/** A cut link, with both of its ends. */
+/** A cut link that names both of its members, unlike {@link BrokenLink}. */
 export interface FaultyLinkWithBothEnds extends BrokenLink {
   readonly from: NodeId;
 }
 
-/** Optional settings for link faults, pauses and partitions that never end. */
+/** Optional settings for link faults, process pauses and an unlimited number of partitions. */
 export interface LinkAndPauseFaultConfig {
   /** Links that are cut initially. They never heal unless they are also in `flappingLinks`. */
   readonly broken?: readonly FaultyLinkWithBothEnds[];
   /** Links that the environment cuts and heals individually, within the budgets. */
   readonly flappingLinks?: readonly FaultyLinkWithBothEnds[];
-  /** If set, a target is paused for this many ticks instead of being isolated. */
+  /**
+   * The length of a pause, in ticks. If set, the members in `targets` are paused instead of
+   * isolated.
+   */
   readonly pauseTicks?: number;
-  /** Partitions and heals spend no budget, and liveness does not assume that they end. */
+  /**
+   * Whether partitions and heals are exempt from the budgets. If so, liveness checks do not assume
+   * that faults eventually stop.
+   */
   readonly unlimitedFaults?: true;
 }
 
+/** An initial cluster, together with the faults and client requests that may occur in it. */
 export interface Scenario extends LinkAndPauseFaultConfig {
   /** A label for reports. No behavior depends on it. */
   readonly name: string;
@@ -85,9 +92,12 @@ export const scenarioNames = [
 ] as const;
 export type ScenarioName = (typeof scenarioNames)[number];
 
-/** The timing of etcd's defaults. */
+/** The default election timeout and tick length of etcd. */
 const etcdDefaultTiming = { electionTick: 10, tickMs: 100 };
-/** The default timeout with coarser ticks, which makes the state space much smaller. */
+/**
+ * The default election timeout divided into fewer, longer ticks, which makes the state space much
+ * smaller.
+ */
 const coarseTiming = { electionTick: 2, tickMs: 500 };
 
 /**
@@ -215,13 +225,16 @@ const incidentMembers: readonly MemberIdentity[] = [
   { node: asNodeId(7), name: "sn-6", id: "f1a5c83e7290b6d4" },
 ];
 
-/** Returns default names and ids. The first three come from the logs of the etcd 3.1.4 outage. */
+/**
+ * Returns the default member names and IDs. The first three come from the logs of the etcd 3.1.4
+ * outage.
+ */
 export const defaultMemberIdentities = (members: number): readonly MemberIdentity[] =>
   incidentMembers.slice(0, members);
 
 /**
- * Returns the members of a scenario. A scenario that is derived from logs has the real names and
- * IDs.
+ * Returns the identities of a scenario's members. If the scenario was derived from logs, they have
+ * the names and IDs in those logs.
  */
 export const listScenarioMembers = ({ members, cluster }: Scenario): readonly MemberIdentity[] =>
   defaultMemberIdentities(members).map((defaultIdentity, i) => {
@@ -257,6 +270,7 @@ export const resolveMemberRules = (
     memberOverrides[id] === undefined ? rules : { ...rules, ...memberOverrides[id] },
   );
 
+/** Creates the initial state of every member and of the shared environment. */
 export function createInitialState(
   rules: RaftRules,
   scenario: Scenario,
@@ -264,8 +278,8 @@ export function createInitialState(
 ): InitialClusterState {
   const memberRules = resolveMemberRules(rules, scenario);
   const localStates = initialMembers(memberRules, rules, scenario).map((member) => {
-    const own = (scenario.broken ?? []).filter(({ from }) => from === member.node.id);
-    return own.reduce(
+    const brokenLinks = (scenario.broken ?? []).filter(({ from }) => from === member.node.id);
+    return brokenLinks.reduce(
       (updated, { to, oneWay }) => setLinkBroken(updated, { to, oneWay }, true),
       member,
     );
@@ -302,7 +316,8 @@ function initialMembers(
 }
 
 /**
- * The last log indexes in the etcd 3.1.4 outage: of the rejoining mn-1, and of the other members.
+ * The last log indexes in the incident. `staleIndex` is that of the rejoining member mn-1, and
+ * `freshIndex` is that of the other members.
  */
 const staleIndex = 2602517;
 const freshIndex = 2603551;
@@ -318,7 +333,7 @@ interface InitialStateDefinition {
   readonly sizes: readonly number[];
   /** The lowest allowed initial term, or null if the terms are fixed. */
   readonly minTerm: number | null;
-  /** The leader has not yet heard from any follower. */
+  /** Whether the leader has just been elected and has not yet heard from any follower. */
   readonly hasNewLeader?: boolean;
 }
 
@@ -416,12 +431,12 @@ const emptyMember: MemberSpec = {
 
 /**
  * Describes a member of Figure 8 (c) in the Raft paper, with S1 as the first member and S5 as the
- * last. The entries have terms 1, 2 and 4 at S1, which leads term 4, terms 1 and 3 at S5, and term
- * 1 at the others.
+ * last. S1 is the leader of term 4, and its entries have terms 1, 2 and 4. The entries of S5 have
+ * terms 1 and 3. Every other member has a single entry with term 1.
  */
 function memberOfFigure8(id: NodeId, { members }: ClusterSettings): MemberSpec {
   const [first = noNode] = members;
-  const other: MemberSpec = {
+  const follower: MemberSpec = {
     ...emptyMember,
     term: 4,
     vote: first,
@@ -429,11 +444,11 @@ function memberOfFigure8(id: NodeId, { members }: ClusterSettings): MemberSpec {
     log: [{ term: 1, last: 1 }],
   };
   if (id === first) {
-    const log = [...other.log, { term: 2, last: 2 }, { term: 4, last: 3 }];
-    return { ...other, role: "leader", lead: id, log };
+    const log = [...follower.log, { term: 2, last: 2 }, { term: 4, last: 3 }];
+    return { ...follower, role: "leader", lead: id, log };
   }
-  if (id !== members.at(-1)) return other;
-  return { ...other, term: 3, vote: id, log: [...other.log, { term: 3, last: 2 }] };
+  if (id !== members.at(-1)) return follower;
+  return { ...follower, term: 3, vote: id, log: [...follower.log, { term: 3, last: 2 }] };
 }
 
 /** Resets a leader's progress so that it probes every peer from the second entry. */
@@ -454,7 +469,7 @@ function assignReplacementRoles({
   return { old, leader, fresh };
 }
 
-/** Returns the membership changes of an operator's steps. */
+/** Converts the scenario's member replacement steps into membership changes. */
 export function planMembershipChanges(
   { steps = [] }: Scenario,
   settings: ClusterSettings,
@@ -474,11 +489,14 @@ export function planMembershipChanges(
 /** The initial state of a member in a user's scenario. */
 export interface InitialMemberSpec {
   readonly name: string;
-  /** An "isolated" member runs but is partitioned. A "restarted" member has just booted. */
+  /**
+   * The member's condition at the start. An "isolated" member is running but partitioned from all
+   * others. A "restarted" member has just booted.
+   */
   readonly condition: "up" | "down" | "isolated" | "restarted";
   readonly role: "follower" | "leader";
   readonly term: number;
-  /** A member number, or 0 for none. */
+  /** The number of the member that this member voted for, or 0 if it has not voted. */
   readonly vote: number;
   readonly lead: number;
   readonly commit: number;
@@ -488,11 +506,14 @@ export interface InitialMemberSpec {
     readonly last: number;
     readonly change?: ConfChange;
   }[];
-  /** The log is compacted up to this index. */
+  /** The index up to which the log is compacted. */
   readonly compacted?: number;
-  /** The member's hexadecimal id. Only scenarios derived from logs have it. */
+  /** The member's hexadecimal ID. It is set only in scenarios derived from logs. */
   readonly id?: string;
-  /** Ticks since the election timer was reset. Only scenarios derived from logs have it. */
+  /**
+   * The number of ticks since the election timer was reset. It is set only in scenarios derived
+   * from logs.
+   */
   readonly electionElapsed?: number;
 }
 
@@ -506,29 +527,29 @@ function createMembers(
   membership?: Membership,
 ): readonly Member[] {
   return memberRules.map((rules, processIndex) => {
-    const own = specs[processIndex] ?? emptyMember;
-    const { base, runs } = logOf(own);
+    const spec = specs[processIndex] ?? emptyMember;
+    const { base, runs } = logOf(spec);
     const log = { base: membership === undefined ? base : { ...base, membership }, runs };
     const disk: PersistentState = {
-      term: asTerm(own.term),
-      vote: asNodeId(own.vote),
-      commit: asIndex(own.commit),
-      log: own.compacted === undefined ? log : compactLog(log, asIndex(own.compacted)),
+      term: asTerm(spec.term),
+      vote: asNodeId(spec.vote),
+      commit: asIndex(spec.commit),
+      log: spec.compacted === undefined ? log : compactLog(log, asIndex(spec.compacted)),
     };
     const id = asNodeId(processIndex + 1);
-    if (own.condition === "restarted") return createRestartedMember(id, disk, rules);
+    if (spec.condition === "restarted") return createRestartedMember(id, disk, rules);
     const progress = (peer: NodeId): PeerProgress =>
-      createInitialProgress(own, specs, peer, id, rules);
+      createInitialProgress(spec, specs, peer, id, rules);
     const node =
-      own.role === "leader"
+      spec.role === "leader"
         ? createLeaderNode(id, disk.term, disk.log, disk.commit, progress, rules)
-        : { ...createNode(id, disk, rules, "open"), lead: asNodeId(own.lead) };
-    const { electionElapsed = 0 } = own;
+        : { ...createNode(id, disk, rules, "open"), lead: asNodeId(spec.lead) };
+    const { electionElapsed = 0 } = spec;
     const member = {
       ...createMember({ ...node, electionElapsed }),
-      isolated: own.condition === "isolated",
+      isolated: spec.condition === "isolated",
     };
-    return own.condition === "down" ? crashMember(member) : member;
+    return spec.condition === "down" ? crashMember(member) : member;
   });
 }
 
@@ -546,13 +567,13 @@ function createInitialProgress(
   id: NodeId,
   rules: RaftRules,
 ): PeerProgress {
-  const own = logOf(leader);
-  if (peer === id) return ownProgress(id, lastIndex(own), rules);
-  const other = specs[peer - 1] ?? leader;
-  const log = logOf(other);
-  const match = findCommonPrefixEnd(own, log);
-  const isCurrent = match === lastIndex(own) && match === lastIndex(log);
-  return isCurrent && other.condition === "up"
+  const leaderLog = logOf(leader);
+  if (peer === id) return ownProgress(id, lastIndex(leaderLog), rules);
+  const peerSpec = specs[peer - 1] ?? leader;
+  const log = logOf(peerSpec);
+  const match = findCommonPrefixEnd(leaderLog, log);
+  const isCurrent = match === lastIndex(leaderLog) && match === lastIndex(log);
+  return isCurrent && peerSpec.condition === "up"
     ? createReplicatingProgress(peer, match, true)
     : createProbingProgress(peer, match);
 }
@@ -569,7 +590,10 @@ function findCommonPrefixEnd(a: RaftLog, b: RaftLog): LogIndex {
   return agreed;
 }
 
-/** Creates a member that has just restarted, with its tick advance pending. */
+/**
+ * Creates a member that has just restarted. Its election timer is fast-forwarded, now or later, as
+ * `rules.restartTicks` specifies.
+ */
 function createRestartedMember(id: NodeId, disk: PersistentState, rules: RaftRules): Member {
   const { restartTicks, electionTick } = rules;
   const advancesAtOnce = restartTicks === "electionTickLess1AtOnce";

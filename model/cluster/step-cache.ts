@@ -15,22 +15,24 @@ import {
 } from "./variant-modules.ts";
 import type { TimeoutDrawOutcome } from "./variant-modules.ts";
 
+/** The result of a step for one choice of random election timeouts. */
 export interface StepOutcomeWithProbability {
   readonly draws: TimeoutDraws;
   readonly step: RaftStepResult;
   readonly result: StepSummary;
-  /** The probabilities of all outcomes of an input add up to 1. */
+  /** The probability of this outcome. The probabilities of all outcomes of an input sum to 1. */
   readonly probability: number;
 }
 
 export interface StepCache {
+  /** Returns every possible outcome of applying an input to a node. */
   readonly outcomes: (
     node: NodeState,
     input: InputWithoutTimeoutDraws,
   ) => readonly StepOutcomeWithProbability[];
   /**
-   * For a variant module, the probability that the next tick has `fires: true`. It is 0 if the tick
-   * leaves no choice. Returns null for built-in rules.
+   * Returns the probability that the election timeout of a variant module expires on the next tick,
+   * or 0 if the tick has no random outcome. Returns null for built-in rules.
    */
   readonly expiryProbability: (node: NodeState) => number | null;
   /** Returns how many times the step function has run. */
@@ -44,7 +46,7 @@ export function createStepCache(
   interners: StateInterners,
   normalizedFromTerm: number | null = null,
 ): StepCache {
-  /** Indexed by interned node id, then by input. */
+  /** The cached outcomes, indexed by interned node ID and then by input. */
   const outcomesByNode: Map<number | string, readonly StepOutcomeWithProbability[]>[] = [];
   const hashCons = createHashConsTables();
   let runs = 0;
@@ -100,6 +102,7 @@ export function createStepCache(
   };
 }
 
+/** Returns the rules of the member with this process index. Throws if there is no such member. */
 export function rulesForMember(memberRules: readonly RaftRules[], processIndex: number): RaftRules {
   const rules = memberRules[processIndex];
   if (rules === undefined) throw new Error(`process ${processIndex} has no rules`);

@@ -16,7 +16,10 @@ import type { MemberIdentity } from "./scenarios.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import type { MemberTransition } from "./member-transition.ts";
 
-/** A cluster with its rules, scenario and search configuration. It is a `TransitionSystem`. */
+/**
+ * A cluster with its rules, scenario and search configuration. It implements `TransitionSystem` in
+ * checker/explore/system.ts, which documents the common fields.
+ */
 export interface ClusterTransitionSystem {
   /** Never set at run time. The explorer's generic functions infer their types from this field. */
   readonly types?: {
@@ -46,7 +49,7 @@ export interface ClusterTransitionSystem {
   ) => ReturnType<typeof applySharedEffect>;
   readonly view: (environment: ClusterEnvironment) => number;
   readonly receive: (processIndex: number, member: Member, message: Message) => MemberReceiveResult;
-  /** Null if no canonicalizing reduction applies. */
+  /** Maps equivalent states to one representative. It is null if no such reduction applies. */
   readonly canonical: ClusterCanonicalizer | null;
   readonly observe: (processIndex: number, member: Member) => MemberObservation;
   readonly observeShared: (environment: ClusterEnvironment) => EnvironmentObservation;
@@ -59,15 +62,17 @@ export interface ClusterTransitionSystem {
   readonly rules: RaftRules;
   /** The rules of each member, including overrides. */
   readonly memberRules: readonly RaftRules[];
-  /** The configured abstraction, or "none" if that would be unsound. */
+  /** The abstraction in effect. It is "none" if the configured abstraction would be unsound. */
   readonly abstraction: NonNullable<SearchConfig["reductions"]["abstraction"]>;
   /**
-   * The same cluster, except that members are not normalized after each step. Traces are recorded
-   * from this version. Absent if no such normalization applies.
+   * A copy of the cluster that does not normalize members after each step (see
+   * reductions/compose.ts). Traces are recorded from this copy. It is absent if no such
+   * normalization applies.
    */
   readonly unreduced?: ClusterTransitionSystem;
 }
 
+/** The possible results of a message's arrival at a member, or the bound that prevents it. */
 export interface MemberReceiveResult {
   readonly outcomes: readonly {
     readonly localState: Member;
@@ -83,21 +88,30 @@ export interface CanonicalStateRelabelling {
   readonly boundHit: string | null;
   /** The new index of each process. If absent, processes keep their indexes. */
   readonly processIndexes?: readonly number[];
-  /** If the canonical form is ambiguous, the relabelling to the second candidate. */
+  /** If the canonical form is ambiguous, the relabeling to the second candidate. */
   readonly alternative?: CanonicalStateRelabelling;
   readonly applyShared?: (environment: ClusterEnvironment) => ClusterEnvironment;
 }
 
+/**
+ * Chooses one representative among equivalent states. `signature` serializes the parts of a member
+ * that the choice depends on, and `relabelling` computes the mapping from those strings.
+ */
 export interface ClusterCanonicalizer {
   readonly signature: (processIndex: number, member: Member) => string;
   readonly relabelling: (signatures: readonly string[]) => CanonicalStateRelabelling | null;
-  /** All member permutations that preserve behaviour, except the identity. */
+  /** All member permutations that preserve behavior, except the identity. */
   readonly symmetries: readonly CanonicalStateRelabelling[];
 }
 
+/** The transitions that are enabled at one member. */
 export interface EnabledMemberTransitions {
   readonly transitions: readonly MemberTransition[];
-  /** The index of the ample transition (see partial-order.ts), or null. */
+  /**
+   * The index of the only transition that partial-order reduction needs to explore (see
+   * reductions/partial-order.ts), or null if all must be explored.
+   */
   readonly ample: number | null;
+  /** The names of the bounds that blocked a transition. */
   readonly refused: readonly string[];
 }

@@ -38,6 +38,7 @@ import type { StepCache } from "./step-cache.ts";
 import { rulesForMember } from "./step-cache.ts";
 import type { EnabledMemberTransitions } from "./system.ts";
 
+/** The configuration and caches that all transitions of one search share. */
 export interface TransitionContext {
   readonly memberRules: readonly RaftRules[];
   readonly searchConfig: SearchConfig;
@@ -56,7 +57,10 @@ export interface TransitionContext {
   readonly changes: readonly ConfChange[];
 }
 
-/** Returns the index of an ample transition (reductions/partial-order.ts), or null. */
+/**
+ * Returns the index of an ample transition, which may be explored instead of all others (see
+ * reductions/partial-order.ts), or null if there is none.
+ */
 export type AmpleTransitionSelector = (
   processIndex: number,
   member: Member,
@@ -163,14 +167,19 @@ function listFreeTimerTicks(
     );
 }
 
-/** Charges an isolated member's campaign to its budget. Pre-votes are free. */
+/**
+ * Charges an isolated member's campaign to the `soloCampaigns` budget. Pre-votes are not counted.
+ */
 function chargeSoloCampaign(transition: MemberTransition): MemberTransition {
   const { sharedEffect } = transition;
   if (sharedEffect === null || sharedEffect.campaigns === 0) return transition;
   return { ...transition, sharedEffect: { ...sharedEffect, spends: "soloCampaigns" } };
 }
 
-/** Lists the next fast-forward ticks of a restarted member, which can do nothing else meanwhile. */
+/**
+ * Lists the transitions for the next tick by which a restarted member's timer is fast-forwarded.
+ * The member takes no other step until all of these ticks are done.
+ */
 function listTickAdvances(
   processIndex: number,
   member: Member,
@@ -187,7 +196,10 @@ function listTickAdvances(
   );
 }
 
-/** Returns the values of `fires` to explore: both if an undrawn timeout can expire now. */
+/**
+ * Returns the values of `fires` to explore. Both values are returned if the random timeout has not
+ * been drawn yet and could expire either on this tick or later.
+ */
 function listExpiryChoices(
   { node }: Member,
   { memberRules, steps }: TransitionContext,
@@ -253,8 +265,9 @@ function listLosses(
 
 /**
  * Lists the proposals, leader transfers, membership changes and reads that a member can receive.
- * With built-in rules, proposals need a known leader and transfers go to the leader. A module may
- * handle requests that those rules drop or forward, so it gets them at every member.
+ * With built-in rules, proposals need a known leader and transfers go to the leader. A variant
+ * module may handle requests that the built-in rules drop or forward, so with a module they are
+ * enabled at every member.
  */
 function listClientRequests(
   processIndex: number,
@@ -290,14 +303,14 @@ function listClientRequests(
         });
   // Label membership changes as faults, so that a leader counts as stable even if a later
   // membership change could depose it.
-  const labelledAsFaults = changed.map((transition) => ({
+  const changesAsFaults = changed.map((transition) => ({
     ...transition,
     edgeLabels: transition.edgeLabels | edgeLabelBits.fault,
   }));
   return [
     ...proposed,
     ...transferred,
-    ...labelledAsFaults,
+    ...changesAsFaults,
     ...listReadRequests(processIndex, member, context),
   ];
 }
@@ -421,8 +434,8 @@ function listLinkFaults(
   context: TransitionContext,
 ): readonly MemberTransition[] {
   const { flappingLinks = [], unlimitedFaults } = context.faultConfig;
-  const own = flappingLinks.filter(({ from }) => from === member.node.id);
-  return own.flatMap(({ to, oneWay }) => {
+  const links = flappingLinks.filter(({ from }) => from === member.node.id);
+  return links.flatMap(({ to, oneWay }) => {
     const link = { to, oneWay };
     const isBroken = member.broken?.some((known) => known.to === to) === true;
     const [kind, spends] = isBroken

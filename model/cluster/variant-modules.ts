@@ -1,9 +1,10 @@
 /**
- * The registry through which a variant module replaces the built-in `stepNode`.
+ * The registry of variant modules. A variant module is user code that replaces the built-in
+ * `stepNode`.
  *
  * Rules are plain data that is copied into traces, jobs and caches, so they identify a module only
- * by its hash (`RaftRules.module`). A module is registered when the user names its file; looking up
- * a hash never reads a file. `checker/modules` loads and validates the code.
+ * by its hash (`RaftRules.module`). A module is registered when the user passes its file to a
+ * command. Looking up a hash never reads a file. `checker/modules` loads and validates the code.
  */
 
 import type { TimeoutDraws, InputWithoutTimeoutDraws, RaftStepResult } from "../raft/inputs.ts";
@@ -14,13 +15,14 @@ import type { RaftRules, VersionRules } from "../raft/rules.ts";
 export interface TimeoutDrawOutcome {
   readonly step: RaftStepResult;
   readonly draws: TimeoutDraws;
-  /** The probabilities of all branches of an input add up to 1. */
+  /** The probability of this outcome. The probabilities of all outcomes of an input sum to 1. */
   readonly probability: number;
 }
 
 interface BranchOptions {
   /**
-   * With "lazy", results that differ only in their timeout become one, with a range of timeouts.
+   * How timeouts are drawn. With "lazy", results that differ only in their timeout are merged into
+   * one result with a range of timeouts.
    */
   readonly timeouts: "lazy" | "eager";
   /**
@@ -30,6 +32,7 @@ interface BranchOptions {
   readonly normalizedFromTerm: number | null;
 }
 
+/** The functions through which the model runs a variant module. */
 export interface ModuleTransitions {
   /** Returns every result of an input. For a tick, `input.fires` is ignored. */
   readonly branches: (

@@ -76,7 +76,7 @@ export const etcd36Rules: VersionRules = {
 
 /**
  * The rules of hashicorp/raft 1.3 (raft.go, replication.go), which Consul, Nomad and Vault use. The
- * model lacks some of its executions; checker/README.md lists the differences.
+ * model omits some executions of that library. See checker/README.md for the differences.
  */
 const hashicorp13Rules: VersionRules = {
   ...etcd34Rules,
@@ -93,11 +93,12 @@ const hashicorp13Rules: VersionRules = {
   changeNeeds: "ownTermCommitted",
 };
 
+/** A named set of protocol rules that can be checked. */
 export interface RaftVariant {
   readonly name: string;
   readonly description: string;
   readonly rules: VersionRules;
-  /** For a mutant, the property that it violates. It is null for other variants. */
+  /** The property that a mutant violates, or null if the variant is not a mutant. */
   readonly caughtBy: string | null;
 }
 
@@ -189,7 +190,7 @@ export const etcdVariants: readonly RaftVariant[] = [
   ),
 ];
 
-/** Variants of other Raft libraries. Commands include them only when they are named. */
+/** Variants of other Raft libraries. Commands use them only if the user selects them by name. */
 export const nonEtcdVariants: readonly RaftVariant[] = [
   variant(
     "hashicorp-raft-1.3",
@@ -202,7 +203,10 @@ export const nonEtcdVariants: readonly RaftVariant[] = [
   }),
 ];
 
-/** Returns a version with PreVote, and its variants without PreVote, tick advance, or both. */
+/**
+ * Returns four variants of a version that enables PreVote by default: the default, and those with
+ * PreVote, the initial tick advance, or both disabled.
+ */
 function withOptions(
   name: string,
   description: string,
@@ -224,7 +228,7 @@ function withOptions(
 /* Patch releases. */
 
 interface PatchRuleChange {
-  /** The first patch with these rules. */
+  /** The number of the first patch release that has these rules. */
   readonly from: number;
   readonly rules: Partial<VersionRules>;
 }
@@ -294,7 +298,7 @@ export const latestKnownPatchVersions: Readonly<Record<string, number>> = {
 
 /**
  * Resolves a release such as "etcd-3.4.41", "3.5.9" or "etcd-3.6.2+no-tick-advance". Returns null
- * if its version is not modelled.
+ * if its version is not modeled.
  */
 export function findReleaseVariant(name: string): RaftVariant | null {
   const [, minor = "", patch, options = ""] =
@@ -329,8 +333,8 @@ export const withLeaseReads = <Variant extends RaftVariant>(variant: Variant): V
 interface MutantVariant extends RaftVariant {
   readonly caughtBy: string;
   /**
-   * A scenario in which the exact search finds a violation of `caughtBy`. `check` does not select
-   * it automatically.
+   * A scenario in which the mutant violates `caughtBy`. The `check` command does not select it
+   * automatically.
    */
   readonly scenario: ScenarioName;
 }

@@ -1,4 +1,7 @@
-/** The events of a step. Each corresponds to one log line of etcd and holds its fields. */
+/**
+ * The events that a step emits. Each event corresponds to one etcd log line and holds the values
+ * printed in that line.
+ */
 
 import type { ConfChange, PeerProgress, Role } from "./node.ts";
 import type { LogIndex, NodeId, Term } from "./ids.ts";
@@ -7,14 +10,14 @@ import type { MessageType } from "./message.ts";
 /** Every field that an event can have. All events have `node`, the member that logs the line. */
 interface Fields {
   readonly node: NodeId;
-  /** The state of the logging member. */
+  /** The term of the member that logs the line. The next five fields also describe that member. */
   readonly term: Term;
   readonly role: Role;
   readonly vote: NodeId;
   readonly lead: NodeId;
   readonly commit: LogIndex;
   readonly applied: LogIndex;
-  /** The member's last entry, or the entry that the line refers to. */
+  /** The term of the member's last entry, or of the entry that the line refers to. */
   readonly logTerm: Term;
   readonly index: LogIndex;
   readonly lastIndex: LogIndex;
@@ -24,7 +27,10 @@ interface Fields {
   readonly offset: LogIndex;
   readonly existingTerm: Term;
   readonly conflictingTerm: Term;
-  /** The fields of a sent or received message. */
+  /**
+   * The sender of the message that the line refers to. The next four fields also describe that
+   * message.
+   */
   readonly from: NodeId;
   readonly to: NodeId;
   readonly messageTerm: Term;
@@ -49,7 +55,7 @@ type OfType<Type extends MessageType> = { readonly type: Type };
 type VoteRequest = OfType<"MsgVote" | "MsgPreVote">;
 type VoteResponse = OfType<"MsgVoteResp" | "MsgPreVoteResp">;
 
-/** The fields with which a voter logs a vote request. */
+/** The fields that a voter logs when it handles a vote request. */
 export type VoteLogFields = VoteRequest &
   WithFields<"logTerm" | "index" | "vote" | "from" | "messageLogTerm" | "messageIndex" | "term">;
 
@@ -61,7 +67,7 @@ export interface ProgressLogFields extends WithFields<"peer"> {
   readonly isLearner: boolean;
   /** Whether appends to this peer are paused. */
   readonly waiting: boolean;
-  /** Zero if no snapshot is pending. */
+  /** The index of the snapshot being sent to the peer, or 0 if there is none. */
   readonly pendingSnapshot: LogIndex;
   readonly recentActive: boolean;
   /** The number of appends in flight. */
@@ -111,7 +117,7 @@ type Events = Record<
   Record<"ignoredSnapshot" | "tookSnapshot", SnapshotLine> &
   Record<"restoredSnapshot" | "fastForwarded" | "restoringSnapshot", RestoringLine> &
   /**
-   * The leader refused a membership change: the log is applied only up to `applied`, so an earlier
+   * The leader rejected a membership change. Its log is applied only up to `applied`, so an earlier
    * change may still be pending at or before `index`.
    */
   Record<"refusedChange", WithFields<"change" | "voters" | "learners" | "index" | "applied">> &
@@ -125,6 +131,7 @@ type Events = Record<
   Record<"changedLeader", WithFields<"from" | "lead" | "term">>;
 
 export type RaftEventKind = keyof Events;
+/** One log line of etcd's Raft library, in structured form. */
 export type RaftEvent = {
   [Kind in RaftEventKind]: { readonly kind: Kind } & Events[Kind];
 }[RaftEventKind];

@@ -1,4 +1,4 @@
-/** Branded number types for terms, log indexes and member ids, and their arithmetic. */
+/** Branded number types for terms, log indexes and member IDs, and their arithmetic. */
 
 export type Term = number & { readonly __brand: "Term" };
 export type LogIndex = number & { readonly __brand: "Index" };
@@ -18,6 +18,7 @@ export const nextTerm = (value: Term): Term => asTerm(value + 1);
 export const nextIndex = (value: LogIndex): LogIndex => asIndex(value + 1);
 export const previousIndex = (value: LogIndex): LogIndex => asIndex(value - 1);
 export const addToIndex = (value: LogIndex, count: number): LogIndex => asIndex(value + count);
+/** Returns the number of entries after index `before`, up to and including `last`. */
 export const countEntriesBetween = (before: LogIndex, last: LogIndex): number => last - before;
 export const minIndex = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);
 export const maxIndex = (a: LogIndex, b: LogIndex): LogIndex => (a > b ? a : b);

@@ -28,8 +28,8 @@ export const hasEntryWithTerm = (log: RaftLog, index: LogIndex, term: Term): boo
   termAt(log, index) === term;
 
 /**
- * Tests whether a log that ends in the given entry is at least as up to date as `log` (Raft §5.4.1;
- * log.go `isUpToDate`).
+ * Tests whether a log whose last entry has term `endTerm` and index `endIndex` is at least as up to
+ * date as `log` (Raft §5.4.1; log.go `isUpToDate`).
  */
 export function isLogAtLeastAsUpToDate(log: RaftLog, endTerm: Term, endIndex: LogIndex): boolean {
   const isNewer = endTerm > lastTerm(log);
@@ -52,7 +52,8 @@ const truncateRun = (run: LogEntryRun, to: LogIndex): LogEntryRun =>
   run.last <= to ? run : { term: run.term, last: to };
 
 /**
- * Returns the index of the last of `entries`, or `after`, the preceding index, if there are none.
+ * Returns the index of the last entry in `entries`. If the list is empty, returns `after`, the
+ * index that precedes the entries.
  */
 export const lastIndexOfEntries = (entries: readonly LogEntryRun[], after: LogIndex): LogIndex =>
   entries[entries.length - 1]?.last ?? after;
@@ -86,8 +87,9 @@ export function appendSingleEntry(log: RaftLog, term: Term, change?: ConfChange)
 }
 
 /**
- * Returns the first index at which the log lacks or contradicts one of `entries`, which begin after
- * index `after`. Returns null if the log contains them all (log.go `findConflict`).
+ * Returns the first index at which one of `entries` is missing from the log or has a different term
+ * there. The entries begin after index `after`. Returns null if the log contains them all (log.go
+ * `findConflict`).
  */
 export function findFirstConflictIndex(
   log: RaftLog,

@@ -1,7 +1,7 @@
 /**
  * Derives the membership from applied entries (Raft dissertation §4; etcd's confchange and
  * tracker). etcd differs here from the dissertation, in which a change takes effect as soon as it
- * is appended; the rule `changeTakesEffect` selects between the two.
+ * is appended. The rule `changeTakesEffect` selects between the two behaviors.
  */
 
 import { quorumSize } from "./node.ts";

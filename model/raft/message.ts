@@ -37,16 +37,16 @@ export interface Message {
   readonly reject: boolean;
   readonly rejectHint: LogIndex;
   /**
-   * For MsgApp, the entries after `index`. For MsgProp, the proposed entry if it is a membership
-   * change.
+   * The entries that follow `index` in a MsgApp. A MsgProp carries an entry only if it proposes a
+   * membership change.
    */
   readonly entries: readonly LogEntryRun[];
   /**
-   * "CampaignTransfer" in the vote requests of a leader transfer. In heartbeats, ReadIndex messages
-   * and their responses, it identifies the read.
+   * An opaque context. It is "CampaignTransfer" in the vote requests of a leader transfer. In
+   * heartbeats, ReadIndex messages and their responses, it identifies the read.
    */
   readonly context: string;
-  /** For MsgSnap, the membership at `index`. It is absent if the membership is fixed. */
+  /** The membership at `index`, in a MsgSnap. It is absent if the membership is fixed. */
   readonly membership?: Membership;
 }
 

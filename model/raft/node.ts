@@ -1,4 +1,4 @@
-/** The Raft state of one member: the modelled fields of etcd's `raft` struct (raft.go). */
+/** The Raft state of one member: the modeled fields of etcd's `raft` struct (raft.go). */
 
 import type { Term, LogIndex, NodeId } from "./ids.ts";
 
@@ -10,36 +10,41 @@ export interface PeerProgress {
   readonly match: LogIndex;
   readonly next: LogIndex;
   readonly state: "probe" | "replicate" | "snapshot";
-  /** Corresponds to `Paused` in 3.1 and to `ProbeSent` in 3.4. */
+  /** Whether appends to the peer are paused (`Paused` in etcd 3.1, `ProbeSent` in 3.4). */
   readonly paused: boolean;
   readonly recentActive: boolean;
   /** The last index of each append in flight, oldest first. */
   readonly inflights: readonly LogIndex[];
   /**
-   * The commit index that was last sent to the peer. Only 3.6 tracks it, from the first append or
-   * heartbeat on.
+   * The commit index that was last sent to the peer. Only etcd 3.6 tracks it. It is absent until
+   * the first append or heartbeat is sent.
    */
   readonly sentCommit?: LogIndex;
   /** The index of the snapshot that is being sent to the peer. */
   readonly pendingSnapshot?: LogIndex;
 }
 
+/** A member's response to a vote or pre-vote request. */
 export interface ReceivedVote {
   readonly from: NodeId;
   readonly granted: boolean;
 }
 
 type Scalar = number | boolean | string;
-/** The additional fields that a variant module keeps for each member. */
+/**
+ * The additional fields that a variant module (see cluster/variant-modules.ts) keeps for each
+ * member.
+ */
 export type VariantModuleState = Readonly<Record<string, Scalar | readonly Scalar[]>>;
 
+/** The state of one Raft node. Most fields are named after their counterparts in raft.go. */
 export interface NodeState {
   readonly id: NodeId;
   readonly term: Term;
   readonly vote: NodeId;
   readonly lead: NodeId;
   readonly role: Role;
-  /** Ticks since the election timer was last reset. */
+  /** The number of ticks since the election timer was last reset. */
   readonly electionElapsed: number;
   readonly heartbeatElapsed: number;
   /**
@@ -48,7 +53,10 @@ export interface NodeState {
    */
   readonly timeout: number;
   readonly timeoutOpen: boolean;
-  /** The upper bound of an undrawn timeout, if a variant module uses a different one than etcd. */
+  /**
+   * The upper bound of an undrawn timeout, in ticks. It is set only if a variant module changes
+   * etcd's bound.
+   */
   readonly maxTimeout?: number;
   /** The volatile state of a variant module. It is absent while it has its initial value. */
   readonly own?: VariantModuleState;
@@ -64,7 +72,10 @@ export interface NodeState {
   /** The applied index. It is tracked only if the membership can change. */
   readonly applied?: LogIndex;
   readonly log: RaftLog;
-  /** On a leader, the progress of every member including itself, sorted by id. Otherwise empty. */
+  /**
+   * The progress of every member, including the leader itself, sorted by ID. It is empty unless
+   * this member is the leader.
+   */
   readonly progress: readonly PeerProgress[];
   /** Outstanding ReadIndex requests, if any. */
   readonly reads?: ReadIndexQueue;
@@ -77,24 +88,26 @@ export interface ReadIndexQueue {
   /** Reads that wait until the leader has committed an entry of its own term. */
   readonly postponed: readonly ReadRequest[];
   /**
-   * The number of reads in this term, if heartbeats are numbered (`RaftRules.heartbeatContext`).
+   * The number of reads in this term. It stays 0 unless heartbeats carry sequence numbers (see
+   * `RaftRules.heartbeatContext`).
    */
   readonly count: number;
 }
 
 export interface ReadRequest {
-  /** The id that the requesting server assigned. */
+  /** The ID that the requesting server assigned. */
   readonly context: string;
   /** The requester, or `noNode` for the member's own server. */
   readonly from: NodeId;
 }
 
+/** A read that is waiting for a quorum to confirm the leader. */
 export interface PendingRead extends ReadRequest {
   /** The commit index at the time of the request, which becomes the read index. */
   readonly index: LogIndex;
   /** The members that have acknowledged, in ascending order. */
   readonly acks: readonly NodeId[];
-  /** The read's sequence number, or 0 if heartbeats carry request ids. */
+  /** The read's sequence number, or 0 if heartbeats carry request IDs. */
   readonly number: number;
 }
 
@@ -119,7 +132,7 @@ export interface ConfChange {
   readonly member: NodeId;
 }
 
-/** The voters and the learners (Raft dissertation §4.2.1), each sorted by id. */
+/** The voters and the learners (Raft dissertation §4.2.1), each sorted by ID. */
 export interface Membership {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
@@ -133,7 +146,7 @@ export interface CompactionPoint {
   readonly membership?: Membership;
 }
 
-/** `base` is the position just before the first entry (etcd's compaction point). */
+/** A Raft log. `base` is the position just before the first entry (etcd's compaction point). */
 export interface RaftLog {
   readonly base: CompactionPoint;
   /**

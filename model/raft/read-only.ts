@@ -22,7 +22,8 @@ function updateQueue(node: WritableNode, changed: Partial<ReadIndexQueue>): void
 
 /**
  * Records a read at the current commit index and returns its heartbeat context. Unless heartbeats
- * are numbered, a request whose ID is already pending is not recorded again (`addRequest`).
+ * carry sequence numbers, a request whose ID is already pending is not recorded again
+ * (`addRequest`).
  */
 export function addReadRequest(
   node: WritableNode,
@@ -74,6 +75,7 @@ export function receiveReadAck(
   return after.slice(0, last + 1);
 }
 
+/** Queues a read until the leader has committed an entry in its current term. */
 export const postponeRead = (node: WritableNode, read: ReadRequest): void =>
   updateQueue(node, { postponed: [...(node.reads ?? emptyQueue).postponed, read] });
 

@@ -6,6 +6,7 @@
 
 import type { NodeId } from "./ids.ts";
 
+/** The description and the allowed values of one rule. */
 export interface RuleDefinition<Value extends string | boolean = string | boolean> {
   readonly description: string;
   readonly values: readonly Value[];
@@ -19,7 +20,10 @@ const rule = <const Value extends string | boolean>(
   values,
 });
 
-/** etcd's options, and the differences between 3.1 and 3.4. Every variant sets all of them. */
+/**
+ * etcd's options, and the differences between 3.1 and 3.4. Every variant must set all of these
+ * rules.
+ */
 export const requiredRuleDefinitions = {
   checkQuorum: rule(
     "CheckQuorum: a leader steps down without a quorum, and its followers ignore other candidates.",
@@ -89,8 +93,8 @@ export const requiredRuleDefinitions = {
 };
 
 /**
- * The rules that changed after 3.4. The first value of each is the behaviour of 3.4, and the
- * default.
+ * The rules that changed after 3.4. The first value of each rule is the default, and matches etcd
+ * 3.4.
  */
 export const ruleDefinitionsAfterEtcd34 = {
   rejectionHint: rule(
@@ -141,8 +145,8 @@ export const ruleDefinitionsAfterEtcd34 = {
 };
 
 /**
- * The rules for reads. The first value of each is the behaviour of the latest releases, and the
- * default.
+ * The rules for reads. The first value of each rule is the default, and matches the latest etcd
+ * releases.
  */
 const readRuleDefinitions = {
   readOnly: rule(
@@ -170,8 +174,8 @@ const readRuleDefinitions = {
 };
 
 /**
- * Rules of other implementations; `checker/known-bugs/catalog.ts` gives the sources. The first
- * value of each rule is etcd's, and the default.
+ * The rules that model other Raft implementations. See checker/known-bugs/catalog.ts for their
+ * sources. The first value of each rule is the default, and matches etcd.
  */
 export const nonEtcdRuleDefinitions = {
   preVoteNeeds: rule(
@@ -287,11 +291,12 @@ type ValuesOf<Rules extends Readonly<Record<string, RuleDefinition>>> = {
   readonly [Name in keyof Rules]: Rules[Name]["values"][number];
 };
 
+/** The rule values that define the behavior of one version of a Raft library. */
 export interface VersionRules
   extends
     ValuesOf<typeof requiredRuleDefinitions>,
     Partial<ValuesOf<typeof optionalRuleDefinitions>> {
-  /** The mutation of a mutant, or null for a real version. */
+  /** The deliberate bug that a mutant contains, or null for a real version. */
   readonly bug: MutationName | null;
   /**
    * The hash of the variant module that replaces the built-in step (cluster/variant-modules.ts).
@@ -299,7 +304,10 @@ export interface VersionRules
   readonly module?: string;
 }
 
-/** The mutations. Each removes or changes one guard or assignment. */
+/**
+ * The deliberate bugs used for mutation testing. Each removes or changes one condition or
+ * assignment in the protocol.
+ */
 export const mutationNames = [
   "voteNotKeptOverRestart",
   "termNotKeptOverRestart",
@@ -322,7 +330,7 @@ export type MutationName = (typeof mutationNames)[number];
 
 /** The size and timing of a cluster, and its flow-control limits. */
 export interface ClusterSettings {
-  /** The ids of all current and future members, in ascending order. */
+  /** The IDs of all current and future members, in ascending order. */
   readonly members: readonly NodeId[];
   /** The base election timeout, in ticks. */
   readonly electionTick: number;
@@ -330,10 +338,14 @@ export interface ClusterSettings {
   readonly heartbeatTick: number;
   /** The maximum number of appends in flight to a replicating peer. */
   readonly maxInflight: number;
-  /** Limits each MsgApp to one entry (maxSizePerMsg 0). Otherwise there is no limit. */
+  /**
+   * Whether each MsgApp is limited to one entry, as with a `MaxSizePerMsg` of 0. If false, there is
+   * no limit.
+   */
   readonly oneEntryPerAppend: boolean;
 }
 
+/** The complete configuration of a member: the rules of its version and the cluster's settings. */
 export type RaftRules = VersionRules & ClusterSettings;
 
 /** The rules and settings in which one member differs, as during a rolling upgrade. */

@@ -1,6 +1,6 @@
 /**
  * Lists the rules, faults and options that each reduction's soundness argument covers. An unlisted
- * value disables the reduction, and a new field does not compile until it is listed.
+ * value disables the reduction, and adding a field without listing it here is a compile error.
  */
 
 import type { FaultBudgets, SearchConfig } from "../cluster/config.ts";
@@ -111,7 +111,10 @@ const allRuleValues: SupportedValues<VersionRules> = {
   ],
 };
 
-/** These mutations lower a term or move an entry, which makes renumbering unsound. */
+/**
+ * The mutations that lower a term or move an entry to another index, which makes renumbering
+ * unsound.
+ */
 const orderBreakingMutations = [
   "termNotKeptOverRestart",
   "truncatesCommittedEntries",
@@ -132,7 +135,7 @@ type SoundArgumentsByField<Names extends string> = Readonly<
   Record<Names, readonly SoundnessArgumentName[]>
 >;
 
-/** Every reduction supports these fields. */
+/** The scenario fields that every reduction supports. */
 type AlwaysSupportedFields =
   | "name"
   | "start"
@@ -173,7 +176,7 @@ const budgetSupport: SoundArgumentsByField<keyof FaultBudgets> = {
   heartbeats: ["renumbering", "symmetry", "deadMessages"],
 };
 
-/** Every reduction either supports these fields or checks them itself. */
+/** The network fields that every reduction either supports or checks in its own preconditions. */
 type NetworkFields = "delay" | "order" | "loss" | "dup" | "skew";
 
 const networkSupport: SoundArgumentsByField<
@@ -218,8 +221,8 @@ export function findRuleUnsupportedByReduction(
   reduction: SoundnessArgumentName,
   rules: VersionRules,
 ): string | null {
-  // A variant module can run any code, so it gets only term normalization, the one reduction whose
-  // assumptions are checked on each of its transitions.
+  // A variant module can run arbitrary code. Only term normalization is applied to it, because the
+  // assumptions of that reduction are checked on every transition of the module.
   if (rules.module !== undefined && reduction !== "renumbering") return "module";
   const supported: Readonly<Record<string, readonly unknown[]>> = supportedRuleValues[reduction];
   const isUnsupported = ([name, value]: readonly [string, unknown]): boolean =>

@@ -3,28 +3,28 @@
  * one canonical state. This makes the state graph of an endless election finite, so that a livelock
  * is a cycle.
  *
- * Terms. The rules only compare terms and increment a member's own. A term is *live* if it is at
- * least the lowest term of any member or message, and *dead* otherwise. A member's term never
+ * Terms. The rules only compare terms and increment a member's current term. A term is *live* if it
+ * is at least the lowest term of any member or message, and *dead* otherwise. A member's term never
  * decreases, so only log entries have dead terms, and no new entry gets one.
  * - All live terms are shifted by the same constant, which preserves order and successors.
- * - Dead terms are read in two ways: entries are ordered by (term, index), and terms at the same
- *   index are compared for equality. (The commit rule compares with a live term, which never equals
- *   a dead one.) Numbering dead terms by rank preserves both. Two terms of adjacent rank can share
- *   a number if every index of the lower term, in any log or message, is below every index of the
- *   higher one. The index then gives the same order as the term did, and no index has both terms.
- *   This remains true, because an entry is only ever copied to the same index.
+ * - The rules use dead terms in two ways: entries are ordered by (term, index), and terms at the
+ *   same index are compared for equality. (The commit rule compares with a live term, which never
+ *   equals a dead one.) Numbering dead terms by rank preserves both. Two terms of adjacent rank can
+ *   share a number if every index of the lower term, in any log or message, is below every index of
+ *   the higher one. The index then gives the same order as the term did, and no index has both
+ *   terms. This remains true, because an entry is only ever copied to the same index.
  *
  * Term 0 marks local messages and unknown entries, and is never renumbered. If it is live, all
  * terms stay unchanged.
  *
  * Indexes. The rules only compare, copy, increment and decrement indexes. The numbering covers
  * every index in the state and the adjacent ones that a step can derive from it. A gap between two
- * such indexes keeps its length if that is below `nearGap`, and gets the length `farGap` otherwise.
- * This preserves order and adjacency, so it commutes with every step that does not create a new
- * index inside a far gap, where the true length would matter. A leader creates such indexes if it
- * keeps appending below another member's last index. Such a step leaves a gap slightly shorter than
- * `farGap`. The search reports that as reaching the bound "farGap", so each verdict shows whether
- * it depends on this abstraction.
+ * such indexes keeps its length if it is *near*, that is, shorter than `nearGap`. Any other gap is
+ * *far* and gets the length `farGap`. This preserves order and adjacency, so it commutes with every
+ * step that does not create a new index inside a far gap, where the true length would matter. A
+ * leader creates such indexes if it keeps appending below another member's last index. Such a step
+ * leaves a gap slightly shorter than `farGap`. The search reports that as reaching the bound
+ * "farGap", so each verdict shows whether it depends on this abstraction.
  */
 
 import { permuteEnvironment } from "../cluster/environment.ts";
@@ -79,7 +79,7 @@ export interface CanonicalizerOptions {
   /** The classes of interchangeable members. An empty list disables symmetry. */
   readonly classes: SymmetryClasses;
   readonly searchConfig: SearchConfig;
-  /** Null disables the stable-leader reduction. */
+  /** The stable-leader reduction (see stable-leader.ts), or null to disable it. */
   readonly stableLeader: StableStateAbstraction | null;
   /** Whether the members' terms can diverge without bound. */
   readonly termsMayDiverge: boolean;
@@ -124,23 +124,27 @@ export function createCanonicalizer(
     signature: (_processIndex, member) =>
       isIgnored(member) ? emptyNumberingSignature : signatureOf(member),
     relabelling: (signatures) => {
-      const found = createRelabelling(
+      const relabelling = createRelabelling(
         computeTermIndexRenumbering(signatures, abstractsTerms, termsMayDiverge, false, hasClients),
         null,
         searchConfig,
       );
-      if (found === null) return null;
+      if (relabelling === null) return null;
       return {
-        ...found,
+        ...relabelling,
         apply: (processIndex, member) =>
-          isIgnored(member) ? member : found.apply(processIndex, member),
+          isIgnored(member) ? member : relabelling.apply(processIndex, member),
       };
     },
     symmetries: [],
   };
 }
 
-/** Maps all stable states with the same leader to one, and keeps only what progress depends on. */
+/**
+ * Creates the canonicalizer for a progress search, which checks liveness and worst-case bounds. It
+ * maps all stable states with the same leader to one state, and discards log details that cannot
+ * affect elections.
+ */
 function createProgressCanonicalizer(
   stableLeader: StableStateAbstraction,
   { searchConfig, rules }: CanonicalizerOptions,
@@ -158,15 +162,15 @@ function createProgressCanonicalizer(
     signature: (_processIndex, member) =>
       JSON.stringify([signatureOf(member), stableLeader.localView(member)]),
     relabelling: (signatures) => {
-      const found = signatures.map(parse);
-      const leader = stableLeader.findStableLeader(found.map(([, localView]) => localView));
+      const parsed = signatures.map(parse);
+      const leader = stableLeader.findStableLeader(parsed.map(([, localView]) => localView));
       if (leader !== null) {
         const apply = (processIndex: number): Member =>
           stableLeader.createRepresentativeMember(processIndex, leader);
         const applyShared = (environment: ClusterEnvironment) => ({ ...environment, inFlight: 0 });
         return { key: `stable ${leader}`, apply, applyShared, boundHit: null };
       }
-      const texts = found.map(([text]) => text).sort();
+      const texts = parsed.map(([text]) => text).sort();
       const key = texts.join(" ");
       const cached = cache.get(key);
       if (cached !== undefined) return cached;
@@ -219,7 +223,8 @@ function createSymmetricCanonicalizer(
   const texts: string[] = [];
   const internText = memoizeByString((text) => texts.push(text) - 1);
   const parse = memoizeByString((signature) => parseSignature(signature, internText));
-  // No entry is appended in a stable cluster, so its signature needs no room for logs to grow.
+  // No entry is appended in a stable cluster, so the numbering need not reserve indexes for new
+  // entries.
   const stableSignature =
     normalizesTerms && stableLeader !== null
       ? createNumberingSignatureFunction("terms", false)
@@ -238,20 +243,20 @@ function createSymmetricCanonicalizer(
       );
     },
     relabelling: (signatures) => {
-      const found = signatures.map(parse);
+      const parsed = signatures.map(parse);
       const leader =
-        stableLeader?.findStableLeader(found.map((signature) => signature.localView)) ?? null;
+        stableLeader?.findStableLeader(parsed.map((signature) => signature.localView)) ?? null;
       const timers = stableLeader === null || leader === null ? null : stableLeader.withoutTimers;
-      const sortKeys = found.map((signature) =>
+      const sortKeys = parsed.map((signature) =>
         timers === null ? signature.sortKey : sortKeyWithoutTimer(signature.sortKey),
       );
       const permutation = findSortingPermutation(sortKeys, classes);
       // The numbering does not depend on the order of the members, so sorting improves the cache's
       // hit rate.
-      const signatureIds = found.map(({ number, stable }) => (timers === null ? number : stable));
+      const signatureIds = parsed.map(({ number, stable }) => (timers === null ? number : stable));
       const ordered = signatureIds.sort((a, b) => a - b);
       const staleMembers = findStaleMembers(
-        found.flatMap(({ stalenessSummaries }) => stalenessSummaries),
+        parsed.flatMap(({ stalenessSummaries }) => stalenessSummaries),
       );
       const key = `${ordered.join()} ${permutation?.join() ?? ""} ${timers === null} ${staleMembers.join()}`;
       const cached = cache.get(key);
@@ -287,7 +292,7 @@ function createSymmetricCanonicalizer(
   };
 }
 
-/** Applies an optional relabelling, and then clears each member's timers with `change`. */
+/** Applies an optional relabeling, and then clears each member's timers with `change`. */
 const withTimersCleared = (
   base: CanonicalStateRelabelling | null,
   change: (member: Member) => Member,
@@ -306,7 +311,7 @@ const withoutClocks = (environment: ClusterEnvironment): ClusterEnvironment => (
   clocks: environment.clocks.map(() => 0),
 });
 
-/** Removes the pre-votes of stale members, and then applies a relabelling. */
+/** Removes the pre-votes of stale members (see idle-members.ts), and then applies a relabeling. */
 const withStalePreVotesDropped = (
   base: CanonicalStateRelabelling | null,
   staleMembers: readonly number[],
@@ -321,11 +326,14 @@ const withStalePreVotesDropped = (
   },
 });
 
-/** Joins the parts of a signature. It occurs in none of them, so they can be split again. */
+/**
+ * The separator between the parts of a member's signature (see {@link ClusterCanonicalizer}). No
+ * part contains this character.
+ */
 const separator = " ";
 
 /**
- * Returns the relabelling for a state in which a far gap may have shrunk. After a step shortens
+ * Returns the relabeling for a state in which a far gap may have shrunk. After a step shortens
  * such a gap by one, its true length may be near or still far. A safety search explores both cases,
  * and confirms any violation without this abstraction.
  */
@@ -342,7 +350,10 @@ function relabelForBothGaps(
     : { ...far, boundHit: null, alternative: { ...near, boundHit: null } };
 }
 
-/** Combines a renumbering and a permutation, which are independent. */
+/**
+ * Combines a renumbering and a member permutation into one relabeling. Returns null if both are
+ * null.
+ */
 function createRelabelling(
   numbering: TermIndexRenumbering | null,
   permutation: MemberPermutation | null,

@@ -68,6 +68,10 @@ export function createReducedCluster(
   );
 }
 
+/**
+ * Normalizes the timers of each member (see cluster/free-timers.ts) and, if `dropsMessages` is set,
+ * removes messages that can have no effect (see dead-messages.ts).
+ */
 function withFreeTimers(
   cluster: ClusterTransitionSystem,
   scenario: Scenario,
@@ -94,9 +98,10 @@ function withFreeTimers(
 }
 
 /**
- * For safety searches, takes ample deliveries immediately and normalizes the timers of idle
- * members. On a synchronous network each delivery remains a separate step, because it must update
- * the shared count of messages in flight.
+ * Adds the abstraction for safety searches, which takes ample deliveries (see partial-order.ts)
+ * immediately and normalizes the timers of idle members (see idle-members.ts). On a synchronous
+ * network, each delivery remains a separate step, because it must update the shared count of
+ * messages in flight.
  */
 function withSafetyAbstraction(
   cluster: ClusterTransitionSystem,
@@ -124,7 +129,8 @@ function withSafetyAbstraction(
 }
 
 /**
- * For progress searches, takes ample steps immediately and clears timers that a message will reset.
+ * Adds the abstraction for progress searches, which check liveness and worst-case bounds. It takes
+ * ample deliveries immediately, and clears timers that a message in flight will reset.
  */
 function withProgressAbstraction(
   cluster: ClusterTransitionSystem,

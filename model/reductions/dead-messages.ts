@@ -1,15 +1,17 @@
 /**
- * Dead-message elimination. With free timers a message may be delayed indefinitely, so removing one
- * that can never have an effect removes no behaviour. The following messages are dead:
+ * Dead-message elimination. With free timers (see cluster/free-timers.ts), a message may be delayed
+ * indefinitely, so removing a message that can never have an effect removes no behavior. The
+ * following messages are dead:
  *
- * - A message of a lower term that the receiver ignores now. Terms never decrease, so it will
+ * - A message with a lower term that the receiver ignores now. Terms never decrease, so it will
  *   always be ignored.
  * - The response to a read for which the server no longer waits.
- * - A response of the receiver's own term that has no effect now. Only a leader or candidate reads
- *   it, and a member that is neither cannot become one in this term. For a leader, the response
- *   reports the peer's log, which only grows, and confirms a read. It can therefore have a later
- *   effect only if the log is extended or a read ID is reused, either through duplication or by a
- *   member that retries with the same ID. Models that allow this keep such responses.
+ * - A response with the receiver's current term that has no effect now. Only a leader or candidate
+ *   reads it, and a member that is neither cannot become one in this term. For a leader, the
+ *   response reports the peer's log, which only grows, and confirms a read. It can therefore have a
+ *   later effect only if the log is extended or a read ID is reused, either through duplication or
+ *   by a member that retries with the same ID. If the configuration allows either, such responses
+ *   are kept.
  */
 
 import type { SearchConfig } from "../cluster/config.ts";
@@ -25,8 +27,8 @@ import type { NodeState } from "../raft/node.ts";
 const responseTypes: readonly Message["type"][] = ["MsgAppResp", "MsgHeartbeatResp", "MsgVoteResp"];
 
 /**
- * Returns a function that removes the dead messages of a member whose timers are already
- * normalized.
+ * Returns a function that removes the dead messages from a member's inbox. The member's timers must
+ * already be normalized.
  */
 export function createDeadMessageFilter(
   { memberRules, steps }: ClusterTransitionSystem,

@@ -1,6 +1,7 @@
 /**
- * The idle-member abstraction, which merges states of waiting members in a safety search
- * (`reductions.abstraction`). Any counterexample is confirmed by a second search without it.
+ * The idle-member abstraction, which merges states that differ only in the timers of waiting
+ * members or in the order of deliveries. It is used in safety searches (`reductions.abstraction`).
+ * Any counterexample is confirmed by a second search without it.
  *
  *  1. An ample delivery (partial-order.ts) is taken immediately, as part of the step that enables
  *     it. It would be the only successor of the intermediate state, and no property can observe it.
@@ -9,24 +10,25 @@
  *     and no safety property reads a timer. The second search uses etcd's timeouts, so it rejects a
  *     violation that needs a longer one.
  *  3. A member without a known leader reads its timer only when it ticks. If every message arrives
- *     before the next tick, a message of a higher term, or from the leader of its term, resets the
- *     timer first.
+ *     before the next tick, a message with a higher term, or from the leader of its term, resets
+ *     the timer first.
  *  4. With PreVote, a member is *stale* if it knows no leader, its log is a proper prefix of every
  *     other log, and no append in flight can change that. It is granted no pre-vote until a leader
  *     appends to its log, so it cannot raise the term. Its requests do not change other members. A
  *     rejection can change only the stale member itself, through a higher term. No member has a
- *     higher term yet, and one that enters it later also sends the stale member a vote request,
- *     which arrives before the next tick. The stale member's timer can therefore be treated as
- *     never expiring.
+ *     higher term yet, and any member that later enters a higher term also sends the stale member a
+ *     vote request, which arrives before the next tick. The stale member's timer can therefore be
+ *     treated as never expiring.
  *  5. In a stable cluster (stable-leader.ts), the leader's log no longer grows, and no other log is
  *     replicated. It is therefore enough to deliver messages in one order, before time passes.
  *     Another order changes when members learn the commit index, but not how entries are replaced:
  *     deliveries to different members commute, and the leader tracks each follower separately.
- *     Commit indexes only grow, so a violation at a lower one persists at a higher one. If two logs
- *     conflict, one of them conflicts with the leader's log, or did so when the cluster became
- *     stable.
+ *     Commit indexes only grow, so a violation at a lower commit index persists at a higher one. If
+ *     two logs conflict, one of them conflicts with the leader's log, or did so when the cluster
+ *     became stable.
  *
- * A progress search uses only item 1 and an exact form of item 3 (`clearIrrelevantTimer`).
+ * A progress search, which checks liveness and worst-case bounds, uses only item 1 and an exact
+ * form of item 3 (`clearIrrelevantTimer`).
  *
  * The preconditions are those of stable-leader.ts: no remaining budget, no mutation and no link
  * faults.
@@ -114,10 +116,15 @@ export function abstractTimerForSafetySearch(
     : { ...member, node: { ...node, electionElapsed, timeout, timeoutOpen } };
 }
 
-/** Tests whether a message is certain to reset the timer of a leaderless member at term `own`. */
-function willResetTimer({ type, term }: Message, own: number): boolean {
+/**
+ * Tests whether a message is certain to reset the timer of a leaderless member whose term is
+ * `memberTerm`.
+ */
+function willResetTimer({ type, term }: Message, memberTerm: number): boolean {
   if (type === "MsgPreVote" || type === "MsgPreVoteResp") return false;
-  return term > own || (term === own && (type === "MsgApp" || type === "MsgHeartbeat"));
+  return (
+    term > memberTerm || (term === memberTerm && (type === "MsgApp" || type === "MsgHeartbeat"))
+  );
 }
 
 /**
@@ -126,8 +133,9 @@ function willResetTimer({ type, term }: Message, own: number): boolean {
  *
  * A message from the current leader resets the elapsed ticks. A new timeout is also drawn if the
  * member is campaigning, or if a message raises its term. Until then, the elapsed ticks only decide
- * whether the lease is valid, so they are kept once it has expired. A vote request cannot raise the
- * term during a lease, so it counts only if no lease can begin before it arrives.
+ * whether the lease is valid, so they are left unchanged if the lease has already expired. A vote
+ * request cannot raise the term during a lease, so it is treated as a reset only if no lease can
+ * begin before it arrives.
  */
 export function clearIrrelevantTimer(member: Member, rules: RaftRules): Member {
   const { node, up, pendingAdvanceTicks, advancing, inbox } = member;
@@ -200,10 +208,13 @@ export interface LogStalenessSummary {
   readonly term: number;
   /** Whether the member knows no leader and has been granted no pre-vote but its own. */
   readonly isUnsupported: boolean;
-  /** The lowest previous index of an append in flight, or null if there is none. */
+  /**
+   * The lowest `index` field of any MsgApp in the member's inbox, or null if there is no MsgApp.
+   */
   readonly minAppendIndex: number | null;
 }
 
+/** Extracts the fields of a member that {@link findStaleMembers} needs. */
 export function summarizeLogStaleness({
   node,
   up,
@@ -229,10 +240,12 @@ export function summarizeLogStaleness({
 
 /** Returns the process indexes of all stale members, as defined in item 4 above. */
 export const findStaleMembers = (summaries: readonly LogStalenessSummary[]): readonly number[] =>
-  summaries.flatMap((own, processIndex) => {
+  summaries.flatMap((summary, processIndex) => {
     // Members in equal states can share one summary object, so they are compared by index.
     const others = summaries.toSpliced(processIndex, 1);
-    return own.isUnsupported && others.every((other) => isBehind(own, other)) ? [processIndex] : [];
+    return summary.isUnsupported && others.every((other) => isBehind(summary, other))
+      ? [processIndex]
+      : [];
   });
 
 function isBehind({ log, term }: LogStalenessSummary, other: LogStalenessSummary): boolean {

@@ -1,31 +1,31 @@
 /**
  * Partial-order reduction. A delivery is *ample* if it sends nothing, is invisible to every
- * property, and commutes with every step that can precede it. The explorer then takes it first: any
- * steps that precede it in an execution can follow it instead, with the same campaigns, elections
- * and step-downs at the same ticks. The reduction terminates, because each ample delivery removes a
- * message. There are three cases:
+ * property, and commutes with every step that can precede it. The explorer then takes only that
+ * delivery. This is sound because any steps that precede it in an execution can follow it instead,
+ * with the same campaigns, elections and step-downs at the same ticks. The reduction terminates,
+ * because each ample delivery removes a message. There are three cases:
  *
- *  1. An ignored message of a lower term. Terms never decrease, so the message is ignored in any
+ *  1. An ignored message with a lower term. Terms never decrease, so the message is ignored in any
  *     order. Losing it instead would only reduce the remaining loss budget.
- *  2. With FIFO channels, delay 0, and no proposals, transfers or reads: a response of the member's
- *     own term that changes nothing except its sender's `recentActive`. Only ticks read that flag,
- *     and the member cannot tick before the delivery. A message that arrives first can do one of
- *     the following.
+ *  2. With FIFO channels, delay 0, and no proposals, transfers or reads: a response with the
+ *     member's current term that changes nothing except its sender's `recentActive`. Only ticks
+ *     read that flag, and the member cannot tick before the delivery. A message that arrives first
+ *     can do one of the following.
  *     - It raises the term or ends the leadership. The response is then ignored, and `recentActive`
  *       is cleared in either order.
  *     - It advances another peer's progress, which the response does not affect.
  *     - It elects the member. Responses to a decided campaign are ignored, and only later messages
  *       from the same sender change that sender's progress.
  *
- *     If the response can be lost, alone or through a partition, it must have no effect at all,
- *     because a loss leaves `recentActive` unchanged.
+ *     If the response can be lost, through message loss or a partition, it must have no effect at
+ *     all, because a loss leaves `recentActive` unchanged.
  *  3. With delay 0: a granted pre-vote at a member that is not a pre-candidate. The message carries
  *     a higher term but does not raise the member's. Only a tick can make the member a
  *     pre-candidate, and no tick can come first. If another message raises the term, this one is
  *     ignored.
  *
- * The delay bound does not apply to the ticks of a tick advance, so only case 1 holds while a
- * restarted member has one pending.
+ * After a restart, etcd fast-forwards the election timer (the tick advance). The delay bound does
+ * not apply to those ticks, so only case 1 holds while a member has a tick advance pending.
  */
 
 import { produce } from "immer";
@@ -96,6 +96,10 @@ export function findAmpleTransition(
   return index === -1 ? null : index;
 }
 
+/**
+ * Tests whether delivering `message` to `node`, with the result `step`, is one of the three ample
+ * cases.
+ */
 export function isAmpleDelivery(
   node: NodeState,
   message: Message,

@@ -1,5 +1,5 @@
 /**
- * The reductions of the exact search, and the option that disables each. A reduction is used only
+ * Lists the state-space reductions, each with the option that disables it. A reduction is used only
  * if `selectReductions` returns it, so reports name exactly the reductions that were applied.
  */
 
@@ -19,14 +19,14 @@ interface Model extends SearchConfig {
 
 interface ReductionDefinition {
   readonly description: string;
-  /** The option that disables it. */
+  /** The option that disables the reduction. */
   readonly option: keyof ReductionOptions;
   /**
-   * The soundness argument that must cover every member's rules. It is absent if any rules are
-   * supported.
+   * The soundness argument that must cover every member's rules. It is absent if the reduction is
+   * sound under all rules.
    */
   readonly argument?: SoundnessArgumentName;
-  /** Tests whether it is requested, and whether its other preconditions hold. */
+  /** Tests whether the reduction is requested and its remaining preconditions hold. */
   readonly isEnabled: (model: Model) => boolean;
 }
 

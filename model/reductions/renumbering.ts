@@ -1,6 +1,6 @@
 /**
- * Computes the canonical numbering of terms and log indexes. The soundness argument is in
- * canonical.ts.
+ * Computes the canonical numbering of terms and log indexes. See canonical.ts for the soundness
+ * argument, and for the definitions of live and dead terms and of near and far gaps.
  */
 
 import { noTerm } from "../raft/ids.ts";
@@ -19,17 +19,19 @@ interface TermIndexRange {
 
 /** The terms and indexes of one member and its inbox that determine the numbering. */
 export interface NumberingSignature {
-  /**
-   * The live terms. Serialization keeps all of them if terms may diverge, and else only the lowest.
-   */
+  /** The live terms. Serialization keeps only the lowest one, unless terms may diverge. */
   readonly liveTerms: readonly number[];
+  /** The range of indexes that the entries of each term occupy. */
   readonly extents: readonly TermIndexRange[];
-  /** Where one run of entries ends and the next begins. */
+  /**
+   * The indexes at which one run of entries ends and the next begins, with the terms of both runs.
+   */
   readonly boundaries: readonly {
     readonly index: number;
     readonly before: number;
     readonly after: number;
   }[];
+  /** The indexes that the numbering must cover. */
   readonly positions: readonly number[];
   /**
    * The commit indexes. This and the following fields are empty unless `AbstractedLogDetail`
@@ -45,6 +47,7 @@ export interface NumberingSignature {
 /** The signature of a member that does not affect the numbering. */
 export const emptyNumberingSignature = JSON.stringify([[], [], [], [], [], [], []]);
 
+/** A mapping from the terms and log indexes of a state to their canonical numbers. */
 export interface TermIndexRenumbering {
   readonly key: string;
   readonly termOf: (term: number) => number;
@@ -55,17 +58,20 @@ export interface TermIndexRenumbering {
   readonly ceilingOf: (index: number) => number;
   /** Whether a step created an index inside a far gap, whose true length is unknown. */
   readonly isWithinFarGap: boolean;
-  /** Whether exactly one gap shrank by exactly one, so that it may now be near. */
+  /**
+   * Whether exactly one far gap has shrunk, and by only one index, so that it may now be a near
+   * gap.
+   */
   readonly mayBeNear: boolean;
 }
 
-/** A gap of at least this many indexes is far, and its exact length is discarded. */
+/** The minimum length of a far gap between indexes. The exact length of a far gap is discarded. */
 const nearGap = 2;
 /** The canonical length of a far gap. It is so large that no near gap can grow to it. */
 const farGap = 2 ** 20;
-/** No step shortens a far gap by more than this. */
+/** An upper bound on how much one step can shorten a far gap. */
 const maxShrink = 2 ** 10;
-/** A gap of at least this many terms is far, and its exact length is discarded. */
+/** The minimum length of a far gap between terms. */
 const nearTerms = 3;
 
 /** Serializes a signature. Members with the same effect on the numbering get equal strings. */
@@ -76,9 +82,9 @@ export function serializeNumberingSignature(
   const { liveTerms, extents, boundaries, positions, commits, appends, appending } = signature;
   const live = termsMayDiverge ? sortedDistinct(liveTerms) : [Math.min(...liveTerms)];
   const byTerm = [...new Set(extents.map(({ term }) => term))].sort(ascending).map((term) => {
-    const own = extents.filter((extent) => extent.term === term);
-    const first = Math.min(...own.map((extent) => extent.first));
-    return [term, first, Math.max(...own.map((extent) => extent.last))];
+    const termExtents = extents.filter((extent) => extent.term === term);
+    const first = Math.min(...termExtents.map((extent) => extent.first));
+    return [term, first, Math.max(...termExtents.map((extent) => extent.last))];
   });
   const ends = boundaries.map(({ index, before, after }) => JSON.stringify([index, before, after]));
   const distinctEnds = [...new Set(ends)].sort().map((end) => JSON.parse(end) as number[]);
@@ -122,8 +128,8 @@ function parseSignature(text: string): NumberingSignature {
  *
  * @param abstractsTerms - Also merges the terms of entries; see `AbstractedLogDetail`.
  * @param isNear - Treats a far gap that has shrunk as near; see `mayBeNear`.
- * @param hasClients - Never returns null, because the indexes in the client history may still need
- *   renumbering.
+ * @param hasClients - If true, the result is never null, because the indexes in the client history
+ *   may still need renumbering.
  */
 export function computeTermIndexRenumbering(
   signatures: readonly string[],
@@ -208,9 +214,9 @@ function termNumbers(
   let group = 0;
   let groupLast = Infinity;
   for (const term of sortedDistinct(deadExtents.map((extent) => extent.term))) {
-    const own = deadExtents.filter((extent) => extent.term === term);
-    const first = Math.min(...own.map((extent) => extent.first));
-    const last = Math.max(...own.map((extent) => extent.last));
+    const termExtents = deadExtents.filter((extent) => extent.term === term);
+    const first = Math.min(...termExtents.map((extent) => extent.first));
+    const last = Math.max(...termExtents.map((extent) => extent.last));
     if (first <= groupLast) group += 1;
     groupLast = last;
     dead.set(term, group);
@@ -359,7 +365,7 @@ function nodePositions(node: NodeState, growsLogs: boolean): readonly number[] {
   const last = log.runs[log.runs.length - 1]?.last ?? log.base.last;
   return [
     ...withNext(log.base.last),
-    // These cover the next entry, and the leader's next index after sending it.
+    // Include the index of the next entry, and a peer's `next` index after that entry is sent.
     ...withNext(last),
     ...(growsLogs ? [last + 2] : []),
     // An append starts at `next - 1`. `next` itself is always assigned, never incremented.
@@ -407,14 +413,14 @@ const withNext = (index: number): readonly number[] => [index, index + 1];
  *     such members, even if it is not below every live term. No later campaign can win in the term
  *     of an existing entry: a quorum elected the leader that created the latest entry, and grants
  *     no vote at or below that term.
- *  2. A commit index is read when an append that starts below it arrives. If no append that is in
- *     flight or is sent next starts below any commit index, none is read. A leader also compares
- *     its commit index with the quorum's match index, but commits only entries of its own term. The
- *     first of those is above all commit indexes, and from then on the leader's commit index is
- *     kept (`committedEntryInCurrentTerm`). The only remaining difference is the index in a
- *     repeated MsgAppResp, which has no effect after the first. This argument requires FIFO
- *     channels, no loss, and a leader that ignores its followers' commit indexes, which excludes
- *     etcd 3.6 (`createProgressCanonicalizer` in canonical.ts).
+ *  2. A follower reads its commit index when an append that starts below it arrives. If every
+ *     append that is in flight or is sent next starts at or above all commit indexes, this never
+ *     happens. A leader also compares its commit index with the quorum's match index, but commits
+ *     only entries of its own term. The first such entry is above all commit indexes, and from then
+ *     on the leader's commit index is kept (`committedEntryInCurrentTerm`). The only remaining
+ *     difference is the index in a repeated MsgAppResp, which has no effect after the first. This
+ *     argument requires FIFO channels, no loss, and a leader that ignores its followers' commit
+ *     indexes, which excludes etcd 3.6 (`createProgressCanonicalizer` in canonical.ts).
  */
 type AbstractedLogDetail = "nothing" | "terms" | "termsAndCommits";
 

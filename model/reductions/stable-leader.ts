@@ -1,8 +1,9 @@
 /**
  * The stable-leader reduction (`reductions.abstraction`). A cluster is stable if its leader can no
- * longer change. A progress search keeps one state per stable leader. A safety search keeps the
- * logs and messages, which can still change, and discards the timers. That is sound because no
- * timeout expires, and a lease only affects pre-votes that no member is waiting for.
+ * longer change. A progress search, which checks liveness and worst-case bounds, keeps one state
+ * per stable leader. A safety search keeps the logs and messages, which can still change, and
+ * discards the timers. That is sound because no timeout expires, and a lease only affects pre-votes
+ * that no member is waiting for.
  *
  * A cluster is stable if all of the following hold:
  * - One member leads term T, and every other member follows it in T or has a message from it in
@@ -14,8 +15,8 @@
  * - The leader hears from a quorum before each quorum check. It ticks at most `roundTrip` times
  *   between two responses of a member.
  *
- * Then no timeout expires, no member campaigns, and no term increases. A message of a lower term is
- * ignored or answered in T. A pre-vote changes no term, and matters only if a pre-candidate can
+ * Then no timeout expires, no member campaigns, and no term increases. A message with a lower term
+ * is ignored or answered in T. A pre-vote changes no term, and matters only if a pre-candidate can
  * still be granted one. The argument assumes that no term has two leaders (ElectionSafety).
  *
  * The reduction is disabled if any fault budget remains. applicability.ts lists the rules and
@@ -38,14 +39,21 @@ import {
   createReplicatingProgress,
 } from "../cluster/scenarios.ts";
 
+/** The operations with which the canonicalizer detects and merges stable states. */
 export interface StableStateAbstraction {
-  /** Summarizes one member. Returns "" if its state rules out a stable cluster. */
+  /**
+   * Serializes the facts about one member that determine whether the cluster is stable. Returns ""
+   * if the member's state rules out a stable cluster.
+   */
   readonly localView: (member: Member) => string;
-  /** Returns the leader, if the members' views show that the cluster is stable; otherwise null. */
+  /**
+   * Returns the leader's ID if the results of `localView` for all members show that the cluster is
+   * stable, and otherwise null.
+   */
   readonly findStableLeader: (localViews: readonly string[]) => number | null;
-  /** Returns a member of the representative stable state for a leader. */
+  /** Creates one member of the state that represents all stable states with this leader. */
   readonly createRepresentativeMember: (processIndex: number, leader: number) => Member;
-  /** Clears the timers of a stable cluster's member, for safety searches. */
+  /** Clears the timers of a member in a stable cluster. Only safety searches use this. */
   readonly withoutTimers: (member: Member) => Member;
 }
 
@@ -88,8 +96,8 @@ export function createStableLeaderReduction(
   const parseView = memoizeByString((text) => JSON.parse(text) as LocalView);
   return {
     localView: (member) => {
-      const found = summarizeMember(member, network, rules);
-      return found === null ? "" : JSON.stringify(found);
+      const summary = summarizeMember(member, network, rules);
+      return summary === null ? "" : JSON.stringify(summary);
     },
     findStableLeader: (texts) =>
       texts.includes("") ? null : findStableLeader(texts.map(parseView)),
@@ -99,7 +107,10 @@ export function createStableLeaderReduction(
   };
 }
 
-/** Returns the agreed leader, or null if a pre-candidate may still be granted a pre-vote. */
+/**
+ * Returns the leader that all members follow. Returns null if there is none, or if a pre-candidate
+ * may still be granted a pre-vote.
+ */
 function findStableLeader(localViews: readonly LocalView[]): number | null {
   const leader = localViews.find(({ isLeader }) => isLeader);
   if (leader === undefined) return null;
@@ -187,8 +198,8 @@ function receivesLeaderMessageInTime(
 }
 
 /**
- * Returns the oldest message in flight from the latest leader, which makes or keeps this member a
- * follower.
+ * Returns the oldest append or heartbeat in the inbox from the leader with the highest term, or
+ * null if there is none. Messages with a term below the member's are skipped.
  */
 function findLeaderMessage({ node, inbox }: Member): InFlightMessage | null {
   let found: InFlightMessage | null = null;
@@ -201,7 +212,10 @@ function findLeaderMessage({ node, inbox }: Member): InFlightMessage | null {
   return found;
 }
 
-/** Tests for a vote that may still decide an election of an earlier term. */
+/**
+ * Tests whether a message is a vote request or grant that may still decide the election of an
+ * earlier term.
+ */
 const isOfOldElection = ({ type, term, reject }: Message, latest: number): boolean =>
   term < latest && (type === "MsgVote" || (type === "MsgVoteResp" && !reject));
 

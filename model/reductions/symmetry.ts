@@ -10,16 +10,17 @@
  * Only the scenario distinguishes members: through its fault targets, its flapping links and its
  * per-member rules. Two members are interchangeable if both or neither are targets, no flapping
  * link ends at either, and neither has rule overrides. Their initial states may differ, because two
- * states that are permutations of each other have the same future up to that permutation, however
- * they were reached.
+ * states that are permutations of each other have the same successors up to that permutation,
+ * regardless of how they were reached.
  *
- * The reduction preserves every state or transition invariant that does not name a member. It is
- * not used for graph analyses (checker/check/plan.ts), because a cycle of representatives may
- * return with its members permuted, and edge labels name senders.
+ * The reduction preserves every state or transition invariant that does not refer to a specific
+ * member. It is not used for graph analyses (checker/check/plan.ts), because a cycle of
+ * representatives may end with its members permuted, and edge labels contain member IDs.
  *
  * The representative has its interchangeable members sorted by a cheap key. Members with equal keys
- * keep their positions, so one equivalence class may have several representatives. This costs
- * states but not soundness, because each representative is a permutation of a reachable state.
+ * keep their positions, so one equivalence class may have several representatives. This increases
+ * the number of states but is still sound, because each representative is a permutation of a
+ * reachable state.
  */
 
 import { noNode, asNodeId } from "../raft/ids.ts";
@@ -64,15 +65,15 @@ export function computeSymmetryClasses(
     processIndexes.filter(isTarget),
     processIndexes.filter((processIndex) => !isTarget(processIndex)),
   ];
-  return classes.filter((own) => own.length > 1);
+  return classes.filter((symmetryClass) => symmetryClass.length > 1);
 }
 
-/** The key by which interchangeable members are sorted. It names no member. */
+/** The key by which interchangeable members are sorted. It contains no member IDs. */
 export interface MemberSortKey {
   readonly text: string;
   /**
-   * These are compared numerically and in order, so shifting all terms or indexes does not affect
-   * the result.
+   * The numeric part of the key. It is compared element by element, so shifting all terms or
+   * indexes by a constant does not affect the order.
    */
   readonly numbers: readonly number[];
 }
@@ -98,7 +99,7 @@ export function computeMemberSortKey(
   return { text, numbers: isFiner ? [...numbers, lastIndex(log), commit, ...readCounts] : numbers };
 }
 
-/** Returns the same key without the timer. */
+/** Returns a copy of the key with the election timer set to 0. */
 export const sortKeyWithoutTimer = (key: MemberSortKey): MemberSortKey => ({
   ...key,
   numbers: key.numbers.with(0, 0),
@@ -157,14 +158,17 @@ const listOrderings = (processIndexes: readonly number[]): readonly (readonly nu
 
 /* Applying a permutation to a state. */
 
-/** Process `i` becomes process `permutation[i]`, and member `i + 1` is renamed to match. */
+/**
+ * A permutation of members. Process `i` becomes process `permutation[i]`, and member `i + 1` is
+ * renamed to match.
+ */
 export type MemberPermutation = readonly number[];
 
 const permuteNodeId = (permutation: MemberPermutation, id: NodeId): NodeId =>
   id === noNode ? noNode : asNodeId((permutation[id - 1] ?? id - 1) + 1);
 
 /**
- * Requires every field, so that adding a field fails to compile until it is handled here.
+ * `T` with every field required, so that a new field is a compile error until it is handled here.
  * Membership is not permuted, because symmetry is disabled in scenarios with membership changes.
  */
 type AllFields<T> = { readonly [Field in keyof Required<T>]: T[Field] };
@@ -237,7 +241,7 @@ function permuteNode(node: NodeState, permutation: MemberPermutation): NodeState
     : { ...renamed, reads: permuteReads(node.reads, permutation) };
 }
 
-/** Renames the member in the id of a read request. */
+/** Permutes the member number that prefixes the ID of a read request. */
 const permuteContext = (context: string, permutation: MemberPermutation): string =>
   context.replace(/^\d+(?=\.)/, (id) => String(permuteNodeId(permutation, asNodeId(Number(id)))));
 
