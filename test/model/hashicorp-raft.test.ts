@@ -1,3 +1,4 @@
+/** Tests the model of hashicorp/raft, mainly when a member rejoins with a higher term. */
 import assert from "node:assert/strict";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
@@ -17,7 +18,7 @@ test("a late vote rejection does not reveal the higher term, so a third leader c
   assert.deepEqual([verdict, worst, reason], ["unknown", undefined, "at least 3 step-downs"]);
 });
 
-slowTest("no upper bound is claimed for hashicorp/raft", async () => {
+slowTest("reports unknown for upper bounds on hashicorp/raft", async () => {
   for (const property of ["StepDowns:9", "TimeToStableLeader:99"]) {
     const { verdict, notes } = await checkRejoin("hashicorp-raft-1.3", 1, property);
     assert.equal(verdict, "unknown");

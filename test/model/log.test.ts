@@ -1,3 +1,4 @@
+/** Tests the run-length encoded log against a plain list of terms. */
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -9,8 +10,8 @@ import type { LogIndex, Term } from "../../model/raft/ids.ts";
 import * as logs from "../../model/raft/log.ts";
 
 /**
- * A reference log as a list of terms. The first is the term of the compaction point, whose index is
- * `base`.
+ * A reference log as a list of terms. The first element is the term of the compaction point, whose
+ * index is `base`.
  */
 interface ListLog {
   readonly base: number;
@@ -68,11 +69,11 @@ test("truncating and appending give the same results as on a list", () => {
 });
 
 test("finds the first entry with a different term", () => {
-  const property = fc.property(listLogs, listLogs, (own, offered) => {
-    const log = logOf(own);
-    const after = asIndex(own.base);
-    const entries = runsOf(offered.terms, own.base);
-    const expected = offered.terms.findIndex((value, i) => value !== own.terms[i + 1]);
+  const property = fc.property(listLogs, listLogs, (existing, offered) => {
+    const log = logOf(existing);
+    const after = asIndex(existing.base);
+    const entries = runsOf(offered.terms, existing.base);
+    const expected = offered.terms.findIndex((value, i) => value !== existing.terms[i + 1]);
     assert.equal(
       logs.findFirstConflictIndex(log, after, entries),
       expected < 0 ? null : addToIndex(after, expected + 1),
@@ -81,7 +82,7 @@ test("finds the first entry with a different term", () => {
   fc.assert(property);
 });
 
-test("takes the first entry of a run, and finds the last index of entries", () => {
+test("returns the first entry and the last index of a list of runs", () => {
   const entries = runsOf([1, 1, 2], 4);
   assert.deepEqual(logs.takeFirstEntry(entries, asIndex(4)), [{ term: 1, last: 5 }]);
   assert.equal(logs.lastIndexOfEntries(entries, asIndex(4)), 7);

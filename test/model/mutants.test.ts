@@ -39,7 +39,9 @@ const withoutBug = (setup: ModelSetup): ModelSetup => ({
 
 const limitStates = (maxStates: number) => ({ ...noSearchLimits, maxStates });
 
-/** Returns the steps of the naive search that lead from one state to another. */
+/**
+ * Returns the steps of the reference search (naive-search.ts) that lead from one state to another.
+ */
 const stepsBetween = (system: ClusterTransitionSystem, from: State, to: State) =>
   computeReducedSuccessors(system, from).steps.filter(
     ({ after }) =>
@@ -47,8 +49,8 @@ const stepsBetween = (system: ClusterTransitionSystem, from: State, to: State) =
   );
 
 /**
- * Asserts that the naive search can take every step of a path, and that the last one violates the
- * property.
+ * Asserts that the reference search can take every step of a path, and that the last one violates
+ * the property.
  */
 function assertCounterexample(
   system: ClusterTransitionSystem,
@@ -124,7 +126,8 @@ test("every mutation has a mutant, and every invariant except NoPanic catches so
 });
 
 /**
- * The fast suite checks three versions only, because the other variants differ little from them.
+ * The variants to check. The fast suite checks only three, because the others differ little from
+ * them.
  */
 const checkedVariants = isSlowSuite
   ? etcdVariants
@@ -133,7 +136,7 @@ const checkedVariants = isSlowSuite
     );
 
 for (const variant of checkedVariants) {
-  test(`${variant.name} satisfies every invariant, none vacuously`, async () => {
+  test(`${variant.name} satisfies every invariant, and exercises each in at least one scenario`, async () => {
     const unexercised = new Set(safetyProperties.map(({ name }) => name));
     for (const scenario of scenarioNames) {
       const system = createModelCluster(

@@ -42,7 +42,7 @@ test("a learner's response does not confirm a read", () => {
   assert.deepEqual(acknowledge(voter, heartbeat), ["a"]);
 });
 
-test("a numbered heartbeat confirms its own read and earlier ones, but no later one", () => {
+test("a response to a numbered heartbeat confirms only the reads up to that sequence number", () => {
   const { read, acknowledge } = createLeader({ heartbeatContext: "number" });
   const [first, second, third] = [read("a"), read("b"), read("c")];
   assert.deepEqual(acknowledge(voter, second), ["a", "b"]);
@@ -76,14 +76,17 @@ const describeAction = (action: ClusterAction): string =>
     ? `${action.message.from}->${action.member} ${action.message.type}`
     : `${action.member} ${action.kind}`;
 
-/** Follows the steps in the reduced model that `check` would search. */
+/**
+ * Replays `staleReadSteps` in the reduced model that `check` would search, and returns whether they
+ * lead to a stale read.
+ */
 function reachesStaleRead(variant: string): boolean {
-  const { setup, requested: asked } = resolveCheckRequests(
+  const { setup, requested } = resolveCheckRequests(
     variant,
     {},
     resolveProperties(["LinearizableReads"]),
   )[0]!;
-  const { searchConfig } = planSearches(asked, setup.searchConfig)[0]!;
+  const { searchConfig } = planSearches(requested, setup.searchConfig)[0]!;
   const cluster = createModelCluster({ ...setup, searchConfig });
   let states = [...cluster.initial];
   for (const expected of staleReadSteps) {
@@ -93,7 +96,7 @@ function reachesStaleRead(variant: string): boolean {
       .map(({ step }) => step.after);
   }
   return states.some(
-    (state) => describeStepViolation(cluster, asked.properties[0]!, state, state) !== null,
+    (state) => describeStepViolation(cluster, requested.properties[0]!, state, state) !== null,
   );
 }
 

@@ -57,27 +57,30 @@ slowTest(
   },
 );
 
-slowTest("compares the read modes across networks", async () => {
-  const lines: string[] = [];
-  const options = { property: "LinearizableReads", format: "md", quiet: true } as const;
-  const exit = await runCompareReadsCommand(["etcd-3.1.1"], options, (text) => lines.push(text));
-  assert.equal(exit, 1);
-  const [table = "", ...footer] = lines.join("\n").split("\n\n");
-  assert.match(footer.join("\n"), /^Bounds .*8 messages per channel/m);
-  const rows = table.split("\n").slice(2);
-  assert.deepEqual(rows, [
-    "| etcd-3.1.1 | quorum | vacuous | vacuous | stale (15 steps) | stale (8 steps) |",
-    "| etcd-3.1.1 | lease | vacuous | vacuous | stale (11 steps) | stale (4 steps) |",
-  ]);
-  await assert.rejects(
-    runCompareReadsCommand([], { ...options, property: "TimeToStableLeader" }, () => undefined),
-    UsageError,
-  );
-  await assert.rejects(
-    runCompareReadsCommand([], { ...options, ...{ members: 5 } }, () => undefined),
-    UsageError,
-  );
-});
+slowTest(
+  "prints a table that compares quorum reads and lease reads on each network model",
+  async () => {
+    const lines: string[] = [];
+    const options = { property: "LinearizableReads", format: "md", quiet: true } as const;
+    const exit = await runCompareReadsCommand(["etcd-3.1.1"], options, (text) => lines.push(text));
+    assert.equal(exit, 1);
+    const [table = "", ...footer] = lines.join("\n").split("\n\n");
+    assert.match(footer.join("\n"), /^Bounds .*8 messages per channel/m);
+    const rows = table.split("\n").slice(2);
+    assert.deepEqual(rows, [
+      "| etcd-3.1.1 | quorum | vacuous | vacuous | stale (15 steps) | stale (8 steps) |",
+      "| etcd-3.1.1 | lease | vacuous | vacuous | stale (11 steps) | stale (4 steps) |",
+    ]);
+    await assert.rejects(
+      runCompareReadsCommand([], { ...options, property: "TimeToStableLeader" }, () => undefined),
+      UsageError,
+    );
+    await assert.rejects(
+      runCompareReadsCommand([], { ...options, ...{ members: 5 } }, () => undefined),
+      UsageError,
+    );
+  },
+);
 
 test("lease-based reads can be stale once the clock skew reaches half an election timeout", async () => {
   const start = { variant: "etcd-3.4.42+lease-reads", reads: 1, readRetries: 0 };
@@ -120,13 +123,13 @@ test("reductions do not change the verdict of LinearizableReads", async () => {
     ];
     assert.deepEqual([reduced, unreduced].map(verdictOf), [verdict, verdict]);
     const [fewer, more] = [reduced, unreduced].map(
-      ({ explorations: [found] }) => found?.states ?? 0,
+      ({ explorations: [exploration] }) => exploration?.states ?? 0,
     );
     assert.ok((fewer ?? 0) < (more ?? 0));
   }
 });
 
-test("a patch release has its minor version's rules, except those changed by later patches", () => {
+test("resolves a patch release to the rules that applied in that release", () => {
   const rulesOf = (name: string) => buildModelSetup(name).variant.rules;
   assert.equal(buildModelSetup("3.5.9").variant.name, "etcd-3.5.9");
   assert.deepEqual(rulesOf("etcd-3.4.45"), rulesOf("etcd-3.4"));

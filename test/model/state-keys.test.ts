@@ -1,3 +1,4 @@
+/** Tests that the keys by which the search deduplicates states cover every field. */
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -221,7 +222,7 @@ const otherEffects: readonly SharedEffect[] = [
   ...(["losses", "dups", "crashes", "restarts"] as const).map((spends) => ({ spends })),
 ].map((change) => ({ ...sharedEffect, ...change }));
 
-test("members, environments and shared effects that differ in any field have different keys", () => {
+test("cluster states and shared effects that differ in any field have different keys", () => {
   for (const keys of [
     [member, ...otherMembers].map(memberKey),
     [environment, ...otherEnvironments].map(environmentKey),

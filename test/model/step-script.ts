@@ -110,9 +110,9 @@ function runCommand(command: string, cluster: ScriptCluster): readonly string[] 
 function parseRules(version: string, fields: Readonly<Record<string, string>>): RaftRules {
   const values = Object.entries(fields).map(([name, text]) => [name, JSON.parse(text) as unknown]);
   const { members = 3, ...rules } = Object.fromEntries(values) as { members?: number };
-  const other = nonEtcdVariants.find(({ name }) => name === version)?.rules;
+  const nonEtcdRules = nonEtcdVariants.find(({ name }) => name === version)?.rules;
   return {
-    ...(other ?? (version === "3.1" ? etcd314Rules : etcd34Rules)),
+    ...(nonEtcdRules ?? (version === "3.1" ? etcd314Rules : etcd34Rules)),
     electionTick: 3,
     heartbeatTick: 1,
     maxInflight: 256,
@@ -164,7 +164,7 @@ const tickTimes = (cluster: ScriptCluster, id: NodeId, count: number): readonly 
     apply(cluster, id, { kind: "tick", fires: false, draws: drawsOf(cluster) }),
   );
 
-/** Returns enough draws for any step, all equal to the shortest timeout. */
+/** Returns enough election timeouts for any step, each equal to `electionTick`. */
 const drawsOf = ({ rules }: ScriptCluster): readonly number[] =>
   Array.from({ length: 4 }, () => rules.electionTick);
 
@@ -229,7 +229,7 @@ function deliver(cluster: ScriptCluster, message: Message): readonly string[] {
   return apply(cluster, message.to, { kind: "deliver", message, draws });
 }
 
-/** Stops `deliver all` if the members exchange messages forever. */
+/** The output limit for `deliver all`, in case the members exchange messages forever. */
 const maxOutputLines = 10_000;
 
 function deliverAll(cluster: ScriptCluster): readonly string[] {

@@ -1,3 +1,4 @@
+/** Runs the data-driven scripts in scenarios/. Set UPDATE=1 to rewrite their expected output. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import test from "node:test";
@@ -8,7 +9,7 @@ const folder = new URL("scenarios/", import.meta.url);
 const scripts = readdirSync(folder).filter((name) => name.endsWith(".txt"));
 const isUpdate = process.env["UPDATE"] === "1";
 
-/** Returns the first comment of a script, which describes the behaviour that it tests. */
+/** Returns the first comment of a script, which describes the behavior that it tests. */
 const titleOf = (text: string): string => /^# (.*)$/m.exec(text)?.[1] ?? "";
 
 for (const name of scripts) {

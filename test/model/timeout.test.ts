@@ -1,3 +1,7 @@
+/**
+ * Tests that deferring the choice of a random election timeout (a lazy draw) gives the same
+ * behavior as choosing it at every timer reset (an eager draw).
+ */
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -26,7 +30,7 @@ const variants: readonly RaftRules[] = [etcd314Rules, etcd34Rules].flatMap((vers
 );
 
 /**
- * The events at member 1: a tick, a heartbeat, a vote response, a message of a higher term, or a
+ * The events at member 1: a tick, a heartbeat, a vote response, a message with a higher term, or a
  * restart.
  */
 const kinds = ["tick", "heartbeat", "grant", "rejection", "ahead", "restart"] as const;

@@ -1,3 +1,4 @@
+/** Tests campaigns, voting, term changes and restarts, one step at a time. */
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -36,7 +37,7 @@ const candidate = buildNode({
 });
 const preCandidate = { ...candidate, role: "preCandidate" } as const;
 const upToDate = { from: 3, logTerm: 5, index: 6 };
-const nextRound = { ...upToDate, term: 6 };
+const nextTermRequest = { ...upToDate, term: 6 };
 const [granted, rejected, ignored] = [
   { sent: [{ reject: false }] },
   { sent: [{ reject: true }] },
@@ -57,7 +58,7 @@ test("a timeout starts a campaign in the next term", () => {
   assertFieldsEqual(tickOnce({ electionElapsed: 3 }), { node: buildNode(expiring), sent: [] });
   assertFieldsEqual(tickOnce(expiring), {
     node: { ...candidate, term: 6 },
-    sent: [2, 3].map((to) => buildMessage("MsgVote", { ...nextRound, from: 1, to })),
+    sent: [2, 3].map((to) => buildMessage("MsgVote", { ...nextTermRequest, from: 1, to })),
     logged: [
       "startingElection",
       "becameCandidate",
@@ -92,7 +93,7 @@ test("starting a pre-vote keeps the term and the vote, unless a rule changes the
   assert.equal(timeOut({ candidateOnTimeout: "campaigns" }, "candidate").node.role, "candidate");
 });
 
-test("learners, hibernating followers and members with an unapplied change do not campaign", () => {
+test("a member that is not eligible to campaign does not start an election when it ticks", () => {
   assertFieldsEqual(tickOnce({ ...expiring, ...buildMembershipFields([2, 3], [1]) }), {
     node: { electionElapsed: 5 },
     logged: [],
@@ -235,23 +236,25 @@ test("a member grants a vote only if it has not voted for another and the candid
 
 test("a pre-vote is granted without being recorded", () => {
   const voter = { ...candidate, ...expiring };
-  assertFieldsEqual(deliverToNode(voter, "MsgPreVote", nextRound), {
+  assertFieldsEqual(deliverToNode(voter, "MsgPreVote", nextTermRequest), {
     node: voter,
     sent: [{ type: "MsgPreVoteResp", term: 6, reject: false }],
   });
   assertFieldsEqual(
-    deliverToNode(voter, "MsgPreVote", nextRound, {
+    deliverToNode(voter, "MsgPreVote", nextTermRequest, {
       grantedPreVote: "resetsTimer",
       preVoteGrantTerm: "voters",
     }),
     { node: candidate, sent: [{ term: 5 }] },
   );
   assertFieldsEqual(
-    deliverToNode(voter, "MsgPreVote", nextRound, { preVoteNeeds: "freeVote" }),
+    deliverToNode(voter, "MsgPreVote", nextTermRequest, { preVoteNeeds: "freeVote" }),
     rejected,
   );
   assertFieldsEqual(
-    deliverToNode({ electionElapsed: 5 }, "MsgPreVote", nextRound, { preVoteNeeds: "noLeader" }),
+    deliverToNode({ electionElapsed: 5 }, "MsgPreVote", nextTermRequest, {
+      preVoteNeeds: "noLeader",
+    }),
     rejected,
   );
   assertFieldsEqual(deliverToNode(voter, "MsgPreVote", upToDate), rejected);
@@ -261,7 +264,7 @@ test("a pre-vote is granted without being recorded", () => {
   );
   const ignoring = { candidateOnPreVote: "ignores" } as const;
   assertFieldsEqual(deliverToNode(voter, "MsgPreVote", upToDate, ignoring), ignored);
-  assertFieldsEqual(deliverToNode(voter, "MsgPreVote", nextRound, ignoring), granted);
+  assertFieldsEqual(deliverToNode(voter, "MsgPreVote", nextTermRequest, ignoring), granted);
   assertFieldsEqual(deliverToNode(voter, "MsgVote", upToDate, ignoring), rejected);
   assertFieldsEqual(deliverToNode({}, "MsgPreVote", upToDate, ignoring), rejected);
 });
@@ -282,7 +285,7 @@ test("a lease blocks vote requests, except those of a transfer", () => {
   const untilTimeout = { lease: "untilTimeout" } as const;
   assertAcceptsAndRejects(
     ([node, rules]: [FieldOverrides<NodeState>, FieldOverrides<RaftRules>?]) =>
-      deliverToNode(node, "MsgVote", nextRound, rules).node.term === 5,
+      deliverToNode(node, "MsgVote", nextTermRequest, rules).node.term === 5,
     {
       yes: [
         [expiring],
@@ -299,28 +302,31 @@ test("a lease blocks vote requests, except those of a transfer", () => {
       ],
     },
   );
-  assertFieldsEqual(deliverToNode(expiring, "MsgVote", nextRound), {
+  assertFieldsEqual(deliverToNode(expiring, "MsgVote", nextTermRequest), {
     ...ignored,
     events: [{ kind: "leaseNotExpired", type: "MsgVote", remaining: 1 }],
   });
-  assertFieldsEqual(deliverToNode({}, "MsgVote", nextRound, { refusedVote: "answered" }), rejected);
+  assertFieldsEqual(
+    deliverToNode({}, "MsgVote", nextTermRequest, { refusedVote: "answered" }),
+    rejected,
+  );
   for (const rules of [{}, untilTimeout])
     assertFieldsEqual(
-      deliverToNode({}, "MsgVote", { ...nextRound, context: "CampaignTransfer" }, rules),
+      deliverToNode({}, "MsgVote", { ...nextTermRequest, context: "CampaignTransfer" }, rules),
       granted,
     );
 });
 
-test("only appends, heartbeats and snapshots set the known leader, except in etcd 3.1", () => {
-  const findLeaderNamingTypes = (term: number, rules = {}) =>
+test("records the sender as the leader only for messages that a leader sends, except in etcd 3.1", () => {
+  const findTypesThatSetLeader = (term: number, rules = {}) =>
     messageTypes.filter((type) => deliverToNode(candidate, type, { term }, rules).node.lead === 2);
   for (const term of [5, 6])
-    assert.deepEqual(findLeaderNamingTypes(term), ["MsgApp", "MsgHeartbeat", "MsgSnap"]);
-  assert.ok(findLeaderNamingTypes(6, etcd314Rules).includes("MsgAppResp"));
-  assert.ok(!findLeaderNamingTypes(6, etcd314Rules).includes("MsgVote"));
+    assert.deepEqual(findTypesThatSetLeader(term), ["MsgApp", "MsgHeartbeat", "MsgSnap"]);
+  assert.ok(findTypesThatSetLeader(6, etcd314Rules).includes("MsgAppResp"));
+  assert.ok(!findTypesThatSetLeader(6, etcd314Rules).includes("MsgVote"));
 });
 
-test("a message of a lower term is answered only to reveal the current term", () => {
+test("replies to a message with a lower term only if the rules require it for that message type", () => {
   const findAnsweredTypes = (rules = {}) =>
     messageTypes.filter((type) => deliverToNode({}, type, { term: 4 }, rules).sent.length > 0);
   assert.deepEqual(findAnsweredTypes(), ["MsgApp", "MsgPreVote", "MsgHeartbeat"]);
@@ -371,7 +377,7 @@ test("in hashicorp/raft a member handles a response only in the role that reques
   assert.equal(deliverToNode(buildLeader(), "MsgAppResp", { term: 7 }).node.term, 7);
 });
 
-test("responses of non-members are dropped", () => {
+test("drops responses from non-members", () => {
   assertAcceptsAndRejects(
     (type: MessageType) =>
       deliverToNode(buildMembershipFields([1, 3]), type, { term: 6 }).node.term === 5,
@@ -383,7 +389,7 @@ test("responses of non-members are dropped", () => {
   );
 });
 
-test("a free-running timer survives a new term and may last three timeouts", () => {
+test("a free-running timer is not reset by a new term, and can run for almost three election timeouts", () => {
   const rules = buildRules({ followerTimer: "freeRunning" });
   const timer = { electionElapsed: 3, timeout: 7, timeoutOpen: false };
   const fresh = { electionElapsed: 0, timeout: 5, timeoutOpen: true };
@@ -413,7 +419,7 @@ test("a free-running timer survives a new term and may last three timeouts", () 
   );
 });
 
-test("the last draw of a step sets the timeout, unless it is drawn once per process", () => {
+test("a step uses the last random timeout that it draws, unless the timeout is drawn only at startup", () => {
   const node = buildNode({ electionElapsed: 5, timeout: 6, timeoutOpen: false });
   const input: NodeInput = { kind: "tick", fires: false, draws: [7, 8] };
   const once = buildRules({ timeoutDrawn: "once" });
@@ -449,7 +455,7 @@ test("a restart keeps only the hard state and the log", () => {
   ]);
 });
 
-test("a step does not mutate its argument, and rethrows errors that are not library panics", () => {
+test("stepNodeUnfrozen matches stepNode, which rethrows errors that are not library panics", () => {
   const node = buildNode({ ...expiring, ...buildMembershipFields([1, 2, 3]), commit: 6 });
   const input: NodeInput = { kind: "tick", fires: true, draws: "open" };
   assert.deepEqual(

@@ -1,3 +1,4 @@
+/** Tests the follower's message handlers, one step at a time. */
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -56,7 +57,7 @@ test("replaces the log from the first conflict on", () => {
   );
 });
 
-test("a rejection contains a hint at the last index where the logs may match", () => {
+test("rejects a mismatched append with a hint that gives the last index at which the logs may match", () => {
   const mismatch = { index: 5, logTerm: 4 };
   assertFieldsEqual(deliverToNode({}, "MsgApp", mismatch), {
     sent: [{ type: "MsgAppResp", reject: true, index: 5, rejectHint: 6, logTerm: 0 }],
@@ -75,7 +76,7 @@ test("a rejection contains a hint at the last index where the logs may match", (
   );
 });
 
-test("a rejected append resets the timer, except for a stale log under changesNothing", () => {
+test("a rejected append resets the timer, unless the log is stale and the rejectedAppend rule is changesNothing", () => {
   const elapsedAfter = (log: string, rules: FieldOverrides<RaftRules>) =>
     deliverToNode(
       { electionElapsed: 2, log: buildLog(log) },

@@ -8,7 +8,9 @@ import { stepNode } from "../../../model/raft/step.ts";
 import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
 import type { FieldOverrides, Unbranded } from "../../support/builders.ts";
 
-/** Returns the result of the step, with the kinds of its events in `logged`. */
+/**
+ * Applies an input to a node and returns the step result. `logged` lists the kinds of its events.
+ */
 export function applyInputToNode(
   node: FieldOverrides<NodeState>,
   input: Unbranded<InputWithoutTimeoutDraws>,
@@ -29,6 +31,8 @@ export const deliverToNode = (
   rules: FieldOverrides<RaftRules> = {},
 ) => applyInputToNode(node, { kind: "deliver", message: buildMessage(type, fields) }, rules);
 
-/** Applies a tick on which an undrawn timeout expires if its lower bound has been reached. */
+/**
+ * Ticks a node once. The election timeout expires if the tick reaches its shortest possible value.
+ */
 export const tickOnce = (node: FieldOverrides<NodeState>, rules: FieldOverrides<RaftRules> = {}) =>
   applyInputToNode(node, { kind: "tick", fires: true }, rules);

@@ -1,3 +1,4 @@
+/** Tests the leader's handlers, one step at a time. */
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -35,7 +36,7 @@ function respond(...args: Parameters<typeof deliverToNode>) {
   return { ...result, peer: result.node.progress[1]! };
 }
 
-test("sends heartbeats periodically, with no commit index beyond the peer's match", () => {
+test("sends heartbeats periodically, with the commit index capped at the peer's match index", () => {
   const waiting = tickOnce(buildLeader({}, { match: 4 }), { heartbeatTick: 2 });
   assert.deepEqual(waiting.sent, []);
   assertFieldsEqual(tickOnce(waiting.node, { heartbeatTick: 2 }), {
@@ -110,7 +111,7 @@ test("commits only entries of its own term that a quorum of voters has replicate
   ]);
 });
 
-test("an acknowledgement ends probing and frees the window", () => {
+test("an accepted append ends probing and frees space in the in-flight window", () => {
   const single = { oneEntryPerAppend: true };
   assertFieldsEqual(respond(buildLeader({}, probing), "MsgAppResp", { index: 2 }, single), {
     peer: { state: "replicate", match: 2, inflights: [3, 4], paused: false, recentActive: true },
@@ -281,7 +282,7 @@ test("accepts one membership change at a time", () => {
   );
 });
 
-test("applying a change updates the tracked peers, the commit index and a pending transfer", () => {
+test("updates its replication state after applying a membership change", () => {
   const apply = (node: FieldOverrides<NodeState>) =>
     tickOnce(buildLeader(node), { heartbeatTick: 2 });
   const adding = buildMembershipFields([1, 3], [], { kind: "addLearner", member: 2 });
@@ -369,7 +370,7 @@ test("a quorum of heartbeat responses releases a read and all earlier ones", () 
   }
 });
 
-test("each voter confirms a read once", () => {
+test("counts each member's acknowledgment of a read only once", () => {
   let { node } = read(buildLeader(buildMembershipFields([1, 3, 4, 5], [2])), "a");
   for (const from of [3, 3, 2])
     node = respond(node, "MsgHeartbeatResp", { from, context: "a" }).node;
@@ -388,7 +389,7 @@ test("serves reads immediately with lease-based reads or as the only voter", () 
   ]);
 });
 
-test("a read before the first commit of the term is postponed, dropped or answered", () => {
+test("handles a read before the first commit of its term according to the earlyRead rule", () => {
   const early = buildLeader({ commit: 3 }, probing);
   assert.deepEqual(read(early, "a", { earlyRead: "dropped" }).node, early);
   assertFieldsEqual(read(early, "a", { earlyRead: "answered" }).node.reads, {

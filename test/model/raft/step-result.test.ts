@@ -31,7 +31,7 @@ test("a panic leaves the member unchanged and sends no messages", () => {
   assert.deepEqual([result.sent, result.events], [[], []]);
 });
 
-test("each role change draws a timeout, and the last draw takes effect", () => {
+test("draws a random election timeout at each role change, and keeps the last one", () => {
   const soleMemberRules = { ...rules, members: [node.id] };
   const waiting = { ...node, electionElapsed: 0, timeout: 1, timeoutOpen: false };
   const elected = stepNode(

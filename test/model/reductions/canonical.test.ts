@@ -1,3 +1,4 @@
+/** Tests the canonicalizer. See model/reductions/canonical.ts for the terminology. */
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -114,7 +115,7 @@ test("re-sorts an inbox after renumbering only if the network is unordered", () 
   assert.deepEqual(listTerms("fifo"), [7, 6]);
 });
 
-test("rounds the lowest index that a read may return up to the next index in the state", () => {
+test("rounds the minimum index of a pending read up to the next index that occurs in the state", () => {
   const clients = {
     committed: 3,
     floors: [0, 2, 3],
@@ -227,7 +228,7 @@ test("commit indexes break ties between members only for safety and reads", () =
   assert.deepEqual(createCanonicalize(safety)(...members).relabelling!.processIndexes, [1, 0, 2]);
 });
 
-test("a safety search drops the timers of a stable cluster, and on FIFO links its clocks", () => {
+test("a safety search clears the timers of a stable cluster, and also its clocks if links are FIFO", () => {
   const { nodes, relabelling } = createCanonicalize(safety)(leader, { electionElapsed: 1 }, {});
   assertFieldsEqual(
     nodes,
@@ -271,7 +272,7 @@ test("a safety search keeps the pre-votes of two members whose logs are equally 
   assertFieldsEqual(nodes, [{}, { role: "preCandidate" }, { role: "preCandidate" }]);
 });
 
-test("relabellings are cached, and different ones have different keys", () => {
+test("caches relabelings, and gives different relabelings different keys", () => {
   const states = [
     [leader, {}, {}],
     [leader, { commit: 4 }, {}],
@@ -290,7 +291,7 @@ test("relabellings are cached, and different ones have different keys", () => {
     assert.equal(cached({}, {}, stale).relabelling, cached({}, {}, stale).relabelling);
 });
 
-test("a safety search follows both lengths of a shortened gap; other searches hit a bound", () => {
+test("when a far gap shrinks, a safety search explores both possible lengths and other searches report the farGap bound", () => {
   const member = { lead: 0, commit: far, log: { base: { term: 4, last: far }, runs: [] } };
   const { relabelling, nodes } = createCanonicalize(safety)(member, member, member);
   assertFieldsEqual(relabelling, { boundHit: null, alternative: { boundHit: null } });
@@ -303,7 +304,7 @@ test("a safety search follows both lengths of a shortened gap; other searches hi
   assert.equal(createCanonicalize(safety)({}, {}, {}).relabelling!.alternative, undefined);
 });
 
-test("a hit of the farGap bound is still reported when other reductions also apply", () => {
+test("reports the farGap bound even when other reductions also apply", () => {
   const last = far - 5;
   const short = { commit: last, log: { base: { term: 4, last }, runs: [] } };
   const long = { ...short, log: { ...short.log, runs: [{ term: 5, last: last + 1 }] } };

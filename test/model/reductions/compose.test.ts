@@ -1,4 +1,7 @@
-/** Tests the reductions that act on transitions, through the cluster that combines them. */
+/**
+ * Tests the reductions that act on transitions, through the cluster that combines them. "Ample" is
+ * defined in model/reductions/partial-order.ts, and "dead" in dead-messages.ts.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -50,14 +53,14 @@ const hasAmple = (fields: MemberFieldOverrides, cluster = createCluster()) =>
   cluster.transitions(0, buildMember(fields)).ample !== null;
 const leader = buildLeader();
 const oldVote = withMessage({}, "MsgVote", { term: 4 });
-const acknowledgement = withMessage(leader, "MsgHeartbeatResp");
+const heartbeatResponse = withMessage(leader, "MsgHeartbeatResp");
 const lateGrant = withMessage({}, "MsgPreVoteResp", { term: 6 });
 
 test("a delivery is ample if it sends nothing and at most marks its sender active", () => {
   assertAcceptsAndRejects(hasAmple, {
     yes: [
       oldVote,
-      acknowledgement,
+      heartbeatResponse,
       lateGrant,
       { ...oldVote, pendingAdvanceTicks: 1 },
       withMessage(leader, "MsgAppResp", { index: 6 }),
@@ -98,16 +101,16 @@ test("a delivery that panics or changes the member is never ample", () => {
   }
 });
 
-test("a response is not ample if a tick, a loss or a request can come first", () => {
+test("a response is not ample if a step that does not commute with it can come first", () => {
   assertAcceptsAndRejects(
-    (config: SearchConfigOverrides) => hasAmple(acknowledgement, createCluster(config)),
+    (config: SearchConfigOverrides) => hasAmple(heartbeatResponse, createCluster(config)),
     {
       yes: [{ delay: "sync" }],
       no: [{ por: false }, { delay: 1 }, { order: "any" }, { loss: 1 }],
     },
   );
   assertAcceptsAndRejects(
-    (scenario: ScenarioFieldOverrides) => hasAmple(acknowledgement, createCluster({}, scenario)),
+    (scenario: ScenarioFieldOverrides) => hasAmple(heartbeatResponse, createCluster({}, scenario)),
     {
       yes: [{ budgets: { partitions: 1 }, targets: [2] }],
       no: ["proposals", "transfers", "reads", "partitions"].map((name) => ({
@@ -116,13 +119,13 @@ test("a response is not ample if a tick, a loss or a request can come first", ()
     },
   );
   const replacement: ScenarioFieldOverrides = { start: "replace-member", steps: ["add"] };
-  assert.ok(!hasAmple(acknowledgement, createCluster({}, replacement)));
-  assert.ok(hasAmple(acknowledgement, createCluster({ delay: "sync" }, replacement)));
+  assert.ok(!hasAmple(heartbeatResponse, createCluster({}, replacement)));
+  assert.ok(hasAmple(heartbeatResponse, createCluster({ delay: "sync" }, replacement)));
   assert.ok(hasAmple(lateGrant, createCluster({ order: "any" })));
   assert.ok(!hasAmple(withMessage({}, "MsgPreVoteResp"), createCluster({ order: "any" })));
 });
 
-test("a tick of the tick advance is ample unless the timeout may expire", () => {
+test("a fast-forward tick after a restart is ample unless the timeout may expire", () => {
   assertAcceptsAndRejects(
     (timer: MemberFieldOverrides) =>
       hasAmple({ advancing: true, pendingAdvanceTicks: 2, ...timer }),
@@ -161,7 +164,7 @@ test("a message is dead if it can never have an effect", () => {
       withMessage(reader, "MsgReadIndexResp", { context: "1.0" }),
     ],
     no: [
-      acknowledgement,
+      heartbeatResponse,
       lateGrant,
       withMessage({}, "MsgPreVoteResp"),
       withMessage({}, "MsgApp", { term: 4 }),
@@ -235,11 +238,17 @@ test("abstractions consume an ignored message on arrival", () => {
 });
 
 test("the safety abstraction resets the timeout, and the progress abstraction resets the elapsed ticks", () => {
-  const hearLeader = (config: SearchConfigOverrides) =>
+  const receiveHeartbeat = (config: SearchConfigOverrides) =>
     receive(config, { electionElapsed: 2, timeout: 7 }, buildMessage("MsgHeartbeat")).node;
-  assertFieldsEqual(hearLeader({ abstraction: "safety" }), { electionElapsed: 2, timeout: 5 });
-  assertFieldsEqual(hearLeader({ abstraction: "progress" }), { electionElapsed: 0, timeout: 7 });
-  assertFieldsEqual(hearLeader({ abstraction: "progress", delay: 1 }), {
+  assertFieldsEqual(receiveHeartbeat({ abstraction: "safety" }), {
+    electionElapsed: 2,
+    timeout: 5,
+  });
+  assertFieldsEqual(receiveHeartbeat({ abstraction: "progress" }), {
+    electionElapsed: 0,
+    timeout: 7,
+  });
+  assertFieldsEqual(receiveHeartbeat({ abstraction: "progress", delay: 1 }), {
     electionElapsed: 2,
     timeout: 7,
   });
@@ -248,7 +257,7 @@ test("the safety abstraction resets the timeout, and the progress abstraction re
   assert.ok(!hasAmple(stable, createCluster({ abstraction: "safety", order: "any" })));
 });
 
-test("a tick of the tick advance is not ample if it sends pre-vote requests", () => {
+test("a fast-forward tick after a restart is not ample if it sends pre-vote requests", () => {
   const expiring = {
     advancing: true,
     pendingAdvanceTicks: 2,

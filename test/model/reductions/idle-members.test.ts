@@ -1,3 +1,4 @@
+/** Tests the idle-member abstraction. See model/reductions/idle-members.ts for the terminology. */
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -57,7 +58,7 @@ test("detects networks that deliver before the next tick, and lossless FIFO netw
   );
 });
 
-test("normalizeIdleTimer discards the drawn timeout and caps the elapsed ticks", () => {
+test("abstractTimerForSafetySearch discards the drawn timeout and caps the elapsed ticks", () => {
   const normalize = (member: Member) =>
     abstractTimerForSafetySearch(member, rules, buildSearchConfig());
   for (const fields of [{ timeout: 7 }, { timeoutOpen: false }, { electionElapsed: 6 }]) {
@@ -72,7 +73,7 @@ test("normalizeIdleTimer discards the drawn timeout and caps the elapsed ticks",
   }
 });
 
-test("normalizeIdleTimer resets a timer early only with no leader and a delay of 0", () => {
+test("abstractTimerForSafetySearch resets a timer early only if no leader is known and the delay is 0", () => {
   const isReset = (item: InFlightMessage, lead = 0, delay = 0) => {
     const member = buildMember({
       ...running,
@@ -97,7 +98,7 @@ test("normalizeIdleTimer resets a timer early only with no leader and a delay of
   assert.ok(!isReset(heartbeat, 0, 1));
 });
 
-test("clearIrrelevantTimer anticipates exactly the reset that a message will cause", () => {
+test("clearIrrelevantTimer applies the same timer reset that a message in flight will cause", () => {
   const [kept, restarted, redrawn] = [
     {},
     { electionElapsed: 0 },
@@ -133,7 +134,7 @@ test("clearIrrelevantTimer anticipates exactly the reset that a message will cau
   for (const fields of [...busyMembers, { electionElapsed: 5 }]) check(fields, heartbeat, kept);
 });
 
-test("in a stable cluster, a member's first delivery is ample unless another transition is", () => {
+test("in a stable cluster, a member's first delivery is marked as ample unless another transition is already ample", () => {
   const select = (kinds: string[], timeout: number, ample: number | null = null) => {
     const transitions = kinds.map((kind) => ({ kind }) as MemberTransition);
     return prioritizeFirstDelivery(
@@ -148,7 +149,7 @@ test("in a stable cluster, a member's first delivery is ample unless another tra
   assert.equal(select(["deliver"], 5), null);
 });
 
-test("ample deliveries are chained, and cached, until one affects another member", () => {
+test("takes consecutive ample deliveries until one affects another member, and caches the result", () => {
   for (const effect of [
     { sharedEffect: createEmptySharedEffect(0) },
     { messages: [{ to: 1, message: heartbeat.message }] },
@@ -197,7 +198,7 @@ const stale = { lead: 0, log: buildLog("444") };
 const findStale = (members: MemberFieldOverrides[]) =>
   findStaleMembers(buildMembers(members).map(summarizeLogStaleness));
 
-test("a stale member is idle, leaderless and has no pre-vote but its own", () => {
+test("treats a member as stale only if it is idle and has no leader or pre-vote from a peer", () => {
   assert.deepEqual(findStale([{}, stale, {}]), [1]);
   assertAcceptsAndRejects(
     (fields: MemberFieldOverrides) => findStale([{ ...stale, ...fields }, {}, {}]).includes(0),

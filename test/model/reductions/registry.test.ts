@@ -1,3 +1,7 @@
+/**
+ * Tests which reductions are selected for a configuration. See model/reductions/applicability.ts
+ * for the soundness arguments.
+ */
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -69,10 +73,10 @@ test("every soundness argument covers etcd's rules, and all except stableTimers 
     ...optionalRuleDefinitions,
   })) {
     for (const [i, value] of values.entries()) {
-      const isForeign = name in nonEtcdRuleDefinitions ? i > 0 : value === "never";
+      const isNonEtcd = name in nonEtcdRuleDefinitions ? i > 0 : value === "never";
       assert.deepEqual(
         listExcluded({ [name]: value }),
-        isForeign ? ["stableTimers"] : [],
+        isNonEtcd ? ["stableTimers"] : [],
         `${name}: ${value}`,
       );
     }
@@ -99,7 +103,7 @@ test("mutations that lower a term or move an entry disable term normalization an
   }
 });
 
-test("only term normalization covers a variant module", () => {
+test("applies only term normalization to a variant module", () => {
   assert.deepEqual(listExcluded({ module: "hash" }), allArguments.slice(1));
   assert.equal(
     findRuleUnsupportedByReduction("symmetry", buildRules({ module: "hash" })),
@@ -107,7 +111,7 @@ test("only term normalization covers a variant module", () => {
   );
 });
 
-test("faults, budgets and networks disable exactly the arguments that do not cover them", () => {
+test("disables a reduction if its soundness argument does not cover the scenario or the network", () => {
   for (const fault of [...lastingFaults, { unlimitedFaults: true } as const])
     assert.deepEqual(listExcluded({}, fault), ["stableTimers"]);
   assert.deepEqual(listExcluded({}, { steps: ["add"] }), ["symmetry", "stableTimers"]);
@@ -130,7 +134,7 @@ test("a membership change in an initial log disables symmetry and the timer redu
   assert.deepEqual(listExcluded({}, { cluster }), ["symmetry", "stableTimers"]);
 });
 
-test("each reduction is described, can be selected, and is disabled by its option", () => {
+test("each reduction is selected when requested and disabled by its option", () => {
   const off = {
     timeouts: "eager",
     termNormalization: false,

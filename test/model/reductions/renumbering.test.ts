@@ -1,3 +1,7 @@
+/**
+ * Tests the renumbering of terms and log indexes. See model/reductions/canonical.ts for the
+ * terminology, and {@link NumberingSignature} for signatures.
+ */
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -58,7 +62,7 @@ function readSignature(
   return { liveTerms, extents, boundaries, positions, commits, appends, appending };
 }
 
-test("a canonical state needs no renumbering, unless clients hold indexes", () => {
+test("a canonical state needs no renumbering, unless the scenario has client reads", () => {
   assert.equal(renumber({ positions: [0, 1, 2, far + 2], commits: [0] }), null);
   assert.equal(renumber({ liveTerms: [0, 7] }, { termsMayDiverge: true }), null);
   assert.equal(renumber({ liveTerms: [1, 3] }, { termsMayDiverge: true }), null);
@@ -144,7 +148,7 @@ test("reports a far gap that a step has shortened", () => {
   );
 });
 
-test("discards commit indexes unless an append starts below one", () => {
+test("discards commit indexes unless an append starts below one of them", () => {
   assert.equal(renumber({ commits: [0, 4], appends: [4] }).commitOf(4), 0);
   assert.equal(renumber({ positions: [4] }).commitOf(4), far + 1);
   const numbering = computeTermIndexRenumbering([
@@ -217,7 +221,7 @@ test("a signature lists the terms and indexes of the log and the inbox", () => {
   });
 });
 
-test("a leader's signature lists its progress, reads and applied index", () => {
+test("a leader's signature includes the indexes in its leader-specific state", () => {
   const reads = {
     pending: [{ context: "a", from: 0, index: 80, acks: [], number: 0 }],
     postponed: [],

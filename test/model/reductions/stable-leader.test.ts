@@ -1,3 +1,4 @@
+/** Tests the detection of stable clusters, in which the leader can no longer change. */
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -71,7 +72,7 @@ test("a follower in a stable cluster is connected and cannot time out before the
   });
 });
 
-test("no message in flight may raise the term or start a campaign", () => {
+test("a cluster is not stable if a message in flight can raise the term or start a campaign", () => {
   assertAcceptsAndRejects((item: InFlightMessage) => mayBeStable({ inbox: [heartbeat, item] }), {
     yes: [
       buildInFlightMessage("MsgVote"),
@@ -90,7 +91,7 @@ test("no message in flight may raise the term or start a campaign", () => {
   assert.ok(!mayBeStable({ ...leader, inbox: [buildInFlightMessage("MsgApp", { term: 6 })] }));
 });
 
-test("the oldest message of the latest leader must arrive before the timeout", () => {
+test("a cluster is stable only if a message from the latest leader arrives before the member times out", () => {
   const due = buildInFlightMessage("MsgApp", {}, 1);
   const newer = buildInFlightMessage("MsgApp", { term: 6 });
   assertAcceptsAndRejects(
@@ -131,7 +132,7 @@ test("an election that may be decided before the leader's message arrives preven
   );
 });
 
-test("if a round trip may take a whole timeout, the leader needs an active quorum", () => {
+test("if a round trip can take a whole election timeout, a leader is stable only with a recently active quorum", () => {
   const late = buildLeader({ electionElapsed: 1 });
   assertAcceptsAndRejects(
     (node: MemberFieldOverrides) => mayBeStable(node, createReduction({ delay: 1, loss: 1 })!),
@@ -144,7 +145,7 @@ test("if a round trip may take a whole timeout, the leader needs an active quoru
   assert.ok(mayBeStable(late, createReduction({ delay: 1, loss: 1 }, { checkQuorum: false })!));
 });
 
-test("all members must agree on the leader and the term", () => {
+test("a cluster is stable only if all members agree on the leader and the term", () => {
   assert.equal(findLeader([leader, {}, {}]), 1);
   assert.equal(
     findLeader([{ lead: 2 }, { ...leader, lead: 2 }, { term: 4, inbox: [heartbeat] }]),

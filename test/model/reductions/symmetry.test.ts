@@ -1,3 +1,6 @@
+/**
+ * Tests the symmetry reduction, which merges states that differ only by a permutation of members.
+ */
 import assert from "node:assert/strict";
 import test from "node:test";
 
