@@ -1,6 +1,7 @@
 /**
- * Advice for the operator. The message of a destructive action must begin with "Copy", so that it
- * asks for a backup first; the types enforce this.
+ * Types for the actions that a diagnosis recommends to the operator. Advice to take a destructive
+ * action must ask for a backup first. The types enforce this by requiring its message to begin with
+ * "Copy".
  */
 
 import type { AdviceActionKind } from "../../schema/explanation.ts";
@@ -13,6 +14,7 @@ export type OperatorAdvice =
   | { readonly kind: NonDestructiveActionKind; readonly message: string }
   | { readonly kind: DestructiveAction; readonly message: `Copy ${string}` };
 
+/** Creates advice for an action that does not destroy data. */
 export const createSafeAdvice = (
   kind: NonDestructiveActionKind,
   message: string,
@@ -25,7 +27,9 @@ export interface ErrorInterpretation {
 }
 
 /**
- * Known error messages, the most informative first. `who` names the member that logged the error.
+ * A list of known error patterns, ordered from most to least informative. Each pattern is paired
+ * with a function that interprets a match, where `who` is the name of the member that logged the
+ * error.
  */
 export type ErrorCatalog = readonly (readonly [
   RegExp,

@@ -1,4 +1,7 @@
-/** The interface between the cause definitions in `causes/` and the ranking. */
+/**
+ * Types and helpers for the cause detectors in `causes/`. Each detector searches the analyzed logs
+ * for one kind of problem, and `ranking.ts` orders the resulting findings.
+ */
 
 import type { CauseKind } from "../../schema/explanation.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
@@ -9,20 +12,21 @@ import type { TimeInterval } from "../history/intervals.ts";
 import type { LeaderOutage } from "../history/leadership.ts";
 import type { OperatorAdvice } from "./advice.ts";
 
-/** One occurrence of a cause. Definitions extend it with typed details. */
+/** One occurrence of a cause. A detector may extend this type with additional fields. */
 export interface CauseDetection extends TimeInterval {
-  /** The IDs of the members at fault, not of those affected. */
+  /** The IDs of the members at fault. Members that were only affected are not included. */
   readonly members: readonly string[];
   readonly certainty: DiagnosisCertainty;
   readonly evidence: readonly HistoryEvent[];
-  /** When the last of several faults began. The default is `startMs`. */
+  /** The start time of the latest fault, if several are combined. Defaults to `startMs`. */
   readonly latestStartMs?: number;
+  /** A more specific reason, such as the kind of exit or of network error. */
   readonly reason?: string | null;
-  /** The outages that it caused or prolonged. */
+  /** The outages that this occurrence caused or prolonged. */
   readonly outages?: readonly LeaderOutage[];
   /**
-   * The default is `fault`. A `warning` has not affected the cluster; `routine` is normal
-   * operation.
+   * How serious the occurrence is. A `warning` has not affected the cluster, and `routine` means
+   * normal operation. Defaults to `fault`.
    */
   readonly severity?: "fault" | "planned" | "warning" | "routine";
 }
@@ -31,8 +35,8 @@ export interface CauseDetection extends TimeInterval {
 export type CauseTextContext = LogAnalysis & { readonly who: string };
 
 /**
- * The categories of causes, from root cause to symptom. Of two findings with the same impact, the
- * one whose category comes first is taken to explain the other.
+ * The categories of causes, from root cause to symptom. If two findings have the same impact, the
+ * finding in the earlier category is treated as the cause of the other finding.
  */
 export const causePriorities = [
   "configuration",
@@ -51,11 +55,14 @@ interface CauseDefinition<Found extends CauseDetection> {
   readonly priority: (typeof causePriorities)[number];
   readonly detect: (analysis: LogAnalysis) => readonly Found[];
   readonly describe: (found: Found, context: CauseTextContext) => string;
-  /** Returns the most useful action first. Entries that are `false` do not apply. */
+  /** Returns the recommended actions, most useful first. `false` entries are ignored. */
   readonly advise: (found: Found, context: CauseTextContext) => readonly (OperatorAdvice | false)[];
 }
 
-/** A detection with its kind. Texts are produced on demand, as a long log has many findings. */
+/**
+ * A detection together with its cause kind and priority. The description and advice are computed
+ * lazily, because a long log can have many findings.
+ */
 export interface CauseFinding extends Required<CauseDetection> {
   readonly kind: CauseKind;
   readonly priority: number;
@@ -63,6 +70,7 @@ export interface CauseFinding extends Required<CauseDetection> {
   readonly advise: () => OperatorAdvice[];
 }
 
+/** A function that returns all findings of one cause. */
 export type CauseDetector = (analysis: LogAnalysis) => CauseFinding[];
 
 /**
@@ -103,7 +111,10 @@ export const sortMemberIdsByName = (
   { formatNames }: LogAnalysis,
 ): string[] => [...new Set(ids)].sort((a, b) => (formatNames([a]) < formatNames([b]) ? -1 : 1));
 
-/** Returns a detection that spans the given lines, or none if there are no lines. */
+/**
+ * Returns an array with one detection that spans the given lines, or an empty array if there are no
+ * lines.
+ */
 export function createDetectionFromLines(
   members: readonly string[],
   evidence: readonly HistoryEvent[],
@@ -182,6 +193,7 @@ export function extendDetectionUntilRecovery<Found extends CauseDetection>(
   return { ...extended, outages };
 }
 
+/** A detection that combines one or more member fault periods. */
 export interface FaultDetection<Period> extends CauseDetection {
   readonly periods: readonly Period[];
 }
@@ -210,6 +222,7 @@ export function groupFaultsIntoDetections<Period extends MemberFaultPeriod>(
   return groups.map((group) => combineFaultsIntoDetection(group, analysis));
 }
 
+/** Merges fault periods, which must be sorted by start time, into a single detection. */
 export function combineFaultsIntoDetection<Period extends MemberFaultPeriod>(
   periods: readonly Period[],
   { outages }: LogAnalysis,
@@ -226,7 +239,7 @@ export function combineFaultsIntoDetection<Period extends MemberFaultPeriod>(
   };
 }
 
-/** Chooses the word form that agrees in number with a list of members. */
+/** Returns `plural` if there are several members, and `singular` otherwise. */
 export const chooseSingularOrPlural = (
   members: readonly unknown[],
   singular: string,

@@ -9,14 +9,18 @@ interface CitedLine {
 }
 
 export interface CitationFormatter {
-  /** "mn-0:12" if all of that member's lines are in one file, otherwise "etcd.log.1:12". */
+  /**
+   * Formats a line's location as "mn-0:12" if every member's lines are in a single file, and as
+   * "etcd.log.1:12" otherwise.
+   */
   readonly formatLocation: (cited: CitedLine) => string;
-  /** Replaces the member ids in a log line with names. */
+  /** Replaces the member IDs in a log line with names. */
   readonly replaceIds: (text: string) => string;
   /** Returns the members whose lines are in a file. */
   readonly listMembersIn: (file: string) => readonly string[];
 }
 
+/** Creates a formatter that uses the member names and file paths of an explanation. */
 export function createCitationFormatter(explanation: Explanation): CitationFormatter {
   const { members, absent, episodes, checks } = explanation;
   const evidence = [
@@ -25,7 +29,7 @@ export function createCitationFormatter(explanation: Explanation): CitationForma
   ];
   const cited: readonly CitedLine[] = [
     ...members.flatMap(({ name, processes }) =>
-      processes.map((place) => ({ ...place, member: name })),
+      processes.map((location) => ({ ...location, member: name })),
     ),
     ...episodes.flatMap(({ began, timeline }) => [began, ...timeline]),
     ...evidence.flatMap(({ evidence }) => evidence),
@@ -39,7 +43,8 @@ export function createCitationFormatter(explanation: Explanation): CitationForma
     formatLocation: ({ member, file, line }) =>
       `${hasOneFilePerMember ? member : (short.get(file) ?? file)}:${line}`,
     replaceIds: (text) => text.replaceAll(/\b[0-9a-f]{8,16}\b/g, (id) => names.get(id) ?? id),
-    listMembersIn: (file) => [...files].flatMap(([member, own]) => (own.has(file) ? [member] : [])),
+    listMembersIn: (file) =>
+      [...files].flatMap(([member, paths]) => (paths.has(file) ? [member] : [])),
   };
 }
 

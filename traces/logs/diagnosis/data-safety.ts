@@ -1,4 +1,4 @@
-/** States what the logs show about lost or conflicting entries. */
+/** Builds the "Data safety" part of a diagnosis, which covers lost or conflicting entries. */
 
 import type { CauseKind } from "../../schema/explanation.ts";
 import { isHexMemberId } from "../etcd/server-lines.ts";
@@ -18,7 +18,8 @@ const dataCauses: ReadonlySet<CauseKind> = new Set([
 ]);
 
 /**
- * Returns a sentence about the data, or null if the logs allow no statement.
+ * Describes whether entries may have been lost. Returns null if the logs contain too little
+ * information.
  *
  * @param kinds - The kinds of all findings, in ranking order.
  */
@@ -30,7 +31,7 @@ export function describeDataSafety(
   const { history, profile, formatNames } = analysis;
   if (violations[0] !== undefined)
     return `These logs violate a Raft invariant: ${violations[0].message}.`;
-  // Only etcd logs its last Raft index, so nothing can be said about the data of other products.
+  // Only etcd logs its last Raft index, so the data of other products cannot be assessed.
   if (profile.library !== "etcd" || kinds[0] === "none" || kinds[0] === "bootstrap") return null;
   const positions = findLoggedPositions(analysis);
   if (!kinds.some((kind) => dataCauses.has(kind))) {
@@ -50,7 +51,7 @@ export function describeDataSafety(
     : `${statements.join("; ")}. These are lower bounds: the logs do not show later writes.`;
 }
 
-/** Returns the last log index that each member logged about itself. */
+/** Returns the most recent value that each member logged for its last Raft log index. */
 function findLoggedPositions({
   order,
 }: LogAnalysis): Map<string, { index: number; event: HistoryEvent }> {
@@ -69,7 +70,7 @@ function findLoggedPositions({
   return positions;
 }
 
-/** Returns each member's cluster ID, as far as mismatch errors show it. */
+/** Returns the cluster ID of each member that appears in a cluster ID mismatch error. */
 export function findClusterIds({ members }: LogHistory): ReadonlyMap<string, string> {
   const clusterIds = new Map<string, string>();
   for (const { id, server } of members) {
@@ -79,8 +80,8 @@ export function findClusterIds({ members }: LogHistory): ReadonlyMap<string, str
       if (event.peer !== null && event.theirs !== null) clusterIds.set(event.peer, event.theirs);
     }
   }
-  // A member whose log lacks its own ID may be the same one that a peer names by ID. Drop the
-  // peer's entry, so that the member is not counted twice.
+  // If a member never logs its ID, a peer's error may refer to that same member by ID. Drop the
+  // entry that came from the peer, so that the member is not counted twice.
   for (const { id } of members.filter((member) => !isHexMemberId(member.id))) {
     const alias = [...clusterIds.keys()].find(
       (other) =>

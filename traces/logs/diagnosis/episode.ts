@@ -1,6 +1,6 @@
 /**
- * Builds an event-by-event account of each outage, and of each period in which a single member had
- * no leader.
+ * Splits a history into episodes and builds the timeline of each. An episode is either an outage or
+ * a period in which a single member had no leader.
  */
 
 import type { ExplainedEpisode } from "../../schema/explanation.ts";
@@ -26,19 +26,20 @@ import { formatTimestamp } from "../history/timestamps.ts";
 import type { CauseFinding } from "./cause.ts";
 import { explainFinding, measureOutage } from "./summary.ts";
 
+/** A period in which the cluster, or a single member, had no leader. */
 export interface LeaderLossEpisode extends TimeInterval {
   readonly began: ExplainedEpisode["began"]["kind"];
   /**
    * The member that `began` describes, such as the one that rejoined or the leader that was lost.
    */
   readonly member: string;
-  /** Null if the cluster kept its leader. */
+  /** The outage that the episode covers, or null if the cluster kept its leader. */
   readonly outage: LeaderOutage | null;
   /** The findings that explain the episode, with the root cause first. */
   readonly findings: readonly CauseFinding[];
 }
 
-/** Returns the episodes in order of time. */
+/** Returns all episodes, sorted by start time. */
 export function findLeaderLossEpisodes(
   analysis: LogAnalysis,
   findings: readonly CauseFinding[],
@@ -87,6 +88,7 @@ export function findLeaderLossEpisodes(
   return episodes.sort(compareByStartTime);
 }
 
+/** The maximum time that a starting member needs to connect to a reachable peer. */
 const maxStartupMs = 1000;
 
 function findBeginning(
@@ -151,7 +153,7 @@ export function explainEpisode(
   const events = sliceByTime(analysis.electionEvents, startMs, untilMs).filter(({ event }) =>
     isRelevant(event),
   );
-  // Also count ignored vote requests up to the next loss of a leader: a partition may hold them up
+  // Also count ignored vote requests up to the next loss of a leader: a partition may delay them
   // until long after their sender has rejoined.
   const nextLossMs =
     analysis.leaderless.find((interval) => interval.startMs > endMs)?.startMs ?? Infinity;

@@ -1,4 +1,4 @@
-/** The meaning of etcd's startup errors and refused membership changes, with advice for each. */
+/** Descriptions and advice for etcd's startup errors and rejected membership changes. */
 
 import type { ErrorCatalog } from "./advice.ts";
 
@@ -7,7 +7,10 @@ const fileSystemError = new RegExp(
     "bad file descriptor",
 );
 
-/** Matches the k3s error that lists the known members and the address that this one expected. */
+/**
+ * Matches the k3s error that lists the known members and the address that the local member
+ * expected.
+ */
 const changedAddressError =
   /not a member of the etcd cluster\. Found \[.*?([\w.-]+)=\w+:\/\/([^\s:]+).*\], expect: \1=([\w.:-]+)/;
 

@@ -1,4 +1,7 @@
-/** Assembles the explanation document for a history. */
+/**
+ * The entry point of log diagnosis. Combines the results of all analyses into an {@link
+ * Explanation}.
+ */
 
 import type {
   ExplainedClockOffset,
@@ -30,9 +33,12 @@ import { estimateTimerSettings, listRemedies, predictPreVoteEffect } from "./wha
 import type { RejoinRecoveryTimeEstimator } from "./what-if.ts";
 
 export interface ExplainOptions {
-  /** Computes the expected effect of the advice in the short answer. */
+  /** The estimator that predicts the effect of the recommended action in the summary. */
   readonly effectModel?: RejoinRecoveryTimeEstimator | null;
-  /** Computes each episode's odds before and after its remedies, which takes longer. */
+  /**
+   * The estimator that predicts the recovery time before and after each remedy of each outage. This
+   * is slow, so pass null to skip it.
+   */
   readonly remedyModel: RejoinRecoveryTimeEstimator | null;
 }
 
@@ -91,14 +97,14 @@ export function explainHistory(
     checks: Object.entries(historyInvariantDescriptions)
       .filter(([name]) => history.product === "etcd" || name === "ElectionSafety")
       .map(([name, description]) => {
-        const own = violations
+        const checkViolations = violations
           .filter(({ check }) => check === name)
           .map(({ message, evidence }) => ({ message, evidence }));
         return {
           name: name as HistoryInvariantName,
           description,
-          holds: own.length === 0,
-          violations: own,
+          holds: checkViolations.length === 0,
+          violations: checkViolations,
         };
       }),
     sources: history.sources.map(
@@ -119,7 +125,10 @@ export function explainHistory(
   };
 }
 
-/** Returns the line at which a reader should start. */
+/**
+ * Returns the location of the log line where a finding's outage began, or where the finding began
+ * if it caused no outage. Returns null if the finding has no evidence.
+ */
 function locateFinding(
   finding: CauseFinding,
   episodes: readonly LeaderLossEpisode[],
@@ -225,7 +234,7 @@ function explainClockOffset(
   return { ...offset, member, reference, message: messages[offset.skew] };
 }
 
-/** Lists why the explanation is incomplete. */
+/** Returns the reasons why the explanation is incomplete, if any. */
 function listMissingInformation(
   { history, outages, leader, formatNames }: LogAnalysis,
   findings: readonly CauseFinding[],

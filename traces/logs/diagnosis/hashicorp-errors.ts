@@ -4,7 +4,7 @@
 
 import type { ErrorCatalog, ErrorInterpretation } from "./advice.ts";
 
-/** The most informative error comes first. */
+/** The known errors, ordered from most to least informative. */
 export const hashicorpErrorCatalog: ErrorCatalog = [
   [
     /failed to parse peers\.json/,

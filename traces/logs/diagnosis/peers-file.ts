@@ -2,25 +2,29 @@
  * Builds the `peers.json` recovery file for Consul, Nomad and Vault.
  *
  * The file overrides the Raft configuration. If it lists too few servers, stale servers can form a
- * quorum and discard committed entries, so no list is given unless the logs establish it.
+ * quorum and discard committed entries, so the file is built only if the logs prove which
+ * configuration is the latest.
  */
 
 import { isHostAndPort } from "../hashicorp/identity.ts";
 import type { LogHistory, MemberHistory, ServerLogEvent } from "../history/history.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
+/** The recovery file, or the reason why it cannot be built safely. */
 export type PeersFileOrRefusal =
   | {
       readonly established: true;
       /**
-       * The file's content. No string in it contains a space, so line wrapping cannot split one.
+       * The file's content. Its JSON strings contain no spaces, so line wrapping cannot split them.
        */
       readonly json: string;
       /** The log index of the configuration that the list is taken from. */
       readonly index: number;
-      /** Listed servers whose address is a placeholder, because no log shows it. */
+      /**
+       * The listed servers that have a placeholder address, because no log shows the real address.
+       */
       readonly withoutAddress: readonly string[];
-      /** Servers that only older configurations contain. */
+      /** The servers that appear only in older configurations. */
       readonly omitted: readonly string[];
     }
   | { readonly established: false; readonly problem: string };
@@ -90,8 +94,9 @@ function findCurrentConfiguration({ server, raft }: MemberHistory): Configuratio
 }
 
 /**
- * The lines that show that a member had a leader. "lostLeader" suffices for followers: recovery is
- * advised only when there is no leader, so any follower that had one has logged the loss.
+ * The kinds of line that show that a member had a leader. For followers it is enough to check
+ * "lostLeader". Recovery is advised only when there is no leader, so any follower that had a leader
+ * has logged losing it.
  */
 const leaderLines = new Set(["becameLeader", "lostLeader"]);
 

@@ -1,4 +1,4 @@
-/** Runs all cause detectors and ranks their findings. This is the only ordering of causes. */
+/** Runs all cause detectors and ranks their findings. Every output format uses this ranking. */
 
 import type { LogAnalysis } from "../history/analysis.ts";
 import { isIntervalOngoing } from "../history/intervals.ts";
@@ -34,8 +34,8 @@ const minOutageMs = 1000;
 /**
  * Returns all findings, the most important first. The list is never empty.
  *
- * 1. Faults that last when the logs end, root causes before their symptoms.
- * 2. Past outages, the longest first, and for each the root cause first.
+ * 1. Faults that are ongoing when the logs end, root causes before their symptoms.
+ * 2. Causes of past outages, longest outage first, root causes before their symptoms.
  * 3. Faults that caused no outage, then planned operations, warnings and routine events.
  */
 export function rankFindings(analysis: LogAnalysis): CauseFinding[] {
@@ -58,7 +58,9 @@ export function rankFindings(analysis: LogAnalysis): CauseFinding[] {
   return ranked.map(({ finding }) => finding);
 }
 
-/** Keys are compared element by element, and the smaller one ranks first. */
+/**
+ * Returns a finding's sort key. Keys are compared lexicographically, and smaller keys rank first.
+ */
 function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] {
   const { severity, priority, certainty, startMs, latestStartMs } = finding;
   const outage = findWorstOutage(finding, analysis);
@@ -67,11 +69,11 @@ function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] 
       ? 0
       : Math.min(outage.endMs, analysis.lastMs) -
         Math.min(outage.startMs, Math.max(0, outage.earliestStartMs));
-  const doubt = Number(certainty === "unknown");
+  const uncertainty = Number(certainty === "unknown");
   if (severity !== "fault")
     return [{ planned: 3, warning: 4, routine: 5 }[severity], priority, -outageMs, -startMs];
   if (isIntervalOngoing(finding) || (outage !== null && isIntervalOngoing(outage))) {
-    // A fault that the cluster survived ranks below the later fault that cost it the quorum.
+    // A fault that the cluster survived ranks below a later fault that caused the loss of quorum.
     const wasSurvived =
       priority >= causePriorities.indexOf("process") &&
       outage?.previous != null &&
@@ -80,17 +82,20 @@ function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] 
         (fault) => fault.startMs - latestStartMs > analysis.profile.reportDelayMs,
       ) &&
       latestStartMs < outage.startMs - 3 * analysis.electionMs;
-    return [0, Number(wasSurvived), doubt, priority, -outageMs, -latestStartMs];
+    return [0, Number(wasSurvived), uncertainty, priority, -outageMs, -latestStartMs];
   }
   // The wait for a new cluster's first leader is not ranked as an outage, because the members
   // cannot reach each other until all have started.
   const isFirstStart = outage?.previous === null && beginsWithFirstStart(outage.next!.first.member);
   if (outage !== null && !isFirstStart && (certainty !== "unknown" || outageMs >= minOutageMs))
     return [1, -outageMs, priority, startMs];
-  return [2, doubt, priority, startMs - finding.endMs];
+  return [2, uncertainty, priority, startMs - finding.endMs];
 }
 
-/** Returns the finding's ongoing outage, or else its longest, or null if it caused none. */
+/**
+ * Returns the finding's ongoing outage, or else its longest outage. Returns null if it caused no
+ * outage.
+ */
 export function findWorstOutage(
   finding: CauseFinding,
   { outages }: LogAnalysis,

@@ -13,7 +13,7 @@ import type {
 import { defaultLineWidth, wrapText, formatMarkdownTable } from "../../util/format.ts";
 
 export interface LabeledParagraph {
-  /** An empty string means no label. */
+  /** The label that precedes the text, or an empty string if there is none. */
   readonly label: string;
   readonly text: string;
 }
@@ -40,7 +40,7 @@ export function listDiagnosisParagraphs({
 
 const moreOptionsHint = "More: --full (timeline, evidence)  --format html > page.html  --format md";
 
-/** Renders the summary only. */
+/** Renders only the summary, as terminal lines. `strong` applies emphasis to a piece of text. */
 export const renderDiagnosisSummary = (
   explanation: Explanation,
   columns: number,
@@ -80,11 +80,11 @@ export function renderExplanationMarkdown(explanation: Explanation): string {
     .trimEnd();
 }
 
-/** A part of the report, in either format. */
+/** A block of the report, independent of whether it is rendered as text or Markdown. */
 type ReportPart =
   | { readonly heading: string }
   | { readonly message: string }
-  /** Each item is followed by its evidence. */
+  /** A titled list. Each item consists of its text followed by its evidence lines. */
   | { readonly title: string; readonly items: readonly (readonly [string, ...string[]])[] }
   | { readonly head: readonly string[]; readonly rows: readonly (readonly string[])[] };
 
@@ -104,8 +104,8 @@ function buildReportParts(explanation: Explanation): readonly ReportPart[] {
       ),
   );
   const formatMembersIn = (file: string): string => {
-    const own = citation.listMembersIn(file);
-    return own.length === 0 ? "" : ` (${own.join(", ")})`;
+    const names = citation.listMembersIn(file);
+    return names.length === 0 ? "" : ` (${names.join(", ")})`;
   };
   const list = (title: string, items: readonly string[]): readonly ReportPart[] =>
     items.length === 0 ? [] : [{ title, items: items.map((item) => [item] as const) }];
@@ -167,9 +167,9 @@ function buildReportParts(explanation: Explanation): readonly ReportPart[] {
 const maxViolationsShown = 10;
 
 const formatEvidence =
-  ({ replaceIds: named, formatLocation: place }: CitationFormatter) =>
+  ({ replaceIds, formatLocation }: CitationFormatter) =>
   (evidence: LogLineEvidence): string =>
-    `${named(evidence.message)} (${place(evidence)})`;
+    `${replaceIds(evidence.message)} (${formatLocation(evidence)})`;
 
 function describeSettings(settings: ExplainedSettings): string {
   const { heartbeatMs, electionMs, electionTick, preVote, tickAdvance, estimated } = settings;
@@ -190,20 +190,20 @@ function buildEpisodeParts(
   citation: CitationFormatter,
 ): readonly ReportPart[] {
   const { number, message, began, causes, remedies } = episode;
-  const i = began.timestamp === null ? "" : ` at ${began.timestamp}`;
+  const atTime = began.timestamp === null ? "" : ` at ${began.timestamp}`;
   const before = remedies.find(({ model }) => model !== null)?.model?.before;
   const actions = remedies.map(
     ({ message: action, model }) =>
       [
         model === null
           ? action
-          : `${action} If a member still rejoins with a higher term: ${describeOdds(model.after)}.`,
+          : `${action} If a member still rejoins with a higher term: ${describeEstimate(model.after)}.`,
       ] as const,
   );
   return [
     { heading: `${number}. ${message}` },
     {
-      message: `Began${i}: ${formatEvidence(citation)(began)}. Events are in causal order, with times from each member's own clock.`,
+      message: `Began${atTime}: ${formatEvidence(citation)(began)}. Events are in causal order, with times from each member's own clock.`,
     },
     { head: ["time", "line", "event"], rows: buildTimelineRows(episode.timeline, citation) },
     ...(causes.length === 0
@@ -212,22 +212,24 @@ function buildEpisodeParts(
     ...(actions.length === 0 ? [] : [{ title: "Actions", items: actions }]),
     ...(before === undefined
       ? []
-      : [{ message: `Model prediction with the cluster's settings: ${describeOdds(before)}.` }]),
+      : [
+          { message: `Model prediction with the cluster's settings: ${describeEstimate(before)}.` },
+        ]),
   ];
 }
 
-/** An episode with more rows than this is shortened to its beginning and its end. */
+/** The maximum number of rows in a timeline. The middle of a longer timeline is omitted. */
 const maxTimelineRows = 120;
 
 type Rows = readonly (readonly string[])[];
 
 function buildTimelineRows(
   timeline: readonly EpisodeTimelineEntry[],
-  { formatLocation: place }: CitationFormatter,
+  { formatLocation }: CitationFormatter,
 ): Rows {
   const rows = timeline.map((entry) => [
     entry.timestamp?.replace(/^.*[T ](?=\d\d:)/, "") ?? "",
-    place(entry),
+    formatLocation(entry),
     `${entry.member} ${entry.message}`,
   ]);
   const omitted = rows.length - maxTimelineRows;
@@ -241,15 +243,16 @@ function buildTimelineRows(
       ];
 }
 
-/** Orders episodes from most to least severe. */
+/** Compares two episodes (periods without a leader) so that the more severe sorts first. */
 export const compareEpisodesBySeverity = (a: ExplainedEpisode, b: ExplainedEpisode): number =>
   severityOf(b) - severityOf(a);
 
 const severityOf = ({ stepDowns, campaigns, timeToStableMs }: ExplainedEpisode): number =>
   stepDowns.length * 1e6 + campaigns.length * 1e4 + (timeToStableMs ?? 0) / 1e3;
 
-function describeOdds(odds: RecoveryTimeEstimate): string {
-  const { variant, meanMs, p99Ms, expectedStepDowns, atLeastAsLong, electionTick, tickMs } = odds;
+function describeEstimate(estimate: RecoveryTimeEstimate): string {
+  const { variant, meanMs, p99Ms, expectedStepDowns, atLeastAsLong, electionTick, tickMs } =
+    estimate;
   const mean = meanMs === null ? "unknown" : formatSeconds(meanMs);
   const percentile = p99Ms === null ? "" : `, 99 % within ${formatSeconds(p99Ms)}`;
   const stepDowns =
@@ -262,7 +265,7 @@ function describeOdds(odds: RecoveryTimeEstimate): string {
 const round = (value: number): number => Math.round(value * 100) / 100;
 const formatSeconds = (ms: number): string =>
   `${(ms / 1000).toFixed(ms < 100 ? 3 : ms < 10_000 ? 2 : 1)} s`;
-/** A longer cell overflows instead of widening its column. */
+/** The maximum width of a table column. A longer cell overflows instead of widening its column. */
 const maxCellWidth = 30;
 
 function renderTextPart(part: ReportPart): readonly string[] {

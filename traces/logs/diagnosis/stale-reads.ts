@@ -5,8 +5,8 @@ import type { LogHistory, HistoryLine, MemberHistory, RaftLogLine } from "../his
 import { formatTimeOfDay } from "../history/timestamps.ts";
 
 /**
- * The first affected and first fixed patch of each version that retries ReadIndex with the same id
- * (etcd#20418). A delayed response can then let a deposed leader serve a read.
+ * The first affected and first fixed patch of each version that retries ReadIndex with the same
+ * request ID (etcd#20418). A delayed response can then let a deposed leader serve a read.
  */
 const affected: Readonly<Record<string, readonly [first: number, fixed: number]>> = {
   "3.4": [20, 42],
@@ -26,8 +26,8 @@ function findFixedRelease({ version, versionFrom }: MemberHistory): string | nul
 const requestTimeoutMs = 7000;
 
 /**
- * Finds a ReadIndex retry shortly before a leader change, or returns null. This indicates a risk
- * only: most such reads are correct or fail.
+ * Finds a ReadIndex retry shortly before a leader change, or returns null. Such a retry only
+ * indicates a risk, because most such reads are correct or fail.
  */
 export function findStaleReadRisk({ members }: LogHistory): StaleReadEvidence | null {
   const found = members.flatMap((member) => {
@@ -82,9 +82,9 @@ const extractLeader = ({ parsed }: RaftLogLine): string | null =>
   parsed.kind === "electedLeader" || parsed.kind === "changedLeader" ? parsed.fields.lead : null;
 
 function isSoonAfter(a: HistoryLine, b: HistoryLine): boolean {
-  const isSame = a.process === b.process && a.order < b.order;
+  const isLaterInSameProcess = a.process === b.process && a.order < b.order;
   return (
-    isSame &&
+    isLaterInSameProcess &&
     a.timestamp !== null &&
     b.timestamp !== null &&
     b.timestamp.ms - a.timestamp.ms <= requestTimeoutMs

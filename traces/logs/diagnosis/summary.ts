@@ -1,4 +1,6 @@
-/** Builds the short answer: whether there is a leader, what went wrong, and what to do. */
+/**
+ * Builds the summary of a diagnosis: whether there is a leader, what went wrong, and what to do.
+ */
 
 import type { Diagnosis, ExplainedCause } from "../../schema/explanation.ts";
 import { formatDuration, formatList } from "../../util/format.ts";
@@ -20,7 +22,7 @@ import type { CauseFinding } from "./cause.ts";
 import { describeDataSafety } from "./data-safety.ts";
 import { findWorstOutage } from "./ranking.ts";
 
-/** Builds the short answer from `findings`, which must be in the order of `rankFindings`. */
+/** Builds the diagnosis from `findings`, which must be in the order returned by `rankFindings`. */
 export function buildDiagnosis(
   analysis: LogAnalysis,
   findings: readonly CauseFinding[],
@@ -94,8 +96,9 @@ export function buildDiagnosis(
 }
 
 /**
- * Returns the outage for the headline: the cause's worst one. Returns null instead if that outage
- * is shorter than an election timeout and would distract from a longer one.
+ * Returns the outage to report in the first line of the summary, which is the worst outage of the
+ * main cause. Returns null if that outage is shorter than an election timeout and the logs also
+ * show a longer outage, because reporting only the short outage would be misleading.
  */
 function selectHeadlineOutage(cause: CauseFinding, analysis: LogAnalysis): LeaderOutage | null {
   const outage = cause.severity === "routine" ? null : findWorstOutage(cause, analysis);
@@ -191,7 +194,10 @@ function listDecisiveLogs(
   return analysis.history.absent.map(({ id }) => id);
 }
 
-/** Returns the cluster's time without a leader, or null if the logs do not show one. */
+/**
+ * Returns the duration of an outage with its lower and upper bounds, or null if there is no outage
+ * or the logs do not show that it affected the whole cluster.
+ */
 export function measureOutage(
   outage: LeaderOutage | null,
   { lastMs, electionMs, leader, leaderless }: LogAnalysis,
@@ -229,11 +235,11 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): string | n
   if ((maxMs ?? minMs) < Math.max(1, resolutionMs) || outage.witnesses.length === 0) return null;
   // Name only the members whose logs cover roughly the whole outage.
   const witnesses = outage.witnesses.filter((id) => {
-    const own = listEventsLoggedBy(analysis, id);
+    const events = listEventsLoggedBy(analysis, id);
     const slackMs = 10 * analysis.electionMs;
     return (
-      own[0]!.timeMs <= outage.startMs + slackMs &&
-      own.at(-1)!.timeMs >= outage.startMs + minMs - slackMs
+      events[0]!.timeMs <= outage.startMs + slackMs &&
+      events.at(-1)!.timeMs >= outage.startMs + minMs - slackMs
     );
   });
   if (!outage.isClusterWide && witnesses.length === 0) return null;
@@ -269,7 +275,10 @@ export function describeLeaderStatus(outage: LeaderOutage | null, analysis: LogA
 
 const maxOtherFindings = 2;
 
-/** Mentions independent faults, so that a lasting fault does not hide an earlier outage. */
+/**
+ * Describes the faults that are independent of the main cause, so that an ongoing fault does not
+ * hide an earlier outage. Returns null if there are none.
+ */
 function describeOtherFindings(
   cause: CauseFinding,
   others: readonly CauseFinding[],
@@ -308,13 +317,13 @@ function describeOtherFindings(
 }
 
 function describeScope({
-  history: { otherClusterMembers: ofOtherClusters = [] },
+  history: { otherClusterMembers = [] },
   profile,
 }: LogAnalysis): string | null {
   const notes = [];
-  if (ofOtherClusters.length > 0)
+  if (otherClusterMembers.length > 0)
     notes.push(
-      `The logs of ${formatList(ofOtherClusters)} belong to another cluster; explain them separately.`,
+      `The logs of ${formatList(otherClusterMembers)} belong to another cluster; explain them separately.`,
     );
   if (profile.experimental)
     notes.push(

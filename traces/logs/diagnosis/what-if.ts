@@ -36,8 +36,8 @@ export interface RejoinRecoveryTimeQuery {
 }
 
 /**
- * Estimates the recovery time of a rejoin, or returns null if the model has no answer. The caller
- * supplies this function, because `traces/` does not run searches.
+ * Estimates the recovery time of a rejoin, or returns null if the model cannot compute it. The
+ * caller supplies this function, because `traces/` does not run searches.
  */
 export type RejoinRecoveryTimeEstimator = (
   query: RejoinRecoveryTimeQuery,
@@ -90,8 +90,8 @@ function buildQueries(
 const etcdDefaults = { electionTick: 10, heartbeatMs: 100 };
 
 /**
- * Returns the remedies for a finding. For a rejoin, those that the model can represent come with
- * the predicted recovery times before and after.
+ * Returns the remedies for a finding. If the finding is a rejoin, each remedy that the model can
+ * represent includes the predicted recovery time with and without it.
  */
 export function listRemedies(
   finding: CauseFinding,
@@ -116,7 +116,8 @@ export function listRemedies(
 }
 
 /**
- * Returns what PreVote would change, or null if it is not recommended or the model has no answer.
+ * Predicts the effect of enabling PreVote. Returns null if PreVote is not recommended or the model
+ * cannot compute the recovery time.
  */
 export function predictPreVoteEffect(
   { cause, actions }: Diagnosis,
@@ -154,9 +155,9 @@ const heartbeatStepMs = 50;
 /**
  * Estimates the timing settings from behavior, for logs that lack the startup lines.
  *
- * The longest remaining lease in any line is the election tick. A candidate that is not elected
- * waits from electionTick to 2 * electionTick - 1 ticks, so its mean interval gives the length of a
- * tick.
+ * The largest "remaining ticks" value in any lease message is taken as electionTick. A candidate
+ * that is not elected campaigns again after electionTick to 2 * electionTick - 1 ticks, so the mean
+ * interval between its campaigns gives the length of a tick.
  */
 export function estimateTimerSettings({
   history,

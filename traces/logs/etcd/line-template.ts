@@ -40,20 +40,20 @@ const defineMessageTypeField = <Name extends MessageType>(
   ...names: readonly Name[]
 ): FieldKind<Name, Name> => defineEnumField(names.map((name) => [name, name] as const));
 
-/** Formats a member id as unpadded hexadecimal. The absence of a member is printed as 0. */
+/** Formats a member ID as unpadded hexadecimal. The absence of a member is printed as 0. */
 const formatHexId = (node: NodeId, formatId: NodeIdFormatter): string =>
   node === 0 ? "0" : formatId(node);
 
 const hexToBigInt = (hex: string): bigint => BigInt(`0x${hex}`);
 
-/** Formats ids in numeric order, as etcd does. */
+/** Formats IDs in numeric order, as etcd does. */
 const formatSortedIds = (nodes: readonly NodeId[], formatId: NodeIdFormatter): readonly string[] =>
   nodes
     .map((node) => formatHexId(node, formatId))
     .toSorted((a, b) => (hexToBigInt(a) < hexToBigInt(b) ? -1 : 1));
 
 /**
- * Converts a list of ids to hexadecimal. They are logged in decimal before etcd 3.7, so the list is
+ * Converts a list of IDs to hexadecimal. They are logged in decimal before etcd 3.7, so the list is
  * assumed to be decimal unless it contains a letter.
  */
 const parseIds = (text: string): readonly string[] =>
@@ -69,7 +69,10 @@ const changeNames: { readonly [Kind in ConfChange["kind"]]: string } = {
 
 const fieldKinds = {
   hex: defineField("[0-9a-f]{1,16}", formatHexId, (text) => text),
-  /** Any 15-digit number is a safe integer, and real counters are shorter. */
+  /**
+   * A decimal number. The limit of 15 digits keeps it a safe integer, and real counters are
+   * shorter.
+   */
   dec: defineField("\\d{1,15}", (count: number) => String(count), Number),
   hexList: defineField(
     "[0-9a-f,]*",
@@ -82,7 +85,7 @@ const fieldKinds = {
       formatSortedIds(nodes, formatId).map(hexToBigInt).join(" "),
     (text): readonly string[] => parseIds(text),
   ),
-  /** The learners follow the voters, and are omitted if there are none. */
+  /** The list of learners that follows the voters. It is omitted if there are no learners. */
   orLearners: defineField(
     "(?: learners=\\([\\da-f ]*\\))?",
     (nodes: readonly NodeId[], formatId) =>
@@ -100,7 +103,9 @@ const fieldKinds = {
   ),
   /** An optional count, with its leading space. etcd omits the count from 3.6 on. */
   orCount: defineField("(?: \\d+)?", (count: number) => ` ${count}`, Number),
-  /** The first index that is not persisted. Later versions print further fields. */
+  /**
+   * The first index that is not persisted. Newer etcd versions print additional fields after it.
+   */
   offset: defineField(
     "[^\\]]*",
     (index: number) => `unstable.offset=${index}, len(unstable.Entries)=0`,
@@ -180,12 +185,13 @@ type TemplateArguments<Text extends string> =
     ? { readonly [Field in Name]: PrintedAs<Kind> } & TemplateArguments<Rest>
     : unknown;
 
-/** The field values parsed from a line that matches a template. Ids are hexadecimal strings. */
+/** The field values parsed from a line that matches a template. IDs are hexadecimal strings. */
 export type ParsedTemplateFields<Text extends string> =
   Text extends `${string}{${infer Name}:${infer Kind}}${infer Rest}`
     ? { readonly [Field in Name]: ParsedAs<Kind> } & ParsedTemplateFields<Rest>
     : unknown;
 
+/** A compiled template that formats and parses one kind of log line. */
 export interface LogLineTemplate<Text extends string> {
   readonly level: LogLevel;
   readonly text: Text;

@@ -17,7 +17,7 @@ export type LogWordingVersion = "3.1" | "3.4" | "3.5";
 interface FormattedRaftLine {
   readonly level: LogLevel;
   readonly text: string;
-  /** "node" lines come from node.go. */
+  /** The origin of the line: "node" for node.go, and "raft" for the rest of the library. */
   readonly source: "raft" | "node";
 }
 
@@ -243,7 +243,10 @@ export const raftLineTemplates = {
   lostLeader: info("raft.node: {node:hex} lost leader {lead:hex} at term {term:dec}"),
 } as const satisfies TemplatesByEventKind;
 
-/** Templates that are only parsed, because the model lacks the feature or uses another wording. */
+/**
+ * Templates that are only parsed, because the model lacks the feature or prints a different
+ * wording.
+ */
 const parseOnlyTemplates = {
   notForwarding: info(
     "{node:hex} not forwarding to leader {lead:hex} at term {term:dec}; dropping proposal",
@@ -300,7 +303,7 @@ type ParsedFieldsOf<Template> =
       : ParsedTemplateFields<Text>
     : never;
 
-/** A parsed line. Members are identified by hexadecimal id. */
+/** A parsed line. Members are identified by hexadecimal ID. */
 export type ParsedRaftLine = {
   readonly [Kind in keyof Templates]: {
     readonly kind: Kind;
@@ -312,7 +315,7 @@ export type ParsedRaftLine = {
   };
 }[keyof Templates];
 
-/** A template, the kind of line that it prints, and the versions that have it. */
+/** A template, the kind of line that it prints, and the versions that use it. */
 interface TemplateEntry {
   readonly kind: keyof Templates;
   readonly wordings: readonly LogWordingVersion[];
@@ -350,7 +353,10 @@ const listTemplateEntries = (table: object): readonly TemplateEntry[] =>
 const printedEntries = listTemplateEntries(raftLineTemplates);
 const parseOnlyEntries = listTemplateEntries(parseOnlyTemplates);
 
-/** Formats an event as a version would log it. Returns null if that version logs nothing. */
+/**
+ * Formats an event as the given etcd version would log it. Returns null if that version logs
+ * nothing.
+ */
 export function formatRaftEvent(
   event: RaftEvent,
   wording: LogWordingVersion,
@@ -422,6 +428,6 @@ export const isCandidateLogStale = (
   vote.messageLogTerm < vote.logTerm ||
   (vote.messageLogTerm === vote.logTerm && vote.messageIndex < vote.index);
 
-/** Returns the id of the member that logged a line, or null if the line omits it. */
+/** Returns the ID of the member that logged a line, or null if the line omits it. */
 export const loggingMemberIdOf = ({ fields }: ParsedRaftLine): string | null =>
   "node" in fields ? fields.node : null;

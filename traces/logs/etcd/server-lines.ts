@@ -22,7 +22,10 @@ const requestFailurePattern = new RegExp(
  */
 const isPortTaken = (text: string): boolean => text.includes("bind: address already in use");
 
-/** A value in a line. capnslog embeds values in the text, and zap logs them as fields. */
+/**
+ * The name of a value that a log line can contain. etcd's older logger (capnslog) embeds values in
+ * the message text, and zap logs them as fields.
+ */
 type ValueName = keyof typeof zapFieldsByValue;
 type LineValues = Readonly<Partial<Record<ValueName, string>>>;
 
@@ -84,14 +87,14 @@ const peerFailureEvent =
       return clusterIdMismatchEvent(peer === undefined ? {} : { peer });
     return {
       kind,
-      peer: peer ?? parseDialledHost(error ?? ""),
+      peer: peer ?? parseDialedHost(error ?? ""),
       error: error === "<nil>" ? null : error,
     };
   };
 
-/** The placeholder for a peer whose id is missing from the line. */
+/** The placeholder for a peer whose ID is missing from the line. */
 const unknownPeer = "a peer";
-const parseDialledHost = (error: string): string =>
+const parseDialedHost = (error: string): string =>
   (/ lookup (\S+) on /.exec(error) ?? /dial tcp (\d[\d.]+):\d+: /.exec(error))?.[1] ?? unknownPeer;
 const clusterIdMismatchEvent: EventFactory = ({ peer = null, theirs = null, ours = null }) => ({
   kind: "clusterIdMismatch",
@@ -123,8 +126,8 @@ const memberUrlsEvent: EventFactory = ({ peer, urls = "" }) => ({
           .map((name) => ({ id: peer, name })),
 });
 const failureEvent =
-  (of: FatalErrorKind): EventFactory =>
-  ({ why = "", peer: member = null }) => ({ kind: "failure", errorKind: of, message: why, member });
+  (errorKind: FatalErrorKind): EventFactory =>
+  ({ why = "", peer: member = null }) => ({ kind: "failure", errorKind, message: why, member });
 const alarmEvent: EventFactory = (values) =>
   failureEvent(values.alarm === "CORRUPT" ? "corrupt" : "noSpace")(values);
 const slowApplyEvent: EventFactory = (values) => {
@@ -142,7 +145,7 @@ const slowApplyEvent: EventFactory = (values) => {
   };
 };
 
-/** A request that is cancelled after at least this long is assumed to have timed out. */
+/** A request that is canceled after at least this long is assumed to have timed out. */
 const minClientTimeoutMs = 2000;
 
 /** Returns a URL without its scheme, port and path. */
@@ -458,10 +461,10 @@ export const mayContainEtcdServerEvent = (line: string): boolean =>
   classifyFatalError(line) !== null;
 
 /**
- * Parses the events in a message. A start-up message can have several.
+ * Parses the events in a message. A startup message can contain several events.
  *
  * @param fields - The structured fields of a zap line, or null.
- * @param isFatal - Whether the line's level makes the process exit.
+ * @param isFatal - Whether the line was logged at a level that terminates the process.
  */
 export function parseEtcdServerEvents(
   text: string,
@@ -500,8 +503,8 @@ function parseTextEvent(text: string): ServerLogEvent | null {
     if (name !== undefined && hex !== undefined)
       return { kind: "memberMap", names: [{ name, id: hex }] };
   }
-  const of = classifyFatalError(text);
-  return of === null ? null : { kind: "failure", errorKind: of, message: text, member: null };
+  const errorKind = classifyFatalError(text);
+  return errorKind === null ? null : { kind: "failure", errorKind, message: text, member: null };
 }
 
 function parseStructuredEvent(message: string, fields: StructuredLogFields): ServerLogEvent | null {
@@ -520,18 +523,18 @@ function parseStructuredEvent(message: string, fields: StructuredLogFields): Ser
       message: why,
     };
   }
-  const of = level === "warn" || level === "error" ? classifyFatalError(why) : null;
-  if (of !== null) return { kind: "failure", errorKind: of, message: why, member: null };
+  const errorKind = level === "warn" || level === "error" ? classifyFatalError(why) : null;
+  if (errorKind !== null) return { kind: "failure", errorKind, message: why, member: null };
   // Logged by the etcd client in k3s or etcdctl.
   if (message === "retrying of unary invoker failed" && /dial tcp \d/.test(why))
-    return { kind: "peerUnhealthy", peer: parseDialledHost(why), error };
+    return { kind: "peerUnhealthy", peer: parseDialedHost(why), error };
   const hasFailed = requestFailurePattern.test(`${why} ${stringOrNull(fields["output"]) ?? ""}`);
   return hasFailed ? { kind: "requestFailed" } : null;
 }
 
 const stringOrNull = (value: unknown): string | null => (typeof value === "string" ? value : null);
 
-/** Tests whether text is a member id in Raft's hexadecimal format. */
+/** Tests whether text is a member ID in Raft's hexadecimal format. */
 export const isHexMemberId = (text: string): boolean => /^[0-9a-f]{1,16}$/.test(text);
 
 /**
@@ -567,7 +570,7 @@ const parseInitialCluster = (list: string): readonly MemberAlias[] =>
     return name === undefined || url === undefined ? [] : [{ id: url, name }];
   });
 
-/** Parses the events of a start-up line. */
+/** Parses the events of a startup line. */
 function parseStartupEvents(
   message: string,
   fields: StructuredLogFields,
@@ -621,7 +624,7 @@ const createArgumentLookup =
     return index === -1 ? null : (value ?? (next.startsWith("-") ? "" : next));
   };
 
-/** Returns the id of the member that logged a server line, or null if the line omits it. */
+/** Returns the ID of the member that logged a server line, or null if the line omits it. */
 export function parseLocalMemberId(
   text: string,
   fields: StructuredLogFields | null,

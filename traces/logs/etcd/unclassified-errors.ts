@@ -1,4 +1,4 @@
-/** Recognizes etcd errors that have no known meaning, so that they can be quoted. */
+/** Recognizes etcd errors that match no known pattern, so that a diagnosis can quote them. */
 
 import { logFieldAsText } from "../structured-fields.ts";
 import type { StructuredLogFields } from "../structured-fields.ts";
@@ -45,7 +45,10 @@ interface UnclassifiedError {
   readonly message: string;
 }
 
-/** Returns the error in a line, or null if it is not an etcd error. `fields` are zap's, if any. */
+/**
+ * Returns the error in a line, or null if it is not an etcd error. `fields` holds the structured
+ * fields of a zap line, or null for a text line.
+ */
 export function parseUnclassifiedEtcdError(
   text: string,
   fields: StructuredLogFields | null,

@@ -8,18 +8,22 @@ import type { HashicorpLine, HashicorpLineKind } from "./lines.ts";
 /** A record of a hashicorp/raft line. */
 export type ParsedHashicorpRecord = LogRecord & { readonly hashicorp: HashicorpLine };
 
-/** A line, with a resolver for the ids, addresses and names in it. */
+/** A line, with a resolver for the IDs, addresses and names in it. */
 export interface HashicorpLineWithIdResolver {
   readonly record: ParsedHashicorpRecord;
   readonly resolveId: (text: string) => string;
 }
 
 /**
- * The term of each line that has one. hashicorp/raft logs no terms before 1.0, so for those
- * versions the term is inferred by counting campaigns.
+ * Maps each campaign line, and each line that states a term, to its term. hashicorp/raft logs no
+ * terms before 1.0, so for those versions the term is inferred by counting campaigns.
  */
 export type TermsByLogRecord = ReadonlyMap<LogRecord, number>;
 
+/**
+ * Returns the term of each line. A campaign without a logged term gets the highest term so far plus
+ * one.
+ */
 export function inferCampaignTerms(records: readonly ParsedHashicorpRecord[]): TermsByLogRecord {
   const terms = new Map<LogRecord, number>();
   let highest = 0;
@@ -34,6 +38,7 @@ export function inferCampaignTerms(records: readonly ParsedHashicorpRecord[]): T
   return terms;
 }
 
+/** An election that a server won, according to its own log. */
 export interface WonElection {
   readonly lead: string;
   readonly term: number;
@@ -62,7 +67,7 @@ export function findWonElections(
   });
 }
 
-/** Returns the first line of these kinds after line `i`. */
+/** Returns the first line after index `i` whose kind is in `kinds`, or undefined. */
 export function findNextLineOfKind(
   kinds: ReadonlySet<HashicorpLineKind>,
   lines: readonly HashicorpLineWithIdResolver[],
@@ -81,7 +86,7 @@ const leadershipEndKinds: ReadonlySet<HashicorpLineKind> = new Set([
   "stopping",
 ]);
 
-/** Lines that name the writer's own term. */
+/** The kinds of line that state the term of the server that logged them. */
 export const lineKindsWithOwnTerm: ReadonlySet<HashicorpLineKind> = new Set([
   "candidate",
   "electionWon",
@@ -91,13 +96,16 @@ export const lineKindsWithOwnTerm: ReadonlySet<HashicorpLineKind> = new Set([
 
 /** The times at which leaders failed to contact peers, and the timeouts that they imply. */
 export interface ContactFailuresAndTimeouts {
-  /** The leader lease, or 0 if it is unknown. */
+  /** The duration of the leader lease, or 0 if it is unknown. */
   readonly leaseMs: number;
-  /** The election timeout, if the lease or the pace of campaigns shows it. */
+  /**
+   * The election timeout, inferred from the lease or from the intervals between campaigns, or null
+   * if it is unknown.
+   */
   readonly electionMs: number | null;
-  /** The failures of each peer, in order. */
+  /** The failures to contact each peer, sorted by time. */
   readonly byPeer: ReadonlyMap<string, readonly LeaderContactFailure[]>;
-  /** The index of each line in its peer's list. */
+  /** The index of each line within its list in `byPeer`. */
   readonly indexes: ReadonlyMap<ParsedHashicorpRecord, number>;
 }
 
@@ -106,7 +114,7 @@ export interface LeaderContactFailure {
   readonly ms: number;
 }
 
-/** The products set the leader lease to 500 ms times a multiplier of at most 10. */
+/** Consul, Nomad and Vault set the leader lease to 500 ms times a multiplier of at most 10. */
 const leaseStepMs = 500;
 const maxRaftMultiplier = 10;
 
@@ -131,7 +139,9 @@ export function findLeaderContactFailures(
   const leaseMs = steps <= maxRaftMultiplier ? steps * leaseStepMs : 0;
   const byPeer = groupToMap(failures, ({ record }) => record.hashicorp.values.peer ?? "");
   const indexes = new Map(
-    [...byPeer.values()].flatMap((own) => own.map(({ record }, i) => [record, i] as const)),
+    [...byPeer.values()].flatMap((peerFailures) =>
+      peerFailures.map(({ record }, i) => [record, i] as const),
+    ),
   );
   return {
     byPeer,
@@ -143,7 +153,8 @@ export function findLeaderContactFailures(
 
 /**
  * Estimates the election timeout from the shortest wait before a campaign. A server waits for one
- * to two timeouts, and the products configure whole seconds, so the wait is rounded down.
+ * to two timeouts, and the timeout is always a whole number of seconds, so the wait is rounded
+ * down.
  */
 function estimateElectionMs(records: readonly ParsedHashicorpRecord[]): number | null {
   const timerLines = records.filter(({ hashicorp }) =>
@@ -171,7 +182,8 @@ function estimateElectionMs(records: readonly ParsedHashicorpRecord[]): number |
 }
 
 /**
- * Returns how long the peer of a "failed to contact" line was silent. JSON logs give nanoseconds.
+ * Returns how long the peer of a "failed to contact" line was unresponsive, in milliseconds. JSON
+ * logs give this value in nanoseconds.
  */
 export const parseSilenceMs = ({ hashicorp: { values } }: ParsedHashicorpRecord): number =>
   Number(values.took) / 1e6 || (parseGoDurationMs(values.took ?? "") ?? 0);

@@ -1,5 +1,7 @@
 /**
- * Resolves the IDs, addresses and Serf names in log lines to servers, whose addresses can change.
+ * Determines which server each log line refers to. A line may identify a server by Raft ID, by
+ * address or by Serf name, and the address can change over time. These identifiers are called
+ * aliases here, and a log's "writer" is the server that produced it.
  */
 
 import { groupToMap } from "../../util/group.ts";
@@ -10,40 +12,46 @@ import type { RaftConfigurationServer, HashicorpLine } from "./lines.ts";
 type ServerLogLines = readonly HashicorpLine[];
 
 interface ServerIdentities {
-  /** Returns the id of the server that wrote a log, or null if it is unknown. */
+  /** Returns the ID of the server that wrote a log, or null if it is unknown. */
   readonly findWriter: (stream: ServerLogLines) => string | null;
   /** Returns the server whose ID or gossip name matches a host name or file name, or null. */
   readonly findByName: (name: string | null) => string | null;
-  /** Returns the id for an id, address or name in the given line of a stream. */
+  /** Resolves an ID, address or name in the given line of a log to the server's canonical ID. */
   readonly resolveId: (stream: ServerLogLines, lineIndex: number, text: string) => string;
-  /** Display names by id: the Serf name, or the address of a peer known only by UUID. */
+  /**
+   * The display name for each ID. This is the Serf name, or the address if a peer is known only by
+   * UUID.
+   */
   readonly names: ReadonlyMap<string, string>;
 }
 
-/** From the given line on, a server has this address. */
+/** Records that `address` belongs to the server `alias`, starting at line `lineIndex`. */
 interface AddressBinding {
   readonly lineIndex: number;
   readonly address: string;
   readonly alias: string;
 }
 
-/** Works out from all logs which IDs, names and addresses belong to the same server. */
+/**
+ * Uses the logs of all servers to determine which IDs, names and addresses belong to the same
+ * server.
+ */
 export function resolveServerIdentities(streams: readonly ServerLogLines[]): ServerIdentities {
   const aliasSets = createAliasSets();
   const bindings = new Map(streams.map((stream) => [stream, findBindings(stream)]));
   const names = new Set(streams.flatMap((stream) => [...findServerNames(stream)]));
   const writers = new Map(streams.map((stream) => [stream, findWriterAliases(stream)]));
-  for (const own of writers.values()) aliasSets.join(own);
-  for (const [stream, own] of bindings) {
+  for (const aliases of writers.values()) aliasSets.join(aliases);
+  for (const [stream, streamBindings] of bindings) {
     for (const { id, address } of findCurrentServers(stream)) {
-      const name = own.findLast(
+      const name = streamBindings.findLast(
         (binding) => binding.address === address && names.has(binding.alias),
       )?.alias;
       if (name !== undefined) aliasSets.join([id, name]);
     }
   }
-  // Without the lines that list the servers, a gossip name is matched to a Raft address by its
-  // host.
+  // If a log has no "adding server" lines, match each Serf name to the Raft address that has the
+  // same host.
   for (const stream of streams) {
     if (stream.some(({ kind }) => kind === "serverAdded")) continue;
     for (const {
@@ -63,7 +71,7 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
     }
   }
   /**
-   * Returns the canonical alias of a server: its latest id, or else its name, or else its address.
+   * Returns the canonical alias of a server: its latest ID, or else its name, or else its address.
    */
   const canonicalize = (alias: string): string => {
     const all = aliasSets.get(alias);
@@ -113,8 +121,8 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
 }
 
 /**
- * Tests whether two logs are certainly from different servers: both name their writer, and they
- * have no ID, name or address in common.
+ * Tests whether two logs are certainly from different servers: both logs identify their writer, and
+ * they have no ID, name or address in common.
  */
 export function areDifferentServers(a: ServerLogLines, b: ServerLogLines): boolean {
   const [first, second] = [findWriterAliases(a), findWriterAliases(b)];
@@ -171,7 +179,7 @@ function findBindings(stream: ServerLogLines): readonly AddressBinding[] {
         : [{ lineIndex, address: server.address, alias: server.id }],
     );
   });
-  // Only changes are kept, because most lines repeat the previous binding.
+  // Keep only the changes, because most lines repeat the previous binding.
   const latest = new Map<string, string>();
   const changes = all.filter(({ address, alias }) => {
     const before = latest.get(address);
@@ -181,7 +189,10 @@ function findBindings(stream: ServerLogLines): readonly AddressBinding[] {
   return changes.length > 0 ? changes : bindOnlyUnreachablePeer(stream);
 }
 
-/** If exactly one id and one address are unreachable, they belong to the same peer. */
+/**
+ * Returns a binding if the log reports exactly one unreachable ID and one unreachable address,
+ * which must then belong to the same peer.
+ */
 function bindOnlyUnreachablePeer(stream: ServerLogLines): readonly AddressBinding[] {
   const peersOf = (wanted: HashicorpLine["kind"]): readonly string[] => [
     ...new Set(stream.flatMap(({ kind, values }) => (kind === wanted ? (values.peer ?? []) : []))),
@@ -195,8 +206,8 @@ function bindOnlyUnreachablePeer(stream: ServerLogLines): readonly AddressBindin
 }
 
 /**
- * Returns the writer's name if it became Consul's leader, because a new leader announces its own
- * name on the next line.
+ * Returns the writer's name if it became Consul's leader. A new leader logs its name on the line
+ * after "cluster leadership acquired".
  */
 const findAnnouncedName = (stream: ServerLogLines): string | undefined =>
   stream.find(
@@ -236,7 +247,7 @@ function findCurrentServers(
   ]);
 }
 
-/** Lists the aliases of a log's writer, with its latest id first. */
+/** Lists the aliases of a log's writer, with its latest ID first. */
 function findWriterAliases(stream: ServerLogLines): readonly string[] {
   const own = new Set(stream.flatMap(({ values }) => values.own ?? []));
   const peers = findPeers(stream);
@@ -253,7 +264,8 @@ function findWriterAliases(stream: ServerLogLines): readonly string[] {
     ...((kind === "nodeId" || kind === "raftConfig" || kind === "votedForSelf") && id !== undefined
       ? [id]
       : []),
-    // Skip ids that the writer contacts as peers: its address may once have been another server's.
+    // Skip IDs that the writer contacts as peers, because its address may previously have belonged
+    // to another server.
     ...parseRaftServerList(servers).flatMap((server) =>
       (own.has(server.address) || own.has(server.id)) && !peers.has(server.id) ? [server.id] : [],
     ),

@@ -5,12 +5,13 @@
 import { logFieldAsText } from "../structured-fields.ts";
 import type { ServerProduct } from "../products.ts";
 
+/** A recognized log line and the values extracted from it. */
 export interface HashicorpLine {
   readonly kind: HashicorpLineKind;
   readonly values: HashicorpLineFields;
   /** Whether the line comes from the library rather than the product. */
   readonly isFromLibrary: boolean;
-  /** Null if the line does not identify the product. */
+  /** The product that logged the line, or null if the line does not identify it. */
   readonly product: ServerProduct | null;
 }
 
@@ -38,7 +39,7 @@ const logKeysByField = {
   /** The last log term or index of the voter, and of the candidate. */
   ours: ["last-term", "last-index"],
   theirs: ["last-candidate-term", "last-candidate-index"],
-  /** The writer's own address, or in Vault its name. */
+  /** The address of the server that logged the line. Vault logs the server's name instead. */
   own: [],
   peers: ["peers"],
   needed: ["votesNeeded", "needed"],
@@ -143,7 +144,7 @@ const wordingsByKind = {
     "failed to pipeline appendEntries to",
     /^Failed to (?:heartbeat|(?:pipeline )?AppendEntries) to (?<peer>\{[^}]*\}|\S+): (?<error>.*)/,
   ],
-  /** Only leaders write these. */
+  /** Lines that only a leader logs. */
   replicating: [
     /^(?:[Ff]ailed to get log\b|appendEntries rejected|AppendEntries to .* rejected|installing snapshot on)/,
   ],
@@ -151,7 +152,7 @@ const wordingsByKind = {
     /^failed to (?:(?:send|install) snapshot|reconcile|establish leadership)/i,
     /^installSnapshot .*rejected/i,
   ],
-  /** Only followers write these, when a leader sends them something. */
+  /** Lines that only a follower logs, when it receives entries or a snapshot. */
   receiving: [
     /^(?:failed to get previous log|snapshot network transfer|copied .*local snapshot|Installed remote)/i,
   ],
@@ -211,7 +212,8 @@ const wordingsByKind = {
     /==> Error starting agent: /,
   ],
   other: [
-    // A sealed Vault server logs little else, so its banner takes its timestamp from this line.
+    // A sealed Vault server logs little else, so this line is kept to provide a timestamp for the
+    // startup banner.
     "Initializing version history cache for core",
     /\bgithub\.com\/hashicorp(?:-forge\/bbolt|\/(?:raft|nomad\/nomad|consul\/agent|vault))\b/,
   ],
@@ -257,7 +259,7 @@ for (const [kind, wordings] of Object.entries(wordingsByKind) as [
 }
 
 export interface HashicorpLineMatch {
-  /** The offset in the input at which the level, or else the module, begins. */
+  /** The offset in the input of the log level, or of the module name if there is no level. */
   readonly offset: number;
   readonly text: string;
   readonly line: HashicorpLine;
@@ -279,7 +281,8 @@ const maxLineLength = 8000;
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Parses a message, or returns null if it is not recognized. `fields` is its JSON object, if any.
+ * Parses a message, or returns null if it is not recognized. `fields` holds the structured fields
+ * of a JSON line, or null for a text line.
  */
 export function parseHashicorpLine(text: string, fields: Fields | null): HashicorpLineMatch | null {
   const isJson = typeof fields?.["@module"] === "string";

@@ -49,7 +49,7 @@ export function translateHashicorpServerLog(
     const begins =
       kind === "configuration" && isRaftStartProcessStart && !isVaultJoin(record.hashicorp);
     const stage = kind === "processStarted" ? 0 : begins ? startStage : null;
-    const own = translations.map((translation, i): LogRecord => ({
+    const records = translations.map((translation, i): LogRecord => ({
       ...record,
       owner: id,
       stage: i === 0 ? stage : null,
@@ -58,13 +58,13 @@ export function translateHashicorpServerLog(
         : { parsed: null, event: translation }),
     }));
     if (index === 0 && facts.contactFailures.electionMs !== null)
-      own.push({
+      records.push({
         ...record,
         owner: id,
         stage: null,
         event: { kind: "setting", settings: { electionMs: facts.contactFailures.electionMs } },
       });
-    return [...own, ...inferFollowedLeaders(line, index, state)];
+    return [...records, ...inferFollowedLeaders(line, index, state)];
   });
 }
 
@@ -79,12 +79,12 @@ const collectServerIds = (lines: readonly HashicorpLineWithIdResolver[]): Readon
     }),
   );
 
-/** The start-up stage of etcd's newRaft line. */
+/** The position of etcd's newRaft line in the startup sequence. See {@link LogRecord.stage}. */
 const startStage = 3;
 
 /**
- * Tests whether each start of Raft implies a new process. That is not so for Vault, which creates a
- * new Raft instance in the same process each time it is unsealed.
+ * Tests whether each start of Raft implies a new process. This does not hold for Vault, which
+ * creates a new Raft instance in the same process each time it is unsealed.
  */
 const startsRaftOncePerProcess = (lines: readonly HashicorpLineWithIdResolver[]): boolean =>
   !lines.some(
@@ -99,7 +99,7 @@ const startsRaftOncePerProcess = (lines: readonly HashicorpLineWithIdResolver[])
 const isVaultJoin = ({ product, values }: HashicorpLine): boolean =>
   product === "Vault" && values.index === "1";
 
-/** The lines that start a process or change a server's role. */
+/** The kinds of line that start a process or change a server's role. */
 const roleLineKinds: ReadonlySet<HashicorpLineKind> = new Set([
   "processStarted",
   "configuration",
@@ -121,7 +121,10 @@ const createRaftLine = (
 ): ParsedRaftLine =>
   ({ kind, wordings: ["3.4"], level: "I", source: "raft", fields }) as unknown as ParsedRaftLine;
 
-/** Recognizes a server that already led when its log begins, by a line that only leaders write. */
+/**
+ * Detects that a server was already the leader when its log begins. The evidence is a line that
+ * only leaders log.
+ */
 function inferInitialLeadership(
   { record: { hashicorp }, resolveId }: HashicorpLineWithIdResolver,
   state: HashicorpTranslationState,
@@ -245,8 +248,8 @@ function translateQuorumSize(
   { id: node }: HashicorpTranslationState,
 ): readonly Translation[] {
   const quorum = Number(hashicorp.values.needed ?? 0);
-  const none = { granted: 0, rejected: 0, type: "MsgVoteResp" };
-  return quorum === 0 ? [] : [createRaftLine("tally", { node, quorum, ...none })];
+  const emptyTally = { granted: 0, rejected: 0, type: "MsgVoteResp" };
+  return quorum === 0 ? [] : [createRaftLine("tally", { node, quorum, ...emptyTally })];
 }
 
 const maxStartupLines = 200;
@@ -341,7 +344,7 @@ function translateLeadershipLoss(
 }
 
 /**
- * Translates the start of a campaign. A campaign that no timeout precedes is taken to be a
+ * Translates the start of a campaign. A campaign without a preceding timeout is treated as a
  * leadership transfer.
  */
 function translateCandidateLine(
@@ -411,7 +414,10 @@ function follow(
   ];
 }
 
-/** Translates "peer has newer term". The line omits that term, so the lowest possible is used. */
+/**
+ * Translates "peer has newer term". The line omits that term, so the current term plus one is
+ * assumed.
+ */
 function translateNewerTerm(
   line: HashicorpLineWithIdResolver,
   { id: node, term }: HashicorpTranslationState,
@@ -437,7 +443,7 @@ function translateVoteRejection(
       leaderId === "" || state.role === "leader" ? [] : follow(state, resolveId(leaderId));
     return [...lead, createRaftLine("leaseNotExpired", { ...fields, ...lease })];
   }
-  // A voter adopts the term of a request before it looks at the log.
+  // A voter adopts the term of a request before it compares the logs.
   if (type === "MsgVote") state.term += 1;
   const [voterPosition, candidatePosition] = [Number(ours), Number(theirs)];
   const logs =
@@ -450,7 +456,7 @@ function translateVoteRejection(
 /**
  * Infers the leaders that a follower had until its next role change. A follower logs nothing while
  * it receives heartbeats, so it is assumed to follow each leader that is elected in that time. If
- * it then times out, it names the leader that it lost.
+ * it then times out, the timeout line names the leader that it lost.
  */
 function inferFollowedLeaders(
   { record }: HashicorpLineWithIdResolver,
@@ -470,8 +476,8 @@ function inferFollowedLeaders(
   const { values = {}, kind } = next?.record.hashicorp ?? {};
   const named = kind === "heartbeatTimeout" ? (values.leaderId ?? values.leader ?? "") : null;
   const lost = named === null || named === "" ? named : (next?.resolveId(named) ?? null);
-  // Selects the leaders that were in office at any time in the interval.
-  const isInOffice = ({ ms, endMs, lead }: WonElection): boolean =>
+  // Selects the leaders that led at any time in the interval.
+  const ledInInterval = ({ ms, endMs, lead }: WonElection): boolean =>
     ms < to &&
     (ms >= from - clockToleranceMs ||
       (endMs >= from && lead !== state.lostLeader && isSteppingDown));
@@ -479,7 +485,7 @@ function inferFollowedLeaders(
     .filter(
       (election) =>
         election.lead !== state.id &&
-        isInOffice(election) &&
+        ledInInterval(election) &&
         (lost === null || lost === election.lead),
     )
     .toSorted((a, b) => a.ms - b.ms)
@@ -487,9 +493,9 @@ function inferFollowedLeaders(
       const isLater = election.ms > from;
       const before = isLater ? findLastLineUpTo(election.ms, index, state) : record;
       const timestamp = isLater ? election.record.timestamp : record.timestamp;
-      const own = { ...before, owner: state.id, stage: null, timestamp, inferred: true };
+      const inferredRecord = { ...before, owner: state.id, stage: null, timestamp, inferred: true };
       return follow(state, election.lead, election).flatMap((translation) =>
-        "fields" in translation ? [{ ...own, parsed: translation, event: null }] : [],
+        "fields" in translation ? [{ ...inferredRecord, parsed: translation, event: null }] : [],
       );
     });
 }
@@ -497,7 +503,10 @@ function inferFollowedLeaders(
 /** The tolerance for clock offsets and logging delays between hosts. */
 const clockToleranceMs = 1000;
 
-/** Returns the last line, from index `from` on, that was written by `timeMs`. */
+/**
+ * Returns the last line that was written at or before `timeMs`, searching forward from index
+ * `from`.
+ */
 function findLastLineUpTo(
   timeMs: number,
   from: number,

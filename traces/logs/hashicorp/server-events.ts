@@ -1,4 +1,7 @@
-/** Translates the lines of Consul, Nomad and Vault about connections, Serf and the process. */
+/**
+ * Translates the Consul, Nomad and Vault log lines about connections, Serf membership and the
+ * process lifecycle into server events.
+ */
 
 import { classifyFatalError } from "../etcd/fatal-errors.ts";
 import type { ServerLogEvent } from "../history/history.ts";
@@ -13,7 +16,10 @@ import { isLoopbackAddress } from "./identity.ts";
 import { parseRaftServerList } from "./lines.ts";
 import type { HashicorpTranslationState } from "./translation-state.ts";
 
-/** Returns the server events of the line at `index`, which is not about a Raft role or vote. */
+/**
+ * Returns the server events for the line at `index`. Lines about Raft roles and votes are handled
+ * in `raft-events.ts`.
+ */
 export function translateHashicorpServerLine(
   { record, resolveId }: HashicorpLineWithIdResolver,
   index: number,
@@ -96,17 +102,17 @@ function translateOtherLine(
       return [{ kind: "healthy" }];
     case "commitFailed":
     case "error": {
-      const of = classifyFatalError(message);
+      const errorKind = classifyFatalError(message);
       if (message.startsWith("==> Error starting agent"))
-        return [{ kind: "panic", errorKind: of ?? "stopped", message: message.slice(4) }];
+        return [{ kind: "panic", errorKind: errorKind ?? "stopped", message: message.slice(4) }];
       // Followers forward requests to the leader, so they notice its exit before Raft does.
       const refusedBy = /dial tcp (?:\S+->)?(\S+): connect: connection refused/.exec(message)?.[1];
       if (refusedBy !== undefined && state.servers.has(resolveId(refusedBy)))
         return [{ kind: "peerUnhealthy", peer: resolveId(refusedBy), error: message }];
-      const isStorageError = of === "diskFull" || of === "corrupt";
+      const isStorageError = errorKind === "diskFull" || errorKind === "corrupt";
       return [
         isStorageError
-          ? { kind: "failure", errorKind: of, message, member: null }
+          ? { kind: "failure", errorKind, message, member: null }
           : { kind: "unclassifiedError", message },
       ];
     }
@@ -119,14 +125,15 @@ function translateOtherLine(
         ? [{ kind: "unclassifiedError", message }]
         : [];
     case "other":
-      // This line identifies the log as a server's, even if it has no other event.
+      // Emit an event for the last line, so that the server is recognized even if its log has no
+      // other events.
       return index === state.lines.length - 1 ? [{ kind: "running" }] : [];
     default:
       return [];
   }
 }
 
-/** Detects a peer that wrongly advertises an address of this host. */
+/** Returns a description if a peer wrongly advertises a loopback address, and null otherwise. */
 function describeLoopbackPeer(
   { hashicorp: { kind, values } }: ParsedHashicorpRecord,
   { address: own }: HashicorpTranslationState,
@@ -180,9 +187,9 @@ const isNeverElected = (
   );
 
 /**
- * Interprets a contact failure. A leader normally logs one as soon as its lease expires. If it logs
- * later, and for several peers, it was paused itself. The line repeats within one lease while the
- * peer is unreachable.
+ * Interprets a "failed to contact" line. A leader normally logs it as soon as its lease expires,
+ * and repeats it at least once per lease while the peer is unreachable. If the first such line is
+ * late for several peers at the same time, the leader itself was paused.
  */
 function translateContactFailure(
   record: ParsedHashicorpRecord,
@@ -217,7 +224,8 @@ function translateContactFailure(
   if (isFirst && lateMs > leaseMs / 2 && missesOthers())
     return [{ kind: "heartbeatLate", lateMs: unanswered.silenceMs, to: peer }];
   const hasRecovered = isFirst && (all[position + 1]?.ms ?? Infinity) >= ms + 2 * leaseMs;
-  // A leader that steps down stops logging failures, so their end does not imply a recovery.
+  // A leader that steps down stops logging failures, so the absence of further failures does not
+  // imply a recovery.
   const stepsDown = lines
     .slice(index, index + maxLinesToStepDown)
     .some((line) => ["lostQuorum", "newerTerm"].includes(line.record.hashicorp.kind));
@@ -226,6 +234,9 @@ function translateContactFailure(
 
 const maxLinesToStepDown = 10;
 
-/** Tests whether a failure starts a new series. */
+/**
+ * Tests whether failure `i` starts a new series, that is, whether the previous failure was at least
+ * three leases earlier.
+ */
 const startsSeries = (all: readonly LeaderContactFailure[], i: number, leaseMs: number): boolean =>
   (all[i]?.ms ?? 0) - (all[i - 1]?.ms ?? -Infinity) >= 3 * leaseMs;

@@ -1,4 +1,6 @@
-/** Selects the lines of Consul, Nomad and Vault by which the servers' clocks can be compared. */
+/**
+ * Selects the Consul, Nomad and Vault log lines that can be used to compare the servers' clocks.
+ */
 
 import type { SharedLogEvent } from "../history/clock-alignment.ts";
 import type { HashicorpLineWithIdResolver } from "./elections.ts";
@@ -25,15 +27,15 @@ export function listSharedHashicorpEvents(
       case "configuration":
         isFirstProcess = index === "0";
         wasFollower = true;
-        // A Vault server starts Raft at the moment at which the leader adds it.
+        // A Vault server starts Raft as soon as the leader adds it.
         if (index === "1" && isNonVoter(member)) add(`added ${member}`, true);
         break;
       case "configurationChanged":
         if (isNonVoter(resolveId(peer))) add(`added ${resolveId(peer)}`, true);
         break;
       case "memberJoined":
-        // Use only the first meeting of two new servers, which both log. After a restart, only one
-        // side logs the join.
+        // Use only the first join between two new servers, because both of them log it. After a
+        // restart, only one side logs the join.
         if (isFirstProcess && !seenPeers.has(resolveId(name)))
           add(`met ${[member, resolveId(name)].sort().join(" ")}`, true);
         seenPeers.add(resolveId(name));

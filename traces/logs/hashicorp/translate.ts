@@ -68,11 +68,11 @@ export function normalizeHashicorpLogs(logs: readonly ParsedLogFile[]): readonly
   };
   const translated = members.flatMap(({ id, lines }) => {
     const offsetMs = offsets.get(id);
-    const own = translateHashicorpServerLog(id, lines, facts);
-    if (offsetMs === undefined || own[0] === undefined) return own;
+    const serverRecords = translateHashicorpServerLog(id, lines, facts);
+    if (offsetMs === undefined || serverRecords[0] === undefined) return serverRecords;
     const event = { kind: "clockOffset", offsetMs } as const;
-    return [...own, { ...own[0], stage: null, parsed: null, event }].map((record) =>
-      shiftRecord(record, -offsetMs),
+    return [...serverRecords, { ...serverRecords[0], stage: null, parsed: null, event }].map(
+      (record) => shiftRecord(record, -offsetMs),
     );
   });
   return logs.map((log) => replaceRecords(log, translated, names));
@@ -87,7 +87,10 @@ function shiftRecord<Item extends LogRecord>(record: Item, offsetMs = 0): Item {
 /** Consecutive lines of a log, oldest first. */
 type Stream = readonly ParsedHashicorpRecord[];
 
-/** Joins the rotated files of each log, because only the first may identify the server. */
+/**
+ * Joins the rotated files of each log, because the lines that identify the server may be in the
+ * first file only.
+ */
 function joinRotatedFiles(logs: readonly ParsedLogFile[]): Stream[] {
   const byLog = groupToMap(logs, ({ report: { file } }) => {
     const name = inferMemberNameFromPath(file);
@@ -111,8 +114,9 @@ function splitIntoStreams(records: Stream): Stream[] {
 }
 
 /**
- * The products print their banner and their signal line without a timestamp. Such a line gets that
- * of the next line, which is also more precise than the one that a journal adds.
+ * Gives each line without a timestamp the timestamp of the next line. Consul, Nomad and Vault print
+ * their startup banner and their signal line without one. This also applies if the systemd journal
+ * added a timestamp, because that is less precise.
  */
 function fillTimestamps(records: Stream): Stream {
   const next = new Map<string | null, LogRecord>();
@@ -134,8 +138,9 @@ function fillTimestamps(records: Stream): Stream {
 const maxReorderMs = 2000;
 
 /**
- * Splits concatenated logs where time goes backwards to a start, or by more than half of the
- * preceding log. A clock adjustment within one log is usually a smaller step.
+ * Splits concatenated logs where time jumps backward. A jump counts if it occurs at a startup line
+ * or goes back by more than half the duration of the preceding log. Other jumps are treated as
+ * clock adjustments.
  */
 function splitAtTimeJumps(records: Stream): Stream[] {
   const streams: ParsedHashicorpRecord[][] = [[]];
@@ -157,7 +162,10 @@ function splitAtTimeJumps(records: Stream): Stream[] {
 const startsServer = ({ hashicorp: { kind } }: ParsedHashicorpRecord): boolean =>
   kind === "processStarted" || kind === "bootstrapExpect" || kind === "configuration";
 
-/** Splits concatenated logs where the process that starts is a different server. */
+/**
+ * Splits concatenated logs where a new process belongs to a different server than the previous
+ * process.
+ */
 function splitAtOtherServers(records: Stream): Stream[] {
   const processes: ParsedHashicorpRecord[][] = [[]];
   let hasRaft = false;
@@ -210,11 +218,11 @@ function groupByServer(streams: readonly Stream[]): {
     );
   });
   const members = [...byWriter].map(([id, unsorted]) => {
-    const own = unsorted.toSorted(
+    const sorted = unsorted.toSorted(
       (a, b) => (a.first.timestamp?.ms ?? 0) - (b.first.timestamp?.ms ?? 0),
     );
-    const kept = dropOverlappingRecords(own.map(({ records }) => records));
-    const memberLines = own.flatMap(({ records, lines }, i) =>
+    const kept = dropOverlappingRecords(sorted.map(({ records }) => records));
+    const memberLines = sorted.flatMap(({ records, lines }, i) =>
       records
         .map((record, lineIndex): HashicorpLineWithIdResolver => ({
           record,
@@ -227,7 +235,10 @@ function groupByServer(streams: readonly Stream[]): {
   return { members, names: [...identities.names].map(([id, name]) => ({ id, name })) };
 }
 
-/** The events that apply to any program. Other etcd events in such a file are false matches. */
+/**
+ * The event kinds that apply to any program. Any other etcd event in a HashiCorp log is a false
+ * match.
+ */
 const hostEventKinds: ReadonlySet<string> = new Set(["rebooted", "outOfMemory", "panic"]);
 
 function replaceRecords(
@@ -235,8 +246,8 @@ function replaceRecords(
   translated: readonly LogRecord[],
   names: readonly MemberAlias[],
 ): ParsedLogFile {
-  const own = translated.filter(({ location }) => location.file === log.report.file);
-  const [first] = own;
+  const fileRecords = translated.filter(({ location }) => location.file === log.report.file);
+  const [first] = fileRecords;
   if (first === undefined) return log;
   const hostEvents = log.records
     .filter(({ event }) => hostEventKinds.has(event?.kind ?? ""))
@@ -248,7 +259,7 @@ function replaceRecords(
     stage: null,
   };
   const direction = isLogNewestFirst(log.records) ? -1 : 1;
-  const oldestFirst = [...own, ...hostEvents, memberMap].sort(
+  const oldestFirst = [...fileRecords, ...hostEvents, memberMap].sort(
     (a, b) => direction * (a.location.line - b.location.line),
   );
   return { ...log, records: direction === 1 ? oldestFirst : oldestFirst.reverse() };

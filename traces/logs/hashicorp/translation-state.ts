@@ -1,4 +1,4 @@
-/** The state that is kept while one server's lines are translated. */
+/** The state used while translating one server's hashicorp/raft log into etcd events. */
 
 import type {
   HashicorpLineWithIdResolver,
@@ -15,14 +15,14 @@ export interface HashicorpClusterFacts {
   readonly contactFailures: ContactFailuresAndTimeouts;
 }
 
-/** What is known about the server when a line is reached. */
+/** The state of a server as inferred from the lines translated so far. */
 export interface HashicorpTranslationState extends HashicorpClusterFacts {
   readonly id: string;
   readonly lines: readonly HashicorpLineWithIdResolver[];
   /** The Serf members that are servers. */
   readonly servers: ReadonlySet<string>;
   readonly hasPreVote: boolean;
-  /** The first address that the server logged as its own. */
+  /** The first address that the server logged for itself. */
   readonly address: string | undefined;
   /** The leader named by the last heartbeat timeout, or "". */
   timedOutLeader: string;

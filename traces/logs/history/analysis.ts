@@ -1,4 +1,7 @@
-/** Everything that is inferred from a history before any cause is assigned. */
+/**
+ * Derives member faults, leader tenures and outages from a history. The cause detectors in
+ * `diagnosis/` take this analysis as their input.
+ */
 
 import { formatList } from "../../util/format.ts";
 import type { HistoryEvent } from "./causal-order.ts";
@@ -12,6 +15,9 @@ import { collectLogObservations } from "./observations.ts";
 import type { LogObservations } from "./observations.ts";
 import { formatLocalDate, formatTimeOfDay } from "./timestamps.ts";
 
+/**
+ * The observations from the logs, together with the faults, leaders and outages inferred from them.
+ */
 export interface LogAnalysis extends LogObservations {
   /** The fault periods of all members, sorted by start time. */
   readonly faults: readonly MemberFaultPeriod[];
@@ -22,6 +28,7 @@ export interface LogAnalysis extends LogObservations {
   readonly formatNames: (ids: readonly string[]) => string;
 }
 
+/** Infers the member faults, leader tenures, outages and final leader of a history. */
 export function analyzeLogHistory(history: LogHistory): LogAnalysis {
   const observations = collectLogObservations(history);
   const faults = findMemberFaultPeriods(observations);
@@ -45,7 +52,9 @@ export function analyzeLogHistory(history: LogHistory): LogAnalysis {
 export const sanitizeToSingleLine = (text: string): string =>
   text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ").trim();
 
-/** Returns the first line at or after a time, or the last line of the logs. */
+/**
+ * Returns the first line at or after a time, or the last line of the logs if there is no such line.
+ */
 export const findLogEventAtOrAfter = ({ order }: LogObservations, timeMs: number): HistoryEvent =>
   sliceByTime(order.all, timeMs, timeMs)[0] ??
   findFirstAfterTime(order.all, timeMs) ??
@@ -56,7 +65,7 @@ const maxSpanWithoutDatesMs = 12 * 3_600_000;
 
 /**
  * Formats a time as HH:MM:SS on the clock of the line nearest to `anchorMs`, with the date if the
- * logs are long. Returns null without timestamps.
+ * logs are long. Returns null if that line has no timestamp.
  */
 export function formatLogTimeOfDay(
   observations: LogObservations,

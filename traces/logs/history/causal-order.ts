@@ -15,6 +15,7 @@ import type {
 import { findSendReceiveEdges } from "./message-edges.ts";
 import type { SendReceiveEdge } from "./message-edges.ts";
 
+/** A log line with its member and its position in the merged order. */
 export interface HistoryEvent {
   readonly member: MemberHistory;
   readonly line: RaftLogLine | ServerLogLine;
@@ -23,13 +24,13 @@ export interface HistoryEvent {
   /** The event's index in the merged order. */
   readonly position: number;
   /**
-   * Milliseconds since the first line, strictly increasing in the order. A line without a
-   * timestamp, or with an earlier one, comes just after its predecessor.
+   * The milliseconds since the first line. This strictly increases along the merged order: a line
+   * whose timestamp is missing or out of order is placed just after its predecessor.
    */
   readonly timeMs: number;
 }
 
-/** The least distance between the `timeMs` of two events. */
+/** The minimum difference between the `timeMs` of two events. */
 export const minEventSpacingMs = 0.001;
 
 export type ServerHistoryEvent<Kind = ServerLogEvent["kind"]> = HistoryEvent & {
@@ -45,7 +46,7 @@ export const isRaftHistoryEvent = (event: HistoryEvent): event is RaftHistoryEve
 
 export interface CausallyOrderedEvents {
   readonly all: readonly HistoryEvent[];
-  /** Each member's own lines, in the same order. */
+  /** The lines of each member, in the same order as in `all`. */
   readonly byMember: ReadonlyMap<string, readonly HistoryEvent[]>;
   readonly clocks: ClockSkewEstimate;
   /** Maps a line that received a message to the line that sent it. */
@@ -63,13 +64,14 @@ export function computeCausalOrder(history: LogHistory): CausallyOrderedEvents {
     history.members.map((member) => buildQueue(member, clocks)),
     senderByLine,
   );
-  const own = new Map<string, HistoryEvent[]>(history.members.map(({ id }) => [id, []]));
-  for (const event of all) own.get(event.member.id)?.push(event);
-  return { all, byMember: own, clocks, senderByLine };
+  const byMember = new Map<string, HistoryEvent[]>(history.members.map(({ id }) => [id, []]));
+  for (const event of all) byMember.get(event.member.id)?.push(event);
+  return { all, byMember, clocks, senderByLine };
 }
 
 /**
- * Returns the latest line that may have sent a message and is not clearly later than its receipt.
+ * Pairs the line that received a message with the line that sent it. Among the possible sending
+ * lines, it picks the latest one whose timestamp is not clearly after the receipt.
  */
 function findSendingLine(
   { from, to, sent, received }: SendReceiveEdge,
@@ -121,7 +123,7 @@ function mergeQueues(
       const head = items[heads[queue] ?? 0];
       if (head === undefined) continue;
       const sender = senderByLine.get(head.line);
-      const candidate = { queue, head, isFree: sender === undefined || done.has(sender) };
+      const candidate = { queue, head, isReady: sender === undefined || done.has(sender) };
       if (best === null || isBefore(candidate, best)) best = candidate;
     }
     if (best === null) return all;
@@ -139,7 +141,7 @@ function mergeQueues(
 
 interface Candidate {
   readonly head: QueuedLine;
-  readonly isFree: boolean;
+  readonly isReady: boolean;
 }
 
 /**
@@ -147,7 +149,7 @@ interface Candidate {
  * lines are waiting, the logs contradict each other and timestamps decide.
  */
 function isBefore(a: Candidate, b: Candidate): boolean {
-  if (a.isFree !== b.isFree) return a.isFree;
+  if (a.isReady !== b.isReady) return a.isReady;
   if (a.head.rank !== b.head.rank) return a.head.rank < b.head.rank;
   const [first, second] = [a.head.line.location, b.head.line.location];
   return first.file === second.file && first.line < second.line;

@@ -2,9 +2,9 @@
  * Detects clock offsets from events that two members log at nearly the same time, such as a vote
  * request and its rejection.
  *
- * Any single pair of such lines can mislead, because a paused or restarted member learns of events
- * late. An offset is therefore accepted only if separate events agree on it, and hardly any event
- * suggests that the clocks agree.
+ * A single pair of such lines can be misleading, because a paused or restarted member learns of
+ * events late. An offset is therefore accepted only if several separate events support it, and far
+ * fewer events suggest that the clocks are in sync.
  */
 
 import { maxBy, median } from "es-toolkit";
@@ -15,14 +15,20 @@ import type { LogTimestamp } from "./history.ts";
 /** A log line whose event other members log too. */
 export interface SharedLogEvent {
   readonly member: string;
-  /** Lines of different members with the same key may describe the same event. */
+  /**
+   * Identifies the event. Lines of different members that have the same key may describe the same
+   * event.
+   */
   readonly key: string;
   readonly timestamp: LogTimestamp;
   /** True if the event happens only once, so that one pair of lines establishes an offset. */
   readonly isUnique: boolean;
 }
 
-/** How far apart two members normally log the same event, at most, given precise timestamps. */
+/**
+ * The maximum expected difference between the times at which two members log the same event, not
+ * counting timestamp resolution.
+ */
 export const sharedEventToleranceMs = 600;
 
 /** Only this many lines per member and key are paired, which bounds the work for a long log. */
@@ -44,9 +50,9 @@ export function estimateOffsetsFromSharedEvents(
   events: readonly SharedLogEvent[],
 ): Map<string, number> {
   const logs = new Map(
-    [...groupToMap(events, ({ member }) => member)].map(([member, own]) => [
+    [...groupToMap(events, ({ member }) => member)].map(([member, memberEvents]) => [
       member,
-      groupToMap(own, ({ key, timestamp }) => `${timestamp.basis} ${key}`),
+      groupToMap(memberEvents, ({ key, timestamp }) => `${timestamp.basis} ${key}`),
     ]),
   );
   const first = maxBy([...logs], ([, byKey]) => byKey.size)?.[0];
@@ -57,12 +63,12 @@ export function estimateOffsetsFromSharedEvents(
   // offset has the most support.
   for (let latest = first; ;) {
     samples.delete(latest);
-    for (const [member, own] of samples)
+    for (const [member, memberSamples] of samples)
       for (const sample of pairEvents(logs.get(member)!, logs.get(latest)!, offsets.get(latest)!))
-        own.push(sample);
+        memberSamples.push(sample);
     const majorityMs = findMajorityOffsetMs(offsets);
-    const estimates = [...samples].flatMap(([member, own]) => {
-      const estimate = estimateOffset(own, majorityMs);
+    const estimates = [...samples].flatMap(([member, memberSamples]) => {
+      const estimate = estimateOffset(memberSamples, majorityMs);
       return estimate === null ? [] : [{ member, ...estimate }];
     });
     const best = maxBy(estimates, ({ support }) => support);
@@ -99,10 +105,15 @@ function* pairEvents(
   }
 }
 
-/** Lets one unique event outweigh two events that match by chance. */
+/**
+ * The extra support given to a unique event, so that it outweighs two events that match by chance.
+ */
 const uniqueEventBonus = 4;
 
-/** Counts the separate events among samples. A unique event counts as several. */
+/**
+ * Returns the support for an offset: the number of separate events among its samples, plus a bonus
+ * if any of them is unique.
+ */
 function measureSupport(samples: readonly OffsetSample[]): number {
   let support = samples.some(({ isUnique }) => isUnique) ? uniqueEventBonus : 0;
   let previousMs = -Infinity;
@@ -118,7 +129,8 @@ function measureSupport(samples: readonly OffsetSample[]): number {
 const maxCandidateOffsets = 200;
 
 /**
- * Returns the best supported offset, preferring `defaultMs`, or null if the samples establish none.
+ * Returns the best supported offset, preferring `defaultMs`, or null if no offset has enough
+ * support.
  */
 function estimateOffset(
   samples: readonly OffsetSample[],

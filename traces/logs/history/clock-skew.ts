@@ -1,6 +1,7 @@
 /**
- * Estimates the offsets between members' clocks. Messages prove bounds, because none arrives before
- * it is sent. Where those are wide or missing, events that several members log supply the estimate.
+ * Estimates the offsets between members' clocks. A message cannot arrive before it is sent, so each
+ * logged message bounds the offset. If these bounds are wide or missing, the offset is estimated
+ * from events that several members log.
  */
 
 import { clamp, maxBy } from "es-toolkit";
@@ -17,8 +18,8 @@ export interface ClockOffset {
   readonly member: string;
   readonly reference: string;
   /**
-   * What to add to the member's timestamps. Null if the offset is unknown and the two members use
-   * different timestamp formats.
+   * The milliseconds to add to the member's timestamps. Null if the offset is unknown and the two
+   * members use different timestamp formats.
    */
   readonly offsetMs: number | null;
   /** Half the width of the possible range, or null if it is unbounded. */
@@ -35,7 +36,10 @@ export interface ClockSkewEstimate {
   readonly toReferenceMs: (member: string, timestamp: LogTimestamp | null) => number | null;
 }
 
-/** Compares each member's clock with that of the member that has the most Raft lines. */
+/**
+ * Compares each member's clock with the reference clock, which is the clock of the member with the
+ * most Raft lines.
+ */
 export function estimateClockSkew(
   history: LogHistory,
   edges: readonly SendReceiveEdge[] = findSendReceiveEdges(history),
@@ -161,7 +165,8 @@ function measureDelay(
 }
 
 /**
- * Returns the most by which each clock can be behind the reference, as a shortest path of delays.
+ * Returns an upper bound on how far each clock is behind the reference clock. The bound is the
+ * shortest path to the reference in the graph of message delays.
  */
 function boundOffsets(reference: string, delays: readonly Delay[]): ReadonlyMap<string, number> {
   const shortest = new Map<string, Delay>();
@@ -180,7 +185,7 @@ function boundOffsets(reference: string, delays: readonly Delay[]): ReadonlyMap<
   return bounds;
 }
 
-/** Chooses an offset within exclusive bounds: 0 if that is possible, and otherwise the middle. */
+/** Chooses an offset within exclusive bounds: 0 if that is possible, and otherwise the midpoint. */
 function chooseOffset(
   minMs: number,
   maxMs: number,

@@ -5,9 +5,9 @@ import type { HistoryEvent } from "./causal-order.ts";
 import type { TimeInterval } from "./intervals.ts";
 
 /**
- * Why a member was down. `killed`: it exited without logging a shutdown. `restarted`: its log shows
- * a restart, but not how the previous process ended. `refused`: only its peers' errors show that it
- * was down.
+ * The reason why a member was down. `killed` means that it exited without logging a shutdown.
+ * `restarted` means that its log shows a restart, but not how the previous process ended. `refused`
+ * means that the only evidence is its peers' connection errors.
  */
 export type MemberDownReason =
   | "stopped"
@@ -24,9 +24,12 @@ export type MemberFaultState =
   | {
       readonly state: "down";
       readonly reason: MemberDownReason;
-      /** The last line of an orderly shutdown. Until then the member was stopping. */
+      /** The time of the last line of a graceful shutdown. Until then, the member was stopping. */
       readonly exitMs?: number;
-      /** Set if nobody noticed the exit, which happened between this time and `startMs`. */
+      /**
+       * The earliest possible time of the exit. Set only if no peer noticed the exit, in which case
+       * it happened between this time and `startMs`.
+       */
       readonly earliestStartMs?: number;
     }
   | {
@@ -35,7 +38,7 @@ export type MemberFaultState =
       readonly durationMs: number | null;
     }
   | { readonly state: "partitioned" }
-  /** Peers could not reach it. It may have been down, paused or partitioned. */
+  /** Peers could not reach the member. It may have been down, paused or partitioned. */
   | { readonly state: "unknown"; readonly reporters: readonly string[] };
 
 /** A period in which a member did not take part in the cluster. */
@@ -51,7 +54,8 @@ export type MemberFaultPeriod = TimeInterval &
   };
 
 /**
- * `confirmed`: a line states it, or the member's own log and a peer's agree. `likely`: it is the
- * usual explanation and no line contradicts it. `unknown`: several explanations fit.
+ * The strength of the evidence for a fault or cause. It is `confirmed` if a log line states it, or
+ * if the logs of the member and of a peer both show it. It is `likely` if it is the usual
+ * explanation and no line contradicts it, and `unknown` if several explanations fit.
  */
 export type DiagnosisCertainty = "confirmed" | "likely" | "unknown";

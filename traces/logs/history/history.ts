@@ -12,7 +12,7 @@ export interface LogHistory {
   readonly members: readonly MemberHistory[];
   /** The members that other logs mention, but whose own logs were not given. */
   readonly absent: readonly MemberWithoutLog[];
-  /** Members or programs whose logs were given too, but which belong to other clusters. */
+  /** The members or programs whose logs were in the input but which belong to other clusters. */
   readonly otherClusterMembers?: readonly string[];
   /** The number of voters, or null if the logs do not show it. */
   readonly clusterSize: number | null;
@@ -56,13 +56,13 @@ export interface LoggedServerSettings {
 export interface ProcessLifetime {
   /** The zero-based number that a line's `process` refers to. */
   readonly number: number;
-  /** The process id if the log has it, as in journald's `etcd[846]`. */
+  /** The process ID if the log has it, as in journald's `etcd[846]`. */
   readonly pid: number | null;
   /** The first relevant line of this process. */
   readonly first: SourceLocation;
-  /** Whether the log includes the start. If not, the initial state is unknown. */
+  /** Whether the log includes the start of the process. If not, the initial state is unknown. */
   readonly begins: boolean;
-  /** How it ended, if the log shows it. */
+  /** How the process ended, or null if the log does not show it. */
   readonly end: "signal" | "panic" | "reboot" | "memory" | null;
 }
 
@@ -77,12 +77,13 @@ export interface SourceLocation {
 export interface HistoryLine {
   readonly location: SourceLocation;
   readonly timestamp: LogTimestamp | null;
-  /** The number of the member's process that wrote it. */
+  /** The number of the member's process that wrote the line. */
   readonly process: number;
   /** The line's position among all Raft and server lines of its member. */
   readonly order: number;
   /**
-   * True if the member did not write this line: it was deduced from its silence and another log.
+   * True if the line was inferred from the logs of other members, and was not written by this
+   * member.
    */
   readonly inferred?: boolean;
   /** The message alone, without the logger's prefix. */
@@ -100,8 +101,8 @@ export interface ServerLogLine extends HistoryLine {
 }
 
 /**
- * When a line was written: within [ms, ms + resolutionMs). Two timestamps can be compared if they
- * belong to one member and have the same `basis`.
+ * The time at which a line was written, which lies in [ms, ms + resolutionMs). Two timestamps can
+ * be compared if they belong to one member and have the same `basis`.
  */
 export interface LogTimestamp {
   /** Unix milliseconds, if there is a date. A missing year is taken as 1972, a leap year. */
@@ -123,25 +124,28 @@ export type ServerLogEvent =
   | { readonly kind: "version"; readonly version: string }
   | { readonly kind: "name"; readonly name: string }
   | { readonly kind: "setting"; readonly settings: Partial<LoggedServerSettings> }
-  /** The mode "began" stands for a start-up line that does not show whether the member has data. */
+  /** The mode "began" stands for a startup line that does not show whether the member has data. */
   | { readonly kind: "started"; readonly mode: "new" | "restart" | "forced" | "began" }
   | { readonly kind: "tickAdvance"; readonly ticks: number | null; readonly skipped: boolean }
   | {
       readonly kind: "peerActive" | "peerRemoved" | "streamUp" | "clockDrift";
       readonly peer: string;
     }
-  /** `error` is the message of Go's network library. */
+  /** A connection to a peer failed. `error` is the message from Go's network library. */
   | { readonly kind: "peerInactive"; readonly peer: string; readonly error: string | null }
   | { readonly kind: "streamLost"; readonly peer: string; readonly error: string | null }
   | { readonly kind: "peerUnhealthy"; readonly peer: string; readonly error: string | null }
   /** A leader of hashicorp/raft has had no answer from a follower for `silenceMs`. */
   | { readonly kind: "heartbeatUnanswered"; readonly peer: string; readonly silenceMs: number }
-  /** A message was dropped because the peer is not accepting any. */
+  /** A message was dropped because the send buffer for the peer was full. */
   | { readonly kind: "messageDropped"; readonly peer: string }
-  /** `from` is the caller's address. */
+  /** An incoming connection was rejected. `from` is the remote address. */
   | { readonly kind: "connectionRejected"; readonly from: string; readonly error: string }
   | { readonly kind: "diskSlow"; readonly durationMs: number | null }
-  /** `isOwn` distinguishes local work from a read that waits for the leader. */
+  /**
+   * A request was slow. `isOwn` is true for local work, and false for a read that may have been
+   * waiting for the leader.
+   */
   | { readonly kind: "applySlow"; readonly durationMs: number | null; readonly isOwn: boolean }
   | { readonly kind: "heartbeatLate"; readonly lateMs: number | null; readonly to: string | null }
   | { readonly kind: "overloaded" }
@@ -153,7 +157,10 @@ export type ServerLogEvent =
   | { readonly kind: "unclassifiedError"; readonly message: string }
   /** A client request failed with an error that is typical of a missing leader. */
   | { readonly kind: "requestFailed" }
-  /** `theirs` and `ours` are the cluster IDs, or null if the line omits them. */
+  /**
+   * A peer has a different cluster ID. `theirs` and `ours` are the two IDs, or null if the line
+   * omits them.
+   */
   | {
       readonly kind: "clusterIdMismatch";
       readonly peer: string | null;
@@ -171,7 +178,8 @@ export type ServerLogEvent =
   /** A Consul, Nomad or Vault server is waiting for peers or for its unseal keys. */
   | { readonly kind: "notBootstrapped" | "sealed" | "unsealed" }
   /**
-   * Derived from all logs: what to add to the writer's timestamps to put them on the common clock.
+   * The offset that converts the member's timestamps to the common clock. It is derived from all
+   * logs.
    */
   | { readonly kind: "clockOffset"; readonly offsetMs: number }
   /** A Vault leader has taken the HA lock. Until then it serves no requests. */
@@ -189,7 +197,10 @@ export type ServerLogEvent =
   | { readonly kind: "rebooted" }
   /** The kernel's OOM killer terminated the process. */
   | { readonly kind: "outOfMemory" }
-  /** `member` is the affected member, if that is not the writer. */
+  /**
+   * An error of a known kind. `member` is the affected member, or null if that is the member that
+   * logged the line.
+   */
   | {
       readonly kind: "failure";
       readonly errorKind: FatalErrorKind;
@@ -202,9 +213,9 @@ export type ServerLogEvent =
 /**
  * The class of a fatal error. The less obvious ones are:
  *
- * - `logLost`: entries or a data directory that peers know of are missing.
- * - `replaced`: peers know the member's address under another id.
- * - `unknownPeer`: the caller is not a member.
+ * - `logLost`: the member has lost its data directory or entries that it had acknowledged.
+ * - `replaced`: peers know the member's address under another ID.
+ * - `unknownPeer`: a request came from a server that is not a member.
  * - `changeRefused`: a membership change was rejected because members are down.
  * - `stopped` and `crash`: the process ended for an external or an internal reason.
  * - `exited`: a supervisor reported an exit without a reason.
@@ -242,7 +253,7 @@ export interface FileParseReport {
   /** The first few Raft lines that match no template. `unknownCount` is their total number. */
   readonly unknown: readonly UnparsedLine[];
   readonly unknownCount: number;
-  /** How many lines were cut off at a terminal's width. */
+  /** The number of lines that were truncated to the width of a terminal. */
   readonly truncatedLines: number;
   /** True if reading stopped early, or old lines were dropped to bound memory. */
   readonly isPartial: boolean;

@@ -1,9 +1,9 @@
 /** Time intervals on the common clock of a history (`HistoryEvent.timeMs`). */
 
 export interface TimeInterval {
-  /** -Infinity if it began before the logs. */
+  /** The start time, or -Infinity if the interval began before the logs. */
   readonly startMs: number;
-  /** Infinity if it lasts beyond the logs. */
+  /** The end time, or Infinity if the interval is ongoing when the logs end. */
   readonly endMs: number;
 }
 

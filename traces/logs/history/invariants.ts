@@ -1,4 +1,4 @@
-/** Checks Raft's invariants directly on log lines, independently of the version. */
+/** Checks Raft's invariants directly on log lines, without running the model. */
 
 import { isCandidateLogStale } from "../etcd/raft-lines.ts";
 import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
@@ -58,7 +58,9 @@ const createViolation = (
   })),
 });
 
-/** Returns all violations; a correct Raft has none. */
+/**
+ * Returns all invariant violations that the logs prove. The list is empty for a healthy cluster.
+ */
 export function findHistoryViolations(history: LogHistory): readonly HistoryViolation[] {
   const { members } = history;
   const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
@@ -114,19 +116,19 @@ interface Choice {
 }
 
 /**
- * Returns a pair for each line that contradicts the first line of its term: that first line, and
- * the contradicting one.
+ * Finds the lines that name a different member than the first line of the same term. Returns pairs
+ * of the first line and the conflicting line.
  */
 function findConflicts(
   choices: readonly LineValue<Choice>[],
 ): readonly (readonly [LineValue<Choice>, LineValue<Choice>])[] {
   const firstByTerm = new Map<number, LineValue<Choice>>();
-  return choices.flatMap((first) => {
-    const before = firstByTerm.get(first.value.term);
-    if (before === undefined) firstByTerm.set(first.value.term, first);
-    return before === undefined || before.value.member === first.value.member
+  return choices.flatMap((choice) => {
+    const first = firstByTerm.get(choice.value.term);
+    if (first === undefined) firstByTerm.set(choice.value.term, choice);
+    return first === undefined || first.value.member === choice.value.member
       ? []
-      : [[before, first]];
+      : [[first, choice]];
   });
 }
 
@@ -134,9 +136,9 @@ function findConflicts(
 const findDecreases = (
   counts: readonly LineValue<number>[],
 ): readonly (readonly [LineValue<number>, LineValue<number>])[] =>
-  counts.flatMap((first, i) => {
+  counts.flatMap((current, i) => {
     const before = counts[i - 1];
-    return before === undefined || first.value >= before.value ? [] : [[before, first]];
+    return before === undefined || current.value >= before.value ? [] : [[before, current]];
   });
 
 const extractLeader = ({ parsed }: RaftLogLine): Choice | null =>
@@ -206,7 +208,8 @@ function checkLine(
 }
 
 /**
- * Returns the lines of a term change that a crash legitimately undid.
+ * Returns the lines of any term change that was lost in a crash before it was persisted. Such a
+ * loss does not violate an invariant.
  *
  * etcd logs "became candidate at term 3" when it takes the step, and persists the term afterwards
  * but before it sends messages (etcdserver/raft.go, `start`). A process that is killed in between
@@ -232,10 +235,10 @@ function findUnpersistedLines(
     const [restoredTerm] = terms;
     if (before === undefined || before.end !== null || !next.begins || restoredTerm === undefined)
       continue;
-    const own = byProcess.get(before.number) ?? [];
-    const from = own.findIndex((line) => (extractOwnTerm(line) ?? 0) > restoredTerm);
+    const lines = byProcess.get(before.number) ?? [];
+    const from = lines.findIndex((line) => (extractOwnTerm(line) ?? 0) > restoredTerm);
     if (from === -1 || receivedTerm > laterTerm) continue;
-    const step = own.slice(from);
+    const step = lines.slice(from);
     if (isOneUnpersistedStep(step)) for (const line of step) unpersisted.add(line);
   }
   return unpersisted;
@@ -247,7 +250,7 @@ function findHighestTermReceivedFrom(
   members: readonly MemberHistory[],
 ): number {
   let highest = 0;
-  for (const { parsed } of members.flatMap((second) => (second === member ? [] : second.raft))) {
+  for (const { parsed } of members.flatMap((peer) => (peer === member ? [] : peer.raft))) {
     const fields = parsed.fields as Readonly<Record<string, unknown>>;
     const term = fields["messageTerm"] ?? fields["term"];
     if (fields["from"] === member.id && typeof term === "number") highest = Math.max(highest, term);

@@ -1,4 +1,7 @@
-/** Derives from the member timelines who led, when nobody did, and who leads at the end. */
+/**
+ * Derives leader tenures, outages and the final leader. The inputs are the members' fault periods
+ * and the log lines that name a leader, which are called claims (see {@link LoggedLeaderClaim}).
+ */
 
 import { minEventSpacingMs } from "./causal-order.ts";
 import type { HistoryEvent } from "./causal-order.ts";
@@ -37,18 +40,22 @@ export interface LeaderTenure extends TimeInterval {
 /** A period without a stable leader. */
 export interface LeaderOutage extends TimeInterval {
   /**
-   * Earlier than `startMs` if no log shows when the outage began; -Infinity if there is no bound.
+   * The earliest time at which the outage may have begun, or -Infinity if there is no bound. It is
+   * earlier than `startMs` if no log shows when the outage began.
    */
   readonly earliestStartMs: number;
   readonly previous: LeaderTenure | null;
   readonly next: LeaderTenure | null;
-  /** How many leaders were elected and lost again during the outage. */
+  /** The number of leaders that were elected and lost again during the outage. */
   readonly unstableLeaders: number;
   /** The members that logged that they had no leader. */
   readonly witnesses: readonly string[];
-  /** False if members whose logs are missing could have had a leader. */
+  /**
+   * Whether the logs prove that the whole cluster had no leader. It is false if members whose logs
+   * are missing could have had a leader.
+   */
   readonly isClusterWide: boolean;
-  /** The faults that took away the leader or the quorum. */
+  /** The faults that caused the loss of the leader or the quorum. */
   readonly faults: readonly MemberFaultPeriod[];
 }
 
@@ -95,12 +102,12 @@ export function findLeaderTenures(
     : tenures;
 }
 
-/** Stands for a leader whose existence is inferred, but that no line names. */
+/** The placeholder ID for a leader whose existence is inferred, but that no line names. */
 export const unnamedLeaderId = "an unnamed server";
 
 /**
- * A follower of hashicorp/raft that does not campaign has a leader. Where the log that would show
- * that leader is missing, this adds a tenure for it.
+ * Adds tenures for leaders whose logs are missing. A hashicorp/raft follower that does not campaign
+ * must have a leader, even if no log shows one.
  */
 function addUnloggedTenures(
   logged: readonly LeaderTenure[],
@@ -203,6 +210,7 @@ function findServiceStart(
   return (lock ?? accepted?.event)?.timeMs ?? startMs;
 }
 
+/** Tests whether a claim begins a new tenure, as opposed to referring to an earlier one. */
 function beginsTenure(
   { leader, term, event, kind }: LoggedLeaderClaim,
   earlier: readonly LeaderTenure[],
@@ -240,7 +248,8 @@ function beginsTenure(
     event.timeMs - current.startMs < observations.electionMs / 2
   )
     return false;
-  // A log that does not identify its writer may be that of the leader, under another name.
+  // If the current leader's log does not identify its server, the claim may refer to the same
+  // server by another name.
   if (
     !observations.summaries.has(leader) &&
     current.first.member.id === current.leader &&
@@ -420,8 +429,8 @@ function describeOutage(
       startMs,
     ),
   );
-  // Slow syncs and heartbeats cannot account for an outage in which a majority is down, or for one
-  // that goes on long after them.
+  // Slow syncs and heartbeats cannot explain an outage in which a majority is down, or an outage
+  // that continues long after they ended.
   const isStall = (fault: MemberFaultPeriod): boolean =>
     fault.state === "paused" && fault.reason !== "silent";
   const outlastsStalls = overlapping.every(
@@ -441,10 +450,10 @@ function describeOutage(
     fault.state === "down" &&
     fault.reason === "stopped" &&
     fault.startMs > startMs + 3 * electionMs;
-  const ofLeader = concurrent.filter(
+  const leaderFaults = concurrent.filter(
     (fault) => fault.member === previous?.leader && !isLateStop(fault),
   );
-  // A member that is shutting down counts towards the quorum until it exits.
+  // A member that is shutting down counts toward the quorum until it exits.
   const recent = concurrent.filter(
     (fault) =>
       ((fault.state === "down" ? fault.exitMs : undefined) ?? fault.startMs) >=
@@ -453,9 +462,9 @@ function describeOutage(
   const lostQuorum = sliceByTime(observations.electionEvents, startMs, gap.endMs).some(
     ({ kind }) => kind === "lostQuorum",
   );
-  let faults = ofLeader;
+  let faults = leaderFaults;
   if (isIntervalOngoing(gap) || previous === null) faults = concurrent;
-  else if (ofLeader.length === 0)
+  else if (leaderFaults.length === 0)
     faults =
       lostQuorum ||
       leavesNoQuorum(
@@ -467,8 +476,9 @@ function describeOutage(
         : [];
 
   let earliestStartMs = previous === null ? -Infinity : startMs;
-  for (const fault of ofLeader) {
-    // A stopping leader that fails to hand over keeps its role, but since etcd 3.3 refuses its clients.
+  for (const fault of leaderFaults) {
+    // A stopping leader that fails to hand over keeps its role, but since etcd 3.3 it no longer
+    // accepts client requests.
     const version = observations.summaries.get(fault.member)?.member.version ?? null;
     const refusesClients = profile.library === "etcd" && (toComparableVersion(version) ?? 0) >= 303;
     if (fault.state === "down" && fault.reason === "stopped" && refusesClients)
@@ -562,13 +572,14 @@ function leavesNoQuorum(
 }
 
 /**
- * A log that ends this many election timeouts before the others says nothing about the final state.
+ * A log that ends this many election timeouts before the others is not used to determine the final
+ * state.
  */
 const staleLogTimeouts = 10;
 
 /**
  * Tests whether the leader may have changed without a trace in these logs. The followers of Nomad
- * and Vault do not log a new leader, so an old mention does not prove who leads now.
+ * and Vault do not log a new leader, so an old mention does not identify the current leader.
  */
 function mayHaveChangedSilently(
   { leader }: LeaderTenure,

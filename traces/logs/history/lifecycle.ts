@@ -39,8 +39,8 @@ function showsExistingData({ line }: HistoryEvent): boolean {
 }
 
 /**
- * Recognizes a shutdown whose signal line is missing: before it exits, etcd stops its peers and
- * Vault seals itself.
+ * Detects a shutdown whose "received signal" line is missing. It relies on the lines logged just
+ * before an exit, when etcd stops its peer connections and Vault seals itself.
  */
 function findShutdown(
   lines: readonly HistoryEvent[],
@@ -218,7 +218,8 @@ export function findVaultSealedPeriods(
  * Returns a period for each member that was removed from the configuration.
  *
  * Removals by Autopilot of servers that had already failed are skipped, because they are an effect
- * of that failure. A period ends if the member later leads or is replicated to again.
+ * of that failure. A period ends if the member later becomes leader or a leader resumes replication
+ * to it.
  */
 export function findMemberRemovalPeriods(observations: LogObservations): MemberFaultPeriod[] {
   const { serverEvents, profile, reports, claims, electionMs } = observations;

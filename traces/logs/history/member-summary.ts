@@ -19,15 +19,15 @@ export type LoggedElectionEvent = ElectionEvent & {
   readonly timeMs: number;
 };
 
-/** The meaning of each Raft line; `stateBefore` is the member's state before it. */
+/** Maps each Raft line to its interpretation and to the member's state before that line. */
 export type RaftLineInterpretations = Map<
   HistoryEvent["line"],
   RaftLineInterpretation & { readonly stateBefore: PartialMemberState }
 >;
 
 /**
- * A period in which one process knew no leader. It has zero length if one leader directly replaced
- * another.
+ * A period in which one process had no known leader. It has zero length if one leader directly
+ * replaced another.
  */
 export interface LeaderlessInterval extends TimeInterval {
   readonly member: string;
@@ -52,7 +52,10 @@ export interface LoggedLeaderClaim {
   readonly leader: string;
   readonly term: number | null;
   readonly event: HistoryEvent;
-  /** `initial` means that the leader was elected before the log begins. */
+  /**
+   * How the line identifies the leader. `initial` means that the leader was elected before the log
+   * begins.
+   */
   readonly kind: "elected" | "followed" | "initial";
 }
 
@@ -63,12 +66,13 @@ export interface UnreachablePeerReport {
   readonly event: ServerHistoryEvent;
   readonly timeMs: number;
   readonly error: NetworkError | null;
-  /** When the reporter had last heard from the peer, or -Infinity. */
+  /** The time at which the reporter last heard from the peer, or -Infinity if it never had. */
   lastContactMs: number;
-  /** When the reporter next heard from the peer, or Infinity. */
+  /** The time at which the reporter next heard from the peer, or Infinity if it never did. */
   recoveredMs: number;
 }
 
+/** The information extracted from one member's log. */
 export interface MemberLogSummary {
   readonly member: MemberHistory;
   /** The member's lines, excluding inferred ones. Each proves that the member was running. */
@@ -88,9 +92,9 @@ export interface MemberLogSummary {
 }
 
 export interface MemberLogSummaryContext {
-  /** Elections that the winners' own logs show, as "TERM ID". */
+  /** The elections that appear in the winner's own log, each formatted as "TERM ID". */
   readonly wonTerms: ReadonlySet<string>;
-  /** Receives the interpretation of each Raft line. */
+  /** An output map, to which the summarizer adds the interpretation of each Raft line. */
   readonly interpretations: RaftLineInterpretations;
   readonly profile: ProductProfile;
   readonly electionMs: number;
@@ -108,8 +112,8 @@ const maxSilentTimeouts = 30;
  */
 export const maxSilentFollowerTimeouts = 4;
 /**
- * The same limit for a Vault server that has just started. It is higher because Vault triples its
- * timeouts until it first hears from a leader.
+ * The equivalent of `maxSilentFollowerTimeouts` for a Vault server that has just started. It is
+ * higher because Vault triples its timeouts until it first hears from a leader.
  */
 const maxSilentVaultStartTimeouts = 7;
 

@@ -1,13 +1,14 @@
 /**
  * Builds one timeline per member: when it was down, paused, partitioned or unreachable.
  *
- * Evidence is used from the strongest to the weakest. Each period explains the connection errors that
- * it caused, so the later steps only see what is still unexplained:
+ * The steps below use the strongest evidence first. Each fault period accounts for the connection
+ * errors that it caused, so later steps see only the errors that are still unexplained:
  *
- * 1. What a member logs about itself: exits, starts, removals and stalls.
- * 2. Closed and refused connections to a member that logs nothing: it is down.
- * 3. Campaigns while the others have a leader: it is partitioned.
- * 4. Other errors: it is paused if its log is silent, and otherwise in an unknown state.
+ * 1. Exits, starts, removals and stalls are taken from the member's own log.
+ * 2. A member is down if it logs nothing and connections to it are closed or refused.
+ * 3. A member is partitioned if it campaigns while the other members have a leader.
+ * 4. For any other error, the member is paused if it logs nothing, and otherwise its state is
+ *    unknown.
  */
 
 import { groupToMap } from "../../util/group.ts";
@@ -251,11 +252,12 @@ function inferDown(
   run: readonly UnreachablePeerReport[],
   observations: LogObservations,
 ): MemberFaultPeriod[] {
-  const own = listEventsLoggedBy(observations, run[0]!.peer);
-  // Counter-evidence: a member that logs anything afterwards was running. Restarts are already known.
-  const logStartMs = own[0]?.timeMs ?? Infinity;
+  const events = listEventsLoggedBy(observations, run[0]!.peer);
+  // A member that logs anything after a report was running, so skip such reports. Restarts were
+  // handled in an earlier step.
+  const logStartMs = events[0]?.timeMs ?? Infinity;
   const isBeforeLog = run[0]!.timeMs < logStartMs - observations.profile.reportDelayMs;
-  const lastLineMs = isBeforeLog ? -Infinity : own.at(-1)!.timeMs;
+  const lastLineMs = isBeforeLog ? -Infinity : events.at(-1)!.timeMs;
   const first = run.findIndex(({ error, timeMs, event }) => {
     // A closed connection is evidence only for etcd. hashicorp/raft pools its connections, and may
     // find one closed long after the peer has restarted.
@@ -270,7 +272,8 @@ function inferDown(
   if (period.error?.reason === "certificate") return [];
   if (isBeforeLog) period.endMs = Math.min(period.endMs, logStartMs);
   const isRefused = run.some(({ error }) => error?.reason === "refused");
-  // Counter-evidence: a member that resumes after a pause closes its expired streams itself.
+  // A member that resumes after a pause closes its expired streams, so a closed connection does not
+  // prove an exit if the member logged timeouts at the same time.
   const ownTimeouts = sliceByTime(
     observations.summaries.get(period.member)?.reports ?? [],
     period.startMs - reconnectMs,
@@ -282,7 +285,7 @@ function inferDown(
       ({ timeMs }) =>
         timeMs > Math.max(lastLineMs, period.startMs - observations.profile.reportDelayMs),
     )?.timeMs ?? period.startMs;
-  const reason = own.length > 0 && isIntervalOngoing(period) ? "killed" : "refused";
+  const reason = events.length > 0 && isIntervalOngoing(period) ? "killed" : "refused";
   return [
     {
       ...period,
@@ -296,7 +299,7 @@ function inferDown(
 
 /**
  * Infers that a peer was paused if requests to it timed out while its own log was silent. A voter
- * that was merely partitioned would have logged campaigns.
+ * that was only partitioned would have logged campaigns.
  */
 function inferPause(
   run: readonly UnreachablePeerReport[],
@@ -309,13 +312,13 @@ function inferPause(
   );
   if (first === -1) return [];
   const period = describeRun(run.slice(first));
-  const own = listEventsLoggedBy(observations, period.member);
+  const events = listEventsLoggedBy(observations, period.member);
   const logged = run[first]!.event.line.event;
   const startMs =
     period.startMs -
     (logged.kind === "heartbeatUnanswered" ? logged.silenceMs : 0.7 * profile.reportDelayMs);
-  const before = findLastUpToTime(own, startMs + electionMs);
-  const resume = findFirstAfterTime(own, startMs + electionMs);
+  const before = findLastUpToTime(events, startMs + electionMs);
+  const resume = findFirstAfterTime(events, startMs + electionMs);
   const lastMissMs =
     run.findLast(({ event }) => event.line.event.kind === "heartbeatUnanswered")?.timeMs ??
     period.startMs;
@@ -326,17 +329,17 @@ function inferPause(
   )
     return [];
   if (period.error !== null && period.error.reason !== "timeout") return [];
-  // Counter-evidence: the member had already reported each of its reporters as unreachable, so it
-  // was running and the fault is more likely theirs.
-  const accusers = new Set(run.map(({ reporter }) => reporter));
+  // If the member had already reported all of those peers as unreachable, it was running, and the
+  // fault is more likely on their side.
+  const reporters = new Set(run.map(({ reporter }) => reporter));
   const earlier = sliceByTime(
     summaries.get(period.member)!.reports,
     startMs - electionMs,
     period.startMs - electionMs,
   );
-  if ([...accusers].every((id) => earlier.some(({ peer }) => peer === id))) return [];
-  // The followers of a paused leader campaign long before their connections time out, so their loss
-  // of the leader dates the pause more precisely.
+  if ([...reporters].every((id) => earlier.some(({ peer }) => peer === id))) return [];
+  // The followers of a paused leader campaign long before their connections time out, so the time
+  // at which they lost the leader gives a better estimate of when the pause began.
   const loss = observations.leaderless.find(
     (interval) =>
       interval.lostLeader === period.member &&
@@ -409,14 +412,17 @@ function inferUnreachable(
   ];
 }
 
-/** Returns true if a reporter was on the majority side. Otherwise the fault may be the reporter's own. */
+/**
+ * Returns true if any reporting member was on the majority side. If none was, the reporters
+ * themselves may be at fault.
+ */
 function hasReporterWithLeader(
   run: readonly UnreachablePeerReport[],
   { summaries, electionMs, profile, reports, history }: LogObservations,
 ): boolean {
-  return [...groupToMap(run, ({ reporter }) => reporter)].some(([reporter, own]) => {
+  return [...groupToMap(run, ({ reporter }) => reporter)].some(([reporter, ownReports]) => {
     const { leaderless, claims } = summaries.get(reporter)!;
-    const { peer, timeMs, recoveredMs } = own.at(-1)!;
+    const { peer, timeMs, recoveredMs } = ownReports.at(-1)!;
     const window = { startMs: timeMs - profile.reportDelayMs, endMs: timeMs + 2 * electionMs };
     const missed = new Set(
       sliceByTime(reports, timeMs - electionMs, timeMs + electionMs)
@@ -424,10 +430,10 @@ function hasReporterWithLeader(
         .map((report) => report.peer),
     );
     const size = history.clusterSize ?? Math.max(3, history.members.length + history.absent.length);
-    if (size - missed.size < quorumSize(size) || recoveredMs - own[0]!.timeMs < reconnectMs)
+    if (size - missed.size < quorumSize(size) || recoveredMs - ownReports[0]!.timeMs < reconnectMs)
       return false;
     const interval = leaderless.findLast((candidate) => intervalsOverlap(candidate, window));
-    if (interval === undefined) return claims.length > 0 || own.length < run.length;
+    if (interval === undefined) return claims.length > 0 || ownReports.length < run.length;
     return (
       interval.next !== null &&
       !interval.next.event.line.inferred &&
@@ -439,7 +445,10 @@ function hasReporterWithLeader(
 
 export type MemberAvailability = "running" | "stopping" | MemberFaultPeriod["state"];
 
-/** Returns a member's consecutive states. Outside its faults, a member is running once its log has begun. */
+/**
+ * Returns a member's consecutive states. Outside its faults, a member is running once its log has
+ * begun.
+ */
 export function buildAvailabilityTimeline(
   member: string,
   faults: readonly MemberFaultPeriod[],
@@ -459,16 +468,16 @@ export function buildAvailabilityTimeline(
       period.evidence.every((event) => event.member.id !== member);
     spans.push(mayBeRunning ? { ...period, state: "unknown" } : period);
   }
-  const own = listEventsLoggedBy(observations, member);
+  const events = listEventsLoggedBy(observations, member);
   // A member counts as running after its last line only because no peer reports it as unreachable.
   // That does not hold if some reports may refer to it under another ID.
   const mayBeUnidentified =
-    !own.some(isRaftHistoryEvent) &&
+    !events.some(isRaftHistoryEvent) &&
     faults.some((fault) => !observations.summaries.has(fault.member));
   spans.push({
     state: "running",
-    startMs: own[0]?.timeMs ?? Infinity,
-    endMs: mayBeUnidentified ? (own.at(-1)?.timeMs ?? Infinity) : Infinity,
+    startMs: events[0]?.timeMs ?? Infinity,
+    endMs: mayBeUnidentified ? (events.at(-1)?.timeMs ?? Infinity) : Infinity,
   });
   const timeline: { state: MemberAvailability; startMs: number }[] = [];
   for (const startMs of spans

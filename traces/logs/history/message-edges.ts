@@ -16,11 +16,13 @@ export interface SendReceiveEdge {
   readonly isCertain: boolean;
 }
 
+/** Returns an edge for each received message that can be matched to a line in the sender's log. */
 export function findSendReceiveEdges({ members, product }: LogHistory): readonly SendReceiveEdge[] {
   const sentMessages = new Map(members.map((member) => [member.id, indexSentMessages(member)]));
   return members.flatMap((member) =>
     member.raft.flatMap((received): readonly SendReceiveEdge[] => {
-      // Most terms in translated hashicorp/raft lines are estimates, which would match the wrong messages.
+      // Most terms in translated hashicorp/raft lines are estimates, which would match the wrong
+      // messages.
       if (product !== "etcd" && !received.inferred) return [];
       const receipt = identifyReceivedMessage(member.id, received);
       const sent = receipt === null ? undefined : sentMessages.get(receipt.from)?.get(receipt.key);

@@ -1,4 +1,7 @@
-/** Indexes what the logs state directly. Timelines, outages and causes are inferred from this. */
+/**
+ * Collects and indexes the facts that the logs state directly. Timelines, outages and causes are
+ * inferred from these observations.
+ */
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import { groupToMap } from "../../util/group.ts";
@@ -27,10 +30,13 @@ export interface LogObservations {
   readonly order: CausallyOrderedEvents;
   /** The time of the last line. */
   readonly lastMs: number;
-  /** By member ID, for members with a log. */
+  /** The summary of each member that has a log, keyed by member ID. */
   readonly summaries: ReadonlyMap<string, MemberLogSummary>;
   readonly interpretations: RaftLineInterpretations;
-  /** These lists cover all members and are sorted by time. */
+  /**
+   * The election events of all members, sorted by time. The three lists below also cover all
+   * members and are sorted by time.
+   */
   readonly electionEvents: readonly LoggedElectionEvent[];
   readonly leaderless: readonly LeaderlessInterval[];
   readonly claims: readonly LoggedLeaderClaim[];
@@ -47,6 +53,7 @@ type RaftEventOfKind<Kind> = HistoryEvent & {
   readonly line: RaftLogLine & { readonly parsed: { readonly kind: Kind } };
 };
 
+/** Orders the lines of all members, summarizes each member's log, and indexes the results. */
 export function collectLogObservations(history: LogHistory): LogObservations {
   const order = computeCausalOrder(history);
   const index = groupToMap(order.all, ({ line }) =>
@@ -103,8 +110,9 @@ function setReportContactTimes(
   summaries: readonly MemberLogSummary[],
   profile: ProductProfile,
 ): void {
-  for (const [peer, own] of groupToMap(reports, (report) => report.peer)) {
-    // In hashicorp/raft only the leader logs that a connection works, so the peer's log counts too.
+  for (const [peer, peerReports] of groupToMap(reports, (report) => report.peer)) {
+    // In hashicorp/raft, only the leader logs that a connection works, so also use the contacts in
+    // the peer's log.
     const reverse =
       profile.library === "hashicorp"
         ? summaries.find((summary) => summary.member.id === peer)?.contacts.get(member.id)
@@ -113,7 +121,7 @@ function setReportContactTimes(
       ...(contacts.get(peer) ?? []),
       ...(reverse ?? []).filter(({ line }) => line.source === "server"),
     ].sort((a, b) => a.timeMs - b.timeMs);
-    for (const report of own) {
+    for (const report of peerReports) {
       report.lastContactMs = findLastUpToTime(all, report.timeMs)?.timeMs ?? -Infinity;
       report.recoveredMs = findFirstAfterTime(all, report.timeMs)?.timeMs ?? Infinity;
     }

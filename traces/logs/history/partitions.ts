@@ -1,8 +1,9 @@
 /**
  * Finds members that were partitioned from a working majority.
  *
- * Both sides of a partition report each other as unreachable, so connection errors cannot tell which
- * side was cut off. Leadership can: the side that kept or elected a leader had the quorum.
+ * Both sides of a partition report each other as unreachable, so connection errors do not show
+ * which side was in the minority. We use leadership instead, because the side that kept or elected
+ * a leader had the quorum.
  */
 
 import { pickMostSpecificError } from "../network-errors.ts";
@@ -30,7 +31,10 @@ import {
 import type { LogObservations } from "./observations.ts";
 import { pauseThresholdInElectionTimeouts } from "./stalls.ts";
 
-/** @param faults - The periods in which members were down or paused. */
+/**
+ * Returns the periods in which members were partitioned. `faults` holds the periods in which
+ * members are already known to have been down or paused.
+ */
 export function findPartitionedPeriods(
   observations: LogObservations,
   faults: readonly MemberFaultPeriod[],
@@ -123,9 +127,9 @@ const blockedReasons: ReadonlySet<NetworkReason | null | undefined> = new Set([
 ] as const);
 
 /**
- * Returns a line that shows a fault in the member's own network, which works even if no side has a
- * quorum. Either its host has no route at all, or it gets no answer from a host that is refusing
- * another member's connections at the same time.
+ * Returns a line that shows a fault in the member's own network. The line shows either that the
+ * member's host has no route at all, or that it gets no response from a host that is refusing
+ * another member's connections at the same time. This test works even if neither side has a quorum.
  */
 function findOwnNetworkFault(
   { reports }: MemberLogSummary,
@@ -157,7 +161,8 @@ function wasPausedBeforeCampaign(
 ): boolean {
   const { electionMs, reports, profile } = observations;
   const earlier = findLastUpToTime(listEventsLoggedBy(observations, member), startMs - electionMs);
-  // If the log begins here, only a line that names the lost leader shows that this is the first campaign.
+  // If the log begins here, only a line that names the lost leader shows that this is the first
+  // campaign.
   if (earlier === undefined && lostLeader === null) return false;
   const silentSinceMs = earlier?.timeMs ?? -Infinity;
   const missed = sliceByTime(reports, silentSinceMs, startMs).filter(
@@ -179,7 +184,9 @@ function wasPausedBeforeCampaign(
   );
 }
 
-/** Returns a line that shows that `other` had a working leader while the interval's member had none. */
+/**
+ * Returns a line that shows that `other` had a working leader while the interval's member had none.
+ */
 function findLeaderWitness(
   other: MemberLogSummary,
   interval: LeaderlessInterval,
@@ -214,7 +221,7 @@ function findLeaderWitness(
     const span = { startMs: event.timeMs, endMs: event.timeMs + 1.5 * electionMs };
     // A follower of hashicorp/raft names its leader at arbitrary times, not when it is elected.
     const isElection = kind === "elected" || (kind === "followed" && profile.library === "etcd");
-    // Counter-evidence: the new leader replicated to the member.
+    // The member was not partitioned if the new leader replicated to it.
     const wasReached =
       profile.library === "hashicorp" &&
       sliceByTime(other.contacts.get(member) ?? [], span.startMs, span.endMs).length > 0;
@@ -250,8 +257,8 @@ function findLeaderWitness(
   ).find(({ peer, error, event, recoveredMs }) => {
     if (peer !== member) return false;
     if (profile.library === "etcd") return blockedReasons.has(error?.reason);
-    // A server that rejoins gossips that healthy servers have failed, which they soon refute.
-    // Ignore such a report if it was refuted before the interval began.
+    // A rejoining server may report through gossip that healthy servers have failed, which they
+    // soon refute. Ignore such a report if it was refuted before the interval began.
     const isGossip = error === null && event.line.event.kind === "peerInactive";
     return !isGossip || recoveredMs > startMs;
   });
@@ -265,7 +272,7 @@ function findLeaderWitness(
   )
     return undefined;
   if (profile.library === "hashicorp" && report === undefined) return undefined;
-  // Counter-evidence: the leader had stepped down, so the member's timeout needs no other explanation.
+  // If the leader had stepped down, that explains the member's timeout without a partition.
   const expected = leader ?? interval.lostLeader;
   if (
     expected !== null &&
@@ -284,7 +291,9 @@ function findLeaderWitness(
   return isLed({ startMs, endMs: Math.max(noticeMs, proof.timeMs) }) ? proof : undefined;
 }
 
-/** Returns true if the member's own log shows that the others had a leader that it could not reach. */
+/**
+ * Returns true if the member's own log shows that the others had a leader that it could not reach.
+ */
 function rejoinedExistingLeader(
   interval: LeaderlessInterval,
   summary: MemberLogSummary,

@@ -10,27 +10,27 @@ export type PartialMemberState = Partial<TraceMemberState>;
 
 /** An event that is relevant to elections. Members are identified by ID, or by name for display. */
 export type ElectionEvent = { readonly member: string } &
-  /** `term` is the term campaigned for, which a pre-candidate has not entered. */
+  /** The member starts a campaign for `term`. A pre-candidate has not yet entered that term. */
   (
     | {
         readonly kind: "campaign" | "preCampaign";
         readonly term: number;
         readonly by: "timeout" | "wonPreVotes" | "transfer";
       }
-    /** `voters` is null if no line names them. */
+    /** The member wins an election. `voters` is null if no line names the voters. */
     | { readonly kind: "elected"; readonly term: number; readonly voters: readonly string[] | null }
     | { readonly kind: "abandonedCampaign" | "lostQuorum"; readonly term: number }
     | {
         readonly kind: "deposed";
         readonly term: number;
-        /** The deposing message, or null if it was not logged. */
+        /** The message that made the leader step down, or null if it was not logged. */
         readonly by: { readonly from: string; readonly type: string } | null;
         readonly newTerm: number;
       }
     | {
         readonly kind: "granted" | "rejected" | "ignoredInLease" | "ignoredLowerTerm";
         readonly candidate: string;
-        /** Null if the line omits the term. */
+        /** The term of the vote request, or null if the line omits it. */
         readonly term: number | null;
         /** For a rejection, whether the candidate's log is stale. */
         readonly hasStaleLog: boolean;
@@ -51,7 +51,7 @@ export type ElectionEvent = { readonly member: string } &
   );
 
 export interface RaftLineInterpretation {
-  /** Null if the line is irrelevant to elections. */
+  /** The event that the line represents, or null if the line is irrelevant to elections. */
   readonly electionEvent: ElectionEvent | null;
   /** The changes to the member's state. */
   readonly stateDelta: PartialMemberState;
@@ -67,7 +67,7 @@ export interface RaftLineContext {
   readonly wonTerms: ReadonlySet<string>;
 }
 
-/** Replaces member ids with names throughout a value. */
+/** Replaces member IDs with names throughout a value. */
 export const replaceMemberIdsDeeply = <Value>(
   value: Value,
   nameOf: (id: string) => string,
@@ -148,7 +148,7 @@ const leaderlessLineKinds: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
   "forgotLeader",
 ]);
 
-/** Returns what a line shows of its member's state before it. */
+/** Returns the parts of the member's prior state that can be inferred from a line. */
 export function inferStateBeforeLine(
   { kind, fields }: ParsedRaftLine,
   member: string,
@@ -185,7 +185,7 @@ function extractElectionEvent(
   const next = lines[lineIndex + 1];
   switch (line.kind) {
     case "startingElection":
-      // An excerpt may leave out the line that names the new term.
+      // An excerpt may omit the line that names the new term.
       if (next?.kind === "becameCandidate" || next?.kind === "becamePreCandidate") return null;
       return { kind: "campaign", member, term: line.fields.term + 1, by: "timeout" };
     case "becamePreCandidate":

@@ -12,7 +12,10 @@ import type { LogObservations } from "./observations.ts";
  */
 export const pauseThresholdInElectionTimeouts = 3;
 
-/** A disk sync, heartbeat or apply that took too long. The server logs it when it is over. */
+/**
+ * A disk sync, heartbeat or apply that took too long. The server logs the operation when it
+ * completes.
+ */
 export interface LoggedSlowOperation {
   readonly kind: "disk" | "heartbeat" | "apply";
   readonly durationMs: number | null;
@@ -22,6 +25,7 @@ export interface LoggedSlowOperation {
 /** Shorter applies are ignored: etcd warns after 100 ms, which is too short to affect elections. */
 const slowApplyMs = 1000;
 
+/** Returns the slow operations in a member's log, in order. */
 export function listSlowOperations({ events }: MemberLogSummary): LoggedSlowOperation[] {
   const operations: LoggedSlowOperation[] = [];
   for (const event of events) {
@@ -60,8 +64,8 @@ export function findSelfReportedStalls(
     );
     const endMs = group[0]!.event.timeMs;
     const startMs = endMs - durationMs;
-    // A paused process also reports a slow sync if one was in progress. Tell the two apart by the
-    // log: a process that is only waiting for its disk keeps logging.
+    // A paused process also reports a slow sync if one was in progress. The difference is that a
+    // process that is only waiting for its disk keeps logging.
     const isSilent =
       durationMs > pauseThresholdInElectionTimeouts * electionMs &&
       summary.events[0]!.timeMs < startMs &&

@@ -1,4 +1,7 @@
-/** Causes within the election protocol: transfers, disruptive servers and failed elections. */
+/**
+ * Detects causes within the election protocol: leadership transfers, disruptive servers and failed
+ * elections.
+ */
 
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { HistoryEvent } from "../../history/causal-order.ts";
@@ -18,7 +21,9 @@ import {
 } from "../cause.ts";
 import type { CauseTextContext, CauseDetection } from "../cause.ts";
 
-/** Applies a detector to each outage and the election events in it. */
+/**
+ * Creates a detector that calls `detect` for each outage, with the election events of that outage.
+ */
 const detectPerOutage =
   (
     detect: (
@@ -39,8 +44,8 @@ const plannedTransfer = defineCauseDetector({
   kind: "plannedTransfer",
   priority: "network",
   detect({ raftEvents, serverEvents, outages, faults, electionMs, profile }) {
-    // With hashicorp/raft, a transfer is usually inferred from a campaign that no timeout precedes,
-    // so it is less certain.
+    // With hashicorp/raft, a transfer is usually inferred from a campaign without a preceding
+    // timeout, so it is less certain.
     const certainty = profile.library === "etcd" ? "confirmed" : "likely";
     const requests = [
       ...raftEvents("startedElectionForTransfer").map((event) => ({
@@ -116,9 +121,10 @@ const rejoinerWithHigherTerm = defineCauseDetector({
   priority: "trigger",
   detect: detectPerOutage(
     (outage, events, { raftEvents, electionEvents, faults, electionMs, summaries, profile }) => {
-      // Do not blame a rejoining member if a known fault explains the higher term. A leader that
-      // was itself unavailable returns to the higher term of a regular election, and a member that
-      // outlives its quorum raises its term by campaigning in vain.
+      // Do not blame a rejoining member if a known fault explains the higher term. For example, a
+      // leader that was unavailable sees a higher term on its return because the other members held
+      // a normal election. Likewise, a member that stays up while the quorum is down raises its
+      // term with each failed campaign.
       const stepDowns = filterElectionEventsByKind("deposed", events);
       const [first] = stepDowns;
       if (
@@ -148,8 +154,8 @@ const rejoinerWithHigherTerm = defineCauseDetector({
             intervalsOverlap(fault, outage, profile.reportDelayMs),
         );
         // Every election raises the term by one, so only a larger jump identifies a disruptive
-        // server. Even then, the sender may be a deposed leader or a voter that merely passes on a
-        // term that another member raised.
+        // server. Even then, the sender may be a deposed leader or a voter that only relays a term
+        // that another member raised.
         const mayBeRelayed =
           from === outage.previous?.leader ||
           filterElectionEventsByKind(
@@ -170,8 +176,8 @@ const rejoinerWithHigherTerm = defineCauseDetector({
             campaignedAlone ? "confirmed" : "likely",
           );
       }
-      // Otherwise, look for the rejoin in the member's own log: it ignores messages from a leader
-      // whose term is at least two lower.
+      // Otherwise, look for evidence in the log of the rejoining member. That log shows it ignoring
+      // messages from a leader whose term is at least two below the member's term.
       const ignored = sliceByTime(
         raftEvents("lowerTerm"),
         outage.startMs - electionMs,
@@ -227,38 +233,45 @@ const staleCandidate = defineCauseDetector({
   detect({ electionEvents, outages, summaries, electionMs }) {
     // Skip rejected pre-votes, whose `term` is null: they do not disrupt the cluster.
     const rejections = filterElectionEventsByKind("rejected", electionEvents).filter(
-      ({ hasStaleLog: isBehind, term }) => isBehind && term !== null,
+      ({ hasStaleLog, term }) => hasStaleLog && term !== null,
     );
     return [
       ...groupToMap(rejections, ({ timeMs }) =>
         outages.find((outage) => containsTime(outage, timeMs)),
       ),
     ].flatMap(([outage, group]) =>
-      [...groupToMap(group, ({ candidate }) => candidate)].flatMap(([candidate, own]) => {
-        if (
-          new Set(own.map(({ term }) => term)).size < 2 ||
-          outage?.faults.some(({ certainty }) => certainty !== "unknown")
-        )
-          return [];
-        // Do not blame a candidate that had a leader until the outage began: its stale log is a
-        // result of the outage, not the cause.
-        const hadLeader =
-          candidate === outage?.previous?.leader ||
-          summaries
-            .get(candidate)
-            ?.leaderless.some(
-              ({ lostLeader, startMs }) =>
-                lostLeader !== null &&
-                startMs > (outage?.startMs ?? Infinity) - electionMs &&
-                startMs < own[0]!.timeMs,
+      [...groupToMap(group, ({ candidate }) => candidate)].flatMap(
+        ([candidate, candidateRejections]) => {
+          if (
+            new Set(candidateRejections.map(({ term }) => term)).size < 2 ||
+            outage?.faults.some(({ certainty }) => certainty !== "unknown")
+          )
+            return [];
+          // Do not blame a candidate that had a leader until the outage began: its stale log is a
+          // result of the outage, not the cause.
+          const hadLeader =
+            candidate === outage?.previous?.leader ||
+            summaries
+              .get(candidate)
+              ?.leaderless.some(
+                ({ lostLeader, startMs }) =>
+                  lostLeader !== null &&
+                  startMs > (outage?.startMs ?? Infinity) - electionMs &&
+                  startMs < candidateRejections[0]!.timeMs,
+              );
+          if (hadLeader) return [];
+          if (outage !== undefined)
+            return createDetectionInOutage(
+              outage,
+              [candidate],
+              linesOf(candidateRejections),
+              "likely",
             );
-        if (hadLeader) return [];
-        if (outage !== undefined)
-          return createDetectionInOutage(outage, [candidate], linesOf(own), "likely");
-        return outages.length > 0
-          ? []
-          : createDetectionFromLines([candidate], linesOf(own), "likely");
-      }),
+          return outages.length > 0
+            ? []
+            : createDetectionFromLines([candidate], linesOf(candidateRejections), "likely");
+        },
+      ),
     );
   },
   describe: (_, { who }) =>
@@ -301,13 +314,13 @@ const lostQuorum = defineCauseDetector({
   detect: detectPerOutage((outage, events, { leaderless }) => {
     if (outage.faults.some(({ state }) => state === "partitioned" || state === "paused")) return [];
     const stepDowns = linesOf(filterElectionEventsByKind("lostQuorum", events));
-    const heard = new Set(
+    const heardCandidates = new Set(
       events.flatMap((event) => ("candidate" in event ? [event.candidate] : [])),
     );
     const unanswered = leaderless.filter(
       (interval) =>
         intervalsOverlap(interval, outage) &&
-        !heard.has(interval.member) &&
+        !heardCandidates.has(interval.member) &&
         interval.campaigns.length > (interval.next === null ? 1 : 2),
     );
     return createDetectionInOutage(

@@ -1,4 +1,6 @@
-/** Errors that a server logs about itself: failed starts, crashes and refused operations. */
+/**
+ * Detects errors that a server logs about itself: failed starts, crashes and rejected operations.
+ */
 
 import { formatLogTimeOfDay } from "../../history/analysis.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
@@ -21,7 +23,7 @@ import { hashicorpErrorCatalog } from "../hashicorp-errors.ts";
 export interface ErrorDetection extends CauseDetection {
   /** The message as logged, for display only. */
   readonly text: string;
-  /** Null if the message is not in the product's catalog. */
+  /** The interpretation of the error, or null if it is not in the product's error catalog. */
   readonly meaning: ErrorInterpretation | null;
 }
 
@@ -41,9 +43,9 @@ function lookUpError(
 }
 
 /**
- * Returns one detection for each time that a member failed with an error of this kind. The first
- * error gives the reason; further errors before the member recovers count as the same failure.
- * Members that were removed afterwards are omitted, because their errors no longer matter.
+ * Returns one detection for each time that a member failed with an error of this kind. All errors
+ * logged before the member recovers count as one failure, and the first of them is reported as the
+ * reason. Members that were removed afterwards are omitted, because their errors no longer matter.
  */
 export function detectLoggedErrors(kind: FatalErrorKind, analysis: LogAnalysis): ErrorDetection[] {
   const lines = [...analysis.serverEvents("failure"), ...analysis.serverEvents("panic")]
@@ -58,9 +60,9 @@ export function detectLoggedErrors(kind: FatalErrorKind, analysis: LogAnalysis):
     const runs = groupToMap(all, ({ timeMs }) =>
       findTimeMemberRegainedLeader(member, timeMs, analysis),
     );
-    return [...runs.values()].flatMap((own) => {
-      const text = own[0]!.line.event.message;
-      return createDetectionFromLines([member], own).map((found) =>
+    return [...runs.values()].flatMap((run) => {
+      const text = run[0]!.line.event.message;
+      return createDetectionFromLines([member], run).map((found) =>
         extendDetectionUntilRecovery(
           { ...found, text, meaning: lookUpError(text, member, analysis) },
           analysis,
@@ -113,7 +115,10 @@ const hasRecovered = (
   endMs !== Infinity &&
   endMs === findTimeMemberRegainedLeader(member!, evidence.at(-1)!.timeMs, analysis);
 
-/** Errors outside Raft, such as a port that is in use. They have no cause kind of their own. */
+/**
+ * Reports errors outside Raft, such as a port that is in use. There is no dedicated cause kind for
+ * them.
+ */
 const fatalError = defineCauseDetector({
   kind: "unknown",
   priority: "error",
@@ -123,7 +128,7 @@ const fatalError = defineCauseDetector({
       ...found,
       certainty: "unknown" as const,
     })),
-    // If the logs show failed connections, those explain a failed join, so it is not reported too.
+    // Do not report a failed join if the logs show connection errors, which already explain it.
     ...(analysis.faults.some(({ error }) => error != null)
       ? []
       : detectLoggedErrors("peersUnavailable", analysis)),
@@ -143,8 +148,8 @@ const fatalError = defineCauseDetector({
 });
 
 /**
- * Reports an unclassified error. Healthy servers log errors too, so one is reported only if the
- * logs show neither an election nor a peer's fault.
+ * Reports an unclassified error. Healthy servers log errors too, so the error is reported only if
+ * the logs show neither an election nor a peer's fault.
  */
 const otherError = defineCauseDetector({
   kind: "unknown",

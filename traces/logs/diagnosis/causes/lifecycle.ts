@@ -1,4 +1,7 @@
-/** Causes related to the process lifecycle: exits, restarts, Vault seals and the first start. */
+/**
+ * Detects causes related to the process lifecycle: exits, restarts, sealed Vault servers and the
+ * cluster's first start.
+ */
 
 import { formatLogTimeOfDay } from "../../history/analysis.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
@@ -23,7 +26,7 @@ type DownPeriod = Extract<MemberFaultPeriod, { state: "down" }>;
 const listDownPeriods = ({ faults }: LogAnalysis): DownPeriod[] =>
   faults.filter((fault) => fault.state === "down");
 
-/** How to describe each kind of exit, for one member and for several. */
+/** The description of each kind of exit, in singular and plural form. */
 const exitDescriptions: Record<MemberDownReason, readonly [string, string]> = {
   stopped: ["was shut down", "were shut down"],
   killed: ["exited without logging a shutdown", "exited without logging a shutdown"],
@@ -42,7 +45,10 @@ const exitDescriptions: Record<MemberDownReason, readonly [string, string]> = {
 /** The longest pause between two restarts that belong to the same rolling restart. */
 const maxRollingPauseMs = 600_000;
 
-/** Finds runs of orderly restarts that cover every available member, one at a time. */
+/**
+ * Finds sequences of graceful restarts in which every available member was restarted, one at a
+ * time.
+ */
 function findRollingRestarts(
   periods: readonly DownPeriod[],
   analysis: LogAnalysis,
@@ -70,8 +76,8 @@ function findRollingRestarts(
 }
 
 /**
- * Tests whether a leader transferred its leadership before it exited. If so, it has a successor
- * almost at once; after a kill, an election timeout passes first.
+ * Tests whether a leader transferred its leadership before it exited. After a transfer, a new
+ * leader is elected almost immediately. If the leader is killed, an election timeout passes first.
  */
 function hasHandedOver(
   { member, startMs, exitMs = startMs, error }: DownPeriod,
@@ -114,8 +120,9 @@ const memberDown = defineCauseDetector({
         return { ...found, reason: reasons.size === 1 ? [...reasons][0]! : null };
       }),
     ].map((found) => {
-      // Two cases are ranked as "planned", below real faults: a log that merely begins with a
-      // start, which shows no fault, and a crash, which the detectors of logged errors report.
+      // Two cases get the severity "planned" so that they rank below other faults. A log that
+      // simply begins with a process start is not evidence of a fault, and a crash is already
+      // reported by the detectors that examine error messages.
       const isLogStart = found.reason === "restarted";
       const outages =
         found.outages?.filter(
@@ -220,7 +227,8 @@ const sealed = defineCauseDetector({
   kind: "sealed",
   priority: "trigger",
   detect(analysis) {
-    // Vault starts sealed, so a seal that follows a restart and has ended is part of that restart.
+    // Vault always starts sealed. If a server was sealed after a restart and has since been
+    // unsealed, count that period as part of the restart.
     const periods = listDownPeriods(analysis);
     const isRestart = (seal: DownPeriod): boolean =>
       periods.some(

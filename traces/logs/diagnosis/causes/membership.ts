@@ -1,5 +1,6 @@
 /**
- * Causes in the cluster's configuration: removals, wrong member lists, cluster IDs and addresses.
+ * Detects problems in the cluster's configuration: removed members, wrong member lists, mismatched
+ * cluster IDs and wrong addresses.
  */
 
 import type { HistoryEvent } from "../../history/causal-order.ts";
@@ -42,7 +43,8 @@ const memberRemoved = defineCauseDetector({
   detect: (analysis) =>
     analysis.faults
       .filter((fault) => fault.state === "down" && fault.reason === "removed")
-      // A removal whose evidence is a start belongs to the cause `forcedRecovery`.
+      // Skip removals that were inferred from a startup line. The `forcedRecovery` detector reports
+      // those.
       .filter(
         ({ evidence }) => !analysis.serverEvents("started").some((start) => start === evidence[0]),
       )
@@ -76,9 +78,10 @@ const memberReplaced = defineCauseDetector({
 });
 
 /**
- * Reports a caller that is not in the configuration. Two cases are excluded: the rejecting member
- * was starting or stopping, and so did not know its peers; or some member talks to the caller or
- * reports it as unreachable, which shows that it belongs to the cluster.
+ * Reports a server whose requests were rejected because it is not in the configuration. Rejections
+ * by a member that was starting or stopping are ignored, because such a member may not have its
+ * peer list. The server is also not reported if any member communicates with it or reports it as
+ * unreachable, which shows that it belongs to the cluster.
  */
 const unknownPeer = defineCauseDetector({
   kind: "memberRemoved",
@@ -203,8 +206,8 @@ const addressesChanged = defineCauseDetector({
     );
     const moved = new Set(starts.map(({ member }) => member.id));
     const voters = starts[0]?.line.event.servers.filter(({ isVoter }) => isVoter).length ?? 0;
-    // New addresses are harmless while a quorum keeps its old ones, because the leader then updates
-    // the configuration.
+    // New addresses are harmless as long as a quorum of members keep their old addresses, because
+    // the leader then updates the configuration.
     if (
       voters - moved.size >= quorumSize(voters) &&
       (analysis.leader.state === "leads" || moved.size < analysis.summaries.size)
@@ -218,7 +221,8 @@ const addressesChanged = defineCauseDetector({
     `${who} started at ${chooseSingularOrPlural(members, "a new address", "new addresses")}, but the Raft configuration still had the old ${chooseSingularOrPlural(members, "one", "ones")}.`,
   advise(found, { history, leader, profile, who, formatNames }) {
     if (!isIntervalOngoing(found)) return [];
-    // Advise peers.json only if there is certainly no leader: it could break a healthy cluster.
+    // A peers.json recovery can break a healthy cluster, so advise it only if the logs prove that
+    // there is no leader.
     if (leader.state !== "none")
       return [
         createSafeAdvice(

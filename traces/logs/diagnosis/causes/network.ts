@@ -1,4 +1,4 @@
-/** Causes between members: partitions, unreachable peers, TLS and clocks. */
+/** Detects communication problems: partitions, unreachable peers, TLS errors and clock drift. */
 
 import type { CauseKind } from "../../../schema/explanation.ts";
 import { formatDuration } from "../../../util/format.ts";
@@ -140,7 +140,7 @@ const unreachable = defineCauseDetector({
           ({ member, startMs }) =>
             (listEventsLoggedBy(analysis, member).at(-1)?.timeMs ?? Infinity) < startMs,
         ),
-      // Nobody is blamed while either side may be at fault.
+      // Do not blame any member if the fault could be on either side.
       members: found.certainty === "unknown" ? [] : found.members,
       reporters: [...new Set(found.periods.flatMap(({ reporters }) => reporters))],
     })),
@@ -176,8 +176,8 @@ const unreachable = defineCauseDetector({
 });
 
 /**
- * Detects a candidate that cannot hear the leader. Voters ignore its requests for an election
- * timeout or longer, which shows that they still have a leader.
+ * Detects a candidate that cannot hear the leader. The evidence is that voters ignore its vote
+ * requests for an election timeout or longer, which shows that they still have a leader.
  */
 const unheardLeader = defineCauseDetector({
   kind: "linkLost",
@@ -212,7 +212,9 @@ const unheardLeader = defineCauseDetector({
   advise: (_, { who }) => [adviseOnError(null, who)],
 });
 
-/** Incoming TLS connections that this member rejects. The caller may be a peer or a client. */
+/**
+ * Detects incoming TLS connections that a member rejects. They may come from a peer or a client.
+ */
 const rejectedConnections = defineCauseDetector({
   detect({ serverEvents, leader, faults, lastMs }) {
     const rejections = serverEvents("connectionRejected")
@@ -237,8 +239,8 @@ const rejectedConnections = defineCauseDetector({
       peers.length > 0 ||
       error.problem === "wrongPeerName" ||
       (leader.state !== "leads" && !isLocal && faults.length === 0);
-    // A rejected client cannot cause a member's fault, with one exception: a local health probe
-    // that fails gets the member stopped or restarted.
+    // A rejected client cannot cause a member's fault, with one exception: if a local health probe
+    // fails, the supervisor stops or restarts the member.
     const isRelevant =
       isPeer ||
       faults.every(
@@ -268,7 +270,7 @@ const rejectedConnections = defineCauseDetector({
   advise: ({ error }) => [tlsAdvice[error.problem]],
 });
 
-/** A rejected caller that is silent for this long has stopped trying. */
+/** If no connection is rejected for this long, the caller is assumed to have stopped retrying. */
 const maxRetryIntervalMs = 300_000;
 
 const clockDrift = defineCauseDetector({

@@ -1,4 +1,7 @@
-/** The aftermath of a forced recovery: etcd's --force-new-cluster, or a peers.json file. */
+/**
+ * Detects a forced recovery (etcd's --force-new-cluster or a peers.json file). The members that a
+ * recovery excludes still have their old data, and can form a second cluster.
+ */
 
 import { groupToMap } from "../../../util/group.ts";
 import { listForcedRecoveries } from "../../history/lifecycle.ts";
@@ -19,37 +22,37 @@ const forcedRecovery = defineCauseDetector({
     );
     return [...recoveries.values()].flatMap((group) => {
       const { excluded, event } = group[0]!;
-      const rivals = analysis.claims.filter(
+      const competingElections = analysis.claims.filter(
         (claim) =>
           claim.kind === "elected" &&
           excluded.includes(claim.leader) &&
           claim.event.timeMs > event.timeMs,
       );
-      const hasRegrown = analysis.leaderless.some(
+      const hasNewMembers = analysis.leaderless.some(
         ({ first, startMs }) =>
           startMs > event.timeMs && first.line.process === 0 && beginsWithFirstStart(first.member),
       );
-      const isDangerous = rivals.length > 0 || (excluded.length > 0 && !hasRegrown);
+      const isDangerous = competingElections.length > 0 || (excluded.length > 0 && !hasNewMembers);
       return createDetectionFromLines(
         group.map((recovery) => recovery.event.member.id),
-        [...group, ...rivals].map((item) => item.event),
+        [...group, ...competingElections].map((item) => item.event),
       ).map((found) => ({
         ...found,
         excluded: sortMemberIdsByName(excluded, analysis),
-        rivals: [...new Set(rivals.map(({ leader }) => leader))],
+        competingLeaders: [...new Set(competingElections.map(({ leader }) => leader))],
         endMs: isDangerous ? Infinity : found.endMs,
         severity: isDangerous ? ("fault" as const) : ("planned" as const),
       }));
     });
   },
-  describe({ members, excluded, rivals }, { who, profile, formatNames }) {
+  describe({ members, excluded, competingLeaders }, { who, profile, formatNames }) {
     const method = profile.library === "etcd" ? "--force-new-cluster" : "a peers.json file";
     const recovery = `${who} ${chooseSingularOrPlural(members, "was", "were")} restarted with ${method}`;
     if (excluded.length === 0) return `${recovery}.`;
     const split =
-      rivals.length === 0
+      competingLeaders.length === 0
         ? ""
-        : ` ${formatNames(rivals)} won an election of the old cluster afterwards, so both clusters may have accepted writes.`;
+        : ` ${formatNames(competingLeaders)} won an election of the old cluster afterwards, so both clusters may have accepted writes.`;
     return `${recovery}, which removed ${formatNames(excluded)} from the cluster.${split}`;
   },
   advise({ excluded }, { who, formatNames }) {

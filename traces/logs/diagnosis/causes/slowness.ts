@@ -1,4 +1,4 @@
-/** Causes in which a running member made no progress: pauses, slow disks and overload. */
+/** Detects running members that made no progress because of pauses, slow disks and overload. */
 
 import { formatDuration } from "../../../util/format.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
@@ -17,8 +17,8 @@ import type { CauseDetection } from "../cause.ts";
 const listPauses = ({ faults }: LogAnalysis) => faults.filter((fault) => fault.state === "paused");
 
 /**
- * Attributes to a pause the outages that a member causes when it resumes, campaigns at once and
- * deposes the leader.
+ * Adds the outages that a paused member caused when it resumed. Such a member may campaign
+ * immediately and depose the leader.
  */
 function addOutagesOnResume<Found extends CauseDetection>(
   found: Found,
@@ -63,16 +63,16 @@ const slowMember = defineCauseDetector({
   detect(analysis) {
     const pauses = listPauses(analysis);
     return [...analysis.summaries].flatMap(([id, summary]) => {
-      const own = pauses.filter(({ member }) => member === id);
-      const stalls = own.filter(({ reason }) => reason !== "silent");
+      const memberPauses = pauses.filter(({ member }) => member === id);
+      const stalls = memberPauses.filter(({ reason }) => reason !== "silent");
       const operations = listSlowOperations(summary).filter(({ durationMs, event }) => {
-        const isInPause = own.some(
+        const isInPause = memberPauses.some(
           (pause) =>
             pause.reason === "silent" && Math.abs(pause.endMs - event.timeMs) < analysis.electionMs,
         );
         return !isInPause && (durationMs ?? Infinity) >= analysis.electionMs / 2;
       });
-      // A slow sync also delays heartbeats, so it is the better explanation.
+      // Prefer a slow disk sync as the explanation, because it also delays heartbeats.
       const [worst] = operations.toSorted(
         (a, b) =>
           Number(b.kind === "disk") - Number(a.kind === "disk") ||

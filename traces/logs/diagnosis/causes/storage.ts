@@ -1,4 +1,4 @@
-/** Causes in a member's data: corruption, lost entries and lack of space. */
+/** Detects storage problems: corrupt data, lost entries and lack of space. */
 
 import { groupToMap } from "../../../util/group.ts";
 import { createSafeAdvice } from "../advice.ts";

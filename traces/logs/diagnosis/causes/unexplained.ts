@@ -34,7 +34,7 @@ const unexplainedOutage = defineCauseDetector({
       ).map((found) => ({
         ...found,
         outage,
-        // Logs that merely begin in the last moments of an election do not prove an outage.
+        // If the logs begin just before an election ends, that is not evidence of an outage.
         severity:
           outage.previous === null && outage.endMs - outage.startMs <= analysis.electionMs
             ? ("warning" as const)
@@ -54,12 +54,12 @@ const unexplainedOutage = defineCauseDetector({
 });
 
 /**
- * How long after its cause a request may fail. etcd times out a request after five seconds plus two
- * election timeouts.
+ * The maximum delay between a fault and a request failure that it causes. etcd times out a request
+ * after five seconds plus two election timeouts.
  */
 const requestTimeoutMs = 10_000;
 
-/** Returns the lines that no outage, fault or start accounts for. */
+/** Returns the lines that are not close in time to any outage, fault or process start. */
 function dropExplained(
   lines: readonly HistoryEvent[],
   { outages, faults, leaderless }: LogAnalysis,
