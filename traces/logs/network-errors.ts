@@ -16,8 +16,8 @@ const reasonPatterns = [
     "timeout",
     /timeout|timed out|deadline exceeded|did not properly respond|^Get .*request canceled/i,
   ],
-  // "failed to find local node" counts as closed: a stopping etcd forgets its peers before it
-  // closes its port, and gives this answer in the meantime.
+  // "failed to find local node" counts as closed: a stopping etcd member removes its peers before
+  // it closes its port, and returns this error in the meantime.
   ["closed", /EOF|failed to find local node/],
   ["reset", /reset by peer|broken pipe|connection aborted/],
   ["canceled", /(?:context|request) canceled|transport shutdown/],
@@ -42,7 +42,10 @@ export type NetworkError = { readonly text: string } & (
   | { readonly reason: "certificate"; readonly problem: TlsProblem }
   | {
       readonly reason: Exclude<NetworkReason, "certificate"> | null;
-      /** True if the host that logged the error has no route at all, so the fault is its own. */
+      /**
+       * True if the host that logged the error has no route at all, which means that the fault is
+       * on that host.
+       */
       readonly isLocal: boolean;
     }
 );
@@ -64,7 +67,8 @@ export function classifyNetworkError(text: string): NetworkError {
 export function pickMostSpecificError(
   errors: readonly (NetworkError | null)[],
 ): NetworkError | null {
-  // The side that rejects a certificate knows why; the other side only sees "bad certificate".
+  // Prefer the error from the side that rejected the certificate, which includes the reason. The
+  // other side only logs "bad certificate".
   const rejection = errors.findLast(
     (error) => error?.reason === "certificate" && error.problem !== "rejectedByPeer",
   );

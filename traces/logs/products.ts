@@ -1,4 +1,7 @@
-/** What differs between the supported servers: timing, and the commands that advice refers to. */
+/**
+ * The differences between the supported servers: their timing, and the commands and settings that a
+ * diagnosis recommends.
+ */
 
 export interface ProductProfile {
   readonly name: ServerProduct;
@@ -9,17 +12,27 @@ export interface ProductProfile {
    */
   readonly experimental: boolean;
   readonly defaultElectionMs: number;
-  /** Typical time from a leader's failure to the first campaign, in election timeouts. */
+  /** The typical time from a leader's failure to the first campaign, in election timeouts. */
   readonly detectionTimeouts: number;
-  /** Typical time from losing its quorum to a leader's step-down, in election timeouts. */
+  /**
+   * The typical time that a leader takes to step down after losing its quorum, in election
+   * timeouts.
+   */
   readonly stepDownTimeouts: number;
   /** How long a new leader must last for an outage to count as over, in election timeouts. */
   readonly stableTimeouts: number;
-  /** How long after a connection fails the error may be logged: the transport's timeout plus a margin. */
+  /**
+   * The maximum delay between a connection failure and the log line that reports it. This is the
+   * transport's timeout plus a margin.
+   */
   readonly reportDelayMs: number;
+  /** The command that lists the cluster's members. */
   readonly listMembers: string;
+  /** The command that transfers leadership. */
   readonly transferLeadership: string;
+  /** The setting that controls the election timeout. */
   readonly timeoutSetting: string;
+  /** The setting that controls the address advertised to peers. */
   readonly advertiseSetting: string;
 }
 

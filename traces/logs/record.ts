@@ -1,4 +1,4 @@
-/** A parsed log line, before its member and process are known. */
+/** Types for parsed log lines that have not yet been assigned to a member and a process. */
 
 import type { ParsedRaftLine } from "./etcd/raft-lines.ts";
 import type { HashicorpLine } from "./hashicorp/lines.ts";
@@ -12,7 +12,7 @@ import type {
 export interface LogRecord {
   readonly location: SourceLocation;
   readonly timestamp: LogTimestamp | null;
-  /** The outer timestamp, if the line has two. */
+  /** The timestamp added by the journal or a log shipper, if the line has two timestamps. */
   readonly outer: LogTimestamp | null;
   readonly text: string;
   readonly parsed: ParsedRaftLine | null;
@@ -22,11 +22,14 @@ export interface LogRecord {
   readonly pid: number | null;
   /** The pod, container or host, if one is named. */
   readonly origin: string | null;
-  /** The member that the line names as its writer. */
+  /** The ID of the member that wrote the line, or null if the line does not identify it. */
   readonly owner: string | null;
   /** The Raft group, for databases that run several in one process. */
   readonly group: string | null;
-  /** The start-up stage of the line, or null. */
+  /**
+   * The position of the line in the server's fixed sequence of startup lines, or null if it is not
+   * a startup line. A stage that repeats or decreases indicates a restart.
+   */
   readonly stage: number | null;
   /** The etcd release that the line's format implies, such as "3.5", or null. */
   readonly family: string | null;

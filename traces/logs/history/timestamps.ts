@@ -1,16 +1,22 @@
-/** Parses and formats the timestamps of servers, their loggers and their supervisors. */
+/**
+ * Parses and formats the timestamps in log lines, including those added by the journal, container
+ * runtimes and log collectors.
+ */
 
 import type { LogTimestamp } from "./history.ts";
 
 /**
- * The year assumed for a timestamp that has none. It is a leap year, so that 29 February is valid.
+ * The year assumed for a timestamp without a year. It is a leap year, so that 29 February is valid.
  */
 const placeholderYear = 1972;
 
 const time = String.raw`(?<hour>\d\d?):(?<minute>\d\d):(?<second>\d\d)(?:[.,](?<fraction>\d{1,9}))?`;
 const zone = String.raw`(?<zone>Z\b| ?[+-]\d\d:?\d\d\b| UTC\b| GMT\b)?`;
 
-/** Order matters, because a later pattern can match part of an earlier one. */
+/**
+ * The supported timestamp formats. Order matters, because a later pattern can match part of a
+ * timestamp in an earlier format.
+ */
 const layouts: readonly RegExp[] = [
   String.raw`(?<year>\d{4})(?<mark>[-/])(?<month>\d\d)\k<mark>(?<day>\d\d)(?:T|,? )${time}${zone}`,
   String.raw`(?<day>\d\d)/(?<monthName>\w{3})/(?<year>\d{4}):${time}${zone}`,
@@ -24,7 +30,10 @@ const layouts: readonly RegExp[] = [
   String.raw`(?<![\w.-])(?<epoch>1\d{9}(?:\.\d+|\d{3}|\d{6}|\d{9})?)(?![\w.-])`,
 ].map((source) => new RegExp(source, "iu"));
 
-/** Returns the timestamps in the text before a message, in order, and the text without them. */
+/**
+ * Extracts the timestamps from the prefix of a log message. Returns them in order, together with
+ * the remaining text.
+ */
 export function extractTimestamps(text: string): {
   readonly timestamps: readonly LogTimestamp[];
   readonly rest: string;
@@ -110,8 +119,8 @@ function parseEpochTimestamp(digits: string): LogTimestamp {
 }
 
 /**
- * Infers a timestamp's resolution from its fraction. zap drops trailing zeros, so up to three digits
- * mean milliseconds, and more mean microseconds.
+ * Infers a timestamp's resolution from its fraction. zap drops trailing zeros, so up to three
+ * digits mean milliseconds, and more mean microseconds.
  */
 function inferResolutionMs(fraction: string): number {
   if (fraction === "") return 1000;
@@ -133,7 +142,10 @@ const languages =
   );
 let monthNames: Map<string, number> | null = null;
 
-/** Parses a localized month name, as journalctl writes it. Returns null if it is not one. */
+/**
+ * Parses a localized month name, as journalctl writes it. Returns null if the name is not
+ * recognized.
+ */
 function parseMonthName(name: string): number | null {
   const number = /^\d+/.exec(name);
   if (number !== null) return Number(number[0]);

@@ -10,7 +10,7 @@ interface ArchiveVisitor {
   readonly onError: (name: string, reason: string) => void;
 }
 
-/** Compressed and decompressed byte counts, used to detect a zip bomb. */
+/** The number of compressed and decompressed bytes so far, used to detect a zip bomb. */
 interface ByteCounts {
   compressed: number;
   decompressed: number;

@@ -12,12 +12,12 @@ interface LogLocation {
   readonly sources: readonly LogSource[];
 }
 
-/** Only this much of the journal is read. The user must export older entries. */
+/** The number of hours of the journal to read. Older entries must be exported manually. */
 const journalHours = 24;
 
 /**
- * Yields log locations under `root`, most likely first. Later ones may hold duplicates or client
- * logs, so read them only if the earlier ones have no etcd lines.
+ * Yields log locations under `root`, most likely first. Later locations may hold duplicates or
+ * client logs, so read them only if the earlier ones have no etcd lines.
  */
 export function* discoverLocalLogs(root = "/"): Generator<LogLocation> {
   for (const folder of ["var/log/pods", "var/log/containers"].map((path) => join(root, path)))

@@ -17,7 +17,7 @@ export type LogMessageWrappers = readonly (string | StructuredLogFields)[];
 
 /** A log message from etcd, or from a product that uses hashicorp/raft. */
 export interface ExtractedLogMessage {
-  /** The wrappers, which supply names and timestamps. */
+  /** The enclosing prefixes and objects, which may contain host names and timestamps. */
   readonly wrappers: LogMessageWrappers;
   /** The message without its wrappers. */
   readonly text: string;
@@ -38,8 +38,8 @@ export const isRecognizedLogMessage = ({
   hashicorp,
 }: ExtractedLogMessage): boolean => parsed !== null || events.length > 0 || hashicorp !== null;
 /**
- * Tests whether a message was parsed as something other than an unclassified error, which may be
- * the first part of a wrapped line.
+ * Tests whether a message was parsed as something other than an unclassified error. An unclassified
+ * error does not count because it may be only the first part of a wrapped line.
  */
 export const isFullyRecognizedLogMessage = (message: ExtractedLogMessage): boolean =>
   isRecognizedLogMessage(message) && message.events[0]?.kind !== "unclassifiedError";
@@ -47,7 +47,10 @@ export const isFullyRecognizedLogMessage = (message: ExtractedLogMessage): boole
 /** The maximum nesting of objects within strings. */
 const maxDepth = 12;
 
-/** Returns the messages in a line, in order. A line with several JSON objects can have several. */
+/**
+ * Returns the messages in a line, in order. A line that contains several JSON objects can yield
+ * several messages.
+ */
 export function extractLogMessages(line: string): readonly ExtractedLogMessage[] {
   const results: ExtractedLogMessage[] = [];
   searchText(line, [], results, 0);
@@ -226,7 +229,7 @@ const isKeywordMatch = ({ text, events: [event] }: ExtractedLogMessage): boolean
 /** Only this many characters of a server message are parsed, to bound the cost of long lines. */
 const maxMessageLength = 4000;
 
-/** Matches the start of a Raft log message of any version. Ids are hexadecimal and not padded. */
+/** Matches the start of a Raft log message of any version. IDs are hexadecimal and not padded. */
 const raftMessageStart = new RegExp(
   String.raw`(?<![\w.\-])(?:raft\.node: [0-9a-f]{1,16} |newRaft [0-9a-f]{1,16} \[|` +
     String.raw`found conflict at index |replace the unstable |truncate the unstable |tocommit\(\d|` +
@@ -413,7 +416,7 @@ const maxKeyValueLength = 10_000;
 
 const unescapeValue = (quoted: string): string => quoted.replaceAll(/\\(["\\])/g, "$1");
 
-/** Parses an unquoted value. Long runs of digits remain strings, because they may be member ids. */
+/** Parses an unquoted value. Long runs of digits remain strings, because they may be member IDs. */
 function parseBareValue(bare: string): unknown {
   if (/^\d{1,9}$/.test(bare)) return Number(bare);
   return bare === "true" || bare === "false" ? bare === "true" : bare;

@@ -24,7 +24,10 @@ import { inferMemberNameFromPath, parseLogLineOrigin } from "./origin.ts";
 /** The number of log records that may still be stored. All files share one budget. */
 export interface LogRecordBudget {
   remaining: number;
-  /** The files that use the budget. When it runs out, the largest gives up its oldest records. */
+  /**
+   * The files that use the budget. When the budget is exhausted, the oldest records of the largest
+   * file are evicted.
+   */
   readonly files: ParserState[];
 }
 
@@ -51,6 +54,7 @@ export interface LogFileParser extends LineSink {
   readonly snapshot: () => ParsedLogFile;
 }
 
+/** Creates a parser for one file. The records that it stores count against `budget`. */
 export function createLogFileParser(file: string, budget: LogRecordBudget): LogFileParser {
   let decodingWarnings: readonly string[] = [];
   const state: ParserState = {
@@ -126,7 +130,7 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
   };
 }
 
-/** Events that are logged only at start-up, and are therefore kept when old records are dropped. */
+/** Events that are logged only at startup, and are therefore kept when old records are dropped. */
 const persistentEventKinds: ReadonlySet<string> = new Set([
   "version",
   "name",
@@ -144,7 +148,7 @@ function dropOldestRecords({ records, count }: ParserState, budget: LogRecordBud
   const kept = oldest
     .filter(({ event }) => event !== null && persistentEventKinds.has(event.kind))
     .slice(0, maxPersistentRecords);
-  // Clear the stage, so that the retained lines are not mistaken for a recent restart.
+  // Clear the startup stage, so that the retained lines are not mistaken for a recent restart.
   records.unshift(...kept.map((record) => ({ ...record, stage: null })));
   budget.remaining += oldest.length - kept.length;
   count.dropped += oldest.length - kept.length;
@@ -262,7 +266,10 @@ const isTruncatedLine = (text: string): boolean =>
   (text.endsWith("…") || /\{"[^{}]*(?:\.\.\.|>)$/.test(text)) &&
   isEtcdLine(text);
 
-/** The start-up stages, in order. The `newRaft` line is an additional, final stage. */
+/**
+ * The lines that etcd logs at startup, in order. A line's index in this list is its stage (see
+ * {@link LogRecord.stage}). The `newRaft` line is an additional, final stage.
+ */
 const startupStages: readonly RegExp[] = [
   /^(?:etcd Version: |Running:)/,
   /^starting an etcd server$/,
@@ -362,7 +369,7 @@ interface BufferedLine {
 interface Sampler {
   /** Adds a line. Its records are created only if the line is kept, which may be decided later. */
   readonly add: (message: ExtractedLogMessage, toRecords: () => readonly LogRecord[]) => void;
-  /** Returns the records that are still held back. */
+  /** Returns the records that are still buffered. */
   readonly pending: () => LogRecord[];
   readonly end: () => void;
 }
@@ -415,7 +422,7 @@ function samplingKeyOf({ parsed, events: [event], hashicorp }: ExtractedLogMessa
   return "peer" in event ? `${event.kind} ${event.peer}` : event.kind;
 }
 
-/** Returns the line with the longest duration, which represents the omitted ones. */
+/** Returns the line with the longest duration, which is kept in place of the omitted lines. */
 function findSlowestLine(run: readonly BufferedLine[]): BufferedLine {
   const tookMs = ({ message }: BufferedLine): number => {
     const [event] = message.events;

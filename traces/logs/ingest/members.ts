@@ -22,8 +22,8 @@ interface AttributedRecords {
 
 /**
  * Groups log records by member and file. Records with the same origin (a process, a container or
- * else the file) belong to one member until a line names another. If no line contains a member's
- * id, its name is used as the id.
+ * else the file) belong to one member until a line identifies a different member. If no line
+ * contains a member's ID, its name is used as the ID.
  */
 export function groupLogRecordsByMember(
   logs: readonly Pick<ParsedLogFile, "records" | "etcdLineCount">[],
@@ -55,7 +55,8 @@ export function groupLogRecordsByMember(
       else if (owners.length > 0) unattributed.push(record);
     }
   }
-  // Streams without an origin are handled last, and go to the file's member if there is only one.
+  // Attribute the streams that never identify their writer. Streams without an origin are handled
+  // last, and are assigned to the file's member if the file has only one.
   const unowned = streams.filter(({ stream }) => inferWriters(stream).length === 0);
   for (const { stream, isEtcdLog } of unowned.toSorted(
     (a, b) => originRankOf(a.stream) - originRankOf(b.stream),
@@ -80,7 +81,7 @@ export function groupLogRecordsByMember(
 }
 
 /**
- * Drops the first record if the log starts in the middle of a member id, which would otherwise
+ * Drops the first record if the log starts in the middle of a member ID, which would otherwise
  * appear to be an additional member.
  */
 function dropTruncatedFirstRecord(records: readonly LogRecord[]): readonly LogRecord[] {
@@ -104,8 +105,8 @@ function listLocationKeys({ origin, location }: LogRecord): readonly string[] {
 const maxWriterChanges = 3;
 
 /**
- * Returns the id of each record's writer, or null where it is unknown. The list is empty if no
- * record identifies its writer.
+ * Returns the ID of the member that wrote each record, or null where it is unknown. The list is
+ * empty if no record identifies its writer.
  */
 function inferWriters(records: readonly LogRecord[]): readonly (string | null)[] {
   const named = records.flatMap(({ owner }) => owner ?? []);
@@ -117,7 +118,8 @@ function inferWriters(records: readonly LogRecord[]): readonly (string | null)[]
   const owners: (string | null)[] = [];
   let current: string | null = null;
   for (const { owner, stage } of records) {
-    // A start-up line that names no writer belongs to the next member that is named.
+    // A startup line that does not identify its writer belongs to the next member that is
+    // identified.
     if (owner !== null || stage !== null) current = owner;
     owners.push(current);
   }
@@ -140,7 +142,10 @@ function findLoggedName(records: readonly LogRecord[]): string | null {
   return null;
 }
 
-/** Assigns each id a unique name. On a conflict, each member gets its next best candidate. */
+/**
+ * Returns a unique display name for each member ID that has one. If two members would get the same
+ * name, both fall back to the next source of names.
+ */
 export function assignMemberNames(
   memberLogs: readonly MemberLogRecords[],
   userAliases: readonly MemberAlias[],
@@ -163,13 +168,13 @@ export function assignMemberNames(
       if (name !== null && taken.filter((candidate) => candidate === name).length === 1)
         names.set(id, name);
   }
-  // A member that no line identifies has its file name as its id, which makes a poor display name.
+  // If no line identifies a member, its ID is its file name, which makes a poor display name.
   const [unnamed, ...more] = memberLogs.filter(({ id, file }) => id === file && !names.has(id));
   if (unnamed !== undefined && more.length === 0) names.set(unnamed.id, "this member");
   return names;
 }
 
-/** Maps ids to names, by joining id-to-URL aliases with the URL-to-name aliases of the cluster. */
+/** Maps IDs to names, by joining ID-to-URL aliases with the URL-to-name aliases of the cluster. */
 function resolveAliases(aliases: readonly MemberAlias[]): Map<string, string> {
   const isUrl = (text: string): boolean => /^https?:/.test(text);
   const byUrl = new Map(aliases.filter(({ id }) => isUrl(id)).map(({ id, name }) => [id, name]));
@@ -178,7 +183,10 @@ function resolveAliases(aliases: readonly MemberAlias[]): Map<string, string> {
   return new Map(named.flatMap(([id, name]) => (name === undefined ? [] : [[id, name] as const])));
 }
 
-/** Returns the host or container if most records name it and none names another, or else null. */
+/**
+ * Returns the host or container name if most records contain it and no record contains a different
+ * name. Otherwise returns null.
+ */
 function inferNameFromOrigin(records: readonly LogRecord[]): string | null {
   const named = records.flatMap(({ origin }) => origin ?? []);
   const [first = null] = named;

@@ -89,8 +89,9 @@ export function createMultilineJoiner(emit: LineHandler): MultilineJoiner {
 }
 
 /**
- * Joins lines and parses the result. Returns null if it contains no known message. Both separators
- * are tried, because an email client drops the space at which it wraps and a terminal does not.
+ * Joins lines and parses the result. Returns null if it contains no known message. The lines are
+ * joined both with and without a space, because an email client drops the space at which it wraps
+ * and a terminal does not.
  */
 function joinFragments(fragments: readonly PhysicalLine[]): {
   readonly text: string;
@@ -124,7 +125,7 @@ function scanUnclosedObject(line: string): JsonBraceScanState | null {
 }
 
 /**
- * Tests whether a line has etcd's format but no known message, so that it may have been wrapped.
+ * Tests whether a line has etcd's format but no known message, which suggests that it was wrapped.
  */
 const mayBeWrapped = (line: string, messages: readonly ExtractedLogMessage[]): boolean =>
   line.length < maxWrapWidth &&

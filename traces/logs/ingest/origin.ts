@@ -1,4 +1,7 @@
-/** Extracts a line's writer and timestamp from its prefix, its wrappers and its file path. */
+/**
+ * Determines where and when a line was logged, from its prefix, its enclosing JSON objects and its
+ * file path.
+ */
 
 import { logFieldAsText } from "../structured-fields.ts";
 import type { LogTimestamp } from "../history/history.ts";
@@ -11,7 +14,7 @@ interface LogLineOrigin {
   readonly timestamp: LogTimestamp | null;
   /** The outer timestamp, if there are two. */
   readonly outer: LogTimestamp | null;
-  /** The pid of etcd itself, not of a container runtime. */
+  /** The PID of etcd itself, not of a container runtime. */
   readonly pid: number | null;
   /** The pod, container or host, if one is named. */
   readonly name: string | null;
@@ -21,7 +24,7 @@ interface LogLineOrigin {
 
 const timestampKeyPattern = /^@?(?:ts|time|timestamp|date|datetime|__REALTIME_TIMESTAMP)$/i;
 
-/** Extracts the timestamps, process id and writer of a log line from its message's wrappers. */
+/** Extracts the timestamps, process ID and host name of a log line from its message's wrappers. */
 export function parseLogLineOrigin(wrappers: LogMessageWrappers): LogLineOrigin {
   const timestamps: LogTimestamp[] = [];
   const names: (string | null)[] = [];
@@ -48,7 +51,7 @@ export function parseLogLineOrigin(wrappers: LogMessageWrappers): LogLineOrigin 
   return { timestamp, outer, pid, name: names.find((name) => name !== null) ?? null, family };
 }
 
-/** Matches container runtimes and shells. journald reports their pid instead of etcd's. */
+/** Matches container runtimes and shells. journald reports their PID instead of etcd's. */
 const launcherPattern =
   /^(?:podman|docker|dockerd|conmon|containerd|crio|cri-o|kubelet|systemd|rkt|sh|bash)$/;
 
@@ -116,7 +119,10 @@ function inferNameFromPrefix(text: string): string | null {
   return numbered ?? etcdNames[0] ?? names[0] ?? null;
 }
 
-/** Tests for prose that a user added, as opposed to a log prefix: four lowercase words in a row. */
+/**
+ * Tests for prose that a user added, as opposed to a log prefix. Four lowercase words in a row
+ * count as prose.
+ */
 const isSentence = (text: string): boolean => /(?:(?<![\w.:/-])[a-z]+ ){4}/.test(text);
 
 const maxPrefixLength = 1000;

@@ -46,8 +46,9 @@ export function mergeMemberLogFiles(memberLogs: readonly MemberLogRecords[]): Me
 }
 
 /**
- * Removes the overlap from copies of one log that were taken at different times. If a part begins with
- * a line of an earlier part, everything up to the last such line is dropped.
+ * Removes the overlap from copies of one log that were taken at different times. If a part begins
+ * with a line that also occurs in an earlier part, it is dropped up to and including its last
+ * repeated line.
  *
  * @param parts - The parts of one log, sorted by their first timestamps.
  */
@@ -130,7 +131,7 @@ function mayBeSameTime(a: LogTimestamp | null, b: LogTimestamp | null): boolean 
   return Math.min(differenceMs, zoneStepMs - differenceMs) <= toleranceMs;
 }
 
-/** How much later than the server's own timestamp the journal's timestamp of a line may be. */
+/** The maximum delay between a server's timestamp for a line and the journal's timestamp for it. */
 const maxJournalDelayMs = 500;
 
 const minLinesWithoutTimeCheck = 4;
@@ -245,7 +246,8 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
     if (event?.kind === "stopping") process.end = "signal";
     if (event?.kind === "rebooted") process.end = "reboot";
     if (event?.kind === "outOfMemory") process.end = "memory";
-    // Object literals share one layout; spreading a common part would take more memory per line.
+    // Write out both literals instead of spreading the common fields. Spreading would use more
+    // memory per line.
     if (parsed !== null)
       raft.push({
         source: "raft",
@@ -273,8 +275,9 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
 }
 
 /**
- * Returns the index of the first record of each process start. Start-up stages occur in order, so a
- * repeated or earlier stage indicates a new process.
+ * Returns the index of the first record of each process start. A server logs its startup lines in a
+ * fixed order (see {@link LogRecord.stage}), so a repeated or earlier stage indicates a new
+ * process.
  */
 function findProcessStarts(records: readonly LogRecord[]): ReadonlySet<number> {
   const starts = new Set<number>();
@@ -303,7 +306,7 @@ function findProcessStarts(records: readonly LogRecord[]): ReadonlySet<number> {
   return starts;
 }
 
-/** Tests for a line that can precede the first recognized start-up stage. */
+/** Tests for a line that can precede the first recognized startup stage. */
 const isBeforeStages = ({ event, stage }: LogRecord): boolean =>
   stage === null &&
   event !== null &&
@@ -314,7 +317,7 @@ const isBeforeStages = ({ event, stage }: LogRecord): boolean =>
 const preambleMs = 300;
 
 /**
- * Returns the index of the first record of a process, which may precede its first start-up stage.
+ * Returns the index of the first record of a process, which may precede its first startup stage.
  */
 function includePreamble(records: readonly LogRecord[], start: number): number {
   const startMs = records[start]?.timestamp?.ms ?? Infinity;
@@ -347,10 +350,10 @@ function findFirstStartupRaftLine(records: readonly LogRecord[], newRaft: number
 }
 
 /**
- * Converts journal timestamps to the basis of etcd's own. With etcd 3.4 and capnslog under systemd,
- * Raft lines have both timestamps, and server lines have only the journal's. The offset between
- * them is a whole number of minutes, because it comes from the time zone and year that the journal
- * omits.
+ * Converts journal timestamps so that they can be compared with etcd's timestamps. With etcd 3.4
+ * and capnslog under systemd, Raft lines have both timestamps, and server lines have only the
+ * journal's. The offset between them is a whole number of minutes, because it comes from the time
+ * zone and year that the journal omits.
  */
 function alignTimestamps(records: readonly LogRecord[]): readonly LogRecord[] {
   const shifts = new Map<

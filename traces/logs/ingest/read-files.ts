@@ -20,7 +20,7 @@ export interface LogFileReadOptions extends LogReadOptions {
   readonly onRead?: (bytes: number, totalBytes: number) => void;
 }
 
-/** Reads a history from files, folders, named texts or streams. The path "-" is standard input. */
+/** Reads a history from files, folders, strings or streams. The path "-" is standard input. */
 export async function readHistoryFromFiles(
   sources: readonly LogSource[],
   options: LogFileReadOptions = {},

@@ -49,7 +49,10 @@ export interface LogReadOptions {
   readonly onStart?: (snapshot: () => LogHistory) => void;
 }
 
-/** A record takes a few hundred bytes, so this limit suits a small machine. */
+/**
+ * The default for `maxRecords`. A record takes a few hundred bytes, so this fits in the memory of a
+ * small machine.
+ */
 const defaultMaxRecords = 200_000;
 
 /**
@@ -139,7 +142,7 @@ function selectLibrary(logs: readonly ParsedLogFile[]): {
 
 /**
  * Keeps only the Raft group with the most lines. Some databases run many groups in one process,
- * with the same member ids, but a history describes a single group.
+ * with the same member IDs, but a history describes a single group.
  */
 function selectRaftGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
   const counts = new Map<string, number>();
@@ -252,10 +255,13 @@ function buildHistory(
   };
 }
 
-/** Bounds the cost of comparing members pairwise. Real clusters are far smaller. */
+/**
+ * The maximum number of members to analyze, which bounds the cost of comparing them pairwise. Real
+ * clusters are far smaller.
+ */
 const maxMembers = 200;
 
-/** Returns the ids of the members with the most lines, in the order of their first lines. */
+/** Returns the IDs of the members with the most lines, in the order of their first lines. */
 function selectLargestMembers(memberLogs: readonly MemberLogRecords[]): ReadonlySet<string> {
   const counts = new Map<string, number>();
   for (const { id, records } of memberLogs) counts.set(id, (counts.get(id) ?? 0) + records.length);
@@ -347,7 +353,7 @@ function groupIntoClusters(
 
 type MemberIdPredicate = (peer: string) => boolean;
 
-/** Returns the member ids that a member's log mentions, including its own. */
+/** Returns the member IDs that a member's log mentions, including its own. */
 function listMentionedIds(
   { id, raft, server }: MemberHistory,
   isMember: MemberIdPredicate,
@@ -390,8 +396,9 @@ function inferEtcdClusterSize(members: readonly MemberHistory[]): number | null 
   let pending = 0;
   let quorum = 0;
   for (const { parsed } of members.flatMap(({ raft }) => raft)) {
-    // During start-up, members are added one at a time, and the log may end before the last one. So
-    // a configuration counts as complete only once another kind of line follows it.
+    // During startup, members are added one at a time, and the log may end before the last is
+    // added. A configuration therefore counts as complete only once another kind of line follows
+    // it.
     if (parsed.kind === "switchedConfiguration" || parsed.kind === "otherConfiguration") {
       pending = parsed.fields.voters.filter((id) => id !== "0").length;
     } else if (pending > 0 && parsed.kind !== "becameFollower") {
@@ -415,7 +422,7 @@ function inferEtcdClusterSize(members: readonly MemberHistory[]): number | null 
 
 /**
  * Infers the size of a hashicorp/raft cluster as the largest size logged. A single configuration
- * may be incomplete, because autopilot temporarily removes unreachable servers.
+ * may be incomplete, because Autopilot temporarily removes unreachable servers.
  */
 function inferHashicorpClusterSize(members: readonly MemberHistory[]): number | null {
   const sizes = members.flatMap(({ raft }) =>

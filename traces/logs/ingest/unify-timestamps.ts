@@ -1,4 +1,6 @@
-/** Makes timestamps comparable by inferring year rollovers and missing time zones from other lines. */
+/**
+ * Makes timestamps comparable by inferring year rollovers and missing time zones from other lines.
+ */
 
 import type { HistoryLine, LogTimestamp, MemberHistory } from "../history/history.ts";
 import type { ParsedLogFile } from "../record.ts";
@@ -35,8 +37,9 @@ export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly Parsed
 }
 
 /**
- * Fills in missing time zones from the same member's other lines or, failing that, from another
- * member's. Timestamps with and without a zone are mixed when an upgrade switches etcd to zap.
+ * Fills in missing time zones from the same member's other lines or, failing that, from the lines
+ * of another member. Timestamps with and without a zone are mixed when an upgrade switches etcd to
+ * zap.
  */
 export function assignMissingTimeZones(
   members: readonly MemberHistory[],

@@ -8,7 +8,10 @@ interface DetectedVersion {
   readonly from: "line" | "wording" | null;
 }
 
-/** Detects the version. The last logged one wins, because the member may have been upgraded. */
+/**
+ * Detects the version. The most recently logged version is used, because the member may have been
+ * upgraded.
+ */
 export function detectEtcdVersion(records: readonly LogRecord[]): DetectedVersion {
   let logged: string | null = null;
   for (const { event } of records) {
@@ -39,7 +42,10 @@ function inferVersionRange(records: readonly LogRecord[]): string | null {
   return null;
 }
 
-/** Before 3.3, a leader that a response deposes takes the sender of that response for the new leader. */
+/**
+ * Tests for a bug that identifies etcd before 3.3. When a response with a higher term deposes a
+ * leader, these versions log the sender of the response as the new leader.
+ */
 function reportsFalseLeader(records: readonly LogRecord[]): boolean {
   let responder: string | null = null;
   for (const { parsed } of records) {
@@ -51,7 +57,7 @@ function reportsFalseLeader(records: readonly LogRecord[]): boolean {
   return false;
 }
 
-/** Detects settings from logged options. A pre-vote request implies that PreVote is on. */
+/** Detects settings from logged options. A pre-vote request implies that PreVote is enabled. */
 export function detectEtcdSettings(records: readonly LogRecord[]): LoggedServerSettings {
   let settings: LoggedServerSettings = {
     heartbeatMs: null,
