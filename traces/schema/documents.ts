@@ -1,4 +1,6 @@
-/** Defines the JSON Schemas of the documents that quorate reads and writes, and derives their types. */
+/**
+ * Defines the JSON Schemas of the documents that quorate reads and writes, and derives their types.
+ */
 
 import Type from "typebox";
 import type { Static } from "typebox";
@@ -58,11 +60,14 @@ export type FieldChanges<Fields> = {
 const anyObject = Type.Object({});
 
 /**
- * Describes one step of a trace. The schema is lenient, because a replay recomputes and compares
- * every field.
+ * The schema of one step of a trace. It does not validate nested fields in detail, because a replay
+ * recomputes and compares all of them.
  */
 const traceStepSchema = strictObject({
-  /** The action, as the model represents it: members are numbers, and messages have all fields. */
+  /**
+   * The action in the model's own representation, which identifies members by number and includes
+   * every field of a message.
+   */
   action: actionSchema,
   /** The name of the member that takes the step. */
   member: nameSchema,
@@ -76,6 +81,7 @@ const traceStepSchema = strictObject({
 });
 export type TraceStep = InferReadonly<typeof traceStepSchema>;
 
+/** The state of each member and of the environment before the first step of a trace. */
 export interface TraceInitialState {
   readonly members: Readonly<Record<string, TraceMemberState>>;
   readonly environment: TraceEnvironmentState;
@@ -100,29 +106,33 @@ export const traceSchema = createDocumentSchema(
     property: nameSchema,
     /** The file that defines the property, if it is user-defined. A replay needs this file. */
     propertyFile: optional(nameSchema),
-    /** Why the last state violates the property, or what a lasso, witness or walk shows. */
+    /** A description of the violation, or of the behavior that the trace demonstrates. */
     reason: textSchema,
     members: Type.Array(memberIdentitySchema, { minItems: 1, maxItems: 7 }),
     initial: Type.Unsafe<TraceInitialState>(anyObject),
     steps: Type.Array(traceStepSchema),
     /**
-     * For a lasso, the index at which the cycle starts. The remaining steps are `loopIterations`
-     * iterations.
+     * The index of the step at which a lasso's cycle starts. The steps from this index to the end
+     * form `loopIterations` iterations of the cycle.
      */
     loop: optional(countSchema),
     loopIterations: optional(Type.Literal(2)),
-    /** For a counterexample that continues after the violation: the index of the violating step. */
+    /** The index of the violating step, if the counterexample continues after the violation. */
     violatedAt: optional(countSchema),
     /** Relates the steps to log lines and timestamps. Only traces found by `validate` have it. */
     history: optional(
       strictObject({
         matchedLines: countSchema,
-        /** The maximum delay that was allowed for a tick or a log line. */
+        /**
+         * The maximum time by which a server was allowed to be late in processing a tick or writing
+         * a log line.
+         */
         toleranceMs: countSchema,
         /** The time of each step since the initial state. */
         stepTimesMs: Type.Array(countSchema),
         /**
-         * Each member's clock reading in the initial state, on the scale of its log's timestamps.
+         * The time of the initial state according to each member's own log timestamps, in
+         * milliseconds since the Unix epoch.
          */
         clockStartMs: Type.Record(Type.String(), Type.Number()),
         /** The location of each matched line, and the index of the step that prints it. */
@@ -144,7 +154,10 @@ const worstCaseSchema = Type.Union([countSchema, Type.Literal("unbounded"), Type
  */
 export type WorstCaseValue = Static<typeof worstCaseSchema>;
 
-/** The over-approximation that produced a result. It is absent for an exact search. */
+/**
+ * The over-approximation that produced a result (see checker/abstraction/README.md). The field is
+ * absent if the model's states were searched directly.
+ */
 const methodSchema = optional(
   Type.Union([Type.Literal("term-by-term"), Type.Literal("absent-member")]),
 );
@@ -187,7 +200,7 @@ const searchStatisticsSchema = strictObject({
   boundHits: countsByNameSchema,
   /** How often each kind of action was taken. */
   actions: countsByNameSchema,
-  /** The number of unexplored states, which is 0 after a complete search. */
+  /** The number of states that were found but not explored. It is 0 after a complete search. */
   frontier: optional(countSchema),
   /** True if the search stopped because every property was already violated. */
   endedEarly: optional(Type.Boolean()),
@@ -216,7 +229,7 @@ export type CheckAssumptions = InferReadonly<typeof assumptionsSchema>;
 const checkSummarySchema = strictObject({
   variant: nameSchema,
   scenario: nameSchema,
-  /** Members, timing, fault budgets and fault targets. */
+  /** The scenario's cluster size, timer settings, fault budgets and fault targets. */
   scenarioSettings: scenarioSchema,
   network: searchConfigFieldSchemas.network,
   bounds: searchConfigFieldSchemas.bounds,
@@ -225,7 +238,10 @@ const checkSummarySchema = strictObject({
    * `bounds` allow. `assumptions` describes the executions that it covers.
    */
   method: methodSchema,
-  /** The maximum number of entries per log, which is the only bound of the term-by-term search. */
+  /**
+   * The maximum number of entries in a member's log. If `method` is "term-by-term", this is the
+   * only bound on the search.
+   */
   maxEntries: optional(countSchema),
   /** Explanations of anything that was skipped or could not be verified. */
   notes: optional(Type.Array(textSchema)),
@@ -240,7 +256,9 @@ export const checkReportSchema = createDocumentSchema(
   "report",
   "The results of quorate check.",
   {
-    /** One entry for each combination of variant, scenario and network that the results refer to. */
+    /**
+     * One entry for each combination of variant, scenario and network that the results refer to.
+     */
     checks: optional(Type.Array(checkSummarySchema)),
     /** The directory that contains the files named by the results. */
     traceDirectory: optional(textSchema),
@@ -293,25 +311,34 @@ const comparisonRowSchema = strictObject({
   ...searchConfigFieldSchemas,
   electionTick: countSchema,
   tickMs: countSchema,
-  /** The steps with which an operator replaces a member. */
+  /** The membership changes that replace a member, separated by commas. */
   steps: optional(textSchema),
   /** The number of times that a member with a stale log deposes a leader that has a quorum. */
   disruptions: worstCaseSchema,
   /**
-   * The names of the worst-case fields that are null because the event that they count cannot
-   * occur.
+   * The names of the metrics that have no worst case because the event that they count never
+   * occurs.
    */
   vacuous: Type.Array(nameSchema),
-  /** The reductions that each search applied (`quorate list reductions`). A search that did not run is absent. */
+  /**
+   * The reductions that were applied in the liveness search (`progress`) and in the safety search.
+   * A field is absent if that search did not run.
+   */
   appliedReductions: strictObject({
     progress: optional(Type.Array(nameSchema)),
     safety: optional(Type.Array(nameSchema)),
   }),
-  /** Caveats, such as the reason why a complete search gives no verdict. */
+  /**
+   * Caveats about the results, such as the reason why a verdict is unknown although the search
+   * completed.
+   */
   notes: Type.Array(textSchema),
-  /** For each worst case that is null, the largest value found. */
+  /** The largest value that was found for each metric whose exact worst case is unknown. */
   lowerBounds: countsByNameSchema,
-  /** The hit count of each bound that may have affected the results. */
+  /**
+   * The number of times that each bound disabled a step, for the bounds that may have affected the
+   * results.
+   */
   limitingBounds: countsByNameSchema,
   members: countSchema,
   /** The bounds and faults under which the row was computed. */
@@ -324,6 +351,7 @@ const comparisonRowSchema = strictObject({
   /** The name of the trace file for each finding. */
   traces: Type.Record(Type.String(), nameSchema),
 });
+/** The results of `quorate compare` for one variant in one scenario. */
 export type VariantComparisonRow = InferReadonly<typeof comparisonRowSchema>;
 
 export const variantComparisonSchema = createDocumentSchema(
@@ -342,30 +370,37 @@ const linksRowSchema = Type.Object(
     variant: nameSchema,
     /** The broken links, such as "mn-0--sn-2" (both ways) or "mn-0->sn-2" (one way). */
     broken: Type.Array(nameSchema, { maxItems: 20 }),
-    /** Whether the leader keeps its role, a new stable leader is elected, or none is ever stable. */
+    /**
+     * Whether the leader keeps its role, a new stable leader is elected, or none is ever stable.
+     */
     outcome: stringEnum("noDisruption", "recovers", "neverStable"),
     /** The members that have two-way links to a quorum, counting themselves. */
     possibleLeaders: Type.Array(nameSchema),
     /** The running members that lack a two-way link to the leader. */
     cutOffFromLeader: Type.Array(nameSchema),
     /**
-     * The worst-case number of ticks until the last election, followed by its mean and 99th
-     * percentile. Each is null if it is unknown or the cluster never stabilizes.
+     * The worst-case number of ticks until the last election. `meanTicks` and `p99Ticks` are the
+     * mean and 99th percentile of the same quantity. Each is null if it is unknown or the cluster
+     * never stabilizes.
      */
     worst: worstCaseSchema,
     meanTicks: nullableNumberSchema,
     p99Ticks: nullableNumberSchema,
     states: countSchema,
-    /** "states" if the state limit was reached before the worst case was known, otherwise null. */
+    /**
+     * The reason why the search stopped early, or null if it did not. It is "states" if the state
+     * limit was reached before the worst case was known.
+     */
     stopReason: nullableTextSchema,
     /**
-     * True if the outcome follows from an argument in checker/analysis/markov rather than a complete
-     * search.
+     * True if the outcome was derived analytically (see checker/analysis/markov) rather than by a
+     * complete search.
      */
     isAnalytic: optional(Type.Boolean()),
   },
   noAdditionalProperties,
 );
+/** The outcome of one pattern of broken links for one variant. */
 export type BrokenLinksRow = InferReadonly<typeof linksRowSchema>;
 
 const linksDescription = "The outcome of each pattern of broken links in a cluster with a leader.";
@@ -397,7 +432,9 @@ export const recoveryTimeOddsSchema = createDocumentSchema(
     term: optional(countSchema),
     electionTick: countSchema,
     tickMs: countSchema,
-    /** The probability of each recovery time, as [ticks, probability] in ascending order of ticks. */
+    /**
+     * The probability of each recovery time, as [ticks, probability] in ascending order of ticks.
+     */
     distribution: Type.Array(
       Type.Unsafe<[ticks: number, probability: number]>({
         description: "a pair of a tick count and its probability",
@@ -408,7 +445,8 @@ export const recoveryTimeOddsSchema = createDocumentSchema(
       }),
     ),
     /**
-     * The mean and the quantiles are null if `truncatedProbability` is too high to determine them.
+     * The mean recovery time. This field and the quantiles below are null if `truncatedProbability`
+     * is too high to determine them.
      */
     meanTicks: nullableNumberSchema,
     medianTicks: nullableNumberSchema,
@@ -416,11 +454,14 @@ export const recoveryTimeOddsSchema = createDocumentSchema(
     p99Ticks: nullableNumberSchema,
     expectedCampaigns: nullableNumberSchema,
     expectedStepDowns: nullableNumberSchema,
-    /** The total probability of the executions that were truncated. */
+    /** The total probability of the executions that the analysis did not follow to the end. */
     truncatedProbability: probabilitySchema,
     /** The probability that the cluster never becomes stable. */
     neverStableProbability: optional(probabilitySchema),
-    /** Tail probabilities of the recovery time. They include `truncatedProbability`. */
+    /**
+     * The probability that recovery takes at least as long as each given duration. Each probability
+     * includes `truncatedProbability`.
+     */
     atLeast: optional(
       Type.Array(
         Type.Object(
@@ -439,11 +480,15 @@ export const recoveryTimeOddsSchema = createDocumentSchema(
     /** The total number of states in all Markov chains. */
     states: optional(countSchema),
     assumptions: optional(Type.Array(textSchema)),
-    /** The approximations made. Without any, the figures are exact up to `truncatedProbability`. */
+    /**
+     * The approximations that the analysis made. If there are none, the results are exact to within
+     * `truncatedProbability`.
+     */
     approximations: optional(Type.Array(textSchema)),
     run: optional(runTimingsSchema),
   },
 );
+/** The probability distribution of the recovery time, as computed by `quorate odds`. */
 export type RecoveryTimeOdds = InferReadonly<typeof recoveryTimeOddsSchema>;
 
 const citedLineSchema = strictObject({
@@ -453,23 +498,35 @@ const citedLineSchema = strictObject({
   text: textSchema,
 });
 
-/** The result of searching for a model execution that reproduces one episode of the logs. */
+/**
+ * The result of searching for a model execution that reproduces one episode of the logs. An episode
+ * lasts from a restart or disruption until the members agree on a leader again.
+ */
 const episodeMatchSchema = strictObject({
-  /** The member whose restart begins the episode, or null. */
+  /** The member whose restart begins the episode, or null if it does not begin with a restart. */
   restarted: nullableNameSchema,
-  /** The members whose logs were not provided. The search chooses their steps freely. */
+  /** The members whose logs were not provided. Their steps are not constrained by log lines. */
   membersWithoutLog: Type.Array(nameSchema),
   firstLine: citedLineSchema,
   lines: countSchema,
   matchedLines: countSchema,
-  /** The earliest line that the longest execution does not print, or null if it prints all. */
+  /**
+   * The first log line that the best execution fails to reproduce, or null if it reproduces every
+   * line.
+   */
   blockingLine: Type.Union([citedLineSchema, Type.Null()]),
   tickMs: countSchema,
   electionTick: countSchema,
   electionRounds: countSchema,
-  /** The time until `leader` was elected, or until the last step if it was not elected in the trace. */
+  /**
+   * The time until `leader` was elected. If the trace does not include that election, this is the
+   * time of the last step.
+   */
   durationMs: countSchema,
-  /** The leader at the end of the execution, unless it is stopped or partitioned. */
+  /**
+   * The leader at the end of the execution, or null if there is none or it is stopped or
+   * partitioned.
+   */
   leader: Type.Union([strictObject({ member: nameSchema, term: countSchema }), Type.Null()]),
   states: countSchema,
   /** The reason why the search stopped, or null if it matched every line. */
@@ -489,9 +546,10 @@ export const logValidationReportSchema = createDocumentSchema(
     /** The election timeout, in ticks. */
     electionTick: countSchema,
     /**
-     * Line counts. `raft` counts the lines about terms, votes, leaders and membership, and
-     * `matched` those that conform. `missing` counts lines that must have been printed but are
-     * absent, and `ignored` the other Raft lines.
+     * The number of log lines in each category. `raft` counts the lines about terms, votes, leaders
+     * and membership, and `matched` counts how many of them conform to the model. `missing` counts
+     * the lines that etcd must have printed but that are absent from the logs. `ignored` counts all
+     * other Raft lines.
      */
     lines: strictObject({
       raft: countSchema,
@@ -508,12 +566,12 @@ export const logValidationReportSchema = createDocumentSchema(
         lastLine: nullableCountSchema,
       }),
     ),
-    /** The first impossible line, or null if none was found. */
+    /** The first log line that the model cannot produce, or null if none was found. */
     firstImpossibleLine: Type.Union([citedLineSchema, Type.Null()]),
     nearMisses: Type.Array(strictObject({ action: textSchema, guard: textSchema })),
     /**
-     * This is "ownLog" if the member's log is impossible on its own, "otherLog" if another member's
-     * log contradicts it, and null if no line is impossible.
+     * The log that contradicts `firstImpossibleLine`: "ownLog" for the log of the same member, or
+     * "otherLog" for the log of another member. It is null if there is no such line.
      */
     refutedBy: Type.Unsafe<"ownLog" | "otherLog" | null>({ enum: ["ownLog", "otherLog", null] }),
     /** The other variants to which the logs conform. */
@@ -582,7 +640,7 @@ export const scenarioFileSchema = createDocumentSchema(
     broken: optional(fileLinksSchema),
     /** The links that may break and heal any number of times. */
     flappingLinks: optional(fileLinksSchema),
-    /** Pauses a target for this many ticks instead of partitioning it. */
+    /** If set, a member in `targets` is paused for this many ticks instead of being partitioned. */
     pauseTicks: optional(pauseTicksSchema),
     /** Allows any number of partitions and pauses, regardless of the budgets. */
     unlimitedFaults: optional(Type.Literal(true)),
@@ -593,8 +651,8 @@ export const scenarioFileSchema = createDocumentSchema(
     /** The names of the voters before the first log entry. The other members are learners. */
     voters: optional(Type.Array(nameSchema, { minItems: 1, maxItems: 5 })),
     /**
-     * The steps with which an operator replaces a member. The member listed before the leader is
-     * removed, and the last member is added.
+     * The sequence of membership changes that replaces a member. The member to be removed is the
+     * one listed before the leader, and the member to be added is the last one.
      */
     changes: optional(Type.Array(replacementStepSchema)),
     /**
@@ -625,7 +683,10 @@ const simulationResultSchema = strictObject({
 });
 export type SimulatedPropertyResult = InferReadonly<typeof simulationResultSchema>;
 
-/** Random walks cannot verify a property, so the verdict of a simulation is never "holds". */
+/**
+ * The schema of a simulation report. Random walks cannot verify a property, so a verdict is never
+ * "holds".
+ */
 export const simulationReportSchema = createDocumentSchema(
   "quorate-simulation",
   "simulation",
@@ -634,7 +695,7 @@ export const simulationReportSchema = createDocumentSchema(
     variant: nameSchema,
     scenario: nameSchema,
     ...searchConfigFieldSchemas,
-    /** The seed of the first walk; each further walk adds 1. */
+    /** The seed of the first walk. The seed is incremented for each subsequent walk. */
     seed: countSchema,
     assumptions: assumptionsSchema,
     requestedWalks: countSchema,

@@ -1,4 +1,7 @@
-/** The schema of the report that `quorate drill` writes. */
+/**
+ * Defines the schema of the report that `quorate drill` writes. A drill injects a fault into a
+ * cluster of real etcd servers and compares the recovery with the model's predictions.
+ */
 
 import Type from "typebox";
 import { recoveryTimeOddsSchema } from "./documents.ts";
@@ -19,7 +22,7 @@ import type { InferReadonly } from "./shared-types.ts";
 const logAnalysis = Type.Object({
   /** The variant that models the servers. */
   variant: nameSchema,
-  /** The most likely variant according to the logs alone. */
+  /** The variant that was inferred from the logs, or null if none could be inferred. */
   inferredVariant: nullableNameSchema,
   verdict: stringEnum("conforming", "nonconforming", "unknown"),
   raftLines: countSchema,
@@ -36,8 +39,9 @@ const logAnalysis = Type.Object({
 export type DrillLogAnalysis = InferReadonly<typeof logAnalysis>;
 
 /**
- * The measurements of one run. They start when the partitioned member has rejoined, advanced its
- * timer and connected to its peers. In a run without a rejoin, they start at the fault.
+ * The measurements of one run, which consists of one fault and the recovery from it. Measurement
+ * starts when the partitioned member has restarted, fast-forwarded its election timer and connected
+ * to its peers. If the fault involves no rejoin, measurement starts at the fault.
  */
 const drillRun = Type.Object({
   campaigns: countSchema,
@@ -50,8 +54,8 @@ const drillRun = Type.Object({
   /** True if the partitioned member's peers accepted writes during the partition. */
   wroteDuringPartition: Type.Boolean(),
   /**
-   * True if CPU or disk contention delayed the leader or the drill, which amounts to an extra
-   * fault.
+   * True if CPU or disk contention delayed the leader or the drill process. Such a delay is an
+   * unintended fault that the model's predictions do not cover.
    */
   hostOverloaded: Type.Boolean(),
 });
@@ -64,10 +68,16 @@ const predictedBound = Type.Union([countSchema, Type.Literal("unbounded"), Type.
 /** The model's predictions. A value is null if it is unknown. */
 const drillPrediction = Type.Object({
   scenario: nameSchema,
-  /** The recovery time distribution, or null unless a member restarts one term ahead of its peers. */
+  /**
+   * The distribution of the recovery time. It is computed only if a member restarts one term ahead
+   * of its peers, and is null otherwise.
+   */
   odds: Type.Union([recoveryTimeOddsSchema, Type.Null()]),
   maxCampaigns: predictedBound,
-  /** This is 0 if the leader may keep its role, and 1 if it is deposed in every execution. */
+  /**
+   * The minimum number of elections: 0 if the leader may keep its role, or 1 if it is deposed in
+   * every execution.
+   */
   minElections: nullableNumberSchema,
   maxElections: predictedBound,
   maxStepDowns: predictedBound,
@@ -95,7 +105,7 @@ export type StaleReadStatistics = InferReadonly<typeof readStatistics>;
 
 /** The results for one server configuration. */
 const configurationResult = Type.Object({
-  /** The injected fault; see `quorate drill --help`. */
+  /** The injected fault, as described by `quorate drill --help`. */
   fault: stringEnum("rejoin", "link", "flapping", "pause", "short-pause"),
   variant: nameSchema,
   preVote: Type.Boolean(),

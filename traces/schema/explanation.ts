@@ -1,4 +1,7 @@
-/** The schema of the diagnosis that `quorate explain` writes. */
+/**
+ * Defines the schema of the diagnosis that `quorate explain` writes. The diagnosis divides the logs
+ * into episodes, which are the periods in which the cluster or a single member had no leader.
+ */
 
 import Type from "typebox";
 import type { Static } from "typebox";
@@ -28,7 +31,7 @@ const locationFields = { file: text, line: number };
 const evidence = strictObject({ message: text, member: text, ...locationFields });
 export type LogLineEvidence = InferReadonly<typeof evidence>;
 
-/** Each kind is defined in `traces/logs/diagnosis/causes/`. */
+/** The kinds of root cause. Their detectors are in `traces/logs/diagnosis/causes/`. */
 const kind = oneOf(
   "memberDown",
   "processPaused",
@@ -59,7 +62,10 @@ const kind = oneOf(
 );
 export type CauseKind = Static<typeof kind>;
 
-/** `members` are the names of those at fault. `reason` refines the kind, as in "refused" or "disk". */
+/**
+ * The fields that identify a cause. `members` names the members at fault, and `reason` gives a more
+ * specific category within the kind, such as "refused" or "disk".
+ */
 const causeFields = {
   kind,
   members: list(text),
@@ -69,9 +75,9 @@ const causeFields = {
 
 /**
  * The period in which the cluster had no stable leader, or null if the logs show none. Its duration
- * is between `minMs` and `maxMs` (null: no upper bound), give or take two election timeouts.
- * `durationMs` is null if no log shows when it began. An ongoing outage is measured up to the last
- * line.
+ * is between `minMs` and `maxMs`, with an error of up to two election timeouts. `maxMs` is null if
+ * there is no upper bound, and `durationMs` is null if no log shows when the outage began. An
+ * ongoing outage is measured up to the last log line.
  */
 const outage = Type.Union([
   strictObject({ durationMs: amountOrNull, minMs: amount, maxMs: amountOrNull, ongoing: flag }),
@@ -87,6 +93,10 @@ const action = oneOf(
 );
 export type AdviceActionKind = Static<typeof action>;
 
+/**
+ * The conclusion of the diagnosis, which consists of the current leader, the cause of the outage
+ * and the recommended actions.
+ */
 const answer = strictObject({
   /** The leader at the end of the logs. `member` is its name. */
   leader: strictObject({
@@ -98,19 +108,19 @@ const answer = strictObject({
   outage,
   /** The members whose logs would confirm or refute the cause. */
   settledBy: list(text),
-  /** All findings in ranking order. The first is the cause. */
+  /** All findings, most important first. The first finding is reported as `cause`. */
   findings: list(strictObject({ ...causeFields, outage, message: text, evidence: list(evidence) })),
   /**
-   * True if the diagnosis of this product has not met the accuracy target on real servers (see
-   * test/integration/incidents/README.md).
+   * True if the logs come from a product for which the diagnosis has not yet met its accuracy
+   * target on real servers (see test/integration/incidents/README.md).
    */
   experimental: flag,
   otherCauses: list(kind),
   /** The recommended actions, most useful first. */
   actions: list(strictObject({ kind: action, message: text })),
   /**
-   * The text of the summary. `scope` names logs that were excluded because they belong to another
-   * cluster.
+   * The sentences of the printed summary. `scope` lists the logs that were excluded because they
+   * belong to another cluster or product.
    */
   summary: strictObject({
     status: text,
@@ -123,7 +133,7 @@ const answer = strictObject({
 });
 export type Diagnosis = InferReadonly<typeof answer>;
 
-/** The logged server settings. Each is null if no line states it. */
+/** The server settings that were read from the logs. A setting is null if it was not logged. */
 const settings = {
   heartbeatMs: amountOrNull,
   electionMs: amountOrNull,
@@ -141,7 +151,10 @@ const clusterSettings = strictObject({
   ...settings,
   /** The election timeout in ticks: `electionMs / heartbeatMs`. */
   electionTick: numberOrNull,
-  /** Timer settings estimated from campaigns and leases, if no line states them. */
+  /**
+   * The timer settings as estimated from the timing of campaigns and leases. They are used if the
+   * actual settings were not logged.
+   */
   estimated: Type.Union([estimate, Type.Null()]),
 });
 export type ExplainedSettings = InferReadonly<typeof clusterSettings>;
@@ -162,7 +175,10 @@ const member = strictObject({
   ),
 });
 
-/** `atMs` is the skew-corrected time since the episode began, or null without timestamps. */
+/**
+ * The fields that all events of a member share. `atMs` is the time since the episode began,
+ * corrected for clock skew, or null if the logs have no timestamps.
+ */
 const memberEventFields = { member: text, term: number, ...locationFields, atMs: amountOrNull };
 const campaign = strictObject({ ...memberEventFields, trigger: oneOf("timeout", "transfer") });
 
@@ -193,14 +209,14 @@ const odds = strictObject({
   maxMs: amountOrNull,
   expectedCampaigns: amountOrNull,
   expectedStepDowns: amountOrNull,
-  /** The probability that recovery takes at least as long as this episode did. */
+  /** The probability that recovery takes at least as long as it did in the logs. */
   atLeastAsLong: amountOrNull,
 });
 export type RecoveryTimeEstimate = InferReadonly<typeof odds>;
 
 /**
- * A period that lasts from the given line to the next period. `leader` is null if there was no
- * leader.
+ * A period in which the leader did not change. It starts at the given log line and ends when the
+ * next period starts. `leader` is null if the cluster had no leader.
  */
 const leadershipPeriod = strictObject({
   leader: textOrNull,
@@ -228,7 +244,10 @@ export type Remedy = InferReadonly<typeof remedy>;
 
 const episode = strictObject({
   number,
-  /** An "isolation" affects a single member and goes unnoticed by its peers. */
+  /**
+   * The scope of the episode. A "disturbance" affects the cluster. In an "isolation", a single
+   * member has no leader and its peers are unaffected.
+   */
   kind: oneOf("disturbance", "isolation"),
   /** A one-sentence summary. */
   message: text,
@@ -255,7 +274,10 @@ const episode = strictObject({
   votesIgnoredByLease: number,
   falseLeads: list(strictObject({ ...memberEventFields, lead: text })),
   stable: Type.Union([strictObject({ leader: text, term: number }), Type.Null()]),
-  /** How long the cluster had no stable leader; this is the duration that reports print. */
+  /**
+   * The time for which the cluster had no stable leader. Reports print this value as the duration
+   * of the episode.
+   */
   outageMs: amountOrNull,
   /** The time until the stable leader was elected, or 0 if the leader did not change. */
   timeToStableMs: amountOrNull,
@@ -270,7 +292,10 @@ export type ExplainedEpisode = InferReadonly<typeof episode>;
 const clockDifference = strictObject({
   member: text,
   reference: text,
-  /** What to add to the member's timestamps to convert them to the reference member's clock. */
+  /**
+   * The offset that converts the member's timestamps to the reference member's clock when it is
+   * added to them, or null if it is unknown.
+   */
   offsetMs: amountOrNull,
   uncertaintyMs: amountOrNull,
   skew: oneOf("detected", "notDetected", "unknown"),
@@ -300,7 +325,10 @@ export const explanationSchema = createDocumentSchema(
     finding: Type.Union([strictObject({ ...locationFields, episode: numberOrNull }), Type.Null()]),
     /** The leaders in chronological order. */
     leadershipPeriods: list(leadershipPeriod),
-    /** Each member's consecutive states. `timestamp` is a time of day; the last state has no duration. */
+    /**
+     * The states that each member went through, in order. `timestamp` is the time of day at which a
+     * state began, and `durationMs` is null for the last state.
+     */
     timelines: list(
       strictObject({
         member: text,
@@ -334,7 +362,9 @@ export const explanationSchema = createDocumentSchema(
         warnings: list(text),
       }),
     ),
-    /** The first lines of each source that appear to be about Raft but could not be parsed. */
+    /**
+     * The first few lines of each input file that look like Raft log lines but could not be parsed.
+     */
     unparsed: list(strictObject({ ...locationFields, text, message: text })),
     /**
      * True if every episode has a cause. Otherwise `missing` lists the information that is lacking.

@@ -1,6 +1,6 @@
 /**
- * Schemas for the model types that appear in traces. Each must list every field and union member of
- * its type, so extending a type without updating its schema is a compile error.
+ * Defines the schemas of the model types that appear in traces. Each schema must list every field
+ * and union member of its type, so extending a type without updating its schema is a compile error.
  */
 
 import { mapValues } from "es-toolkit";
@@ -57,7 +57,7 @@ const memberNumber = createIntegerSchema(
   maxClusterSize,
 );
 
-/** The fields with which traces and results record their search configuration. */
+/** The schemas of the fields that record the search configuration in traces and results. */
 export const searchConfigFieldSchemas = {
   network: exactObject<SearchConfig["network"]>({
     delay: Type.Union([countSchema, Type.Unsafe({ enum: ["sync", "lockstep", "async"] })], {
@@ -90,7 +90,10 @@ const toRuleSchema = ({ description, values }: RuleDefinition): TSchema =>
 
 export const electionTickSchema = createIntegerSchema("an integer from 2 to 100000", 2, 100_000);
 
-/** The rules that a variant file may set. Mutations and modules are excluded. */
+/**
+ * The schemas of the rules that a variant file may set. The `bug` and `module` rules cannot be set
+ * in a file.
+ */
 export const ruleFieldSchemas: Fields<Omit<VersionRules, "bug" | "module">> = {
   ...mapValues(requiredRuleDefinitions, toRuleSchema),
   ...mapValues(optionalRuleDefinitions, (rule) => optional(toRuleSchema(rule))),
@@ -104,6 +107,7 @@ export const versionRulesSchema = exactObject<VersionRules>({
   bug: Type.Unsafe<VersionRules["bug"]>({ enum: [null, ...mutationNames] }),
 });
 
+/** The schema of the rules and settings in which one member differs from the variant. */
 export const memberOverridesSchema = Type.Unsafe<MemberRuleOverrides>(
   Type.Partial(
     Type.Object({
@@ -181,6 +185,7 @@ const links = Type.Array(
   },
 );
 
+/** The schema of one membership change in the replacement of a member. */
 export const replacementStepSchema = exactEnum<MemberReplacementStep>({
   add: true,
   learner: true,
@@ -230,7 +235,10 @@ export const memberIdentitySchema = exactObject<MemberIdentity>({
 
 type NumericField = "term" | "logTerm" | "index" | "commit" | "rejectHint";
 
-/** A message as a trace records it, with member names and without zero or empty fields. */
+/**
+ * A message in the trace format. Members are identified by name, and fields that are zero or empty
+ * are omitted.
+ */
 export interface TraceMessage extends Readonly<Partial<Record<NumericField, number>>> {
   readonly type: MessageType;
   readonly from: string;
@@ -240,7 +248,10 @@ export interface TraceMessage extends Readonly<Partial<Record<NumericField, numb
   readonly context?: string;
 }
 
-/** This schema checks only the basic shape of an action, because a replay checks every field. */
+/**
+ * The schema of an action. It validates only the basic structure, because a replay checks every
+ * field.
+ */
 export const actionSchema = Type.Unsafe<ClusterAction>(
   Type.Object({
     kind: nameSchema,
@@ -250,8 +261,9 @@ export const actionSchema = Type.Unsafe<ClusterAction>(
 );
 
 /**
- * The fields that a trace represents differently from the model. Members appear by name, or as null
- * for none. When a step removes an optional field, the trace records its new value as null.
+ * The fields that a trace represents differently from the model. Members are identified by name,
+ * and null means no member. When a step removes an optional field, the trace records its new value
+ * as null.
  */
 interface DisplayFields {
   readonly vote: string | null;
@@ -276,7 +288,7 @@ type Unbranded<Fields> = {
   readonly [Name in keyof Fields]: Fields[Name] extends number ? number : Fields[Name];
 };
 
-/** A member's state as a flat record. Times are in ticks. */
+/** A member's state as a flat record. Timer values are measured in ticks. */
 export type TraceMemberState = Unbranded<
   Omit<Member & NodeState, keyof DisplayFields | "node" | "id">
 > &

@@ -1,6 +1,6 @@
 /**
- * The options of a model check. The command line, the library and sweep plans share this schema;
- * each name is the camelCase form of its flag.
+ * Defines the options of a model check, which are shared by the command line, the library and sweep
+ * plans. The name of each option is the camelCase form of its command-line flag.
  */
 
 import Type from "typebox";
@@ -20,9 +20,15 @@ import { countSchema, createIntegerSchema, nameSchema, stringEnum } from "./shar
 
 /** Options that select the initial state and the timing. Omitted values come from the scenario. */
 export interface InitialStateOptions {
-  /** A built-in scenario, the path of a scenario file, or its contents. Default: "rejoin". */
+  /**
+   * The name of a built-in scenario, the path of a scenario file, or the parsed contents of such a
+   * file. Default: "rejoin".
+   */
   readonly scenario?: string | ScenarioFile;
-  /** The cluster size: 3 or 5, or 2 to 7 when a member is replaced. */
+  /**
+   * The number of members. It must be 3 or 5, except that scenarios that replace a member accept 2
+   * to 7.
+   */
   readonly members?: number;
   /** The initial term. */
   readonly term?: number;
@@ -36,13 +42,19 @@ export interface InitialStateOptions {
   readonly electionTimeout?: number;
 }
 
-/** All options of a model check. Budgets such as `crashes` are maximums per execution. */
+/**
+ * All options of a model check. A fault budget such as `crashes` is the maximum number of those
+ * faults in one execution.
+ */
 export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets> {
-  /** Default: "sync", or "async" in the scenario "reads". */
+  /**
+   * The network model. With "sync", every message arrives before the next tick. With "async",
+   * messages can be delayed indefinitely. Default: "sync", or "async" in the "reads" scenario.
+   */
   readonly network?: "sync" | "async";
   /**
-   * The maximum message delay, in ticks of the receiver. Use it instead of `network`; it also
-   * accepts "sync" and "async".
+   * The maximum message delay, measured in ticks of the receiver. This option is an alternative to
+   * `network`, and also accepts that option's values.
    */
   readonly delay?: number | "sync" | "async";
   /** The delivery order on each link. Default: "fifo". */
@@ -61,15 +73,16 @@ export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets>
   readonly flapping?: readonly string[];
   /** Replaces each partition with a pause of this many ticks. */
   readonly pauseTicks?: number;
-  /** The steps that replace a member, in the scenarios that replace one. */
+  /** The sequence of membership changes to perform in a scenario that replaces a member. */
   readonly changes?: readonly MemberReplacementStep[];
   /** The maximum number of messages per channel. Default: 8. */
   readonly capacity?: number;
   /** The maximum number of campaigns. Default: unlimited, or 4 without term normalization. */
   readonly maxCampaigns?: number;
   /**
-   * With "eager", each random timeout is drawn when the timer is reset, which enlarges the state
-   * space. Default: "lazy".
+   * Selects when a randomized election timeout is chosen. With "eager", it is chosen when the timer
+   * is reset, which enlarges the state space. With "lazy", the choice is deferred until the timer
+   * can expire. Default: "lazy".
    */
   readonly timeouts?: "lazy" | "eager";
   /**
@@ -95,7 +108,10 @@ const listOf = (item: TSchema, noun: string): TSchema =>
     uniqueItems: true,
   });
 
-/** A name or an inline document. The document is validated against its own schema when it is read. */
+/**
+ * The schema of an option that accepts a name or an inline document. An inline document is
+ * validated against its own schema when it is read.
+ */
 export const nameOrDocumentSchema = Type.Unsafe({
   type: ["string", "object"],
   description: "a name, a file path, or the contents of a file",
@@ -148,8 +164,8 @@ export const modelOptionSchemas: Record<keyof ModelOptions, TSchema> = {
 };
 
 /**
- * The options of `quorate odds`. It does not model faults, and accepts fault budgets only so that
- * those of a scenario can be set to 0.
+ * The options of `quorate odds`. That command does not model faults. It accepts fault budgets only
+ * so that the user can set a scenario's budgets to 0.
  */
 export const oddsOptionSchemas = { ...initialStateOptionSchemas, ...budgetFieldSchemas };
 

@@ -7,8 +7,8 @@ import { err } from "../util/result.ts";
 import { stripLeadingDot, formatJsonPathSegment } from "../util/json-diff.ts";
 
 /**
- * Parses JSON text, ignoring a leading byte order mark. Invalid or unsafe input yields a one-line
- * error.
+ * Parses JSON text, ignoring a leading byte order mark. Returns a one-line error if the text is
+ * invalid or if {@link findUnsafeJson} rejects it.
  */
 export function parseJson(text: string): Result<unknown> {
   const json = text.startsWith("\ufeff") ? text.slice(1) : text;
@@ -30,7 +30,10 @@ function describeSyntaxError(error: unknown): string {
   return `invalid JSON${position}: ${lowerFirst(problem)}.`;
 }
 
-/** This limit protects recursive code from stack overflow. Valid documents are far shallower. */
+/**
+ * The maximum nesting depth, which protects recursive code from stack overflow. Valid documents are
+ * nested far less deeply.
+ */
 const maxDepth = 200;
 
 /**

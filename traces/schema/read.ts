@@ -58,6 +58,7 @@ export type QuorateDocument =
 type Format = QuorateDocument["format"];
 type DocumentOf<Name extends Format> = Extract<QuorateDocument, { readonly format: Name }>;
 
+/** The JSON Schema of each type of document, keyed by the value of its `format` field. */
 export const schemasByFormat: Readonly<Record<Format, object>> = {
   "quorate-trace": traceSchema,
   "quorate-report": checkReportSchema,
@@ -126,7 +127,10 @@ function findFormatError(format: Format, value: unknown): string | null {
 
 const validators = new Map<Format, ValidateFunction>();
 
-/** Compiles a validator on first use, because most commands read at most one document. */
+/**
+ * Returns the validator for a format. Validators are compiled lazily, because most commands read at
+ * most one document.
+ */
 function getValidator(format: Format): ValidateFunction {
   let validator = validators.get(format);
   if (validator === undefined) {
@@ -142,7 +146,10 @@ function getValidator(format: Format): ValidateFunction {
   return validator;
 }
 
-/** Checks a trace's initial cluster. A replay checks the rest of the trace. */
+/**
+ * Returns an error message if a trace's initial cluster is inconsistent, or null otherwise. The
+ * steps are checked later, during replay.
+ */
 const findTraceClusterError = ({ scenarioSettings: { cluster }, members }: Trace): string | null =>
   cluster === undefined
     ? null
@@ -210,7 +217,8 @@ function findRoleError(member: InitialMemberSpec, self: number, members: number)
 }
 
 /**
- * Formats an Ajv error as "LOCATION: expected X, got Y." The validator needs the `verbose` option.
+ * Formats an Ajv error as "LOCATION: expected X, got Y." The error must come from a validator that
+ * was compiled with the `verbose` option.
  *
  * @param root - The location to report for an error in `value` itself.
  */
@@ -275,7 +283,8 @@ function formatPointer(pointer: string, value: unknown): string {
 const quote = (name: unknown): string => formatValueForError(String(name));
 
 /**
- * Formats a value for an error message: a scalar as truncated JSON, and anything else by its type.
+ * Formats a value for an error message. Scalars are printed as JSON and truncated if they are long.
+ * For arrays and objects, only the type is printed.
  */
 export function formatValueForError(value: unknown): string {
   if (value === undefined) return "undefined";

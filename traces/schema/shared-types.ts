@@ -1,6 +1,7 @@
 /**
- * Provides the building blocks of document schemas. A TypeBox definition is a JSON Schema, and `InferReadonly`
- * derives its type. In error messages, a schema's `description` follows the word "expected".
+ * Provides the basic schemas from which the document schemas are composed. Each TypeBox definition
+ * is also a JSON Schema, and `InferReadonly` derives its TypeScript type. Validation errors print a
+ * schema's `description` after the word "expected", so it must be a noun phrase.
  */
 
 import Type from "typebox";
@@ -52,8 +53,11 @@ const countDescription = "an integer from 0 to 9007199254740991";
 const textDescription = "one line of text without control characters";
 const nameDescription = "a name of 1 to 200 characters without control characters";
 
+/** The schema of a non-negative safe integer. */
 export const countSchema = createIntegerSchema(countDescription, 0);
+/** The schema of a single line of text without control characters. */
 export const textSchema = Type.String({ description: textDescription, ...textLimits });
+/** The schema of a non-empty name of up to 200 characters. */
 export const nameSchema = Type.String({ description: nameDescription, ...nameLimits });
 
 const orNull = <Value>(type: string, description: string, limits: object) =>
@@ -95,8 +99,8 @@ export const stringEnum = <const Values extends readonly string[]>(...values: Va
 export const verdictSchema = stringEnum("holds", "violated", "unknown", "vacuous");
 
 /**
- * Timing statistics. They are kept in a separate field because they are the only part of a report
- * that differs between two runs of the same search.
+ * The schema of a report's timing statistics. They are kept in a separate field because they are
+ * the only part of a report that differs between two runs of the same search.
  */
 export const runTimingsSchema = Type.Record(
   Type.String(),

@@ -1,4 +1,7 @@
-/** Defines the schemas of a sweep's plan and report. A cell is one combination of parameter values. */
+/**
+ * Defines the schemas of a sweep's plan and report. A sweep runs the checker on a matrix of
+ * configurations. Each combination of parameter values in the matrix is called a cell.
+ */
 
 import Type from "typebox";
 import type { TSchema } from "typebox";
@@ -86,14 +89,20 @@ export const sweepPlanSchema = createDocumentSchema(
   {
     name: nameSchema,
     description: Type.Optional(textSchema),
-    /** Every combination of values is a cell, unless `exclude` matches it. */
+    /**
+     * The values of each parameter. Every combination of these values becomes a cell, unless
+     * `exclude` matches it.
+     */
     matrix: axes,
     exclude: Type.Optional(Type.Array(cellFilter)),
     /** Additional cells, to which `exclude` does not apply. */
     include: Type.Optional(Type.Array(cellParameters)),
     /** The search limits of each cell. */
     limits: Type.Optional(limits),
-    /** Limits for the cells that match a filter. The last matching entry wins. */
+    /**
+     * The limits for the cells that match a filter. If several entries match, the last one takes
+     * precedence.
+     */
     overrides: Type.Optional(Type.Array(strictObject({ match: cellFilter, limits }))),
   },
 );
@@ -118,7 +127,7 @@ export const sweepReportSchema = createDocumentSchema(
     sourceVersion: textSchema,
     cells: Type.Array(
       strictObject({
-        /** A hash of the cell's job. */
+        /** A hash that identifies the analysis and configuration of this cell. */
         id: nameSchema,
         /** The parameters that the plan sets for this cell. */
         parameters: cellParameters,

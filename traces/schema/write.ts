@@ -69,8 +69,9 @@ export const formatTraceFileName = (trace: {
   `${[trace.variant, trace.scenario, trace.property].map(sanitizeFileName).join(".")}.trace.json`;
 
 /**
- * Makes a name safe for use in a file name: short, and without separators, spaces or a leading dot.
- * A modified name ends with a hash of the original, so that distinct names stay distinct.
+ * Makes a name safe for use in a file name. It replaces special characters, removes leading dots
+ * and dashes, and limits the length. If the name had to be changed, a hash of the original is
+ * appended to avoid collisions.
  */
 export function sanitizeFileName(name: string): string {
   const safe = name

@@ -1,4 +1,4 @@
-/** Builds a timeline from a trace or from logs. */
+/** Builds an {@link ExecutionTimeline} from a trace or from logs. */
 
 import { parseRaftLine } from "../logs/etcd/raft-lines.ts";
 import type { Trace, TraceStep } from "../schema/documents.ts";
@@ -18,7 +18,10 @@ import type {
   TimelineStep,
 } from "./timeline.ts";
 
-/** Builds a timeline from logs, accumulating the member state that their lines reveal. */
+/**
+ * Builds a timeline from logs. Each member's state is accumulated from the fields that its log
+ * lines have reported so far.
+ */
 export function buildLogTimeline({
   members,
   initial,
@@ -53,10 +56,10 @@ export function buildLogTimeline({
   });
   const arrows = steps.flatMap(({ member, received }, i): readonly MessageArrow[] => {
     if (received === null) return [];
-    const { from, type, term, isIgnored, sendStep: sentIn, isSendInferred } = received;
+    const { from, type, term, isIgnored, sendStep, isSendInferred } = received;
     const outcome = isIgnored ? "ignored" : "delivered";
     const message = { from, to: member, type, term: term ?? 0, reject: false, isRoutine: false };
-    return [{ ...message, outcome, isSendInferred, sendStep: sentIn ?? i, endStep: i }];
+    return [{ ...message, outcome, isSendInferred, sendStep: sendStep ?? i, endStep: i }];
   });
   const unknownInLogs = {
     electionTick: null,
@@ -114,7 +117,8 @@ export function buildTraceTimeline(
         ? summarizeEvents(events)
         : `${describeTraceAction(step, current, nameOf)}.`;
     const lines = log.map((text) => ({ text, location: null }));
-    // With free timers, ticks do not measure time.
+    // If timers are "free", they can expire at any step, so the tick count cannot be converted to a
+    // time.
     const tickTimeMs = trace.network.timers === "free" ? null : tick * tickMs;
     const timeMs = trace.history?.stepTimesMs[i] ?? tickTimeMs;
     const timelineStep = {
@@ -172,8 +176,8 @@ function applyChanges(
 }
 
 /**
- * Derives the events of a step. Faults and operator requests come from its action, and all other
- * events from its log lines.
+ * Derives the events of a step. Faults and operator requests are derived from the step's action.
+ * All other events are derived from its log lines.
  */
 function deriveEvents(
   { members }: Trace,
@@ -275,7 +279,8 @@ function buildArrows(
         classifyDelivery(entry.arrow, timelineStep, traceStep.action.kind === "lose"),
       );
     }
-    // If the receiver's inbox did not grow, the message was dropped: the receiver or link is down.
+    // If the receiver's inbox did not grow, the message was dropped because the receiver or the
+    // link is down.
     for (const message of traceStep?.sent ?? []) {
       const entry = send(message, index);
       const [queuedBefore = 0, queuedAfter = 0] = [before, after].map(
@@ -335,7 +340,7 @@ export function formatTraceTitle({ kind, property, variant, steps, loop, history
   }
 }
 
-/** Describes the configuration that produced a trace, as labelled values for a report. */
+/** Describes the configuration that produced a trace, as labeled values for a report. */
 export function describeTraceConfiguration({
   variant,
   scenario,

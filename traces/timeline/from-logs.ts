@@ -16,14 +16,20 @@ import type { TimelineEvent, LogLineLocation, TimelineLogLine } from "./timeline
 /** An execution reconstructed from logs. It is plain data, so an HTML report can embed it. */
 export interface ExecutionFromLogs {
   readonly members: readonly { readonly name: string; readonly id: string }[];
-  /** Each member's state before its first line, by name, as far as the logs reveal it. */
+  /**
+   * The state of each member before its first log line, keyed by name. It contains only the fields
+   * that can be inferred from the logs.
+   */
   readonly initial: Readonly<Record<string, PartialMemberState>>;
   readonly steps: readonly LoggedStep[];
 }
 
 interface LoggedStep {
   readonly member: string;
-  /** The skew-corrected time, or null if the logs have no timestamps. It never decreases. */
+  /**
+   * The time of the step, corrected for clock skew, or null if the logs have no timestamps. It is
+   * never earlier than the time of the previous step.
+   */
   readonly timeMs: number | null;
   readonly events: readonly TimelineEvent[];
   readonly lines: readonly (TimelineLogLine & { readonly location: LogLineLocation })[];
@@ -60,7 +66,8 @@ export function reconstructExecutionFromLogs(
   const steps = ordered.map(({ group, received }): LoggedStep => {
     const { id } = group[0].member;
     const { ms } = group[0];
-    // Coarse timestamps and residual skew can contradict the causal order, which takes precedence.
+    // Coarse timestamps and uncorrected clock skew can contradict the causal order. Keep the causal
+    // order, and clamp the time so that it never decreases.
     if (ms !== null) timeMs = Math.max(ms, timeMs ?? ms);
     const memberDelta = collectStateDelta(group, analysis, ends);
     const raftEvents = group.flatMap(
@@ -84,9 +91,9 @@ export function reconstructExecutionFromLogs(
           replaceMemberIdsDeeply(fields, nameOf),
         ]),
       ),
-      lines: group.map(({ line: { text, location: place, timestamp } }) => ({
+      lines: group.map(({ line: { text, location, timestamp } }) => ({
         text,
-        location: { ...place, timestamp: formatTimestamp(timestamp) },
+        location: { ...location, timestamp: formatTimestamp(timestamp) },
       })),
     };
   });
@@ -110,13 +117,19 @@ function extractServerEvents(
   ];
 }
 
-/** Detects the configuration that is loaded at startup, which is not a membership change. */
+/**
+ * Returns true if the event only reports the configuration that a member loads at startup. Such an
+ * event is not a membership change.
+ */
 const isStartupConfiguration = ({ kind }: TimelineEvent, group: LogLinesOfStep): boolean =>
   kind === "reconfigured" &&
   (isProcessStart(group) ||
     group.some(({ line }) => line.source === "raft" && line.parsed.kind === "newRaft"));
 
-/** Selects Raft lines, process starts, and the server lines that matter for elections. */
+/**
+ * Returns true for the lines that the timeline includes: Raft lines, process starts, and server
+ * lines that are relevant to elections.
+ */
 const isShown = (historyEvent: HistoryEvent): boolean =>
   isRaftHistoryEvent(historyEvent) || isProcessStart([historyEvent]) || hasNote(historyEvent.line);
 
@@ -151,7 +164,7 @@ function groupLines(historyEvents: readonly HistoryEvent[]): readonly LogLinesOf
 type RaftLineKind = ParsedRaftLine["kind"];
 const campaignKinds: readonly RaftLineKind[] = ["becamePreCandidate", "becameCandidate"];
 
-/** For each kind of line that can continue a step, the kinds that can directly precede it. */
+/** Maps a kind of line to the kinds that can directly precede it within the same Raft step. */
 const predecessorKinds: Partial<Readonly<Record<RaftLineKind, readonly RaftLineKind[]>>> = {
   startingElection: ["startedElectionForTransfer"],
   becamePreCandidate: ["startingElection", "startedElectionForTransfer"],
@@ -242,7 +255,9 @@ const leaderFields = (lead: string, term: number | undefined): PartialMemberStat
   ...(term === undefined ? {} : { term }),
 });
 
-/** Infers a leader's state from its followers' lines, because its own log may be missing. */
+/**
+ * Infers a leader's state from its followers' lines, because the leader's own log may be missing.
+ */
 const inferLeaders = (
   events: readonly TimelineEvent[],
   states: ReadonlyMap<string, PartialMemberState>,

@@ -1,10 +1,11 @@
 /**
- * Pairs the messages that logs show as received with the steps that sent them.
+ * Finds, for each message that a member logged as received, the step that sent it.
  *
- * The causal order of a history contains only the edges that follow from term numbers. It has no
- * edges for pre-votes, and it connects a MsgAppResp to the line at which its sender reached the term,
- * which can be long before the request. A sequence diagram needs the actual send, so this module
- * pairs those messages by their timestamps.
+ * The causal order of a history (see causal-order.ts) contains only the edges that can be derived
+ * from term numbers. It has no edges for pre-votes. It also links a MsgAppResp to the line at which
+ * the sender entered the term, which can be long before the response was sent. A sequence diagram
+ * must show the step that actually sent each message, so this module uses timestamps to find that
+ * step.
  */
 
 import type { ParsedRaftLine } from "../logs/etcd/raft-lines.ts";
@@ -41,7 +42,7 @@ interface PendingStep {
   readonly receipt: (LoggedMessage & { readonly line: HistoryEvent["line"] }) | null;
   /** The messages that the step sends, as "TYPE RECEIVER". A broadcast has the receiver "*". */
   readonly sends: readonly string[];
-  /** The position in the result, once the step has been placed. */
+  /** The step's index in the ordered output, or null if it has not been added yet. */
   index: number | null;
 }
 
@@ -54,8 +55,9 @@ const pairingWindowMs = 1000;
 const maxLookahead = 8;
 
 /**
- * Orders steps so that every message is sent before it is received. The order of each member's steps
- * and the edges in `sentBy` are preserved. A step is postponed only until its message has been sent.
+ * Orders steps so that every message is sent before it is received. The order of each member's
+ * steps and the edges in `sentBy` are preserved. A step that receives a message is moved no later
+ * than necessary.
  */
 export function orderStepsCausally(
   groups: readonly LogLinesOfStep[],
@@ -176,7 +178,7 @@ function parseReceipt({ kind, fields }: ParsedRaftLine): LoggedMessage | null {
     case "rejectedVote":
     case "receivedVote":
     case "receivedVoteRejection":
-      // For a pre-vote, the line has the receiver's term rather than the message's.
+      // For a pre-vote, etcd logs the receiver's term, so the term of the message is unknown.
       return {
         from: fields.from,
         type: fields.type,
@@ -185,7 +187,8 @@ function parseReceipt({ kind, fields }: ParsedRaftLine): LoggedMessage | null {
       };
     case "startedElectionForTransfer":
       return { from: fields.from, type: "MsgTimeoutNow", term: fields.term, isIgnored: false };
-    // The line does not name the message, but a new leader's first message is a MsgApp.
+    // These lines do not include the message type. Assume MsgApp, which is the first message that a
+    // new leader sends.
     case "electedLeader":
     case "changedLeader":
       return { from: fields.lead, type: "MsgApp", term: fields.term, isIgnored: false };

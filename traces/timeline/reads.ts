@@ -6,7 +6,10 @@ import type { TimelineEvent } from "./timeline.ts";
 
 type ReadRequestLabels = ReadonlyMap<string, string>;
 
-/** Maps the context of each read request to a letter, in the order of the requests. */
+/**
+ * Assigns the labels A, B, C and so on to the read requests of a trace, in order. The result is
+ * keyed by each request's ReadIndex context.
+ */
 export function labelReadRequests({ steps }: Trace): ReadRequestLabels {
   const contexts = steps.flatMap(({ action }) => ("context" in action ? [action.context] : []));
   return new Map([...new Set(contexts)].map((id, i) => [id, String.fromCharCode(65 + (i % 26))]));
@@ -52,7 +55,10 @@ export function deriveClientReadEvent(
   }
 }
 
-/** Describes the read message that the step sends, as a trailing clause, or returns "". */
+/**
+ * Returns a clause such as ", and acknowledges it" that describes the read-related message in
+ * `sent`, or "" if there is none.
+ */
 function describeSend(sent: TraceStep["sent"]): string {
   const [first] = sent.filter(
     ({ type, context }) => context !== undefined || type === "MsgReadIndex",

@@ -1,4 +1,7 @@
-/** Summarizes the election events of a timeline, and the routine steps between them, in sentences. */
+/**
+ * Generates English descriptions of a timeline's election events, and of the routine steps between
+ * them, such as ticks and heartbeats.
+ */
 
 import { countBy, sumBy } from "es-toolkit";
 
@@ -15,7 +18,7 @@ import { formatList, formatCountWithNoun } from "../util/format.ts";
 
 /** A one-sentence summary of an inclusive range of steps. */
 export interface StepRangeSummary {
-  /** A routine range contains no step that affects the election. */
+  /** The kind of range. It is "routine" if none of the steps affects the election. */
   readonly kind: "event" | "routine";
   readonly firstStep: number;
   readonly lastStep: number;
@@ -61,9 +64,12 @@ export function summarizeTimeline(timeline: ExecutionTimeline): readonly StepRan
   });
 }
 
-/** In logs, steps further apart than this are never treated as cause and effect. */
+/**
+ * The maximum time between two steps from logs that can be summarized together as cause and effect.
+ */
 const maxLogEffectDelayMs = 1000;
 
+/** Returns true if the step has an event or a log line. All other steps are considered routine. */
 export const hasEventsOrLogLines = ({ lines, events }: TimelineStep): boolean =>
   lines.length + events.length > 0;
 
@@ -129,12 +135,15 @@ function startsNewGroup(
   return cause.kind === "elected" ? !hasCampaigned : triggerKinds.has(cause.kind);
 }
 
-/** Summarizes related events in one sentence that starts with their cause. */
+/**
+ * Summarizes related events in one sentence. The first event is taken to be the cause of the
+ * others.
+ */
 export function summarizeEvents(events: readonly TimelineEvent[]): string {
   const [cause, ...rest] = events.filter((event) => !isSuperseded(event, events));
   if (cause === undefined) return "";
   const isCampaign = cause.kind === "campaign" || cause.kind === "preCampaign";
-  // The outcome of a member's own campaign belongs in the first clause.
+  // If the first event is a campaign, describe its outcome in the same clause.
   const outcomes = rest.filter(
     ({ kind, member }) =>
       isCampaign && member === cause.member && (kind === "campaign" || kind === "elected"),
@@ -144,12 +153,18 @@ export function summarizeEvents(events: readonly TimelineEvent[]): string {
   return `${[...new Set([first, ...mergeClauses(others)])].join("; ")}.`;
 }
 
-/** Returns true for a membership change that a later one on the same member supersedes. */
+/**
+ * Returns true if the event is a membership change and the same member applies another change later
+ * in `events`.
+ */
 const isSuperseded = (event: TimelineEvent, events: readonly TimelineEvent[]): boolean =>
   event.kind === "reconfigured" &&
   events.findLast(({ kind, member }) => kind === event.kind && member === event.member) !== event;
 
-/** Returns true for a vote or a change of leader that an election in the same sentence implies. */
+/**
+ * Returns true if the event need not be mentioned, because it is a vote for, or a switch to, a
+ * leader whose election is also in `events`.
+ */
 function isImplied(event: TimelineEvent, events: readonly TimelineEvent[]): boolean {
   const elected = events.filter(({ kind }) => kind === "elected").map(({ member }) => member);
   return (
@@ -327,15 +342,18 @@ export function describeTraceAction(
 }
 
 /**
- * Returns true for an append or heartbeat from a stale leader. Such a delivery is described
- * explicitly, because a response would depose that leader and is not logged.
+ * Returns true for an append or heartbeat from a stale leader. Summaries mention these messages
+ * individually, because the response can depose the leader and etcd does not log it.
  */
 const isFromStaleLeader = (
   { type, term }: Pick<Message, "type" | "term">,
   state: PartialMemberState,
 ): boolean => (type === "MsgApp" || type === "MsgHeartbeat") && term < (state.term ?? 0);
 
-/** Summarizes routine steps, as in "3 ticks pass; 4 heartbeats arrive.", or returns "". */
+/**
+ * Summarizes the routine steps in an inclusive range, as in "3 ticks pass; 4 heartbeats arrive."
+ * Returns "" if there is nothing to report.
+ */
 export function summarizeRoutineSteps(
   { steps }: ExecutionTimeline,
   firstStep: number,
@@ -384,7 +402,10 @@ const messageNouns: Readonly<Record<string, string>> = {
   MsgPreVoteResp: "pre-vote",
 };
 
-/** Counts ticks for the whole cluster if its clocks advance together, and otherwise per member. */
+/**
+ * Describes the ticks in `routineSteps`. It reports a single count if all running members ticked
+ * about equally often, and per-member counts otherwise.
+ */
 function describeTicks(
   routineSteps: readonly TimelineStep[],
   allSteps: readonly TimelineStep[],

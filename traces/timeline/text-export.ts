@@ -1,4 +1,4 @@
-/** Exports a trace as a Markdown narrative or as etcd log lines. */
+/** Exports a trace as a Markdown report or as etcd log lines. */
 
 import type { Trace, TraceKind } from "../schema/documents.ts";
 import { summarizeTimeline, summarizeRoutineSteps } from "./summarize.ts";
@@ -91,7 +91,7 @@ function formatEvent(
   ];
 }
 
-/** Formats the tick and time of a step, or returns "" if the trace is untimed. */
+/** Formats the tick and time of a step, or returns "" if the step has no time. */
 function formatTime({ steps }: ExecutionTimeline, index: number): string {
   const { tick, timeMs } = steps[index]!;
   return timeMs === null ? "" : ` Tick ${tick} (${(timeMs / 1000).toFixed(1)} s):`;
@@ -106,7 +106,7 @@ function formatCodeBlock(lines: readonly string[]): string {
 
 const escapeMarkdown = (text: string): string => text.replaceAll(/[\\`*_{}[\]<>#|~&!$@]/g, "\\$&");
 
-/** Lists each member's changes of term, last log entry and leader. */
+/** Describes how each member's term, last log entry and leader changed between two states. */
 function formatStateChanges(before: MemberStatesByName, after: MemberStatesByName): string {
   const formatFields = ({
     up,
@@ -127,7 +127,9 @@ function formatStateChanges(before: MemberStatesByName, after: MemberStatesByNam
   return changed.length === 0 ? "unchanged" : changed.join(", ");
 }
 
-/** Describes how terms grow in each iteration of the cycle, or returns null if there is no cycle. */
+/**
+ * Describes how terms grow in each iteration of the cycle, or returns null if there is no cycle.
+ */
 function describeCycle({ loop, steps, initial }: ExecutionTimeline): string | null {
   if (loop === null) return null;
   const membersAt = (count: number): MemberStatesByName => steps[count - 1]?.after ?? initial;
@@ -141,7 +143,9 @@ function describeCycle({ loop, steps, initial }: ExecutionTimeline): string | nu
   return `Each iteration of ${loop.length} steps returns the cluster to an equivalent state${terms}.`;
 }
 
-/** Formats the log output of a trace as lines such as `tick 12 mn-0: ID became leader at term 152`. */
+/**
+ * Formats the log output of a trace as lines such as `tick 12 mn-0: ID became leader at term 152`.
+ */
 export const formatTraceAsLogLines = (trace: Trace): string =>
   buildTraceTimeline(trace)
     .steps.flatMap(({ tick, member, lines }) =>

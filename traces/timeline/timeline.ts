@@ -1,13 +1,17 @@
-/** Defines the timeline: an execution as a sequence of annotated steps, from a trace or from logs. */
+/**
+ * Defines the timeline, which represents an execution as a sequence of annotated steps. A timeline
+ * is built from a trace or from logs, and is the input of the HTML viewer and the text exporters.
+ */
 
 import type { TraceStep } from "../schema/documents.ts";
 import type { PartialMemberState, ElectionEvent } from "../logs/history/raft-events.ts";
 
+/** An execution of a cluster, with the events, states and messages that reports display. */
 export interface ExecutionTimeline {
   readonly members: readonly { readonly name: string; readonly id: string }[];
   /** The election timeout in ticks, or null if it is unknown. */
   readonly electionTick: number | null;
-  /** The length of a tick, or null if the timeline was built from logs. */
+  /** The length of a tick in milliseconds, or null if the timeline was built from logs. */
   readonly tickMs: number | null;
   /** True if followers ignore vote requests during the leader's lease (CheckQuorum). */
   readonly hasLeases: boolean;
@@ -15,22 +19,29 @@ export interface ExecutionTimeline {
   readonly steps: readonly TimelineStep[];
   readonly arrows: readonly MessageArrow[];
   /**
-   * Every known leader as "TERM NAME", such as "152 mn-0". A member that follows anyone else follows
-   * a false leader.
+   * The members that are known to have been elected, as "TERM NAME" strings such as "152 mn-0". The
+   * set is used to detect a follower that treats a member as its leader although that member was
+   * not elected.
    */
   readonly knownLeaders: ReadonlySet<string>;
-  /** The first step and the length of a lasso's cycle. The timeline contains two iterations. */
+  /**
+   * The first step and the length of a lasso's cycle, or null if the execution is not a lasso. The
+   * timeline contains two iterations of the cycle.
+   */
   readonly loop: { readonly from: number; readonly length: number } | null;
 }
 
 /** Member states by name, in the order of the timeline's members. */
 export type MemberStatesByName = ReadonlyMap<string, PartialMemberState>;
 
-/** One step of one member. */
+/** A step that one member takes, with the state of all members before and after it. */
 export interface TimelineStep {
   readonly index: number;
   readonly member: string;
-  /** The highest tick count of any member after this step. It is always 0 for logs. */
+  /**
+   * The highest tick count of any member after this step. It is always 0 in a timeline that was
+   * built from logs.
+   */
   readonly tick: number;
   /**
    * Milliseconds since the start of a trace, or the skew-corrected timestamp of a log line. It
@@ -43,7 +54,7 @@ export interface TimelineStep {
   readonly lines: readonly TimelineLogLine[];
   readonly before: MemberStatesByName;
   readonly after: MemberStatesByName;
-  /** The underlying trace step, or null for logs. */
+  /** The underlying trace step, or null if the timeline was built from logs. */
   readonly traceStep: TraceStep | null;
 }
 
@@ -53,6 +64,7 @@ export interface TimelineLogLine {
   readonly location: LogLineLocation | null;
 }
 
+/** The position of a line in a log file. */
 export interface LogLineLocation {
   readonly file: string;
   readonly line: number;
@@ -86,11 +98,17 @@ export type TimelineEvent =
       | { readonly kind: "panicked"; readonly text: string }
       | { readonly kind: "restarted"; readonly advance: number }
       | { readonly kind: "crash" | "peersConnect" | "pause" | "resume" }
-      /** `to` is the peer of a single link, or null for all links of the member. */
+      /**
+       * A link failure or recovery. `to` is the peer at the other end of the link, or null if all
+       * of the member's links are affected.
+       */
       | { readonly kind: "cut" | "heal"; readonly to: string | null }
       /** Marks the violating step of a counterexample. */
       | { readonly kind: "violated"; readonly property: string }
-      /** Progress of a client read. `text` is a verb phrase that follows the member's name. */
+      /**
+       * A step in the processing of a client read. `text` is a verb phrase that follows the
+       * member's name.
+       */
       | { readonly kind: "read"; readonly text: string }
       /** The start of a process in a log. `text` is a verb phrase, as for "read". */
       | { readonly kind: "starts"; readonly text: string }

@@ -1,5 +1,6 @@
 /**
- * Records an execution of the model as a trace. The checker supplies the model as a `RecordableClusterModel`.
+ * Records an execution of the model as a trace. The checker supplies the model as a
+ * `RecordableClusterModel`.
  */
 
 import { overrideSearchConfig } from "../../model/cluster/config.ts";
@@ -59,7 +60,10 @@ export interface RecordableClusterStep {
   readonly after: RecordableClusterState;
 }
 
-/** The configuration of a trace, as in `ModelSetup`, and the result that the trace demonstrates. */
+/**
+ * The metadata of a trace, which consists of the model's configuration and the result that the
+ * trace demonstrates.
+ */
 export interface TraceHeader {
   readonly variant: { readonly name: string; readonly rules: VersionRules };
   readonly scenario: Scenario;
@@ -70,9 +74,10 @@ export interface TraceHeader {
 }
 
 /**
- * Records a path from the machine's initial state.
+ * Converts a path that starts at the machine's initial state into a trace.
  *
- * @param loop - For a lasso, the index in `path` at which two iterations of the cycle start.
+ * @param loop - The index in `path` at which the cycle starts, or null if the path is not a lasso.
+ *   The rest of the path must be exactly two iterations of the cycle.
  */
 export function recordTrace(
   header: TraceHeader,
@@ -169,7 +174,10 @@ function diffFields<Fields extends object>(before: Fields, after: Fields): Field
   return pairs as FieldChanges<Fields>;
 }
 
-/** Returns a function that maps a member's number to its name, and throws for an unknown number. */
+/**
+ * Returns a function that maps a member's number to its name. That function throws if the number is
+ * unknown.
+ */
 export const createNameLookupByNodeNumber =
   (members: readonly MemberIdentity[]): MemberNameLookup =>
   (node) =>
@@ -183,7 +191,10 @@ function identityOf(members: readonly MemberIdentity[], node: NodeId): MemberIde
 
 type MemberNameLookup = (node: NodeId) => string;
 
-/** Flattens a member's state, replacing member numbers with names and logs with descriptions. */
+/**
+ * Converts a member's state to the flat record that a trace stores. Member numbers are replaced
+ * with names, and the Raft log with a textual description.
+ */
 export function toTraceMemberState(
   { node, inbox, broken, ...server }: Member,
   nameOf: MemberNameLookup,

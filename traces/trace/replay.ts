@@ -14,7 +14,7 @@ import type {
 import { recordInitialState, recordStep } from "./record.ts";
 
 export type TraceReplayResult =
-  /** `states` holds the initial state and the state after each step. */
+  /** The replay succeeded. `states` holds the initial state and the state after each step. */
   | {
       readonly ok: true;
       readonly steps: number;
@@ -23,14 +23,14 @@ export type TraceReplayResult =
   | ({ readonly ok: false } & ReplayMismatch);
 
 interface ReplayMismatch {
-  /** The index of the mismatching step, or -1 if the mismatch is outside the steps. */
+  /** The index of the mismatching step, or -1 if the mismatch is in another part of the trace. */
   readonly step: number;
   readonly error: string;
 }
 
 /**
- * Replays a trace. The machine must be built from the trace's own rules, scenario and
- * configuration.
+ * Replays a trace, and returns either the visited states or the first mismatch. The machine must be
+ * built from the trace's own rules, scenario and configuration.
  */
 export function replayTraceSteps(trace: Trace, machine: RecordableClusterModel): TraceReplayResult {
   const initialError = findInitialStateMismatch(trace, machine);
@@ -50,7 +50,8 @@ export function replayTraceSteps(trace: Trace, machine: RecordableClusterModel):
 }
 
 /**
- * Checks that `history` is consistent with the steps, because reports show its times and counts.
+ * Checks that the trace's `history` field is consistent with its steps. Reports display the times
+ * and line counts from this field, so a replay must verify them too.
  *
  * @returns An error message, or null if it is consistent or absent.
  */
@@ -115,7 +116,8 @@ function replayStep(
 }
 
 /**
- * Checks that each iteration of a lasso's cycle returns to an equivalent state and lets time pass.
+ * Checks that each iteration of a lasso's cycle returns to an equivalent state, and that every
+ * running member ticks during it. Returns null if both conditions hold or the trace is not a lasso.
  */
 function findCycleError(
   trace: Trace,
@@ -156,8 +158,8 @@ function findCycleError(
 }
 
 /**
- * Returns a member that is running at the start of an iteration but never ticks in it, or null. A
- * pause counts as a tick, because time also passes for a paused member.
+ * Returns a member that is running at the start of an iteration but never ticks during it, or null
+ * if there is none. A pause counts as a tick, because time also passes for a paused member.
  */
 function findMemberWithoutTick(
   { steps }: Trace,
@@ -216,7 +218,10 @@ function describeDisabledAction(
   return `${error}${closest ?? describeEnabledActions(member, memberActions)}${boundsNote}.`;
 }
 
-/** Describes the first difference from the enabled action that has the most fields in common. */
+/**
+ * Finds the enabled action that is most similar to `action`, and describes the first field in which
+ * they differ. Returns null if `ofSameKind` is empty.
+ */
 function describeClosestAction(
   action: ClusterAction,
   ofSameKind: readonly ClusterAction[],
@@ -235,7 +240,10 @@ function countEqualFields(a: ClusterAction, b: ClusterAction): number {
   return [...flattenAction(a)].filter(([name, value]) => fieldsOfB.get(name) === value).length;
 }
 
-/** Merges the fields of an action and its message, so that all have the same weight. */
+/**
+ * Merges the fields of an action and of its message into one map, so that every field counts
+ * equally when two actions are compared.
+ */
 const flattenAction = (action: ClusterAction): ReadonlyMap<string, string> =>
   new Map(
     Object.entries({ ...action, ...messageOf(action) }).map(([name, value]) => [

@@ -1,4 +1,4 @@
-/** Parses durations in Go's syntax, as etcd's flags and logs write them. */
+/** Parses durations in the format of Go's `time.Duration`, which etcd uses in flags and logs. */
 
 /**
  * Parses a duration such as "61.15ms" or "1m2s" into milliseconds. Returns null if the text

@@ -10,11 +10,14 @@ export function formatList(items: readonly string[]): string {
 }
 
 /**
- * The number of items after which a list is cut short. It covers every member of a large cluster.
+ * The number of items after which a list is truncated. It is high enough to list every member of a
+ * large cluster.
  */
 const maxListedNames = 9;
 
-/** Formats a count with a regular noun: "1 tick", "3 ticks". */
+/**
+ * Formats a count and a noun, such as "1 tick" or "3 ticks". The plural is formed by appending "s".
+ */
 export const formatCountWithNoun = (count: number, noun: string): string =>
   `${count} ${noun}${count === 1 ? "" : "s"}`;
 
@@ -31,7 +34,10 @@ export function formatDuration(ms: number): string {
 
 export const defaultLineWidth = 80;
 
-/** Wraps text at spaces. Each prefix counts towards the width of its line. */
+/**
+ * Wraps text at spaces into lines of at most `columns` characters, including the prefix. A word
+ * that is too long for a line is not split.
+ */
 export function wrapText(
   text: string,
   firstPrefix: string,
@@ -55,7 +61,8 @@ export const formatWithThousandsSeparators = (value: number): string => value.to
 /**
  * Formats a Markdown table.
  *
- * @param escapeCell - By default only `|` is escaped, so cells may contain markup.
+ * @param escapeCell - Escapes the text of a cell. The default escapes only `|`, so cells may
+ *   contain Markdown.
  */
 export function formatMarkdownTable(
   {

@@ -7,18 +7,21 @@ export const stripLeadingDot = (path: string): string =>
 interface JsonDifference {
   /** A path such as `.changes.members["mn-1"].term[1]`, or "" for the root. */
   readonly path: string;
-  /** The two values at the path. A value is undefined if the path does not exist on its side. */
+  /** The two values at the path. A value is undefined if that input does not contain the path. */
   readonly left: unknown;
   readonly right: unknown;
 }
 
-/** Tests two JSON values for deep equality. Key order is ignored, and undefined equals absent. */
+/**
+ * Tests two JSON values for deep equality. Key order is ignored, and a property whose value is
+ * undefined is treated as missing.
+ */
 export const isJsonEqual = (left: unknown, right: unknown): boolean =>
   findJsonDifference(left, right) === null;
 
 /**
- * Returns the first difference, or null if the values are equal. Keys are visited in the order in
- * which `right` has them.
+ * Returns the first difference, or null if the values are equal. Object keys are compared in the
+ * order in which they appear in `right`.
  */
 export function findJsonDifference(left: unknown, right: unknown): JsonDifference | null {
   if (left === right) return null;

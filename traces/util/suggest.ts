@@ -19,7 +19,10 @@ export function suggestSimilarNames(name: string, known: readonly string[]): rea
 
 const maxListedNames = 8;
 
-/** Formats the error for an unknown name. It lists similar names, or the first few known names. */
+/**
+ * Formats the error message for an unknown name. The message suggests similar names if there are
+ * any, and otherwise lists the first few known names.
+ */
 export function formatUnknownNameError(
   noun: string,
   name: string,

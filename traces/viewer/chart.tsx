@@ -15,7 +15,7 @@ interface ChartProps {
   readonly timeline: ExecutionTimeline;
   readonly isNarrow: boolean;
   readonly selected: number;
-  /** If empty, the chart has no "leader" row. */
+  /** The periods to draw in the "leader" row. The row is omitted if this array is empty. */
   readonly leadershipPeriods: readonly LeadershipPeriod[];
   readonly onSelect: (step: number) => void;
 }
@@ -76,7 +76,7 @@ export function OverviewChart({
   );
 }
 
-/** Converts an axis position to a CSS length. */
+/** Converts a fraction of the axis, from 0 to 1, to a CSS percentage. */
 export const toCssPercent = (fraction: number): string => `${(fraction * 100).toFixed(3)}%`;
 
 /** Draws the time axis with its labels. */
@@ -93,17 +93,17 @@ export function TimeAxisView({ labels }: { readonly labels: readonly TimeAxisLab
 }
 
 interface BarProps {
-  /** CSS classes. */
+  /** The space-separated CSS classes of the bar. */
   readonly className: string;
   readonly from: number;
   readonly to: number;
   readonly label: string;
-  /** Parts of the axis that the label must avoid, in ascending order. */
+  /** The parts of the axis that the label must not overlap, in ascending order. */
   readonly obstacles?: readonly Pick<TimeAxisBreak, "from" | "to">[];
 }
 
 /**
- * Draws an interval and centres its label in the widest part that is free of obstacles. A rule in
+ * Draws an interval and centers its label in the widest part that is free of obstacles. A rule in
  * page.css hides the label if it does not fit.
  */
 export function IntervalBar({ className, from, to, label, obstacles = [] }: BarProps) {
@@ -170,7 +170,7 @@ function LeaderStrip({
   );
 }
 
-/** Brackets both iterations of a lasso's cycle. */
+/** Draws a bracket under each of the two iterations of a lasso's cycle. */
 function CycleStrip({ timeline: { loop }, scale: { positions } }: StripProps) {
   if (loop === null) return null;
   const boundary = (iteration: number): number =>
@@ -243,8 +243,9 @@ export function MemberTermStrips(props: MemberStripsProps) {
 }
 
 /**
- * Chooses a member's icons, most important kind first, omitting those that would overlap. An election
- * and a step-down that coincide are drawn side by side, so that short-lived leaders are visible.
+ * Chooses a member's icons, most important kind first, omitting those that would overlap. As an
+ * exception, an overlapping election and step-down are drawn side by side, so that short-lived
+ * leaders remain visible.
  */
 function placeIcons(
   { timeline, scale, iconSpacing, markedKinds = eventKindsWithIcons }: MemberStripsProps,

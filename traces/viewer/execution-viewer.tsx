@@ -29,17 +29,21 @@ import { StepListView, buildStepListRows } from "./step-list.tsx";
 
 interface ViewProps {
   readonly data: ExecutionPageData;
-  /** Buttons beside the title. */
+  /** The buttons to show next to the title. */
   readonly tools?: ComponentChildren;
 }
 
-/** Replaces the header during exploration, because the trace's result does not apply to a branch. */
+/**
+ * The page header that is shown while the user explores an alternative execution. The original
+ * header is hidden, because the trace's result does not apply to that execution.
+ */
 const branchHeader = {
   title: "Exploring a branch of the trace",
   paragraphs: [{ label: "", text: "No property is checked on this execution." }],
   subtitle: 'To return, choose "Back to the trace" in the Explore tab.',
 };
 
+/** Renders the interactive page for one trace or one set of logs. */
 export function ExecutionViewer({ data, tools }: ViewProps) {
   const exploration = useInteractiveExploration();
   const taken = exploration.state?.taken;
@@ -52,7 +56,7 @@ export function ExecutionViewer({ data, tools }: ViewProps) {
   const isNarrow = useIsNarrowViewport();
   const explanation = data.kind === "logs" ? data.explanation : null;
   const navigation = useNavigation(timeline, explanation?.finding ?? null);
-  const { rows, row, selected, found: matches, tab, select, showStep } = navigation;
+  const { rows, row, selected, matches, tab, select, showStep } = navigation;
   useEffect(() => {
     if (taken !== undefined) select(timeline.steps.length - 1);
   }, [taken]);
@@ -118,8 +122,8 @@ type Tab = "Summary" | "Step" | "Explore";
 type Navigation = ReturnType<typeof useNavigation>;
 
 /**
- * Holds the selected step, the active tab and the search. For logs, the step of the main finding is
- * selected initially.
+ * Manages the selected step, the active tab, the search query and the keyboard shortcuts. If the
+ * page shows logs, the initial selection is the step at which the diagnosed problem begins.
  */
 function useNavigation(timeline: ExecutionTimeline, finding: Explanation["finding"]) {
   const last = timeline.steps.length - 1;
@@ -176,7 +180,7 @@ function useNavigation(timeline: ExecutionTimeline, finding: Explanation["findin
     setTab,
     query,
     setQuery,
-    found: matches,
+    matches,
     searchBox,
   };
 }
@@ -212,7 +216,7 @@ function Toolbar({ navigation }: { readonly navigation: Navigation }) {
     toggleEveryStep,
     query,
     setQuery,
-    found: matches,
+    matches,
     selected,
     showStep,
     searchBox,
@@ -260,7 +264,7 @@ interface TabsProps {
   readonly children: ComponentChildren;
 }
 
-/** The tabbed side panel. */
+/** Renders the side panel, with `children` as the content of the active tab. */
 function Tabs({ navigation: { tab, setTab }, tabs, children }: TabsProps) {
   return (
     <section class="panel" data-tab={tab} aria-label="Details">

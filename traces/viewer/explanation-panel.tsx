@@ -1,4 +1,7 @@
-/** Renders the summary tab for logs: episodes, their causes and evidence, and recommended actions. */
+/**
+ * Renders the Summary tab for a log diagnosis. It shows the recommended actions and each episode (a
+ * period without a leader) with its causes and supporting log lines.
+ */
 
 import type {
   ExplainedCause,
@@ -20,7 +23,10 @@ interface ExplanationProps {
 
 const maxExpandedEpisodes = 3;
 
-/** Shows the diagnosis, starting with the main episode. Less severe episodes are collapsed. */
+/**
+ * Renders the diagnosis. The episode that contains the root cause comes first, and the others
+ * follow in order of severity. Only the first few are expanded.
+ */
 export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
   const steps: StepsByLocation = new Map(
     timeline.steps.flatMap(({ index, lines }) =>
@@ -132,7 +138,10 @@ function formatOdds({ meanMs, p99Ms }: RecoveryTimeEstimate): string {
   return `mean ${seconds(meanMs)} (p99 ${seconds(p99Ms)})`;
 }
 
-/** Longer lists of evidence start collapsed. */
+/**
+ * The maximum number of evidence lines that are expanded by default. A longer list is initially
+ * collapsed.
+ */
 const maxExpandedEvidence = 3;
 
 function CauseText({
@@ -161,7 +170,10 @@ interface EvidenceProps {
   readonly steps: StepsByLocation;
 }
 
-/** Shows a piece of evidence and its location, which links to the step if the page includes it. */
+/**
+ * Renders a piece of evidence and the location of its log line. The location is a link if the
+ * timeline has a step for that line.
+ */
 function Evidence({ message, location: { file, line }, steps }: EvidenceProps) {
   const index = steps.get(`${file}:${line}`);
   const link = index === undefined ? {} : { href: formatStepUrlHash(index) };

@@ -1,4 +1,6 @@
-/** Implements interactive exploration, in which the user branches off a trace and chooses each step. */
+/**
+ * Implements interactive exploration, in which the user branches off a trace and chooses each step.
+ */
 
 import { useEffect, useRef, useState } from "preact/hooks";
 
@@ -9,18 +11,24 @@ import type { ExecutionTimeline } from "../timeline/timeline.ts";
 import { ToolbarButton, toOneBasedStepNumber, startEmbeddedWorker } from "./page-helpers.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 
-/** A request to the model, which runs in a worker (checker/browser/live.ts). */
+/**
+ * A request for the steps that are enabled at the end of a branch. It is handled by the model,
+ * which runs in a web worker (checker/browser/live.ts).
+ */
 export interface EnabledStepsRequest {
   readonly trace: Trace;
   /** The number of trace steps before the branch. */
   readonly after: number;
   /** If true, faults are enabled after the branch regardless of the trace's bounds. */
   readonly allowFaults: boolean;
-  /** For each step after the branch, its index among the enabled steps. */
+  /**
+   * The user's choices since the start of the branch. Each is an index into the steps that were
+   * enabled at that point.
+   */
   readonly chosen: readonly number[];
 }
 
-/** The worker's response to a `EnabledStepsRequest`. */
+/** The worker's response to an {@link EnabledStepsRequest}. */
 export interface NextStepsResponse {
   /** The steps taken after the branch. */
   readonly taken: readonly TraceStep[];
@@ -143,7 +151,7 @@ function BranchControls({ exploration, trace, selected }: Omit<ExplorationProps,
 interface InteractiveExploration {
   /** The current branch, or null while the original trace is shown. */
   readonly state: (NextStepsResponse & { readonly request: EnabledStepsRequest }) | null;
-  /** The latest error message, or "". */
+  /** The most recent error message, or "" if there has been no error. */
   readonly failure: string;
   readonly send: (request: EnabledStepsRequest) => void;
   /** Discards the branch and stops the worker. */
@@ -188,7 +196,10 @@ export const buildBranchedTrace = (
   steps: [...trace.steps.slice(0, request.after), ...taken],
 });
 
-/** Turns a trace into a plain walk, dropping the fields that refer to its original steps. */
+/**
+ * Returns a copy of the trace with the kind "walk", which implies no violation. The fields that
+ * refer to step indexes are removed, so that the caller can replace the steps.
+ */
 export function toTraceWithoutVerdict({
   loop,
   loopIterations,

@@ -1,4 +1,4 @@
-/** Buttons that export a report as standalone HTML or as Markdown. */
+/** Provides the buttons that export a report as standalone HTML or as Markdown. */
 
 import { useState } from "preact/hooks";
 
@@ -8,13 +8,17 @@ import type { ExecutionPageData } from "./page-data.ts";
 import { buildPageHeader } from "./page-data.ts";
 import { ToolbarButton } from "./page-helpers.tsx";
 
-/** Formats the summary and the main episode only, which is short enough for a bug report. */
+/**
+ * Formats a diagnosis as Markdown. To keep the text short enough for a bug report, it includes only
+ * the summary and the outage that the summary describes.
+ */
 function formatBugReport(explanation: Explanation): string {
   const { episodes, finding } = explanation;
   const mainEpisodes = episodes.filter(({ number }) => number === finding?.episode);
   return renderExplanationMarkdown({ ...explanation, episodes: mainEpisodes });
 }
 
+/** Renders a button that copies the diagnosis to the clipboard as Markdown. */
 export function CopyMarkdownButton({ explanation }: { readonly explanation: Explanation }) {
   const [label, setLabel] = useState("Copy as Markdown");
   const copy = (): void => {
@@ -39,6 +43,7 @@ export function downloadFile(fileName: string, content: Blob): void {
   URL.revokeObjectURL(link.href);
 }
 
+/** Renders a button that downloads the current view as a standalone HTML file. */
 export function SaveReportButton({ data }: { readonly data: ExecutionPageData }) {
   const save = async (): Promise<void> => {
     downloadFile(
@@ -66,7 +71,7 @@ async function clonePageWithData(data: ExecutionPageData): Promise<string> {
   return `<!doctype html>${page.outerHTML}\n`;
 }
 
-/** Encodes text as an embedded block: raw deflate, then base64. */
+/** Compresses text with raw deflate and encodes it as base64, for embedding in the page. */
 async function encodeBlock(text: string): Promise<string> {
   const stream = new Blob([text]).stream().pipeThrough(new CompressionStream("deflate-raw"));
   const bytes = new Uint8Array(await new Response(stream).arrayBuffer());

@@ -1,4 +1,7 @@
-/** Renders the page on which users open logs and traces. Files are processed locally and never uploaded. */
+/**
+ * Renders the page on which users open logs and traces. Files are processed locally and never
+ * uploaded.
+ */
 
 import { useEffect, useState } from "preact/hooks";
 
@@ -9,7 +12,10 @@ import type { PageHeaderData, ExecutionPageData } from "./page-data.ts";
 import { ExecutionViewer } from "./execution-viewer.tsx";
 import { SaveReportButton } from "./export-buttons.tsx";
 
-/** The data embedded in a page: an execution to show, or the file picker with its example log. */
+/**
+ * The data that is embedded in a page. It is either an execution to display, or the example log
+ * that the file picker offers.
+ */
 export type EmbeddedPageData = ExecutionPageData | FileDropData;
 interface FileDropData {
   readonly kind: "open";
@@ -211,7 +217,10 @@ async function listFiles(entry: FileSystemEntry): Promise<readonly FileWithRelat
   return (await Promise.all(children.map(listFiles))).flat();
 }
 
-/** A message from the file reader. It reports progress, from 0 to 1, and then sends the result. */
+/**
+ * A message from the worker that reads the files. The worker sends progress updates, with a
+ * fraction from 0 to 1, followed by the result.
+ */
 export type FileReaderWorkerMessage =
   | { readonly kind: "progress"; readonly fraction: number }
   | { readonly kind: "read"; readonly result: Result<ExecutionPageData> };

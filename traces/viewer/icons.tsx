@@ -1,4 +1,4 @@
-/** Defines the event icons, the term colours and the legend that explains them. */
+/** Defines the event icons, the term colors and the legend that explains them. */
 
 import type { ComponentChildren } from "preact";
 
@@ -8,8 +8,8 @@ import { DefinitionList } from "./page-helpers.tsx";
 interface Icon {
   readonly label: string;
   /**
-   * An SVG path centred on (0, 0), about 16 px wide. The shapes let readers tell events apart without
-   * relying on colour.
+   * An SVG path that is centered on (0, 0) and about 16 px wide. Icons differ in shape so that
+   * events can be distinguished without relying on color.
    */
   readonly path: string;
   readonly tone: "good" | "bad" | "plain";
@@ -20,7 +20,7 @@ const [triangle, diamond] = ["M0 -9L9 8H-9Z", "M0 -9L9 0L0 9L-9 0Z"];
 const star = "M0 -9L2.6 -3.2L9 -2.6L4.2 1.6L5.7 8L0 4.6L-5.7 8L-4.2 1.6L-9 -2.6L-2.6 -3.2Z";
 const cross = "M-8 -5L-5 -8L0 -3L5 -8L8 -5L3 0L8 5L5 8L0 3L-5 8L-8 5L-3 0Z";
 
-/** Icons in descending order of importance. */
+/** The icon for each kind of event, in descending order of importance. */
 const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
   violated: { label: "violation", path: triangle, tone: "bad" },
   panicked: { label: "panic", path: triangle, tone: "bad" },
@@ -42,7 +42,10 @@ const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
 /** The kinds of event that have an icon, most important first. */
 export const eventKindsWithIcons = Object.keys(icons) as TimelineEventKind[];
 
-/** Returns the distinct kinds among these events that have an icon, most important first. */
+/**
+ * Returns the kinds of event that occur in `events` and have an icon, most important first and
+ * without duplicates.
+ */
 export const selectIconsForEvents = (
   events: readonly TimelineEvent[],
 ): readonly TimelineEventKind[] =>
@@ -61,6 +64,7 @@ export function EventIconShape({ kind, x, y }: { kind: TimelineEventKind; x: num
   );
 }
 
+/** Draws an icon as a standalone SVG element. */
 export function EventIcon({ kind }: { kind: TimelineEventKind }) {
   return (
     <svg viewBox="-12 -12 24 24" width="16" height="16" aria-hidden="true">
@@ -80,8 +84,8 @@ export function EventBadge({ kind }: { kind: TimelineEventKind }) {
 }
 
 /**
- * Terms cycle through these colours. A test checks that consecutive colours can be told apart with
- * each type of colour blindness.
+ * The colors that are assigned to terms in rotation. A test checks that consecutive colors remain
+ * distinguishable with each type of color blindness.
  */
 export const termColours = [
   "#0072b2",
@@ -92,9 +96,13 @@ export const termColours = [
   "#56b4e9",
 ] as const;
 
-/** The opacity of a non-leader's band, in percent. */
+/**
+ * The opacity, in percent, of the colored band that shows the term of a member that is not the
+ * leader.
+ */
 export const followerBandOpacityPercent = 55;
 
+/** Returns the CSS class that gives an element the color of a term. */
 export const termCssClassOf = (term: number | null | undefined): string =>
   term == null ? "term-none" : `term-${term % termColours.length}`;
 
@@ -108,7 +116,7 @@ export const buildTermColourCss = (): string =>
     )
     .join("");
 
-/** Shows a term number, or `children`, in the colour of the term. */
+/** Shows a term number, or `children`, in the color of the term. */
 export function TermBadge({
   term,
   children,

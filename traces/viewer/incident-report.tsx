@@ -1,6 +1,7 @@
 /**
- * Renders the front page of the incident report, with the cause, timelines, verdicts and bounds. The
- * page works without JavaScript.
+ * Renders the front page of the report that `quorate incident` writes. It shows the root cause, the
+ * model checking results with their bounds, and timelines of the outage. The page works without
+ * JavaScript.
  */
 
 import type { Explanation } from "../schema/explanation.ts";
@@ -16,20 +17,28 @@ import { EventIcon, iconLabelOf } from "./icons.tsx";
 import { roundUpToNiceNumber, formatStepTime } from "./time-scale.ts";
 import type { TimeAxisLabel } from "./time-scale.ts";
 
-/** The content of the report. The caller computes every verdict; the page only presents them. */
+/**
+ * The content of the report. The caller computes all verdicts, and this module only renders them.
+ */
 export interface IncidentReport {
   readonly title: string;
   readonly history: LogHistory;
   readonly explanation: Explanation;
   /** The root cause in one sentence. */
   readonly causeSummary: string;
-  /** The phases of the outage, in order. `time` is a timestamp or range from the log, or "". */
+  /**
+   * The phases of the outage, in order. `time` is a timestamp or time range from the log, or "" if
+   * the phase has none.
+   */
   readonly cause: readonly { readonly time: string; readonly text: string }[];
   /** A sentence that states how much of the log the model reproduces. */
   readonly reproduction: string;
   readonly fix: string;
   readonly verdicts: VerdictTableData;
-  /** The bounds of the verdicts, and what was not checked, with the command that would check it. */
+  /**
+   * Notes on the bounds within which the verdicts hold, and on what was not checked. `command` is
+   * an example of how to run the omitted check.
+   */
   readonly bounds: readonly {
     readonly label: string;
     readonly text: string;
@@ -52,12 +61,15 @@ export interface VerdictTableData {
 
 export interface VerdictCellData {
   readonly text: string;
-  /** The status is absent for a measurement, which neither passes nor fails. */
+  /**
+   * Whether the check passed. The status is absent if the cell contains a measurement rather than a
+   * verdict.
+   */
   readonly status?: "pass" | "fail" | "unknown";
 }
 
 export interface IncidentReportTrace {
-  /** The stem of the files NAME.html and NAME.trace.json. */
+  /** The base name of the trace's files, NAME.html and NAME.trace.json. */
   readonly name: string;
   readonly title: string;
   readonly trace: Trace;
@@ -153,18 +165,21 @@ const Links = ({ links }: { readonly links: readonly PageLink[] }) => (
   </span>
 );
 
-/** One timeline of the comparison. */
+/** One of the timelines that the front page draws on a shared time axis. */
 interface Track {
   readonly title: string;
   readonly timeline: ExecutionTimeline;
   /** The step at which the outage starts. Earlier events are not counted. */
   readonly firstStep: number;
-  /** The time, on the timeline's own clock, that corresponds to 0 on the shared axis. */
+  /** The time in this timeline that corresponds to 0 on the shared axis. */
   readonly originMs: number;
   readonly links: readonly PageLink[];
 }
 
-/** Builds the tracks. Time 0 is the start of the outage in the log, and the initial state in a trace. */
+/**
+ * Builds a track for the log and for each trace that is drawn. For the log, time 0 is the start of
+ * the outage. For a trace, it is the initial state.
+ */
 function buildTracks({
   history,
   explanation,
@@ -208,7 +223,7 @@ function TimelineComparison({ report }: { readonly report: IncidentReport }) {
     ({ timeline, originMs }) => (timeline.steps.at(-1)?.timeMs ?? originMs) - originMs,
   );
   const longestMs = Math.max(1000, ...lengthsMs);
-  // The margins show the state before the outage and after the last election.
+  // Leave margins, so that the states before the outage and after the last election are visible.
   const positionOf = (ms: number): number => 0.03 + (0.9 * ms) / longestMs;
   const labels: TimeAxisLabel[] = [];
   for (let ms = 0; positionOf(ms) < 0.98; ms += roundUpToNiceNumber(longestMs / 7.5)) {

@@ -5,7 +5,7 @@ interface Point {
   readonly y: number;
 }
 
-/** A rectangle, given by its centre. */
+/** A rectangle whose center is at (`x`, `y`). */
 export interface BoundingBox extends Point {
   readonly width: number;
   readonly height: number;
@@ -13,13 +13,16 @@ export interface BoundingBox extends Point {
 
 export interface DiagramLabel {
   readonly text: string;
-  /** CSS classes. */
+  /** The space-separated CSS classes of the label. */
   readonly className: string;
-  /** The possible positions of the label's centre, in order of preference. */
+  /** The possible positions of the label's center, in order of preference. */
   readonly candidates: readonly Point[];
 }
 
-/** These sizes are upper bounds for the 10 px monospace font of `.label` in page.css. */
+/**
+ * Upper bounds on the size of a character in the 10 px monospace font that page.css uses for
+ * labels.
+ */
 const characterWidth = 6.2;
 const lineHeight = 14;
 

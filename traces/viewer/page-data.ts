@@ -39,7 +39,10 @@ export interface PageLink {
   readonly href: string;
 }
 
-/** Builds the page data for logs: their diagnosis and their steps. */
+/**
+ * Builds the data for a page that shows logs. It contains the diagnosis and the steps that were
+ * reconstructed from the logs.
+ */
 export function buildLogPageData(
   history: LogHistory,
   explanation: Explanation,
@@ -56,7 +59,10 @@ export function buildLogPageData(
 const maxLines = 10_000;
 const contextLines = 20;
 
-/** Selects all lines or, if there are too many, those around the earliest election events. */
+/**
+ * Returns the log lines to include in the report. If there are more than `maxLines`, only the lines
+ * around the earliest election events are kept.
+ */
 function selectLines({ order: { all }, electionEvents }: LogAnalysis): readonly HistoryEvent[] {
   if (all.length <= maxLines) return all;
   const shown = new Set<HistoryEvent>();
@@ -69,7 +75,7 @@ function selectLines({ order: { all }, electionEvents }: LogAnalysis): readonly 
 
 /**
  * Returns the index of the step that contains a log line. If the timeline omits that line, the
- * nearest earlier line of the same file is used, and if there is none, the result is 0.
+ * nearest earlier line of the same file is used instead. Returns 0 if there is no such line.
  */
 export function findStepForLogLine(
   { steps }: ExecutionTimeline,
@@ -95,6 +101,7 @@ export interface PageHeaderData {
   readonly links?: readonly PageLink[];
 }
 
+/** Returns the title and summary that are shown at the top of the page. */
 export const buildPageHeader = (data: ExecutionPageData): PageHeaderData =>
   data.kind === "trace"
     ? buildTraceHeader(data.trace, data.options)

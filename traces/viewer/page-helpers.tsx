@@ -1,4 +1,7 @@
-/** Provides the page layout and the helpers for embedded data, the URL, the keyboard and the viewport. */
+/**
+ * Provides the page layout and the helpers for embedded data, the URL, the keyboard and the
+ * viewport.
+ */
 
 import type { ComponentChildren, ComponentProps } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -7,7 +10,7 @@ import { escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageHeaderData } from "./page-data.ts";
 
 interface PageLayoutProps extends PageHeaderData {
-  /** Buttons beside the title. */
+  /** The buttons to show next to the title. */
   readonly tools?: ComponentChildren;
   readonly children: ComponentChildren;
   /** If true, the page fills the window and its panes scroll separately. */
@@ -71,7 +74,10 @@ export const DefinitionList = ({
   </dl>
 );
 
-/** Decompresses the embedded block with this element ID, or returns null if there is none. */
+/**
+ * Returns the decompressed text of the element with the given ID, or null if the page has no such
+ * element.
+ */
 export async function readTextEmbeddedInPage(id: string): Promise<string | null> {
   const block = document.getElementById(id)?.textContent ?? null;
   if (block === null) return null;
@@ -80,6 +86,7 @@ export async function readTextEmbeddedInPage(id: string): Promise<string | null>
   return await new Response(stream).text();
 }
 
+/** The name of a worker script. "engine" runs the model, and "reader" parses opened files. */
 export type EmbeddedWorkerName = "engine" | "reader";
 
 /** Starts a web worker from a script that is embedded in the page. */
@@ -94,6 +101,7 @@ export async function startEmbeddedWorker(name: EmbeddedWorkerName): Promise<Wor
 
 /** Converts a step index to the 1-based number used in text and URLs. */
 export const toOneBasedStepNumber = (index: number): number => index + 1;
+/** Returns the URL fragment that selects a step, such as "#step=1" for index 0. */
 export const formatStepUrlHash = (index: number): string => `#step=${toOneBasedStepNumber(index)}`;
 
 /** Returns the index of the step in the URL fragment, or null if there is none. */
@@ -102,7 +110,10 @@ export const readStepFromUrl = (): number | null => {
   return digits === undefined ? null : Number(digits) - 1;
 };
 
-/** Keeps the selected step, initially `first`, in sync with the URL fragment. */
+/**
+ * Returns the index of the selected step and a setter, and keeps the selection in sync with the URL
+ * fragment. The selection defaults to `first`.
+ */
 export function useStepInUrl(
   count: number,
   first: number,
@@ -122,7 +133,10 @@ export function useStepInUrl(
   return [clamp(step), select];
 }
 
-/** Binds actions to `KeyboardEvent.key` values. They are disabled while an input has the focus. */
+/**
+ * Binds actions to `KeyboardEvent.key` values. The shortcuts are disabled while an input element
+ * has focus.
+ */
 export function useKeyboardShortcuts(actions: Readonly<Record<string, () => void>>): void {
   const latest = useRef(actions);
   latest.current = actions;

@@ -66,7 +66,9 @@ export async function writeIncidentReport(
   return writeFileAtomic(folder, "index.html", await renderDocument(report.title, body, "", []));
 }
 
-/** Renders quorate.html, which opens logs and traces locally and offers `example` as a demo. */
+/**
+ * Renders quorate.html, which opens logs and traces locally and offers `example` as a sample log.
+ */
 export const renderFileDropPage = (example: {
   readonly name: string;
   readonly text: string;
@@ -102,7 +104,7 @@ const embedBlock = (id: string, text: string): string =>
 
 async function renderDocument(
   title: string,
-  /** Trusted HTML. */
+  /** The HTML of the page body. It is inserted without escaping, so it must be trusted. */
   body: string,
   script: string,
   blocks: readonly string[],
@@ -217,7 +219,10 @@ const root = join(viewerDirectory, "../..");
 
 const bundleCache = new Map<BundleName, Promise<string>>();
 
-/** Returns a bundle. The published package has prebuilt bundles; a checkout builds them on first use. */
+/**
+ * Returns the code of a bundle. The published package contains prebuilt bundles. In a source
+ * checkout, each bundle is built on first use.
+ */
 function loadBundle(name: BundleName): Promise<string> {
   const prebuilt = join(viewerDirectory, "bundles", `${name}.txt`);
   const bundle =

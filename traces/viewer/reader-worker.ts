@@ -1,4 +1,7 @@
-/** This web worker reads dropped files. It parses a single trace, or parses and diagnoses logs. */
+/**
+ * Implements the web worker that reads the files that the user opens. A single trace file is parsed
+ * as a trace. Any other input is parsed and diagnosed as logs.
+ */
 
 import { sumBy } from "es-toolkit";
 
@@ -48,7 +51,8 @@ const isTrace = async (file: File): Promise<boolean> =>
   /^\s*\{\s*"format":\s*"quorate-trace"/.test(await file.slice(0, 200).text());
 
 /**
- * Parses a trace. The page has no schema validator, so it accepts any trace that it can display.
+ * Parses a trace file. The schema validator is not bundled into the page, so a trace is accepted if
+ * a timeline can be built from it.
  */
 async function parseTrace({
   name,

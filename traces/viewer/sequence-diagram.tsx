@@ -1,5 +1,6 @@
 /**
- * Draws the sequence diagram beside the step list, with one lane per member and one arrow per message.
+ * Draws the sequence diagram beside the step list, with one lane per member and one arrow per
+ * message.
  */
 
 import { isJsonEqual } from "../util/json-diff.ts";
@@ -14,13 +15,14 @@ import { EventIconShape, selectIconsForEvents, termCssClassOf } from "./icons.ts
 export interface DiagramGeometry {
   /** The space left of the lanes, for time labels and the cycle bracket. */
   readonly gutter: number;
-  /** The distance between the centres of adjacent lanes. */
+  /** The distance between the centers of adjacent lanes. */
   readonly lane: number;
-  /** The width of the coloured band in each lane. */
+  /** The width of the colored band in each lane. */
   readonly band: number;
   readonly isNarrow: boolean;
 }
 
+/** Returns the dimensions of a diagram with one lane for each of `members` members. */
 export function computeDiagramGeometry(isNarrow: boolean, members: number): DiagramGeometry {
   const availableWidth = isNarrow ? 180 : 520;
   const lane = Math.max(28, Math.min(isNarrow ? 60 : 124, availableWidth / Math.max(1, members)));
@@ -34,7 +36,7 @@ interface DrawingProps {
   readonly timeline: ExecutionTimeline;
   readonly lanes: readonly SequenceDiagramLane[];
   readonly geometry: DiagramGeometry;
-  /** The steps to draw: `from` inclusive, `to` exclusive. */
+  /** The range of steps to draw. `from` is inclusive and `to` is exclusive. */
   readonly from: number;
   readonly to: number;
   readonly selected: number;
@@ -51,7 +53,8 @@ export function SequenceDiagram(props: DrawingProps) {
   const arrows = timeline.arrows
     .filter(({ sendStep, endStep }) => sendStep < to && (endStep ?? sendStep) >= from)
     .flatMap((arrow) => routeArrow(arrow, props) ?? []);
-  // The row beside the diagram lists all events of a step; the lane shows the most important one.
+  // Draw an icon only for the most important event of each step. The step list next to the diagram
+  // describes the others.
   const icons = timeline.steps.slice(from, to).flatMap(({ index: step, member, events }) => {
     const [kind] = selectIconsForEvents(events);
     const lane = lanes.findIndex(({ name }) => name === member);
@@ -109,7 +112,7 @@ const stripes = {
   patternTransform: "rotate(45)",
 } as const;
 
-/** Draws a labelled horizontal line wherever the time changes. */
+/** Draws a labeled horizontal line wherever the time changes. */
 function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
   const { gutter, isNarrow } = geometry;
   return times.map(({ index, label }) => (
@@ -124,6 +127,7 @@ function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
   ));
 }
 
+/** Returns the x coordinate of the center of the lane with the given index, in pixels. */
 export const computeLaneCentreX = ({ gutter, lane }: DiagramGeometry, index: number): number =>
   gutter + lane * (index + 0.5);
 
@@ -148,7 +152,9 @@ function Cycle({ timeline: { loop }, geometry, y, from, to }: DrawingProps) {
 
 type LaneShapeProps<Value> = DrawingProps & { readonly span: StepSpan<Value>; readonly x: number };
 
-/** Draws a section of a lane. Its colour shows the term and its fill shows the role. */
+/**
+ * Draws a section of a lane. Its color indicates the term, and its fill pattern indicates the role.
+ */
 function BandShape({
   span: { from, to, value },
   x,
@@ -173,7 +179,7 @@ function BandShape({
   );
 }
 
-/** Draws a line beside a lane while the member knows a leader. */
+/** Draws a vertical line next to a lane for a span of steps in which the member has a leader. */
 function LeadShape({ span: { from, to, value }, x, geometry, y }: LaneShapeProps<KnownLeader>) {
   const { isFalse, hasLease } = value;
   const [top, bottom] = [y(from) + 1, y(to) - 1];
@@ -257,8 +263,8 @@ function labelTerms({ lanes, geometry, y }: DrawingProps): readonly DiagramLabel
 }
 
 /**
- * Creates a label for each selected or non-routine message, selected ones first. Positions are tried
- * from the receiver's end, where the arrows of a broadcast are furthest apart.
+ * Creates a label for each selected or non-routine message, selected ones first. Positions are
+ * tried from the receiver's end, where the arrows of a broadcast are furthest apart.
  */
 function labelArrows(
   routes: readonly ArrowRoute[],
@@ -271,7 +277,7 @@ function labelArrows(
     .toSorted((a, b) => Number(b.isSelected) - Number(a.isSelected))
     .map(({ arrow, x1, y1, x2, y2 }) => {
       const width = Math.abs(x2 - x1);
-      // A label would hide a short arrow, so it is placed above the arrow instead.
+      // Place the label above a short arrow, because it would otherwise hide the arrow.
       const lift = Math.hypot(width, y2 - y1) < 70 ? 12 : 0;
       const gapCentres: number[] = [];
       for (let offset = (lane - band) / 2; offset < width; offset += lane)
@@ -296,7 +302,10 @@ interface SequenceDiagramLane {
   readonly leads: readonly StepSpan<KnownLeader>[];
 }
 
-/** A value that holds from step `from` (-1 for the initial state) until step `to` changes it. */
+/**
+ * A range of steps in which a value is constant. The value is set by step `from` and changed by
+ * step `to`. `from` is -1 if the value comes from the initial state.
+ */
 interface StepSpan<Value> {
   readonly from: number;
   readonly to: number;
@@ -319,7 +328,10 @@ interface KnownLeader {
   readonly hasLease: boolean;
 }
 
-/** Computes, for each member, the spans of steps in which its role and its known leader are constant. */
+/**
+ * Computes, for each member, the spans of steps in which its role and its known leader are
+ * constant.
+ */
 export const buildSequenceDiagramLanes = (
   timeline: ExecutionTimeline,
 ): readonly SequenceDiagramLane[] =>
@@ -343,12 +355,7 @@ export const buildSequenceDiagramLanes = (
     };
   });
 
-function bandOf({
-  term,
-  role,
-  up = true,
-  isolated: isolated = false,
-}: PartialMemberState): RoleBand {
+function bandOf({ term, role, up = true, isolated = false }: PartialMemberState): RoleBand {
   return { term: term ?? null, role: role ?? null, isUp: up, isCut: isolated };
 }
 

@@ -26,7 +26,10 @@ import { EventBadge, TermBadge, selectIconsForEvents } from "./icons.tsx";
 interface StepListRow extends StepRangeSummary {
   readonly icons: readonly TimelineEventKind[];
   readonly location: LogLineLocation | null;
-  /** The length of the idle period before this row of a log, or 0 if there was none. */
+  /**
+   * The length of the idle period that precedes this row, or 0 if there was none. It is always 0
+   * for a trace.
+   */
   readonly idleMs: number;
 }
 
@@ -71,7 +74,10 @@ interface StepListProps {
   readonly onSelect: (index: number) => void;
 }
 
-/** The page size of the list. Rendering more rows at once makes navigation slow. */
+/**
+ * The number of rows per page. The list is paginated because rendering more rows makes navigation
+ * slow.
+ */
 const maxRows = 200;
 
 /** Shows the page of rows that contains the selected step, aligned with the sequence diagram. */
@@ -140,8 +146,8 @@ export function StepListView({
 }
 
 /**
- * Scrolls to a row. Until the URL names a step, only the list scrolls and not the page, so that the
- * summary stays visible.
+ * Scrolls a row into view. If the URL does not select a step yet, only the list is scrolled, so
+ * that the summary at the top of the page stays visible.
  */
 function scrollToRow(row: Element | null): void {
   const steps = row?.closest(".timeline");
@@ -192,14 +198,20 @@ function useStepPositions(
 
 /** The distance from a row's edges to its first and last step, in pixels. */
 const inset = 13;
-/** The vertical space per step, and the limits on the space that a row reserves, in pixels. */
+/**
+ * The height that a row reserves for each of its steps, and the maximum reserved heights, in
+ * pixels.
+ */
 const stepHeight = 22;
 const maxRowHeight = 340;
 const maxRoutineRowHeight = 64;
 
 type ItemProps = Pick<StepListProps, "selected" | "matches" | "onSelect"> & {
   readonly row: StepListRow;
-  /** The time label, if the diagram is too narrow to show it; otherwise "". */
+  /**
+   * The time label to show in the row. It is "" unless the diagram is too narrow to show times
+   * itself.
+   */
   readonly time: string;
 };
 
@@ -251,7 +263,9 @@ interface LaneHeadersProps {
   readonly selected: number;
 }
 
-/** Shows the member of each lane, with its term at the selected step. */
+/**
+ * Renders the header of each lane, which shows the member's name and its term at the selected step.
+ */
 function LaneHeaders({ timeline, geometry, selected }: LaneHeadersProps) {
   const states = timeline.steps[selected]?.after ?? timeline.initial;
   return (

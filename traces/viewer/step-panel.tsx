@@ -1,4 +1,6 @@
-/** Renders the side panel's tabs for the details of a step and for the summary of a trace. */
+/**
+ * Renders two tabs of the side panel: the details of the selected step, and the summary of a trace.
+ */
 
 import type { Trace } from "../schema/documents.ts";
 import { formatCountWithNoun } from "../util/format.ts";
@@ -24,7 +26,10 @@ interface StepProps {
   readonly lastStep: number;
 }
 
-/** The maximum number of steps described at once. The "Every step" mode shows the others. */
+/**
+ * The maximum number of steps that the panel describes. The remaining steps can be selected
+ * individually in the "Every step" mode.
+ */
 const maxDescribedSteps = 40;
 
 /** Shows the log lines and messages of a range of steps, and the resulting state. */
@@ -254,7 +259,10 @@ function StateRows({ timeline, before, after, rows }: StateRowsProps) {
   );
 }
 
-/** Summarizes a trace: its events, initial state, model configuration and replay command. */
+/**
+ * Renders the Summary tab of a trace, with its event counts, initial state, model configuration and
+ * replay command.
+ */
 export function TraceSummaryPanel({
   trace,
   timeline,

@@ -18,18 +18,23 @@ export interface TimeAxisLabel {
   readonly label: string;
 }
 
+/** An idle period that is drawn compressed, between the axis positions `from` and `to`. */
 export interface TimeAxisBreak {
   readonly from: number;
   readonly to: number;
   readonly durationMs: number;
 }
 
-/** Space at each end of the axis, so that the initial and final states are visible. */
+/**
+ * The fraction of the axis that is reserved at each end, so that the initial and final states are
+ * visible.
+ */
 const margin = 0.035;
 
 /**
- * Builds a linear time axis with at most about `maxLabels` labels at round times. Idle periods become
- * axis breaks. If no time passes (untimed traces, logs without timestamps), the axis counts steps.
+ * Builds a linear time axis with up to roughly `maxLabels` labels at regular intervals. Long idle
+ * periods are compressed into axis breaks. If the steps have no times, as in logs without
+ * timestamps, the axis shows step numbers instead.
  */
 export function createTimeScale(timeline: ExecutionTimeline, maxLabels: number): TimeScale {
   const steps = timeline.steps;
@@ -52,7 +57,8 @@ export function createTimeScale(timeline: ExecutionTimeline, maxLabels: number):
   let position = margin;
   for (const gapMs of gapsMs) {
     if (isIdle(gapMs)) {
-      // The break covers the middle of the gap, which leaves the state on either side visible.
+      // Draw the break over the middle of the gap only, so that the state on either side remains
+      // visible.
       const width = allBreaksWidth / breakCount;
       breaks.push({
         from: position + 0.15 * width,
@@ -128,8 +134,8 @@ function formatTime({ tickMs }: ExecutionTimeline, ms: number): string {
 /**
  * Returns the time label of a step, or "" if it has none.
  *
- * A step from a log is labelled only if its own timestamp agrees with the skew-corrected time. Every
- * label can therefore be found in the log, and labels never run backwards.
+ * A step from a log is labeled only if its original timestamp agrees with its time after clock skew
+ * correction. This ensures that every label appears in the log and that the labels never decrease.
  */
 export function formatStepTime(timeline: ExecutionTimeline, index: number): string {
   const step = timeline.steps[index];

@@ -16,7 +16,7 @@ function isBlocked(members: MemberStatesByName, from: string, to: string): boole
   );
 }
 
-/** Draws the members and their links, or nothing if every link works. */
+/** Draws the members and the links between them. Renders nothing if no link is broken. */
 export function NetworkTopologyDiagram({
   title,
   members,
