@@ -1,4 +1,7 @@
-/** Adapts the cluster model to `RecordableClusterModel` without using the checker's own adapter. */
+/**
+ * Adapts the cluster model to `RecordableClusterModel`, so that trace recording and replay can be
+ * tested independently of the checker.
+ */
 
 import { createHash } from "node:crypto";
 

@@ -36,7 +36,10 @@ const createMachine = ({
     ),
   );
 
-/** Records the walk in which `choices` select among the enabled steps. */
+/**
+ * Records an execution in which each element of `choices` selects one of the enabled steps. If
+ * `deliverFirst` is set, message deliveries take priority over other steps.
+ */
 function recordWalk(setup: Setup, choices: readonly number[], deliverFirst: boolean): Trace {
   const machine = createMachine(setup);
   const path: RecordableClusterStep[] = [];
@@ -104,12 +107,12 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
   );
 });
 
-/** Always taking the first enabled step makes the execution deterministic. */
+/** Choices that always select the first enabled step, so that the execution is deterministic. */
 const firstChoices = new Array<number>(60).fill(0);
 const withoutPor: SearchConfig = overrideSearchConfig(defaultSearchConfig, { por: false });
 const rejoin = recordWalk(createSetup("etcd-3.1.4", "rejoin", withoutPor), firstChoices, true);
 
-test("the Markdown narrative of a rejoin matches its golden file", () => {
+test("the Markdown export of a rejoin trace matches its golden file", () => {
   assertMatchesGolden("rejoin-walk.md", formatTraceAsMarkdown(rejoin));
 });
 

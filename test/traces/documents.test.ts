@@ -16,7 +16,7 @@ import type { QuorateDocument } from "../../traces/schema/read.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
 
 const count = fc.maxSafeNat();
-/** "__proto__" is excluded because the parser rejects it as a key. */
+/** Generates names. It excludes "__proto__", which the parser rejects as a key. */
 const name = fc.stringMatching(/^[\w.+: -]{1,20}$/).filter((text) => text !== "__proto__");
 const verdict = fc.constantFrom("holds", "violated", "unknown");
 const worst = fc.oneof(count, fc.constant("unbounded"));
@@ -196,6 +196,6 @@ function assertRoundTrip(arbitrary: fc.Arbitrary<QuorateDocument>): void {
   fc.assert(roundTrips);
 }
 
-test("random reports, comparisons, odds and variant files round-trip", () => {
+test("randomly generated documents are unchanged after serializing and parsing", () => {
   for (const document of [report, comparison, odds, variantFile]) assertRoundTrip(document);
 });

@@ -15,7 +15,7 @@ test("prefixes each exported log line with its tick and member", () => {
   for (const line of log.trimEnd().split("\n")) assert.match(line, /^tick \d+ [\w-]+: \S/);
 });
 
-test("separates the prefix and the cycle in the narrative of a lasso", () => {
+test("exports the prefix and the cycle of a lasso as separate Markdown sections", () => {
   assertMatchesGolden("toy-lasso.md", formatTraceAsMarkdown(toyLassoTrace));
 });
 
@@ -42,7 +42,7 @@ test("describes a lost message", () => {
   );
 });
 
-test("assigns every step to one summary and every log line to an event", () => {
+test("includes every step in exactly one summary, and no log lines in routine summaries", () => {
   const { steps } = buildTraceTimeline(toyLassoTrace);
   const summaries = summarizeTimeline(buildTraceTimeline(toyLassoTrace));
   const covered = summaries.flatMap(({ firstStep, lastStep }) =>

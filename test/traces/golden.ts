@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
+/** Asserts that `text` equals the content of the file `name` in test/golden. */
 export function assertMatchesGolden(name: string, text: string): void {
   const path = fileURLToPath(new URL(`../golden/${name}`, import.meta.url));
   if (process.env["UPDATE"] === "1") writeFileSync(path, text);

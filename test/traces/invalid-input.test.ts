@@ -40,7 +40,7 @@ test("parses a valid variant file", () => {
   assert.deepEqual(parsed, { ok: true, value: { ...variant, description: "…", rules } });
 });
 
-test("a schema error gives the location, the problem and the expected value", () => {
+test("reports the location and the expected value when schema validation fails", () => {
   const cases: readonly (readonly [object, string])[] = [
     [{ rules: { prevote: true } }, 'rules: unknown field "prevote"; did you mean "preVote"?'],
     [{ rules: { preVote: "yes" } }, 'rules.preVote: expected a boolean, got "yes".'],
@@ -107,7 +107,7 @@ test("rejects a key named __proto__ at any depth", () => {
   assert.equal(Object.hasOwn(Object.prototype, "x"), false);
 });
 
-test("returns errors for out-of-range numbers, wrong types and deep nesting without throwing", () => {
+test("returns an error instead of throwing for invalid numbers and deeply nested input", () => {
   const text = serializeDocument(toyLassoTrace);
   for (const number of ["1e999", "-1", "1.5", "9007199254740993", "null", '"7"', "[]"]) {
     const error = errorOf(

@@ -65,8 +65,8 @@ function perturb(value: Json): Json {
 }
 
 /**
- * Selects the fields that a replay recomputes. The steps of the cycle are skipped to save time,
- * because they have the same structure as those of the prefix.
+ * Returns true for the path of a field that a replay recomputes. The steps of the cycle are skipped
+ * to save time, because they have the same structure as those of the prefix.
  */
 const isRecomputed = ([first, position]: Path): boolean =>
   ["members", "initial", "loop"].includes(String(first)) ||
@@ -106,7 +106,7 @@ test("rejects a lasso in which any recomputed field was edited", () => {
   }
 });
 
-test("a mismatch reports the step, the field, and the recorded and computed values", () => {
+test("reports the path of a mismatch with the recorded and computed values", () => {
   const original = toJson(toyLassoTrace);
   const position: Path = ["steps", 6];
   const term: Path = [...position, "changes", "members", "mn-0", "term"];
@@ -158,7 +158,7 @@ test("reports how a disabled action differs from the closest enabled one", () =>
   );
 });
 
-test("rejects a lasso whose cycle does not close, or in whose cycle a member never ticks", () => {
+test("rejects a lasso if its cycle does not return to an equivalent state or a member never ticks", () => {
   const early = recordTrace(toyLassoHeader, toyMachine, toyLassoPath, 1);
   const unclosed = replayTraceSteps(early, toyMachine);
   assert.ok(!unclosed.ok);

@@ -115,7 +115,8 @@ interface NodeResult {
 }
 
 /**
- * Returns the member's tick, which is enabled only if no other member's clock is behind its own.
+ * Returns the member's tick step, or an empty array if its clock is already ahead of another
+ * member's clock.
  */
 function listTicks(
   state: RecordableClusterState,

@@ -1,4 +1,7 @@
-/** Records traces of the toy machine: its election cycle as a lasso, and arbitrary walks. */
+/**
+ * Records traces of the state machine in toy-machine.ts. It provides a lasso of the machine's
+ * election cycle, and helpers that record other executions.
+ */
 
 import { defaultSearchConfig } from "../../model/cluster/config.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
@@ -31,7 +34,10 @@ const toyHeader: TraceHeader = {
   reason: "An arbitrary execution.",
 };
 
-/** Takes up to `steps` steps. `choose` returns an index among the `count` enabled steps. */
+/**
+ * Runs the toy machine for up to `steps` steps and returns the path. At each step, `choose` returns
+ * the index of one of the `count` enabled steps.
+ */
 export function walkToyMachine(
   steps: number,
   choose: (count: number, stepIndex: number) => number,
@@ -51,14 +57,17 @@ export function walkToyMachine(
 export const recordToyWalk = (path: readonly RecordableClusterStep[]): Trace =>
   recordTrace(toyHeader, toyMachine, path);
 
-/** A round has 3 ticks per member until the campaign, 4 deliveries, and 2 more ticks per member. */
-const stepsPerRound = 3 * 3 + 4 + 2 * 3;
+/**
+ * The number of steps in one term. Each member ticks 3 times before the campaign, 4 messages are
+ * delivered, and each member ticks twice more before the leader steps down.
+ */
+const stepsPerTerm = 3 * 3 + 4 + 2 * 3;
 
 /**
- * The path that always takes the first enabled step. Its prefix is one round long, because no
- * member has voted in the initial state.
+ * The path that always takes the first enabled step. The cycle starts after the first term, because
+ * the initial state, in which no member has voted, never recurs.
  */
-export const toyLassoPath = walkToyMachine(3 * stepsPerRound, () => 0);
+export const toyLassoPath = walkToyMachine(3 * stepsPerTerm, () => 0);
 export const toyLassoHeader: TraceHeader = {
   ...toyHeader,
   kind: "lasso",
@@ -69,5 +78,5 @@ export const toyLassoTrace: Trace = recordTrace(
   toyLassoHeader,
   toyMachine,
   toyLassoPath,
-  stepsPerRound,
+  stepsPerTerm,
 );

@@ -1,5 +1,6 @@
 /**
- * Tests that advice from incomplete logs never risks data, and never wrongly rules out data loss.
+ * Tests that `explain` gives safe advice when the logs are incomplete. It must not recommend
+ * deleting data without a backup, and it must not rule out data loss without evidence.
  */
 
 import assert from "node:assert/strict";
@@ -12,7 +13,7 @@ import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 import { seededFastCheckOptions } from "../../support/seeded.ts";
 
-/** The log files of each golden case, without the expected output. */
+/** The input log files of each test case in the golden files (see golden.test.ts). */
 const cases = ["field.txt", "forum.txt", "hashicorp.txt"]
   .map((name) => readFileSync(new URL(name, import.meta.url), "utf8"))
   .join("\n")
@@ -41,7 +42,7 @@ const log = fc.constantFrom(...cases.flat()).chain(({ name, lines }) =>
     .tuple(fc.subarray(lines), fc.option(fc.constantFrom(...dataErrorLines)), fc.nat({ max: 20 }))
     .map(([kept, dataError, i]) => {
       const text = kept.toSpliced(i, 0, dataError ?? "").join("\n");
-      return { name, trouble: dataError, text };
+      return { name, dataError, text };
     }),
 );
 const logs = fc.array(log, { minLength: 1, maxLength: 4 });
@@ -57,7 +58,7 @@ const safeguardPattern =
 /** Matches a line that shows the last entry of a member's Raft log. */
 const lastEntryPattern = /(?:\b[0-9a-f]{16} \[logterm: |\[peers: )/;
 
-test("destructive advice always starts with a backup and a check of which member has the data", async (context) => {
+test("recommends a backup and a check of the other members before any action that deletes data", async (context) => {
   await fc.assert(
     fc.asyncProperty(logs, async (chosen) => {
       const files = chosen.map(({ name, text }, i) => ({ name: `${i}-${name}`, chunks: [text] }));
@@ -73,7 +74,7 @@ test("destructive advice always starts with a backup and a check of which member
       const logsWithEntries = chosen.filter(({ text }) => lastEntryPattern.test(text));
       if (rulesOutDataLoss)
         assert.ok(logsWithEntries.length > 1, "ruling out data loss requires at least two logs");
-      const hasDataError = chosen.some(({ trouble: dataError }) => dataError !== null);
+      const hasDataError = chosen.some(({ dataError }) => dataError !== null);
       if (rulesOutDataLoss)
         assert.ok(!hasDataError, "data loss was ruled out although a line reports it");
     }),

@@ -25,7 +25,7 @@ const formatMinutesAndSeconds = (seconds: number): string =>
 const isRaftMessage = (text: string): boolean =>
   /^(?:raft\.node: |newRaft |[0-9a-f]{16} )/.test(text);
 
-/** Formats lines as etcd 3.5 and 3.6 log them. */
+/** Formats lines in the JSON log format (zap) of etcd 3.5 and 3.6. */
 const zap = (...lines: readonly Line[]): string =>
   lines
     .map(([seconds, msg, fields = {}]) => {
@@ -43,7 +43,10 @@ const zap = (...lines: readonly Line[]): string =>
     })
     .join("\n");
 
-/** Formats lines as etcd 3.3 logs them, with the package before the message. */
+/**
+ * Formats lines in the text log format (capnslog) of etcd 3.3, which puts the package name before
+ * the message.
+ */
 const capnslog = (...lines: readonly Line[]): string =>
   lines
     .map(([seconds, text]) => {
@@ -133,7 +136,8 @@ interface Case {
 
 const cases: readonly Case[] = [
   {
-    title: "a failed switch disconnects three of seven members, including the leader",
+    title:
+      "reports unreachable peers when three of seven members, including the leader, are disconnected",
     logs: {
       "a.log": zap(
         leaderElected(0, a, e, 4),
@@ -148,7 +152,7 @@ const cases: readonly Case[] = [
     action: "fixNetwork",
   },
   {
-    title: "the leader's disk is slow (etcd 3.3)",
+    title: "reports a slow disk when the leader's WAL sync takes too long (etcd 3.3)",
     logs: {
       "a.log": capnslog(
         [3, "wal: sync duration of 4.2s, expected less than 1s"],
@@ -169,7 +173,7 @@ const cases: readonly Case[] = [
     action: "fasterDisk",
   },
   {
-    title: "late heartbeats alone do not imply a slow disk (etcd 3.0)",
+    title: "reports load rather than a slow disk when only heartbeats are late (etcd 3.0)",
     logs: {
       "a.log": capnslog(
         [
@@ -187,7 +191,7 @@ const cases: readonly Case[] = [
     action: "lessLoad",
   },
   {
-    title: "a paused leader learns of its successor late",
+    title: "reports a paused process when the leader logs nothing while it is replaced",
     logs: {
       "a.log": zap(
         [0, `${a} became leader at term 4`],
@@ -206,7 +210,7 @@ const cases: readonly Case[] = [
     action: "lessLoad",
   },
   {
-    title: "peer certificates are signed by an unknown authority (etcd 3.2)",
+    title: "reports peer certificates that are signed by an unknown authority (etcd 3.2)",
     logs: {
       "a.log": capnslog(
         ...campaign(1, a, 5, [b, c]),
@@ -226,7 +230,7 @@ const cases: readonly Case[] = [
     action: "renewCertificates",
   },
   {
-    title: "the database quota is exceeded (etcd 3.3)",
+    title: "reports an exceeded database quota (etcd 3.3)",
     logs: {
       "a.log": capnslog(leaderElected(0, a, b, 4), [
         9,
@@ -238,7 +242,7 @@ const cases: readonly Case[] = [
     action: "compactAndDefragment",
   },
   {
-    title: "a member reports that it was removed (etcd 3.3)",
+    title: "reports that a member was removed from the cluster (etcd 3.3)",
     logs: {
       "a.log": capnslog(
         [0, `etcdserver: restarting member ${a} in cluster 7d1ac83b9e05f426 at commit index 700`],
@@ -252,7 +256,7 @@ const cases: readonly Case[] = [
     action: "removeAndAddMember",
   },
   {
-    title: "a member that restarts with its old id and no data has lost its log",
+    title: "reports a lost log when a member restarts with its old ID and no data",
     logs: {
       "a.log": zap(
         [0, "starting an etcd server", { "etcd-version": "3.5.21", name: "ann" }],
@@ -268,7 +272,7 @@ const cases: readonly Case[] = [
     action: "removeAndAddMember",
   },
   {
-    title: "a WAL checksum mismatch is reported as corruption, not as a crash",
+    title: "reports a WAL checksum mismatch as data corruption",
     logs: {
       "a.log": zap(...restart(0, "ann", a, "3.4.30"), [
         0.4,
@@ -281,7 +285,7 @@ const cases: readonly Case[] = [
     action: "removeAndAddMember",
   },
   {
-    title: "the new leader's log shows a leadership transfer",
+    title: "detects a leadership transfer from the new leader's log",
     logs: {
       "b.log": zap(
         leaderElected(0, b, a, 4),
@@ -297,7 +301,7 @@ const cases: readonly Case[] = [
     action: "none",
   },
   {
-    title: "a two-member cluster with a broken link has no leader",
+    title: "reports no leader when the link in a two-member cluster is broken",
     logs: {
       "a.log": capnslog(
         [
@@ -313,12 +317,12 @@ const cases: readonly Case[] = [
       ),
     },
     leader: "none",
-    // No member is blamed, because either one may be cut off.
+    // The cause names no member, because the log does not show which of the two is isolated.
     cause: "peersUnreachable  timeout",
     action: "fixNetwork",
   },
   {
-    title: "the leader's log alone identifies a member that rejoined with a higher term",
+    title: "identifies a member that rejoined with a higher term from the leader's log alone",
     logs: {
       "a.log": zap(
         [0, `${a} became leader at term 4`],
@@ -335,7 +339,7 @@ const cases: readonly Case[] = [
     action: "enablePreVote",
   },
   {
-    title: "a split vote among four members precedes a successful election",
+    title: "reports a split vote that delays an election in a four-member cluster",
     logs: {
       "a.log": capnslog(
         ...campaign(1, a, 5, [b, c, d]),
@@ -351,7 +355,7 @@ const cases: readonly Case[] = [
     action: "longerElectionTimeout",
   },
   {
-    title: "the leader panics because of a bug, and the others elect a new one",
+    title: "reports a crash and recommends an upgrade when the leader panics",
     logs: {
       "a.log": [
         zap([0, `${a} became leader at term 4`]),
@@ -373,7 +377,7 @@ const cases: readonly Case[] = [
     action: "upgrade",
   },
   {
-    title: "a recent fault does not suppress the advice to upgrade from 3.5.1",
+    title: "recommends upgrading from etcd 3.5.1 even when the cause is a slow disk",
     logs: {
       "a.log": zap(
         ...restart(0, "ann", a, "3.5.1"),
@@ -389,7 +393,8 @@ const cases: readonly Case[] = [
     action: "upgrade",
   },
   {
-    title: "one member that cannot reach its peers does not prove that the cluster has no leader",
+    title:
+      "reports the leader as unknown when the only log is from a member that cannot reach its peers",
     logs: {
       "a.log": zap(
         [0, `${a} stepped down to follower since quorum is not active`],
@@ -406,7 +411,7 @@ const cases: readonly Case[] = [
     action: "startPeers",
   },
   {
-    title: "an isolated former leader rejoins and follows its successor",
+    title: "reports the old leader as unreachable when it is isolated and later rejoins",
     logs: {
       "a.log": zap(
         [0, `${a} became leader at term 4`],
@@ -429,7 +434,7 @@ const cases: readonly Case[] = [
     action: "fixNetwork",
   },
   {
-    title: "members that never lose their leader have no fault",
+    title: "reports no fault when the members never lose their leader",
     logs: {
       "a.log": zap(
         [0, `${a} became leader at term 4`],
@@ -442,7 +447,7 @@ const cases: readonly Case[] = [
     action: "none",
   },
   {
-    title: "a follower is still unreachable when the logs end",
+    title: "reports a follower whose host name still does not resolve when the logs end",
     logs: {
       "a.log": zap(
         [0, `${a} became leader at term 4`],
@@ -455,7 +460,7 @@ const cases: readonly Case[] = [
     action: "fixNames",
   },
   {
-    title: "a member that two others reject belongs to another cluster",
+    title: "attributes a cluster ID mismatch to the member that both peers reject",
     logs: Object.fromEntries(
       [a, b].map((member, i) => [
         `${i}.log`,
@@ -477,7 +482,7 @@ const cases: readonly Case[] = [
     action: "fixInitialCluster",
   },
   {
-    title: "the leader is removed, and then a follower",
+    title: "attributes an election to the removal of the leader when a follower is removed later",
     logs: {
       "a.log": zap(
         leaderElected(0, a, d, 4),
@@ -491,7 +496,7 @@ const cases: readonly Case[] = [
     action: "removeAndAddMember",
   },
   {
-    title: "a candidate with a stale log disrupts a cluster without PreVote",
+    title: "recommends PreVote when a candidate with a stale log disrupts the cluster",
     logs: {
       "b.log": zap(
         ...[5, 6, 7].flatMap((term): readonly Line[] => [
@@ -536,7 +541,7 @@ const configurationChange = (
   `${member} switched to configuration voters=(${voters.map((id) => BigInt(`0x${id}`)).join(" ")})`,
 ];
 
-test("a single-member cluster loses its quorum when an added member never starts", async () => {
+test("reports a member as down when it is added to a single-member cluster and never starts", async () => {
   const quorumLost: Line = [9, `${a} stepped down to follower since quorum is not active`];
   const { cause, actions, summary } = await diagnose({
     "a.log": zap(
@@ -563,7 +568,7 @@ async function diagnose(logs: Readonly<Record<string, string>>): Promise<Diagnos
   return explainHistory(read.value, { remedyModel: null }).answer;
 }
 
-test("separates the logs of two clusters", async () => {
+test("excludes a log that belongs to another cluster", async () => {
   const logs = {
     "a.log": zap(leaderElected(0, a, b, 4), ...campaign(9, a, 5, [b, c], [b])),
     "b.log": zap(leaderElected(0, b, b, 4), leaderElected(9.1, b, a, 5)),
@@ -574,7 +579,7 @@ test("separates the logs of two clusters", async () => {
   assert.match(summary.scope ?? "", new RegExp(`${e} .* another`));
 });
 
-test("a member that reaches none of its peers may itself be isolated", async () => {
+test("warns that a member may be isolated when it cannot reach any of its peers", async () => {
   const probeFailures = [b, c].map((peer) =>
     probeFailure(0.5, peer, "dial tcp 192.0.2.2:2380: i/o timeout"),
   );

@@ -66,7 +66,7 @@ const formatCapnslog = (lines: readonly (readonly [seconds: number, text: string
     )
     .join("");
 
-test("finds the incident's nine campaigns, three elections and three step-downs", async () => {
+test("lists every leadership change and campaign in the incident", async () => {
   const { code, text } = await runExplain([incident]);
   const explanation = JSON.parse(text) as Explanation;
   assert.equal(code, 0);
@@ -101,7 +101,7 @@ test("finds the incident's nine campaigns, three elections and three step-downs"
   );
 });
 
-test("finds the incident's non-leaders mistaken for leaders, ignored vote requests, duration and causes", async () => {
+test("reports the duration and causes of the incident, with the events that prolonged it", async () => {
   const { text } = await runExplain([incident]);
   const [, rejoin] = (JSON.parse(text) as Explanation).episodes;
   assert.equal(rejoin?.votesIgnoredByLease, 6);
@@ -156,7 +156,7 @@ test("the full report lists findings before episodes, and cites lines", async ()
   );
 });
 
-test("reports two leaders in a term, a double vote and a decreasing term as violations", async () => {
+test("reports each safety invariant that the logs violate", async () => {
   const twoLeaders = await explainFiles({
     "a.log": `${a} became leader at term 3\n`,
     "b.log": `${b} became leader at term 3\n`,
@@ -288,7 +288,7 @@ test("does not describe a rejected campaign as unanswered", async () => {
   assert.doesNotMatch(out, /got no answer/);
 });
 
-test("the summary mentions that the lines of another product were ignored", async (context) => {
+test("mentions in the summary that Consul lines in an etcd log were ignored", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-journal-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const lines = [

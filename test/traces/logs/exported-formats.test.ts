@@ -135,7 +135,7 @@ test("extracts etcd's messages from the output of other tools", async () => {
     assertExpectedHistory(await readChunks([`${text}\n`]), format);
 });
 
-test("analyzes the largest Raft group in a file, and names the others", async () => {
+test("analyzes the Raft group with the most lines in a file, and warns about the other groups", async () => {
   const line = (channel: string, text: string): string =>
     `2024-05-06 10:00:01.600 UTC [orderer.consensus.etcdraft] Step -> INFO 02c ${text} channel=${channel} node=1`;
   const lines = [
@@ -154,7 +154,7 @@ test("analyzes the largest Raft group in a file, and names the others", async ()
   );
 });
 
-test("parses voter ids in decimal, and in the hexadecimal format of etcd 3.7", async () => {
+test("parses voter IDs in decimal, and in the hexadecimal format of etcd 3.7", async () => {
   for (const voters of ["11651590505119483672 704338053214002836", `${id} ${peer}`]) {
     const { clusterSize, members } = await readChunks([
       `${id} switched to configuration voters=(${voters})\n${id} became candidate at term 7`,

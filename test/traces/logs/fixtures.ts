@@ -1,4 +1,4 @@
-/** Sample log lines, and helpers that read log text into a history. */
+/** Provides sample log lines, and helpers that parse log text into a `LogHistory`. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -14,12 +14,16 @@ export const becameFollowerLine = `${sampleMemberId} became follower at term 7`;
 export const electedLeaderLine = `raft.node: ${sampleMemberId} elected leader 9c64fba479c5e94 at term 7`;
 
 /**
- * Formats a zap line. `ts` is a JSON value, and `extra` is zero or more comma-terminated fields.
+ * Formats a line in etcd's JSON log format (zap). `ts` is the JSON-encoded timestamp. `extra`
+ * contains any additional JSON fields, each followed by a comma.
  */
 export const formatZapLine = (ts: string, extra: string, msg: string): string =>
   `{"level":"info","ts":${ts},${extra}"msg":"${msg}"}`;
 
-/** Reads log texts, keyed by file name, and asserts that they yield a history. */
+/**
+ * Parses logs that are given as a map from file name to content, and fails the test if they are
+ * rejected.
+ */
 export async function readHistoryFromTexts(
   files: Readonly<Record<string, string | Buffer>>,
   options: LogReadOptions = {},
@@ -29,7 +33,10 @@ export async function readHistoryFromTexts(
   return read.value;
 }
 
-/** Writes log texts, keyed by file name, to a temporary folder and reads them. */
+/**
+ * Writes the given files to a temporary directory and parses them. Returns the history or the
+ * error.
+ */
 export async function tryReadHistoryFromTexts(
   files: Readonly<Record<string, string | Buffer>>,
   options: LogReadOptions = {},

@@ -32,7 +32,7 @@ const samples: readonly Sample[] = [
     pid: 846,
   },
   {
-    format: "journald in an editor",
+    format: "journald, copied from an editor's search results",
     lines: messages.map((text, i) => `\tLine ${i + 90}: Mar 13 05:51:09 host-a etcd[846]: ${text}`),
     basis: "localWithoutYear",
     resolutionMs: 1000,
@@ -123,7 +123,7 @@ const samples: readonly Sample[] = [
     resolutionMs: 1000,
   },
   {
-    format: "the standard logger of 2.x",
+    format: "Go's standard logger in etcd 2.x",
     lines: [
       `2026/03/13 05:51:09 raft: ${becameFollowerLine}`,
       `2026/03/13 05:51:09 ${electedLeaderLine}`,
@@ -141,7 +141,7 @@ const samples: readonly Sample[] = [
     version: "3.4",
   },
   {
-    format: "zap of 3.5",
+    format: "zap in etcd 3.5",
     lines: messages.map((text) =>
       formatZapLine(
         '"2026-03-13T05:51:09.123456+0530"',
@@ -154,7 +154,7 @@ const samples: readonly Sample[] = [
     version: "3.5",
   },
   {
-    format: "zap of 3.6 after ^C",
+    format: "zap in etcd 3.6, after a ^C echoed by the terminal",
     lines: messages.map(
       (text) =>
         `^C${formatZapLine('"2026-03-13T05:51:09.123456Z"', '"logger":"raft","caller":"v3@v3.6.0/raft.go:970",', text)}`,

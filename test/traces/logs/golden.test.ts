@@ -1,7 +1,7 @@
 /**
  * Runs the golden cases in field.txt, forum.txt and hashicorp.txt. A case has a `# title`, one or
- * more `==> file <==` sections, a `----` line and the expected diagnosis. `UPDATE=1` rewrites the
- * expected output; review the diff before you commit it.
+ * more `==> file <==` sections, a `----` line and the expected diagnosis. Run with `UPDATE=1` to
+ * rewrite the expected output, and review the diff before you commit it.
  */
 
 import assert from "node:assert/strict";

@@ -1,4 +1,7 @@
-/** Scores `explain` on recordings of real servers. See test/integration/incidents/README.md. */
+/**
+ * Compares the output of `explain` with the known faults of incidents that were recorded on real
+ * servers. See test/integration/incidents/README.md.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -35,7 +38,10 @@ for (const { truth, logs } of corpus) {
 const findRecording = (seed: number): IncidentRecording =>
   corpus.find(({ truth }) => truth.schedule.seed === seed)!;
 
-async function assertRightInEveryCollection(recording: IncidentRecording): Promise<void> {
+/**
+ * Asserts that the diagnosis stays correct when the logs are rotated, merged or shifted in time.
+ */
+async function assertCorrectForAllLogLayouts(recording: IncidentRecording): Promise<void> {
   for (const { label, logs } of generateLogCollections(recording)) {
     const score = scoreExplanation(await explainLogs(logs), recording.truth);
     const details = `${recording.truth.schedule.seed}, ${label}: ${JSON.stringify(score)}`;
@@ -43,16 +49,19 @@ async function assertRightInEveryCollection(recording: IncidentRecording): Promi
   }
 }
 
-test("rotating, merging or skewing the logs of a Nomad incident does not change its diagnosis", () =>
-  assertRightInEveryCollection(findRecording(6018)));
+test("diagnoses a Nomad incident correctly regardless of how its logs were collected", () =>
+  assertCorrectForAllLogLayouts(findRecording(6018)));
 
-slowTest("rotating, merging or skewing the logs changes no diagnosis", async () => {
-  for (const recording of corpus) await assertRightInEveryCollection(recording);
-});
+slowTest(
+  "diagnoses every incident correctly regardless of how its logs were collected",
+  async () => {
+    for (const recording of corpus) await assertCorrectForAllLogLayouts(recording);
+  },
+);
 
 for (const seed of [1024, 1013, 1040]) {
   const { logs, truth } = findRecording(seed);
-  test(`reports clock skew in ${truth.schedule.product} logs only after one is shifted by 45 s`, async () => {
+  test(`reports clock skew in ${truth.schedule.product} logs only if one log's timestamps are shifted by 45 s`, async () => {
     const listOffsetsSeconds = async (given: typeof logs): Promise<number[]> =>
       (await explainLogs(given)).clockDifferences
         .filter(({ skew }) => skew === "detected")
@@ -77,12 +86,12 @@ slowTest("fewer than 1% of the diagnoses of truncated logs are wrong", async () 
   assert.ok(problems.length < 0.01 * count, problems.join("\n"));
 });
 
-test("a seed reproduces its schedule", () => {
+test("regenerates each recorded fault schedule from its seed", () => {
   for (const { truth } of corpus)
     assert.deepEqual(generateIncidentSchedule(truth.schedule.seed), truth.schedule);
 });
 
-test("the scorer detects each kind of wrong or incomplete answer", async () => {
+test("the scorer detects each kind of wrong or incomplete diagnosis", async () => {
   // kv2, kv3 and kv5 were killed, which left kv1 and kv4 without a quorum for 31 s.
   const { truth, logs } = findRecording(1050);
   const explanation = await explainLogs(logs);

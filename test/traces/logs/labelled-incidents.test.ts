@@ -1,6 +1,6 @@
 /**
- * Tests `explain` on labelled incidents. The `field/` cases are hand-written, and the `everyday/`
- * and `hashicorp/` cases were recorded on real servers.
+ * Tests `explain` on incidents that are labeled with their expected diagnosis. The `field/` cases
+ * are hand-written, and the `everyday/` and `hashicorp/` cases were recorded on real servers.
  */
 
 import assert from "node:assert/strict";

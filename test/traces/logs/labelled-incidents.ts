@@ -1,11 +1,17 @@
-/** Reads labelled incidents, and compares a diagnosis with their expectations. */
+/**
+ * Reads incidents that are labeled with their expected diagnosis, and compares an actual diagnosis
+ * with the expected one.
+ */
 
 import { readFileSync } from "node:fs";
 import { brotliDecompressSync } from "node:zlib";
 
 import type { Diagnosis } from "../../../traces/schema/explanation.ts";
 
-/** An absent field is not checked. In a string, `a|b` accepts either value. */
+/**
+ * The expected diagnosis of an incident. Fields that are absent are not checked. A string of the
+ * form `a|b` matches either value.
+ */
 interface Expectation {
   readonly leader?: Partial<Record<keyof Diagnosis["leader"], string | number | null>>;
   readonly causeKind?: readonly string[];
@@ -19,7 +25,7 @@ interface Expectation {
 
 interface LabelledIncident {
   readonly name: string;
-  /** What happened, and why the expected answer is right. */
+  /** A description of the incident that justifies the expected diagnosis. */
   readonly why: string;
   readonly expect: Expectation;
   readonly logs: readonly { readonly name: string; readonly text: string }[];

@@ -1,4 +1,7 @@
-/** Tests live mode and the discovery of local logs. */
+/**
+ * Tests live mode, in which `explain` follows a growing log, and the discovery of logs on the local
+ * machine.
+ */
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -24,9 +27,9 @@ import { repositoryRoot } from "../../support/figures.ts";
 import { bundledCliCommand, pollUntil } from "../../checker/sweep/processes.ts";
 import { readHistoryFromTexts, sampleMemberId, formatZapLine } from "./fixtures.ts";
 
-const other = "9c64fba479c5e94";
+const peerId = "9c64fba479c5e94";
 
-/** Formats a line of etcd 3.5 with a timestamp `ageMs` in the past. */
+/** Formats an etcd 3.5 log line with a timestamp `ageMs` in the past. */
 const line = (message: string, ageMs = 0): string =>
   `${formatZapLine(`"${new Date(Date.now() - ageMs).toISOString()}"`, '"logger":"raft",', message)}\n`;
 
@@ -47,7 +50,7 @@ test("explains a complete log from standard input", async () => {
   assert.match(output.out, /^No stable leader for 13\.0 s/);
 });
 
-test("reports changes in a busy log as they happen, and prints one document on Ctrl-C", async (context) => {
+test("reports leader changes while a log is being written, and prints the JSON report on Ctrl-C", async (context) => {
   const { child, output, exitCode } = spawnExplain("--format", "json");
   const waitFor = (status: RegExp): Promise<void> =>
     pollUntil(String(status), 60, () => status.test(output.err));
@@ -57,10 +60,10 @@ test("reports changes in a busy log as they happen, and prints one document on C
     child.kill();
   });
   child.stdin.write(
-    line(`raft.node: ${sampleMemberId} elected leader ${other} at term 4`, 900_000),
+    line(`raft.node: ${sampleMemberId} elected leader ${peerId} at term 4`, 900_000),
   );
   await waitFor(/9c64fba479c5e94 leads \(term 4\)/);
-  child.stdin.write(line(`raft.node: ${sampleMemberId} lost leader ${other} at term 4`));
+  child.stdin.write(line(`raft.node: ${sampleMemberId} lost leader ${peerId} at term 4`));
   await waitFor(/a1b2c3d4e5f60718 has no leader/);
   clearInterval(noise);
   const election = line(`raft.node: ${sampleMemberId} elected leader ${sampleMemberId} at term 5`);
@@ -95,11 +98,11 @@ async function assertLiveStatuses(
 test("live mode reports an election even if one member's clock is ahead", () =>
   assertLiveStatuses([
     [
-      line(`raft.node: ${sampleMemberId} elected leader ${other} at term 2`, 900_000),
+      line(`raft.node: ${sampleMemberId} elected leader ${peerId} at term 2`, 900_000),
       /leads \(term 2\)/,
     ],
-    [line(`raft.node: c3 elected leader ${other} at term 2`, -5000), /unchanged/],
-    [line(`raft.node: ${sampleMemberId} lost leader ${other} at term 3`), /has no leader/],
+    [line(`raft.node: c3 elected leader ${peerId} at term 2`, -5000), /unchanged/],
+    [line(`raft.node: ${sampleMemberId} lost leader ${peerId} at term 3`), /has no leader/],
     [line(`raft.node: ${sampleMemberId} elected leader c3 at term 3`), /c3 leads \(term 3\)/],
   ]));
 
@@ -113,7 +116,7 @@ test("live mode reports an election in Nomad", () => {
   ]);
 });
 
-test("keeps the newest lines and the start-up information when the record limit is reached", async () => {
+test("keeps the newest lines and the startup information when the record limit is reached", async () => {
   const lines = Array.from(
     { length: 500 },
     (_, i) => `raft: ${sampleMemberId} became follower at term ${i + 1}`,
@@ -132,7 +135,7 @@ test("keeps the newest lines and the start-up information when the record limit 
   assert.match(sources[0]?.warnings.join() ?? "", /dropped \d+ older lines/);
 });
 
-test("a long log does not use up the record limit of the logs after it", async () => {
+test("shares the record limit between files when the first file alone would reach it", async () => {
   const createLog = (id: string, length: number): string =>
     Array.from({ length }, (_, i) => `raft: ${id} became follower at term ${i + 1}`).join("\n");
   const { members } = await readHistoryFromTexts(
@@ -145,7 +148,10 @@ test("a long log does not use up the record limit of the logs after it", async (
   );
 });
 
-/** Creates a root folder with the given files, and a fake journalctl that lists `units`. */
+/**
+ * Creates a fake file system root that contains the given files, and adds a fake journalctl that
+ * lists `units` to the PATH.
+ */
 function createFakeRoot(
   context: TestContext,
   files: Readonly<Record<string, string>>,

@@ -24,7 +24,7 @@ const terms = fc.nat({ max: 100_000 }).map(asTerm);
 const members = fc.constantFrom([1, 2, 3], [1, 2, 3, 4, 5]).map((ids) => ids.map(asNodeId));
 const counts = fc.nat({ max: 300 });
 
-/** An arbitrary for each field that any Raft event can have. */
+/** A fast-check generator for each field that a Raft event can have. */
 const eventFields = {
   node: nodes,
   from: nodes,
@@ -84,7 +84,7 @@ const events = fc
   )
   .map((fields) => fields as unknown as RaftEvent);
 
-/** Real member ids are not padded, so the generated ones have 1 to 16 digits. */
+/** etcd does not pad member IDs with zeros, so the generated IDs have 1 to 16 digits. */
 const digit = fc.integer({ min: 0, max: 15 });
 const hexId = fc
   .tuple(fc.integer({ min: 1, max: 15 }), fc.array(digit, { maxLength: 15 }))
@@ -117,11 +117,13 @@ test("every formatted line matches exactly one template and parses back to its e
   assert.equal(
     printed.size,
     3 * kinds.length - 1,
-    "every kind should be formatted in each wording",
+    "every kind of event should be formatted for each etcd version",
   );
 });
 
-/** Asserts that each parsed field equals the event's field. Ids are compared in hexadecimal. */
+/**
+ * Asserts that each parsed field equals the event's field. Member IDs are compared in hexadecimal.
+ */
 function assertRoundTrip(
   fields: object,
   event: RaftEvent,
@@ -188,7 +190,7 @@ test("parses the fields of lines from the etcd 3.1.4 outage", () => {
 
 const incidentFile = new URL("./samples/incident.txt", import.meta.url);
 
-test("parses every Raft line in samples/incident.txt with the wording of etcd 3.1", () => {
+test("parses every Raft line in samples/incident.txt using the templates for etcd 3.1", () => {
   const text = readFileSync(incidentFile, "utf8");
   const lines = [...text.matchAll(/etcd\[\d+\]: (.*?)\s*$/gm)].map(([, line = ""]) => line);
   const raftLines = lines.filter((line) => /^(raft\.node: )?[0-9a-f]{16} /.test(line));

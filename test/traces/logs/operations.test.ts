@@ -1,7 +1,7 @@
 /**
- * Tests the diagnosis of operator actions that the incident generator does not perform, such as
- * forced recoveries and upgrades. samples/operations.json.br holds the logs, recorded on real
- * servers and keyed by scenario and file name.
+ * Tests the diagnosis of operator actions such as forced recoveries and upgrades, which the
+ * generated incidents in test/integration/incidents do not cover. samples/operations.json.br holds
+ * the logs, recorded on real servers and keyed by scenario and file name.
  */
 
 import assert from "node:assert/strict";
@@ -41,24 +41,24 @@ for (const [scenario, survivor] of [
   });
 }
 
-test("warns of a split brain if the removed members elect a leader of their own", async () => {
+test("warns of a split brain if the removed members elect a separate leader", async () => {
   const warning = /n1 won an election of the old cluster/;
   assert.match((await diagnose("etcd-split-brain")).summary.cause, warning);
   assert.doesNotMatch((await diagnose("etcd-forced-recovery")).summary.cause, warning);
 });
 
-test("does not say that a member came back when it was removed", async () => {
+test("does not report that a member recovered if it exited and was later removed", async () => {
   const { summary } = await diagnose("etcd-forced-recovery");
   assert.match(summary.otherFindings!, /^n1 and n3 exited .*, and were later removed/);
 });
 
-test("blames a killed majority, not a slow sync during the outage", async () => {
+test("attributes an outage to the killed majority even if a slow disk sync occurs during it", async () => {
   const { cause, actions } = await diagnose("etcd-slow-sync-without-quorum");
   assert.equal(cause.kind, "memberDown");
   assert.match(actions[0]!.message, /^Start n2 and n3 again/);
 });
 
-test("reports a current crash loop before an error that was resolved", async () => {
+test("ranks an ongoing crash loop above an error that was resolved", async () => {
   const { summary } = await diagnose("etcd-crash-loop");
   assert.match(summary.cause, /open \/nope: no such file/);
   assert.match(summary.otherFindings!, /^Resolved at 19:33:28: A port/);
@@ -85,7 +85,7 @@ test("finds no clock offset when an upgrade changes the timestamp format", async
   );
 });
 
-test("gives the range of times at which several members came back", async () => {
+test("reports a time range when several members restart at different times", async () => {
   const { summary } = await diagnose("etcd-staggered-start");
   assert.match(summary.cause, /came back between 19:29:57 and 19:30:36/);
 });
@@ -102,7 +102,7 @@ const lossAndElection = (lostAt: string, electedAt: string, lastAt = electedAt):
   ].join("\n"),
 });
 
-test("measures an outage across New Year in a journal without years", async () => {
+test("measures an outage across a year boundary when the timestamps have no year", async () => {
   const measure = async (lostAt: string, electedAt: string) =>
     (await explainFiles(lossAndElection(lostAt, electedAt))).answer.outage;
   const ordinary = await measure("Mar 30 23:59:50", "Mar 31 00:00:10");
@@ -132,7 +132,7 @@ test("infers etcd 3.1 or 3.2 only if a leader follows the sender of a response",
   assert.notEqual(await inferVersion("MsgHeartbeat"), "3.1-3.2");
 });
 
-test("does not take a configuration reload for a shutdown", async () => {
+test("does not treat a configuration reload as a shutdown", async () => {
   const { "n1.log": log } = recordings["consul-single-server"]!;
   const findCause = async (line: string) =>
     (await explainFiles({ "n1.log": `${log}${line}\n` })).answer.cause.kind;

@@ -17,7 +17,7 @@ import {
   tryReadHistoryFromTexts,
 } from "./fixtures.ts";
 
-test("parses vote lines in the wording of etcd 3.0", async () => {
+test("parses the vote messages that etcd 3.0 logs", async () => {
   const lines = [
     `${sampleMemberId} [logterm: 3, index: 9, vote: 0] voted for 2 [logterm: 3, index: 9] at term 4`,
     `${sampleMemberId} [logterm: 3, index: 9, vote: 0] rejected vote from 2 [logterm: 2, index: 9] at term 4`,
@@ -34,7 +34,7 @@ test("parses vote lines in the wording of etcd 3.0", async () => {
   assert.equal(members[0]?.version, "2.x-3.0");
 });
 
-test("reads the name, version, settings and processes of a member", async () => {
+test("extracts a member's metadata from its startup lines", async () => {
   const start = (pid: number, term: number): string =>
     [
       "etcd Version: 3.1.4",
@@ -74,7 +74,7 @@ test("reads the name, version, settings and processes of a member", async () => 
   assert.equal(named.members[0]?.name, "other");
 });
 
-test("reads wrapped, concatenated, truncated and compressed lines", async () => {
+test("recovers Raft lines from damaged or compressed files", async () => {
   const line = (text: string): string =>
     formatZapLine('"2026-03-13T05:51:09.1Z"', '"logger":"raft",', text);
   const complete = line(becameFollowerLine);
@@ -132,7 +132,7 @@ test("gives a specific error for each kind of unsupported input", async () => {
   assert.match(missing.ok ? "" : missing.error, /cannot be read/);
 });
 
-test("reads a folder recursively, follows file symlinks, and reads each log once", async () => {
+test("reads each log in a directory tree once, even if symlinks also point to it", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-folder-"));
   try {
     const deep = join(folder, "pods/kube-system_etcd-m1_0f1e2d3c-0000-1111-2222-333344445555/etcd");
@@ -168,7 +168,7 @@ test("ignores the errors of other programs in a host's journal", async () => {
   });
   assert.equal(members.length, 1);
   assert.deepEqual(
-    members[0]?.server.map(({ location: place }) => place.line),
+    members[0]?.server.map(({ location }) => location.line),
     [4],
   );
 });

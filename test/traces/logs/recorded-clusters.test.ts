@@ -1,4 +1,7 @@
-/** Compares `explain` with the recorded outcomes of rejoins on real etcd clusters. */
+/**
+ * Compares the output of `explain` with the outcomes that were recorded when a member rejoined a
+ * real etcd cluster.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -9,10 +12,13 @@ import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts"
 import { readRecordedClusters } from "../../support/recorded-clusters.ts";
 import type { RecordedCluster } from "../../support/recorded-clusters.ts";
 
-/** On the recording machine, a process took up to 100 ms to log its first line. */
+/**
+ * The extra error allowed in measured times. On the machine that made the recordings, a process
+ * took up to 100 ms to log its first line.
+ */
 const startupToleranceMs = 100;
 
-test("reports the recorded campaigns, elections and step-downs of real clusters", async () => {
+test("reports the same election events as were recorded on real clusters", async () => {
   for (const { name, logs, outcome } of readRecordedClusters()) {
     for (const extension of [".log", ".journal"]) {
       const files = logs.filter((log) => log.name.endsWith(extension));

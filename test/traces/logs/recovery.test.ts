@@ -1,5 +1,6 @@
 /**
- * Tests diagnoses in which a mistake would lose data or hide an outage, on logs of real servers.
+ * Tests `explain` on logs from real servers, in cases where a wrong diagnosis could cause data loss
+ * or hide an outage.
  */
 
 import assert from "node:assert/strict";
@@ -9,7 +10,10 @@ import { fileURLToPath } from "node:url";
 import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 
-/** Explains a sample archive, optionally from the logs of some members only. */
+/**
+ * Diagnoses the logs in a sample archive. If `only` is given, the logs of all other members are
+ * ignored.
+ */
 async function explainSample(name: string, only?: readonly string[]) {
   const read = await readHistoryFromFiles([
     fileURLToPath(new URL(`samples/${name}.tar.gz`, import.meta.url)),
@@ -19,7 +23,7 @@ async function explainSample(name: string, only?: readonly string[]) {
   return explainHistory({ ...read.value, members }, { remedyModel: null }).answer;
 }
 
-test("for every subset of logs, peers.json lists all five servers or is withheld", async () => {
+test("suggests a peers.json that lists all five servers only when given the logs of a majority", async () => {
   // server-1 was down while the cluster grew from three servers, and it started last.
   const servers = [1, 2, 3, 4, 5].map((n) => `server-${n}`);
   for (let mask = 1; mask < 32; mask += 1) {

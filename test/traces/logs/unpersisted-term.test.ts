@@ -1,6 +1,7 @@
 /**
- * etcd logs a new term before persisting it. Tests that losing such a term in a crash is not
- * reported as a violation.
+ * Tests the TermMonotonic check across restarts. etcd logs a new term before it persists the term,
+ * so a member that crashes in between can restart at the previous term. This must not be reported
+ * as a violation.
  */
 
 import assert from "node:assert/strict";
@@ -9,7 +10,7 @@ import test from "node:test";
 import { findHistoryViolations } from "../../../traces/logs/history/invariants.ts";
 import { readHistoryFromTexts, sampleMemberId } from "./fixtures.ts";
 
-const other = "b1b2c3d4e5f60718";
+const peerId = "b1b2c3d4e5f60718";
 
 const newRaft = (term: number): string =>
   `newRaft ${sampleMemberId} [peers: [], term: ${term}, commit: 8, applied: 0, lastindex: 8, lastterm: 2]`;
@@ -32,16 +33,18 @@ async function findViolations(
   );
   const files = {
     "a.log": ownLines.map(line).join("\n"),
-    "b.log": [`${other} became follower at term 2`, ...peerLog].join("\n"),
+    "b.log": [`${peerId} became follower at term 2`, ...peerLog].join("\n"),
   };
   return findHistoryViolations(await readHistoryFromTexts(files)).map(({ check }) => check);
 }
 
-/** Returns the pid for line `i`. A new process starts one line before each `newRaft` line. */
+/**
+ * Returns the process ID for line `i`. A new process starts one line before each `newRaft` line.
+ */
 const pidOf = (lines: readonly string[], i: number): number =>
   lines.slice(0, i + 2).filter((text) => text.startsWith("newRaft")).length + 10;
 
-test("a member that is killed as it becomes a candidate may restart at the previous term", async () => {
+test("accepts a restart at the previous term if the member crashed right after becoming a candidate", async () => {
   assert.deepEqual(await findViolations([...startupLines(2), candidate, ...startupLines(2)]), []);
   assert.deepEqual(
     await findViolations([
@@ -49,19 +52,19 @@ test("a member that is killed as it becomes a candidate may restart at the previ
       candidate,
       ...startupLines(2),
       `${sampleMemberId} became follower at term 3`,
-      voteFor(other),
+      voteFor(peerId),
     ]),
     [],
   );
 });
 
-test("a term that a peer has seen must survive a restart", async () => {
-  const voteResponse = `${sampleMemberId} received MsgVoteResp from ${other} at term 3`;
+test("reports a violation if a restart loses a term that a peer has already seen", async () => {
+  const voteResponse = `${sampleMemberId} received MsgVoteResp from ${peerId} at term 3`;
   assert.deepEqual(
     await findViolations([...startupLines(2), candidate, voteResponse, ...startupLines(2)]),
     ["TermMonotonic"],
   );
-  const voteRequest = `${other} [term: 2] received a MsgVote message with higher term from ${sampleMemberId} [term: 3]`;
+  const voteRequest = `${peerId} [term: 2] received a MsgVote message with higher term from ${sampleMemberId} [term: 3]`;
   assert.deepEqual(
     await findViolations([...startupLines(2), candidate, ...startupLines(2)], [voteRequest]),
     ["TermMonotonic"],

@@ -16,7 +16,7 @@ const properties = [
 ];
 
 for (const scenario of ["rejoin", "rejoin-far-behind"]) {
-  test(`3.4 with PreVote, 3.5 and 3.6 give the same results in the ${scenario} scenario`, async () => {
+  test(`etcd 3.4 with PreVote, 3.5 and 3.6 give the same results in the ${scenario} scenario`, async () => {
     const outcomes = [];
     for (const variant of versions) {
       const setup = { variant, scenario, electionTick: 3, delay: "sync" } as const;

@@ -61,7 +61,7 @@ test("includes every Raft line once, in the order of its member's log", async ()
     const lines = timeline.steps
       .filter(({ member }) => member === name)
       .flatMap((step) => step.lines.map(({ location }) => location?.line));
-    const raftLineNumbers = new Set(raft.map(({ location: place }) => place.line));
+    const raftLineNumbers = new Set(raft.map(({ location }) => location.line));
     assert.deepEqual(
       lines.filter((line) => raftLineNumbers.has(line ?? 0)),
       [...raftLineNumbers],
@@ -109,7 +109,7 @@ test("infers the state of a leader whose log is missing from its followers' line
   assert.deepEqual([leader?.role, leader?.term], ["leader", 6]);
 });
 
-test("the time axis is linear, and time labels are the log's own timestamps in ascending order", async () => {
+test("uses a linear time axis and labels steps with their original timestamps in ascending order", async () => {
   const timeline = toTimeline(await loadIncidentHistory());
   const { labels: axisLabels, breaks } = createTimeScale(timeline, 10);
   const positions = axisLabels

@@ -1,8 +1,10 @@
-/** Injects markup and control characters into a trace. */
+/**
+ * Injects HTML markup and control characters into a trace, for testing that reports escape them.
+ */
 
 import type { Trace } from "../../../traces/schema/documents.ts";
 
-/** This text must never appear unescaped in a page. */
+/** A string that runs a script if a page includes it without escaping. */
 export const scriptInjectionPayload = "</script><script>window.wasRun = 1</script>";
 
 const lines = [

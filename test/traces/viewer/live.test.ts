@@ -1,4 +1,4 @@
-/** Tests interactive exploration without a browser. */
+/** Tests the logic behind the viewer's Explore tab, without a browser. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -14,7 +14,7 @@ import { findCounterexample } from "./traces.ts";
 
 const stepDownTrace = findCounterexample("etcd-3.1.4", "StepDowns:1");
 
-test("the trace's next step is always among the choices", async () => {
+test("offers the trace's next step as a choice at every position", async () => {
   const trace = await stepDownTrace;
   for (const [after, { hash }] of trace.steps.entries()) {
     const { choices } = listNextTraceSteps({ trace, after, allowFaults: false, chosen: [] });
@@ -25,7 +25,7 @@ test("the trace's next step is always among the choices", async () => {
   }
 });
 
-test("a branch off a trace can be replayed", async () => {
+test("replays an execution that branches off a trace", async () => {
   const trace = await stepDownTrace;
   const request = { trace, after: 5, allowFaults: false, chosen: [0, 0, 0] };
   const response = listNextTraceSteps(request);

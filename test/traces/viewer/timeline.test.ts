@@ -1,4 +1,4 @@
-/** Tests the arrows, lanes, rows and colours that the viewer derives from a trace. */
+/** Tests the arrows, lanes, rows and colors that the viewer derives from a trace. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -14,7 +14,8 @@ import { buildStepListRows } from "../../../traces/viewer/step-list.tsx";
 import { findCounterexample, repeatTraceSteps } from "./traces.ts";
 
 /**
- * Returns the smallest CIE76 distance under normal vision and the three kinds of colour blindness.
+ * Returns the smallest CIE76 distance between two colors, as seen with normal vision and with each
+ * of the three kinds of color blindness.
  */
 function minPerceivedDistance(a: string, b: string): number {
   const distance = culori.differenceCie76();
@@ -131,7 +132,7 @@ test("searches log lines case-insensitively", async () => {
   }
 });
 
-test("the colours of neighbouring terms are distinguishable with each colour vision deficiency", () => {
+test("the colors of neighboring terms are distinguishable with each color vision deficiency", () => {
   const colourAt = (index: number): string => termColours[index % termColours.length] ?? "#000000";
   for (const background of ["#ffffff", "#14171c"]) {
     for (const [i, colour] of termColours.entries()) {

@@ -13,7 +13,8 @@ export async function findCounterexample(variant: string, property: string): Pro
 }
 
 /**
- * Repeats a trace's steps up to a length of `count`. The result can be displayed but not replayed.
+ * Returns a trace of `count` steps that repeats the steps of the given trace. The result can be
+ * displayed but not replayed.
  */
 export function repeatTraceSteps(trace: Trace, count: number): Trace {
   const steps = Array.from({ length: count }, (_, i) => {
