@@ -1,29 +1,31 @@
 /**
  * Verifies that a follower cannot disrupt its cluster, however often it is partitioned, paused or
- * restarted, and whatever happens to its clock and its messages. This is what PreVote is for.
+ * restarted, and whatever happens to its clock and its messages. PreVote is designed to provide
+ * this guarantee. We call that follower the *absent member*.
  *
  * ## Soundness
  *
- * 1. **Without time** (`timing-automaton.ts`), we compute every possible state of each member. Any member
- *    may tick or take a client's write, the absent member may restart, and a message that has been sent
- *    may arrive any number of times. States are collected separately for each combination of logs,
- *    so the absent member may have missed any number of the writes. A *suspicious* transition is
- *    not followed: a panic, a campaign, a change of term, or another member changing its role or
- *    granting a pre-vote. So these states cover every real execution up to its first suspicious
- *    transition. The absent member must have no such transition.
- * 2. Erasing logs, commit indexes and flow control from the other members' transitions gives a small
- *    nondeterministic *timing automaton*.
+ * 1. **Without time** (`timing-automaton.ts`), we compute every possible state of each member. Any
+ *    member may tick or take a client's write, the absent member may restart, and a message that
+ *    has been sent may arrive any number of times. States are collected separately for each
+ *    combination of logs, so the absent member may have missed any number of the writes. We call a
+ *    transition *suspicious* if it could start a disruption: a member panics, campaigns or changes
+ *    its term, or one of the other members changes its role or grants a pre-vote. Suspicious
+ *    transitions are not followed, so the computed states cover every real execution up to its
+ *    first suspicious transition. The proof fails if the absent member has such a transition.
+ * 2. Erasing logs, commit indexes and flow control from the other members' transitions gives a
+ *    small nondeterministic *timing automaton*.
  * 3. **With time**, the explorer runs that automaton on the exact model's clocks and channels. Only
- *    heartbeats and their responses use the channels; any other edge may be taken at any time. Removing
- *    messages and a member's clock only lifts restrictions, so every real execution, up to and including
- *    its first suspicious transition, is a path in this search.
+ *    heartbeats and their responses use the channels; any other edge may be taken at any time.
+ *    Removing messages and a member's clock only lifts restrictions, so every real execution, up to
+ *    and including its first suspicious transition, is a path in this search.
  *
  * If the search takes no suspicious edge, no real execution has one. The other members, a connected
- * majority, then keep their leader forever: there is no election and no step-down. Otherwise the result
- * is inconclusive, and the exact search decides.
+ * majority, then keep their leader forever: there is no election and no step-down. Otherwise the
+ * result is inconclusive, and the caller falls back to searching the exact model.
  *
- * Every edge comes from running the step function on a complete node, and nothing is assumed about that
- * function. The argument therefore covers per-member rules and variant modules.
+ * Every edge comes from running the step function on a complete node, and nothing is assumed about
+ * that function. The argument therefore covers per-member rules and variant modules.
  */
 
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
@@ -54,11 +56,14 @@ import { MemberTimingAutomaton, eraseLogAndFlowControl } from "./timing-automato
 interface AbsentMemberProof {
   readonly memberName: string;
   readonly automaton: MemberTimingAutomaton;
-  /** The timed search of the other members. */
+  /** The result of the timed search of the other members (step 3 above). */
   readonly explored: ClusterSearchResult;
 }
 
-/** Give up after this many node states: with an unbounded counter there is no fixed point. */
+/**
+ * The maximum number of node states. Without this limit, building the automaton would never end if
+ * the step function has an unbounded counter.
+ */
 const maxNodes = 50_000;
 
 /** The timed search encodes a suspicious edge as a term change, which this invariant detects. */
@@ -93,7 +98,7 @@ export async function verifyAbsentMemberCannotDisrupt(
   if (!startsHealthy(exact.initial[0].localStates, absent - 1)) return null;
 
   // A forwarded write that the network duplicates is appended twice, so each duplicate counts
-  // towards the bound on writes.
+  // toward the bound on writes.
   const { proposals } = scenario.budgets;
   const automaton = new MemberTimingAutomaton(
     exact,

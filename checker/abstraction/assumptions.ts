@@ -1,6 +1,7 @@
 /**
  * Checks the assumptions of the term-by-term search (see `term-search.ts`) by running the step
- * function. No check reads a rule flag, so a new rule is checked like the existing ones.
+ * function. The checks do not depend on the fields of `RaftRules`, so they also cover any rule that
+ * is added later.
  */
 
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
@@ -43,6 +44,7 @@ export const termSearchAssumptions = {
   finiteState: "a member has finitely many states within a term",
 } as const;
 
+/** The name of an assumption on which the soundness of the term-by-term search depends. */
 export type TermSearchAssumption = keyof typeof termSearchAssumptions;
 
 /** Returns the assumption that a transition of an abstract node breaks, or null. */
@@ -68,8 +70,9 @@ export function findAssumptionBrokenByTransition(
 }
 
 /**
- * Returns the node with a freshly reset timer and its whole log in flight. An abstract node is the
- * opposite extreme, so comparing the two shows whether the erased fields affect a step.
+ * Returns the node with a freshly reset timer and its whole log in flight. An abstract node has an
+ * expired timer and nothing in flight, so comparing the two shows whether the erased fields affect
+ * a step.
  */
 export function withTimerResetAndLogInFlight(node: NodeState): NodeState {
   const last = lastIndex(node.log);
@@ -89,7 +92,10 @@ export function withTimerResetAndLogInFlight(node: NodeState): NodeState {
 const listLogIndexes = ({ log }: NodeState): LogIndex[] =>
   Array.from({ length: lastIndex(log) + 1 }, (_, i) => asIndex(i));
 
-/** Lists copies of a leader that probes, waits or replicates at each position of its log. */
+/**
+ * Lists copies of a leader in each flow control state (probing, paused or replicating), for each
+ * value of the peers' next index.
+ */
 function listFlowControlStates(leader: NodeState): NodeState[] {
   return listLogIndexes(leader).flatMap((sent) => {
     const modes: Partial<PeerProgress>[] = [{}, { paused: true }, { state: "replicate" }];
@@ -156,6 +162,7 @@ function auditLeader(protocol: ProtocolUnderTest, leader: NodeState): TermSearch
   return null;
 }
 
+/** Tests whether a step sends an append that breaks the `appends` assumption. */
 function hasIrregularAppend({ node: { role, log, commit }, sent }: RaftStepResult): boolean {
   return sent.some((message) => {
     const { type, index } = message;
@@ -170,7 +177,7 @@ function hasIrregularAppend({ node: { role, log, commit }, sent }: RaftStepResul
 }
 
 /**
- * Gives a node of the current term the inputs that the search leaves out: messages of earlier and
+ * Steps a node in the current term with the inputs that the search omits: messages of earlier and
  * later terms, pre-votes, a lost campaign, a campaign for the next term, and ticks and responses
  * in other states of its timers and flow control.
  *
@@ -254,7 +261,10 @@ function listProbes(node: NodeState, from: NodeId, term: Term): Message[] {
   ];
 }
 
-/** Expires a node's election timer, grants every pre-vote that it asks for, and returns the last step. */
+/**
+ * Expires a node's election timer, grants every pre-vote that it requests, and returns the last
+ * step.
+ */
 export function forceNodeToCampaign(
   { rules, step }: ProtocolUnderTest,
   node: NodeState,
@@ -286,7 +296,10 @@ function isInert(protocol: ProtocolUnderTest, node: NodeState, step: RaftStepRes
   );
 }
 
-/** Compares the parts of two steps that the search retains. Appends are covered by `listPossibleAppends`. */
+/**
+ * Tests whether two steps agree on everything that the search retains. Appends are ignored, because
+ * `listPossibleAppends` already generates all of them.
+ */
 function isSameOutcome(
   { rules }: ProtocolUnderTest,
   a: RaftStepResult,
@@ -307,7 +320,8 @@ const isCompared = (message: Message): boolean =>
 
 /**
  * Checks one transition against the three conditions that together imply at most one leader per
- * term: a vote never changes, only the recorded vote is granted, and a leader has counted a majority.
+ * term: a vote never changes, only the recorded vote is granted, and a leader has counted a
+ * majority.
  */
 export function obeysVotingRules(
   { rules }: ProtocolUnderTest,

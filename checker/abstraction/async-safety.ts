@@ -1,4 +1,8 @@
-/** Runs the term-by-term search within limits, and confirms suspected violations with real traces. */
+/**
+ * Runs the term-by-term search (see `term-search.ts`) within the resource limits. That search
+ * over-approximates, so a violation that it finds is only suspected until a concrete trace confirms
+ * it.
+ */
 
 import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
@@ -24,7 +28,8 @@ export interface AsyncSafetyRequest {
   /** A cluster with empty logs on an asynchronous network that reorders. Traces start from it. */
   readonly setup: ModelSetup;
   /**
-   * The invariants that need counterexamples. The search checks all safety invariants regardless.
+   * The invariants for which to construct counterexamples. The search checks all safety invariants
+   * regardless.
    */
   readonly properties: readonly ClusterInvariant[];
   readonly maxEntries: number;
@@ -37,7 +42,9 @@ export interface AsyncSafetyOutcome {
   readonly counterexamples: ReadonlyMap<ClusterInvariant, Trace>;
   /** The invariants that are violated in the abstraction, with or without a counterexample. */
   readonly suspected: readonly ClusterInvariant[];
-  /** The invariants that no abstract state exercises, for example because no leader is ever elected. */
+  /**
+   * The invariants that no abstract state exercises, for example because no leader is ever elected.
+   */
   readonly vacuous: readonly ClusterInvariant[];
   readonly brokenAssumption: TermSearchAssumption | null;
   readonly stopReason: SearchStopReason | null;
@@ -48,16 +55,26 @@ export interface AsyncSafetyOutcome {
   readonly frontier: number;
 }
 
-/** Limits the suspected violations examined per invariant, and the concrete states searched per term. */
+/**
+ * Limits on the number of suspected violations examined per invariant, and on the number of
+ * concrete states searched per term. The `further` limits apply once a counterexample has been
+ * found.
+ */
 const confirmationLimits = {
   first: { maxAttempts: 8, maxStates: 5000 },
   further: { maxAttempts: 2, maxStates: 500 },
 };
 
-/** After a counterexample, the search examines this many more states for violations of other invariants. */
+/**
+ * After a counterexample, the search examines this many more states for violations of other
+ * invariants.
+ */
 const statesAfterViolation = 300;
 
-/** Checks the safety invariants on every asynchronous execution with at most `maxEntries` per log. */
+/**
+ * Checks the safety invariants on every asynchronous execution with at most `maxEntries` entries
+ * per log.
+ */
 export async function checkAsyncSafety(
   request: AsyncSafetyRequest,
   run: SearchContext,

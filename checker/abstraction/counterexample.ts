@@ -1,7 +1,8 @@
 /**
- * Turns a violation that the term-by-term search suspects into a real execution, with real timers
- * and flow control. Each term is a best-first search, guided by distances in the abstract graph.
- * The search is incomplete: if it fails, the verdict is unknown.
+ * Turns a violation in the abstraction of `term-search.ts` into a concrete execution, with real
+ * timers and flow control. It runs one best-first search per term, guided by distances in the
+ * abstract graph. This search can miss an execution that exists, so the verdict is unknown if it
+ * fails.
  */
 
 import { messageKey, createStateInterners } from "../../model/cluster/member.ts";
@@ -42,7 +43,10 @@ interface CounterexampleTermGoal {
    * cannot reach the goal.
    */
   readonly distances: ReadonlyMap<string, number>;
-  /** The commit indexes that later terms need; null in the last term, which ends in the violation. */
+  /**
+   * The minimum commit index that each member must reach for the later terms to succeed. It is null
+   * for the last term, which ends in the violation.
+   */
   readonly minCommits: readonly LogIndex[] | null;
 }
 
@@ -51,7 +55,10 @@ interface TermEnd {
   readonly stateKey?: string;
 }
 
-/** Works backwards from the term in which `property` is suspected, and returns each term's goal in order. */
+/**
+ * Returns the goal of each term, in order. The goals are computed backward from the term in which
+ * the abstraction violates `property`.
+ */
 export function planCounterexampleTerms(
   local: MemberClosureCache,
   last: TermBoundaryState,
@@ -70,8 +77,8 @@ export function planCounterexampleTerms(
       );
     };
 
-    // A boundary records the highest possible commit indexes. Lower them while the goal stays
-    // reachable, so that earlier terms need not commit more than necessary.
+    // The state at the start of a term records the highest possible commit indexes. Lower them
+    // while the goal stays reachable, so that earlier terms need not commit more than necessary.
     let { replicas } = boundary;
     for (const [i, replica] of boundary.replicas.entries()) {
       while (replicas[i]!.commit > 0) {
@@ -92,7 +99,10 @@ export function planCounterexampleTerms(
   return goals;
 }
 
-/** How many more states to examine after the first goal state, which may be spurious. */
+/**
+ * The number of additional states to examine after the first goal state, because that state may be
+ * spurious.
+ */
 const statesAfterGoal = 200;
 
 function findGoals(
@@ -111,8 +121,8 @@ function findGoals(
 }
 
 /**
- * Chooses who may campaign: the designated leader in a single-leader search, and otherwise the
- * members that received a vote in `goal`, padded to at least two.
+ * Returns the positions of the members that may campaign: the designated leader in a single-leader
+ * search, and otherwise the members that received a vote in `goal`, padded to at least two.
  */
 function chooseCandidates(local: MemberClosureCache, goal: AbstractStateInTerm): number[] {
   if (local.isSingleLeader) return [0];
@@ -141,7 +151,10 @@ interface Execution {
   readonly isViolation: boolean;
 }
 
-/** A member that stays silent for this many election timeouts is assumed to have no running timer. */
+/**
+ * The maximum duration of a "timeout" step, in election timeouts. A member that sends nothing for
+ * this long is assumed to have no running timer.
+ */
 export const maxTimeoutsWithoutOutput = 4;
 
 /** Searches for a concrete execution that follows the goals of an abstract counterexample. */
@@ -159,7 +172,10 @@ export class ConcreteCounterexampleSearch {
     this.#initial = { nodes, inFlight: [], schedule: [], lastSent: [], isViolation: false };
   }
 
-  /** Returns a schedule that violates the property and from which no step can be removed, or null. */
+  /**
+   * Returns a schedule that violates the property and from which no step can be removed, or null if
+   * none was found.
+   */
   findSchedule(goals: readonly CounterexampleTermGoal[]): readonly CounterexampleStep[] | null {
     let execution = this.#initial;
     let members = this.protocol.rules.members;
@@ -177,7 +193,10 @@ export class ConcreteCounterexampleSearch {
     return null;
   }
 
-  /** @param members - The real member at each position of the abstract state. */
+  /**
+   * Extends `start` until it reaches the goal of one term or violates the property. Returns null if
+   * the search fails. `members` holds the concrete member at each position of the abstract state.
+   */
   #searchTerm(
     start: Execution,
     term: number,
@@ -227,7 +246,9 @@ export class ConcreteCounterexampleSearch {
     return null;
   }
 
-  /** Brings every member into the term and restarts it, so that no lease blocks the next election. */
+  /**
+   * Brings every member into the term and restarts it, so that no lease blocks the next election.
+   */
   #endTerm(execution: Execution, term: number): Execution {
     const steps: CounterexampleStep[] = [];
     for (const { id: member } of execution.nodes) {
@@ -258,7 +279,10 @@ export class ConcreteCounterexampleSearch {
     return execution;
   }
 
-  /** Returns null if the step is not enabled, or ends in a panic that does not violate the property. */
+  /**
+   * Applies one step. Returns null if the step is not enabled, or ends in a panic that does not
+   * violate the property.
+   */
   #apply({ nodes, inFlight, schedule }: Execution, step: CounterexampleStep): Execution | null {
     const { protocol } = this;
     const i = step.member - 1;
@@ -293,8 +317,9 @@ export class ConcreteCounterexampleSearch {
 }
 
 /**
- * Orders the search as in weighted A*. The cost includes the steps taken, so that the search
- * abandons a dead end near the goal. Restarts cost extra, because they cause most dead ends.
+ * Returns the cost by which the search orders executions, as in weighted A*. The cost includes the
+ * steps taken, so that the search abandons a dead end near the goal. Restarts cost extra, because
+ * they cause most dead ends.
  */
 function estimateCost({ schedule }: Execution, distance: number): number {
   const restarts = schedule.filter(({ kind }) => kind === "restart").length;

@@ -1,10 +1,14 @@
-/** Interned sets of small integers: equal sets have the same id, so operations on them can be cached. */
+/**
+ * Interns sets of small integers. Equal sets get the same ID, so operations on them can be cached
+ * by ID.
+ */
 
 import { Interner } from "../explore/interner.ts";
 
 /** Identifies a set within one `IntegerSetInterner`. */
 export type InternedSetId = number;
 
+/** Assigns an ID to each distinct set of integers, and computes unions of interned sets. */
 export class IntegerSetInterner {
   readonly #elements: (readonly number[])[] = [];
   readonly #interner = new Interner<readonly number[]>(
@@ -15,6 +19,7 @@ export class IntegerSetInterner {
 
   readonly empty: InternedSetId = this.of([]);
 
+  /** Returns the ID of the set with the given elements. */
   of(ids: Iterable<number>): InternedSetId {
     return this.#interner.idOf([...new Set(ids)].sort((a, b) => a - b));
   }
@@ -31,7 +36,7 @@ export class IntegerSetInterner {
   readonly #merge = memoizeByIds((a, b) => this.of([...this.elements(a), ...this.elements(b)]));
 }
 
-/** Caches a pure function of one or two ids. The function must not return undefined. */
+/** Caches a pure function of one or two IDs. The function must not return undefined. */
 export function memoizeByIds<Value>(
   compute: (a: number, b: number) => Value,
 ): (a: number, b?: number) => Value {

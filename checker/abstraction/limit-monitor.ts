@@ -1,4 +1,7 @@
-/** Limits, progress and interrupts for searches that do not run in the explorer. */
+/**
+ * Enforces limits, reports progress and handles interrupts for searches that do not use
+ * `exploreStateSpace`.
+ */
 
 import { remainingSearchLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
@@ -6,6 +9,7 @@ import type { SearchStopReason, SearchLimits } from "../explore/explore.ts";
 
 const msBetweenYields = 60;
 
+/** Tracks one search against its limits. The search must call `poll` regularly. */
 export class SearchLimitMonitor {
   readonly #limits: SearchLimits;
   readonly #startMs: number;
@@ -19,7 +23,10 @@ export class SearchLimitMonitor {
     this.#startMs = this.#yieldedMs = run.nowMs();
   }
 
-  /** Returns why the search must stop, or null. Periodically shows progress and yields to the event loop. */
+  /**
+   * Returns the reason why the search must stop, or null if it may continue. It also periodically
+   * shows progress and yields to the event loop.
+   */
   async poll(states: number): Promise<SearchStopReason | null> {
     const { run } = this;
     const nowMs = run.nowMs();

@@ -1,6 +1,6 @@
 /**
- * The transitions of a single member within one term, for `term-search.ts`. Nodes, messages and sets
- * of them are interned, so each transition is computed, checked and audited once.
+ * Computes the transitions of a single member within one term, for `term-search.ts`. Nodes,
+ * messages and sets of them are interned, so each transition is computed and checked only once.
  */
 
 import { listFreeTimerExpiryChoices } from "../../model/cluster/free-timers.ts";
@@ -75,7 +75,7 @@ interface NodeGroup {
 export interface MemberStateClosure extends NodeGroup {
   /** The results of the transitions that change the core. */
   readonly exits: readonly NodeGroup[];
-  /** The log, with the highest commit index of any node. */
+  /** The log that the nodes share, and the highest of their commit indexes. */
   readonly replica: LogAndCommitIndex;
   readonly observations: InternedSetId;
   /** The invariants that a transition from one of the nodes violates. */
@@ -86,8 +86,9 @@ interface LocalTransition {
   readonly target: number;
   readonly sent: readonly number[];
   /**
-   * Set if a new leader's first entry exceeds the bound on log length. The invariants are checked
-   * on this observation of the leader, but its successors are not explored.
+   * The ID of a new leader's observation, present only if its first entry exceeds the bound on log
+   * length. The invariants are checked on this observation, but the leader's successors are not
+   * explored.
    */
   readonly overflow?: number;
   readonly violated: InvariantBitmask;
@@ -99,7 +100,9 @@ const maxNodesPerClosure = 5000;
 /** A placeholder for the shared state, which the safety invariants never read. */
 const shared = { campaigns: 0, stepDowns: 0 };
 
-/** Tests whether a member's step, or its new state together with `others`, violates an invariant. */
+/**
+ * Tests whether a member's step, or its new state together with `others`, violates an invariant.
+ */
 export function stepViolatesInvariant(
   property: ClusterInvariant,
   before: NodeState,
@@ -122,7 +125,10 @@ export class MemberClosureCache {
   /** The number of distinct local transitions computed so far. */
   transitions = 0;
   brokenAssumption: TermSearchAssumption | null = null;
-  /** Whether some transition invalidates the single-leader search. */
+  /**
+   * Whether some transition makes the single-leader search unsound, so that the search must be
+   * repeated with every member allowed to lead.
+   */
   needsAllLeaders = false;
   /** The invariants that some state exercises. The others are vacuous. */
   exercised: InvariantBitmask = 0;
@@ -152,14 +158,17 @@ export class MemberClosureCache {
   ) {}
 
   /**
-   * Returns the id of a node's core: its log and, unless the search has a single leader, its vote.
+   * Returns the ID of a node's core: its log and, unless the search has a single leader, its vote.
    * The search keeps nodes with different cores apart and merges the rest.
    */
   coreOf({ log, vote }: Pick<NodeState, "log" | "vote">): number {
     return this.#coreIds.idOf(`${this.isSingleLeader ? noNode : vote} ${logEntriesKey(log)}`);
   }
 
-  /** Returns the nodes with which a member starts a term: one per commit index up to the replica's. */
+  /**
+   * Returns the nodes with which a member starts a term: one for each commit index from 0 to
+   * `commit`.
+   */
   startNodes(id: NodeId, { log, commit }: LogAndCommitIndex): InternedSetId {
     const nodes: number[] = [];
     for (let lower = 0; lower <= commit; lower += 1) {
@@ -228,7 +237,10 @@ export class MemberClosureCache {
     });
   });
 
-  /** The followers of a single leader all run as member 2, and so share their transitions. */
+  /**
+   * Returns the ID under which a member's transitions are computed. In a single-leader search, all
+   * followers use ID 2, so that they share cached transitions.
+   */
   #localId(member: NodeId): NodeId {
     return this.isSingleLeader && member !== designatedLeaderId ? asNodeId(2) : member;
   }
@@ -240,8 +252,8 @@ export class MemberClosureCache {
   });
 
   /**
-   * Interns what the state invariants can see of a node. They ignore ids and votes, and treat all
-   * non-leaders alike, so these fields are normalized to reduce the number of pairs to check.
+   * Interns the part of a node that the state invariants read. They ignore IDs and votes, and treat
+   * all non-leaders alike, so these fields are normalized to reduce the number of pairs to check.
    */
   readonly #observe = memoizeByIds((id) => {
     const node = this.#nodes[id]!;
@@ -299,7 +311,8 @@ export class MemberClosureCache {
       transitions.push(this.#apply(id, nodeRestartInput), this.#apply(id, clientProposalInput));
       for (const { member } of listFreeTimerExpiryChoices(createMember(node), rules)) {
         const step = protocol.step(member.node, expiringTickInput);
-        // A campaign belongs to the next term; `findAssumptionBrokenByNode` checks that it is searched there.
+        // Skip campaigns, because they belong to the next term. `findAssumptionBrokenByNode` checks
+        // that the search of that term covers them.
         const isCampaign = node.role !== "leader" && step.node.term > abstractCurrentTerm;
         if (!isCampaign) transitions.push(this.#record(id, expiringTickInput, step));
       }
@@ -362,7 +375,10 @@ export class MemberClosureCache {
       : { target, sent, violated };
   }
 
-  /** Audits a node, unless one that differs only in the numbering of earlier terms was audited. */
+  /**
+   * Checks the search's assumptions on a node. Skips the node if it differs from an already checked
+   * node only in the numbering of earlier terms.
+   */
   #audit(node: NodeState): void {
     const runs = node.log.runs.filter((run) => run.term < abstractCurrentTerm);
     const rank = createLogTermRanker([{ ...node, log: { ...node.log, runs } }]);

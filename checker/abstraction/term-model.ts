@@ -1,4 +1,7 @@
-/** The abstract nodes and messages of the term-by-term search. `term-search.ts` explains why they are sound. */
+/**
+ * Defines the abstract nodes and messages of the term-by-term search. `term-search.ts` explains why
+ * this abstraction is sound.
+ */
 
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import { entriesAfter, lastIndex, termAt, truncateLog } from "../../model/raft/log.ts";
@@ -14,7 +17,10 @@ import type { RaftRules } from "../../model/raft/rules.ts";
 /** The protocol under test. All members are voters and run the same rules. */
 export interface ProtocolUnderTest {
   readonly rules: RaftRules;
-  /** This is false for a variant module, which is searched for violations but neither audited nor verified. */
+  /**
+   * Whether the step function is the built-in one. For a variant module, the search looks for
+   * violations, but does not check its assumptions and cannot prove safety.
+   */
   readonly isBuiltIn: boolean;
   readonly step: (node: NodeState, input: NodeInput) => RaftStepResult;
 }
@@ -25,10 +31,10 @@ export type LogAndCommitIndex = Pick<NodeState, "log" | "commit">;
 /** The number of the term being searched. Entries of earlier terms are numbered 1, 2, … by rank. */
 export const abstractCurrentTerm = asTerm(1000);
 
-/** This term represents every term before the current one. */
+/** The term number that represents every term before the current one. */
 export const abstractEarlierTerm = asTerm(abstractCurrentTerm - 1);
 
-/** The only member that becomes leader in a single-leader search. */
+/** The only member that becomes leader in a single-leader search (step 4 in `term-search.ts`). */
 export const designatedLeaderId = asNodeId(1);
 
 export const expiringTickInput: NodeInput = { kind: "tick", fires: true, draws: "open" };
@@ -43,7 +49,7 @@ export const createDeliveryInput = (message: Message): NodeInput => ({
 export const listPeerIds = ({ id }: NodeState, { members }: RaftRules): readonly NodeId[] =>
   members.filter((member) => member !== id);
 
-/** Builds a message to `node`, by default of the node's own term. */
+/** Builds a message addressed to `node`. Its term defaults to the node's term. */
 export function createIncomingMessage(
   node: NodeState,
   from: NodeId,
@@ -58,7 +64,7 @@ export function createIncomingMessage(
  * election timer and an expired lease.
  */
 export function eraseTimersAndFlowControl(node: NodeState, rules: RaftRules): NodeState {
-  // This is the search's hottest function. Copy first and assign afterwards, because V8 is faster
+  // This function is on the hot path. Copy first and assign afterwards, because V8 is faster
   // at a plain spread than at one that overrides fields.
   const copy = { ...node };
   copy.timeout = rules.electionTick;
@@ -71,7 +77,7 @@ export function eraseTimersAndFlowControl(node: NodeState, rules: RaftRules): No
   return copy;
 }
 
-/** Builds an abstract follower that has not voted and knows no leader. */
+/** Builds an abstract follower that has not voted and has no leader. */
 export function createAbstractFollower(
   id: NodeId,
   { log, commit }: LogAndCommitIndex,
@@ -105,8 +111,8 @@ export function listPossibleAppends(leader: NodeState, rules: RaftRules): Messag
 }
 
 /**
- * Tests whether a message is *ambient*: the search assumes that it is always in flight, and does not
- * record that it was sent. Such a message grants no vote and acknowledges no entry.
+ * Tests whether a message is *ambient*: the search assumes that it is always in flight, and does
+ * not record that it was sent. Such a message grants no vote and acknowledges no entry.
  */
 export function isAssumedInFlight(message: Message): boolean {
   switch (message.type) {
@@ -124,7 +130,10 @@ export function isAssumedInFlight(message: Message): boolean {
   }
 }
 
-/** Lists the ambient messages of the current term for a node. Pre-vote requests are probed separately. */
+/**
+ * Lists the ambient messages (see {@link isAssumedInFlight}) that a node can receive in the current
+ * term. Pre-vote requests are omitted, because `assumptions.ts` checks them separately.
+ */
 export function listMessagesAssumedInFlight(node: NodeState, rules: RaftRules): Message[] {
   const rejection = { term: abstractCurrentTerm, reject: true };
   const peers = listPeerIds(node, rules);
@@ -150,7 +159,10 @@ export const isRivalCampaignMessage = ({ type, from, to }: Message): boolean =>
   (type === "MsgVote" && from !== designatedLeaderId) ||
   (type === "MsgVoteResp" && to !== designatedLeaderId);
 
-/** Lists rivals' vote requests, with the oldest and the newest possible log, and votes for a rival. */
+/**
+ * Lists the messages that a node can receive from campaigns of members other than the designated
+ * leader: vote requests with the oldest and the newest possible log, and granted votes.
+ */
 export function listRivalCampaignMessages(node: NodeState, rules: RaftRules): Message[] {
   const newestLog = { logTerm: abstractCurrentTerm, index: lastIndex(node.log) };
   return listPeerIds(node, rules)
@@ -181,7 +193,10 @@ export function createLogTermRanker(
 export const logEntriesKey = ({ runs }: RaftLog): string =>
   runs.map((run) => `${run.term}.${run.last}`).join();
 
-/** Compares plain data. This is much faster than comparing keys when most fields are shared. */
+/**
+ * Tests whether two JSON-like values are deeply equal. This is much faster than comparing keys when
+ * most fields are shared.
+ */
 export function isPlainDataEqual(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;

@@ -1,48 +1,53 @@
 /**
  * Verifies Raft's safety invariants one term at a time, from empty logs, under any delay, loss,
- * duplication, reordering and clock drift, and for any number of restarts and terms. Only the length
- * of the logs is bounded. Membership changes, snapshots, transfers and reads are not covered.
+ * duplication, reordering and clock drift, and for any number of restarts and terms. Only the
+ * length of the logs is bounded. Membership changes, snapshots, transfers and reads are not
+ * covered.
  *
- * The search over-approximates. If it finds no violation, the invariants hold. A suspected violation
- * counts only once `counterexample.ts` has found a real execution.
+ * The search over-approximates. If it finds no violation, the invariants hold. A suspected
+ * violation counts only once `counterexample.ts` has found a real execution.
  *
  * ## Soundness
  *
  * 1. **Sort by term.** Stably sort the steps of an execution by the acting member's term after the
- *    step. Each member takes the same steps in the same order (`termOrder`). A message that is handled
- *    in its own term is still sent first. Any other message has no effect beyond that of a restart,
- *    and provokes only *ambient* messages, such as rejections, which we treat as always in flight
- *    (`inertMessages`). Pre-votes only decide when a member campaigns, and here it always may.
- * 2. **Forget the past.** A member takes only its log and commit index into a term (`termEntry`). We
- *    call these, for all members, a *boundary*. With terms numbered by rank and members sorted, there
- *    are finitely many. A boundary also stands for those with lower commit indexes.
+ *    step. Each member takes the same steps in the same order (`termOrder`). A message that is
+ *    handled in its own term is still sent first. Any other message has no effect beyond that of a
+ *    restart, and triggers only *ambient* messages, such as rejections, which we treat as always in
+ *    flight (`inertMessages`). Pre-votes only restrict when a member campaigns, and this search
+ *    lets it campaign at any time.
+ * 2. **Term boundaries.** A member keeps only its log and commit index when it enters a term
+ *    (`termEntry`). We call the logs and commit indexes of all members a *boundary*. With terms
+ *    numbered by rank and members sorted, there are finitely many boundaries. Each also represents
+ *    the boundaries with the same logs and lower commit indexes.
  * 3. **Within a term** the network is a growing set of messages, any timer may expire, and a leader
  *    may send any slice of its log (`appends`, `erasedState`). A state gives each member a *core*
  *    (its log and vote) and the set of its possible nodes with that core. States with equal cores
  *    are merged by union, which only adds behavior.
- * 4. **One leader.** If every transition passes `obeysVotingRules`, member 1 is the only leader, each
- *    member takes that place in turn, and cores omit the vote. The others still campaign, with their
- *    requests and votes always in flight; only their step to leader is dropped, after being checked.
- *    This verifies ElectionSafety rather than assuming it: an execution is covered up to the first
- *    step that elects a second leader in a term, so both leaders counted a majority, and some member
- *    granted two votes, which no checked transition does. If a transition fails the check, the
- *    search starts again and lets every member lead.
+ * 4. **One leader.** If every transition passes `obeysVotingRules`, member 1 is the only leader,
+ *    each member is renamed to member 1 in turn, and cores omit the vote. The other members still
+ *    campaign, and their requests and votes are always in flight. The step in which one of them
+ *    becomes leader is checked, but not followed. This verifies ElectionSafety rather than assuming
+ *    it: an execution is covered up to the first step that elects a second leader in a term, so
+ *    both leaders counted a majority, and some member granted two votes, which no checked
+ *    transition does. If a transition fails the check, the search starts again and lets every
+ *    member lead.
  * 5. **Invariants.** Transition invariants are checked on each local transition. State invariants
- *    relate two members, and read a member's role only if its term is the higher of the two. So they
- *    are checked in that term, on every pair of nodes.
+ *    relate two members, and read a member's role only if its term is the higher of the two. So
+ *    they are checked in that term, on every pair of nodes.
  *
  * ## Assumptions
  *
- * `assumptions.ts` checks those named above while the search runs; if one fails, nothing is verified.
- * `termOrder`, `appends` and the voting rules are checked on every local transition. `erasedState`
- * repeats every transition at the opposite extreme of timers and flow control, every tick at both ends
- * of the timer, and a leader's ticks and responses at every position of flow control. `termEntry` and
- * `inertMessages` are checked on every node at both extremes, with one message of each kind.
+ * `assumptions.ts` checks the assumptions named above during the search. If one fails, nothing is
+ * verified. `termOrder`, `appends` and the voting rules are checked on every local transition. To
+ * check `erasedState`, every transition is repeated with a reset timer and the whole log in flight,
+ * every tick is repeated with a reset and an almost expired timer, and a leader's ticks and
+ * responses are repeated in every flow control state. `termEntry` and `inertMessages` are checked
+ * on every node, with both an expired and a reset timer, using one message of each kind.
  *
- * Three things are not checked, but only argued from `model/raft`: these samples, and the
- * contents of ambient and rival messages, are representative; terms are only compared and
- * incremented; and member ids are only tested for equality. For other code the search finds bugs
- * but proves nothing.
+ * Three further assumptions are not checked, and follow from reading `model/raft`. First, the
+ * sampled inputs, including the ambient messages and those of competing campaigns, are
+ * representative. Second, terms are only compared and incremented. Third, member IDs are only
+ * tested for equality. For any other step function, the search can find bugs but proves nothing.
  */
 
 import { noIndex, noNode, noTerm } from "../../model/raft/ids.ts";
@@ -53,25 +58,34 @@ import type { LogAndCommitIndex } from "./term-model.ts";
 
 /** An abstract state within a term. Each array has one element per member. */
 export interface AbstractStateInTerm {
-  /** The cores, joined by commas. */
+  /** The key that identifies the state: the IDs of its cores, joined by commas. */
   readonly key: string;
   readonly cores: readonly number[];
   readonly nodes: InternedSetId[];
   readonly inboxes: InternedSetId[];
   readonly closures: MemberStateClosure[];
   readonly predecessors: AbstractStateInTerm[];
+  /** The invariants that this abstract state violates. The violations may be spurious. */
   suspected: InvariantBitmask;
 }
 
 /** The replicas at the start of a term, and how they were reached. */
 export interface TermBoundaryState {
-  /** `source` is the member's position in the previous term. */
+  /**
+   * The log and commit index of each member. `source` is the member's position in the previous
+   * term.
+   */
   readonly replicas: readonly (LogAndCommitIndex & { readonly source: number })[];
-  /** The start of the previous term and the key of its last state; null for the empty logs. */
+  /**
+   * The boundary at which the previous term started and the key of that term's last state, or null
+   * for the initial boundary.
+   */
   readonly previous: { readonly boundary: TermBoundaryState; readonly stateKey: string } | null;
 }
 
-/** Explores one term. A state is yielded again, as the same object, whenever its sets have grown. */
+/**
+ * Explores one term. A state is yielded again, as the same object, whenever its sets have grown.
+ */
 export function* exploreSingleTerm(
   local: MemberClosureCache,
   replicas: readonly LogAndCommitIndex[],
@@ -218,7 +232,10 @@ const countTerms = ({ previous }: TermBoundaryState): number =>
 const subsumes = (a: TermBoundaryState, b: TermBoundaryState): boolean =>
   a.replicas.every(({ commit }, i) => commit >= b.replicas[i]!.commit);
 
-/** Returns a copy of a boundary for each distinct replica, with that replica as the designated leader. */
+/**
+ * Returns a copy of a boundary for each distinct replica, with that replica as the designated
+ * leader.
+ */
 function rotateLeader({ replicas, previous }: TermBoundaryState): TermBoundaryState[] {
   const distinct = new Map(
     replicas.map(({ log, commit }, i) => [`${logEntriesKey(log)} ${commit}`, i]),

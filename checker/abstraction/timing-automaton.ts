@@ -1,4 +1,9 @@
-/** Builds the timing automaton of `absent-member.ts`, which explains why it is sound. */
+/**
+ * Builds the timing automaton for `absent-member.ts`, which gives the soundness argument. The
+ * automaton's states, called timing states, are nodes without their logs and flow control. A
+ * transition is called suspicious if it could start a disruption, such as a campaign or a term
+ * change.
+ */
 
 import { crashMember } from "../../model/cluster/member-transition.ts";
 import { createMember, messageKey, nodeStateKey } from "../../model/cluster/member.ts";
@@ -14,15 +19,20 @@ import { Interner } from "../explore/interner.ts";
 import { memoizeByIds } from "./id-sets.ts";
 import { logEntriesKey } from "./term-model.ts";
 
-/** A transition between timing states, with the heartbeats and heartbeat responses that it sends. */
+/**
+ * A transition between timing states, with the heartbeats and heartbeat responses that it sends.
+ */
 interface TimingAutomatonEdge {
   /** The next timing state, or null if the transition is suspicious. */
   readonly target: NodeState | null;
   readonly sent: readonly Message[];
 }
 
-/** The possible states and inputs of each member, for one number of writes and one log per member. */
-interface Stage {
+/**
+ * The possible states and inputs of each member, given a fixed number of client writes and a fixed
+ * log for each member.
+ */
+interface LogPhase {
   readonly writes: number;
   readonly logs: readonly string[];
   readonly nodes: readonly Set<number>[];
@@ -37,7 +47,7 @@ interface LocalTransition {
   readonly sent: readonly { readonly receiver: number; readonly input: number }[];
 }
 
-/** Erases the log, the commit index and flow control. */
+/** Returns a copy of a node without its log, commit index and flow control state. */
 export const eraseLogAndFlowControl = (node: NodeState): NodeState => ({
   ...node,
   log: { base: { term: noTerm, last: noIndex }, runs: [] },
@@ -55,7 +65,10 @@ const eraseCommit = (message: Message): Message => ({ ...message, commit: noInde
 
 /** The timer and heartbeat behavior of the connected members, computed from the step function. */
 export class MemberTimingAutomaton {
-  /** Whether the absent member can campaign or change its term before any other suspicious transition. */
+  /**
+   * Whether the absent member can campaign or change its term before any other suspicious
+   * transition.
+   */
   mayDisrupt = false;
 
   /** The edges, indexed by source state and label, and then by target and messages. */
@@ -68,8 +81,8 @@ export class MemberTimingAutomaton {
     undefined,
     this.#inputs,
   );
-  readonly #stages = new Map<string, Stage>();
-  readonly #queue = new Set<Stage>();
+  readonly #phases = new Map<string, LogPhase>();
+  readonly #queue = new Set<LogPhase>();
 
   constructor(
     readonly cluster: ClusterTransitionSystem,
@@ -92,54 +105,60 @@ export class MemberTimingAutomaton {
     return this.#nodes;
   }
 
-  /** Lists the edges from a timing state. All inputs that are not timed share the same edges. */
+  /**
+   * Lists the edges from a timing state. All inputs other than ticks, heartbeats and heartbeat
+   * responses share the same edges.
+   */
   edgesFrom(state: NodeState, input: InputWithoutTimeoutDraws): readonly TimingAutomatonEdge[] {
     return [...(this.#edges.get(nodeStateKey(state) + this.#labelOf(input))?.values() ?? [])];
   }
 
   /** Builds the automaton. Yields after each node, so that the caller can enforce limits. */
   *build(): Generator<void> {
-    for (const stage of this.#queue) {
-      this.#queue.delete(stage);
+    for (const phase of this.#queue) {
+      this.#queue.delete(phase);
       const exits = new Map<string, LocalTransition[]>();
-      yield* this.#close(stage, exits);
+      yield* this.#close(phase, exits);
       for (const transitions of exits.values()) {
         const { member, log, isWrite } = transitions[0]!;
-        const inputs = stage.inputs.map((known) => new Set(known));
+        const inputs = phase.inputs.map((known) => new Set(known));
         for (const { receiver, input } of transitions.flatMap(({ sent }) => sent))
           inputs[receiver]!.add(input);
         const targets = new Set(transitions.map(({ target }) => target));
         this.#merge({
-          writes: stage.writes + (isWrite ? 1 : 0),
-          logs: stage.logs.with(member, log),
-          nodes: stage.nodes.map((known) => new Set(known)).with(member, targets),
+          writes: phase.writes + (isWrite ? 1 : 0),
+          logs: phase.logs.with(member, log),
+          nodes: phase.nodes.map((known) => new Set(known)).with(member, targets),
           inputs,
         });
       }
     }
   }
 
-  /** Takes all transitions within a stage, and groups those that leave it by their destination. */
-  *#close(stage: Stage, exits: Map<string, LocalTransition[]>): Generator<void> {
+  /**
+   * Takes all transitions that stay within a {@link LogPhase}, and collects the others in `exits`,
+   * grouped by destination.
+   */
+  *#close(phase: LogPhase, exits: Map<string, LocalTransition[]>): Generator<void> {
     const take = (transition: LocalTransition): void => {
       const { member, target, log, isWrite, sent } = transition;
-      if (isWrite || log !== stage.logs[member]) {
+      if (isWrite || log !== phase.logs[member]) {
         const key = `${member} ${log} ${isWrite}`;
         if (!exits.has(key)) exits.set(key, []);
         exits.get(key)!.push(transition);
       } else {
-        stage.nodes[member]!.add(target);
-        for (const { receiver, input } of sent) stage.inputs[receiver]!.add(input);
+        phase.nodes[member]!.add(target);
+        for (const { receiver, input } of sent) phase.inputs[receiver]!.add(input);
       }
     };
     const inputsTaken = new Map<number, number>();
-    for (let size = 0; size < countNodesAndInputs(stage);) {
-      size = countNodesAndInputs(stage);
-      for (const [member, nodes] of stage.nodes.entries()) {
-        const inputs = [...stage.inputs[member]!];
+    for (let size = 0; size < countNodesAndInputs(phase);) {
+      size = countNodesAndInputs(phase);
+      for (const [member, nodes] of phase.nodes.entries()) {
+        const inputs = [...phase.inputs[member]!];
         for (const node of nodes) {
           for (const input of inputs.slice(inputsTaken.get(node))) {
-            if (stage.writes < this.maxWrites || !this.#isWrite(node, input))
+            if (phase.writes < this.maxWrites || !this.#isWrite(node, input))
               this.#transitions(node, input).forEach(take);
           }
           inputsTaken.set(node, inputs.length);
@@ -149,11 +168,11 @@ export class MemberTimingAutomaton {
     }
   }
 
-  #merge(added: Stage): void {
+  #merge(added: LogPhase): void {
     const key = [added.writes, ...added.logs].join(" ");
-    const known = this.#stages.get(key);
+    const known = this.#phases.get(key);
     if (known === undefined) {
-      this.#stages.set(key, added);
+      this.#phases.set(key, added);
       this.#queue.add(added);
       return;
     }
@@ -185,7 +204,9 @@ export class MemberTimingAutomaton {
     return isProposal(this.#inputs[input]!) && this.#nodes[node]!.role === "leader";
   }
 
-  /** Runs the step function, records the edges, and returns the transitions that are not suspicious. */
+  /**
+   * Runs the step function, records the edges, and returns the transitions that are not suspicious.
+   */
   readonly #transitions = memoizeByIds((source, inputId): readonly LocalTransition[] => {
     const node = this.#nodes[source]!;
     const input = this.#inputs[inputId]!;
@@ -264,5 +285,5 @@ export class MemberTimingAutomaton {
   }
 }
 
-const countNodesAndInputs = ({ nodes, inputs }: Stage): number =>
+const countNodesAndInputs = ({ nodes, inputs }: LogPhase): number =>
   [...nodes, ...inputs].reduce((sum, { size }) => sum + size, 0);
