@@ -23,7 +23,7 @@ import type {
 interface FoundViolation<LocalState, Shared> {
   /** The length of a shortest path to `to`. */
   readonly depth: number;
-  /** The id of the preceding state, or -1 if `to` is an initial state. */
+  /** The ID of the preceding state, or -1 if `to` is an initial state. */
   readonly from: number;
   readonly to: GlobalState<LocalState, Shared>;
 }
@@ -44,7 +44,7 @@ export class BreadthFirstSearch<T extends SystemTypes> {
   depth = 0;
   /** The number of states whose successors are known. */
   expanded = 0;
-  /** Whether a table has outgrown the kernel's 4 GiB address space, which ends the search. */
+  /** Whether a table has exceeded the kernel's 4 GiB address space, which ends the search. */
   isOutOfMemory = false;
   readonly #system;
   readonly #maxCacheSlots: number | undefined;
@@ -116,7 +116,7 @@ export class BreadthFirstSearch<T extends SystemTypes> {
   }
 
   /**
-   * Expands one batch of frontier states from the current level. If an id overflows, it widens the
+   * Expands one batch of frontier states from the current level. If an ID overflows, it widens the
    * packed states instead, and the next call repeats the batch.
    */
   advance(): void {
@@ -177,7 +177,7 @@ export class BreadthFirstSearch<T extends SystemTypes> {
     return flags;
   }
 
-  /** Returns how many of the loaded states the kernel expanded. */
+  /** Expands the loaded states. Returns the number expanded, or the error if a table overflowed. */
   #tryExpand(sourceCount: number): number | IdOverflowError {
     try {
       return this.#kernel.expandStates(sourceCount);
@@ -190,7 +190,7 @@ export class BreadthFirstSearch<T extends SystemTypes> {
     }
   }
 
-  /** Switches to a bit layout with wider ids, or sets `isOutOfMemory` if there is none. */
+  /** Switches to a bit layout with wider IDs, or sets `isOutOfMemory` if there is none. */
   #recoverFromOverflow({ table }: IdOverflowError, sourceCount: number): void {
     const localStateBits =
       Math.min(this.#bitLayout.localStateBits, maxInternedIdBits) + Number(table === "localStates");
@@ -209,7 +209,7 @@ export class BreadthFirstSearch<T extends SystemTypes> {
   }
 
   /**
-   * Moves all states to a kernel with wider ids. State ids, edges and cached queries stay valid.
+   * Moves all states to a kernel with wider IDs. State IDs, edges and cached queries stay valid.
    */
   #repack(bitLayout: StateBitLayout): void {
     this.#kernel.clearVisitedSet();
@@ -267,7 +267,7 @@ export class BreadthFirstSearch<T extends SystemTypes> {
       layout.newStateParentsAddress >>> 2,
       (layout.newStateParentsAddress >>> 2) + newStateCount,
     );
-    // Convert positions in the batch to state ids. The parent of an initial state stays -1, because
+    // Convert positions in the batch to state IDs. The parent of an initial state stays -1, because
     // `expanded` is still 0 when those states are collected.
     for (let i = 0; i < newStateCount; i += 1) parents[i] = (parents[i] as number) + this.expanded;
     this.#parents.append(parents);

@@ -24,7 +24,10 @@ export class ChunkedArray {
     }
   }
 
-  /** Returns a view of up to `maxRows` rows from `first` on. The view ends early at the end of a chunk. */
+  /**
+   * Returns a view of up to `maxRows` rows, starting at row `first`. It has fewer rows if it
+   * reaches the end of the array or of a chunk.
+   */
   read(first: number, maxRows: number): Int32Array {
     const chunk = this.#chunks[Math.floor(first / rowsPerChunk)];
     if (chunk === undefined) throw new RangeError(`row ${first} does not exist`);

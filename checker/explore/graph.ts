@@ -12,7 +12,7 @@ export interface StateGraph {
   readonly starts: Int32Array;
   readonly targets: Int32Array;
   readonly edgeLabels: Uint8Array;
-  /** Long analyses call this regularly, so that the caller can cancel them by throwing. */
+  /** Throws if the caller has canceled the analysis. Long-running analyses call it periodically. */
   readonly throwIfAborted?: () => void;
 }
 
@@ -24,7 +24,7 @@ export class StateGraphBuilder {
   #targets = new Int32Array(2 ** 12);
   #edgeLabels = new Uint8Array(2 ** 12);
 
-  /** Copies the edges of one expansion from the kernel's memory. */
+  /** Appends the edges of one batch of expanded states, copying them from the kernel's memory. */
   append(words: Int32Array, sourceCount: number, edgeCount: number): void {
     const first = this.#edgeCount;
     this.#targets = ensureCapacity(this.#targets, first + edgeCount);

@@ -1,4 +1,4 @@
-/** Assigns consecutive integer ids to values, in order of first appearance. */
+/** Assigns consecutive integer IDs to values, in order of first appearance. */
 export class Interner<Value> {
   readonly #ids = new Map<string, number>();
   readonly #keyOf: (value: Value) => string;
@@ -9,7 +9,7 @@ export class Interner<Value> {
    * @param keyOf - Must return the same key for two values if and only if they are equal.
    * @param onNew - Called before a value is added. It may throw to reject the value, but must not
    *   add another.
-   * @param values - The values by id. Interners that share this array assign distinct ids.
+   * @param values - The values by ID. Interners that share this array assign distinct IDs.
    */
   constructor(
     keyOf: (value: Value) => string,
@@ -21,6 +21,7 @@ export class Interner<Value> {
     this.#values = values;
   }
 
+  /** Returns the ID of a value, and assigns the next free ID if the value is new. */
   idOf(value: Value): number {
     const key = this.#keyOf(value);
     const existingId = this.#ids.get(key);
@@ -32,6 +33,7 @@ export class Interner<Value> {
     return id;
   }
 
+  /** Returns the value with the given ID. Throws if there is none. */
   valueOf(id: number): Value {
     const value = this.#values[id];
     if (value === undefined) throw new Error(`no value has id ${id}`);

@@ -37,9 +37,14 @@ interface TransitionListNames {
   readonly refused: readonly string[];
 }
 
+/**
+ * Owns the kernel's memory, and evaluates the kernel's queries about a transition system and its
+ * properties.
+ */
 export class WasmKernelHost<T extends SystemTypes> {
   /**
-   * No other thread uses this memory. It is shared so that V8 does not count it toward the heap.
+   * The kernel's memory. No other thread uses it, but it is declared as shared so that V8 does not
+   * count it toward the heap.
    */
   readonly memory = new WebAssembly.Memory({
     initial: layout.initialWasmMemoryPages,
@@ -48,16 +53,20 @@ export class WasmKernelHost<T extends SystemTypes> {
   });
   /** A view of all regions except the visited set. It stays valid when the shared memory grows. */
   readonly words = new Int32Array(this.memory.buffer);
-  /** Each process has its own interner. They share one id space, which starts at 1. */
+  /**
+   * One interner of local states per process. The interners share one ID space, which starts at 1.
+   */
   readonly localStates: readonly Interner<T["localState"]>[];
   readonly sharedStates: Interner<T["shared"]>;
   /** For each property, the number of distinct observations that exercised it. */
   readonly relevant: number[];
-  /** Ids that do not fit this layout cause an `IdOverflowError`. */
+  /**
+   * The current layout of packed states. An ID that does not fit it causes an `IdOverflowError`.
+   */
   bitLayout: StateBitLayout;
   readonly #system: TransitionSystem<T>;
   readonly #properties: readonly InvariantProperty<T["observation"], T["sharedObservation"]>[];
-  /** The process that owns each local state id. */
+  /** The process that owns each local state ID. */
   readonly #processOf: number[] = [-1];
   readonly #messages: Interner<T["message"]>;
   readonly #sharedEffects: Interner<T["sharedEffect"]>;
@@ -119,7 +128,7 @@ export class WasmKernelHost<T extends SystemTypes> {
     this.#relabellings = new Interner(({ key }) => key, onRelabelling, [undefined]);
   }
 
-  /** Interns a state and writes its ids to the kernel's working buffer. */
+  /** Interns a state and writes its IDs to the kernel's working buffer. */
   writeWorkingState({ localStates, shared }: StateOf<T>): void {
     const ids = localStates.map((localState, processIndex) =>
       this.#internerOf(processIndex).idOf(localState),
@@ -141,7 +150,7 @@ export class WasmKernelHost<T extends SystemTypes> {
     };
   }
 
-  /** Returns a flag for each local state id. */
+  /** Returns a flag for each local state ID, which is 1 if that state satisfies `isFlagged`. */
   flagLocalStates(
     isFlagged: (processIndex: number, localState: T["localState"]) => boolean,
   ): Uint8Array {
@@ -153,8 +162,8 @@ export class WasmKernelHost<T extends SystemTypes> {
   }
 
   /**
-   * Evaluates one query of the kernel. The operands are ids, and the result is an id, the address of
-   * a record, or a bit set, depending on the query.
+   * Evaluates one query of the kernel. The operands are IDs, and the result is an ID, the address
+   * of a record, or a bit set, depending on the query.
    */
   answerQuery(queryCode: number, a: number, b: number): number {
     switch (queryCode) {
@@ -303,11 +312,11 @@ export class WasmKernelHost<T extends SystemTypes> {
     return sharedEffect === null ? 0 : this.#sharedEffects.idOf(sharedEffect);
   }
 
-  /** Returns the id of a state's relabelling, or 0 if the state is canonical. */
+  /** Returns the ID of a state's relabeling, or 0 if the state is canonical. */
   #findRelabelling(signatures: readonly string[]): number {
     const relabelling = this.#system.canonical?.relabelling(signatures) ?? null;
     if (relabelling === null) return 0;
-    // The record of a relabelling refers to its alternative, which therefore needs its id first.
+    // The record of a relabeling refers to its alternative, which therefore needs its ID first.
     if (relabelling.alternative !== undefined) this.#relabellings.idOf(relabelling.alternative);
     return this.#relabellings.idOf(relabelling);
   }
@@ -448,7 +457,7 @@ function increment(counts: Record<string, number>, name: string, amount: number)
   counts[name] = (counts[name] ?? 0) + amount;
 }
 
-/** Stores tuples of ids, each as a prefix tuple and a last element. Tuple 0 is the empty tuple. */
+/** Stores tuples of IDs, each as a prefix tuple and a last element. Tuple 0 is the empty tuple. */
 class TupleTable {
   readonly #prefixes = [0];
   readonly #lastElements = [0];

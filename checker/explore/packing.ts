@@ -1,26 +1,27 @@
 /**
- * Chooses how a global state is packed into 64-bit words: local state ids first, then the shared
- * id.
+ * Chooses how a global state is packed into 64-bit words. The IDs of the local states come first,
+ * followed by the ID of the shared state.
  */
 
 import * as layout from "./kernel/layout.ts";
 
+/** The positions and widths of the IDs in a packed state. */
 export interface StateBitLayout {
   /** The number of 64-bit words in a packed state. */
   readonly words: number;
-  /** The width of each local state id. */
+  /** The width of each local state ID, in bits. */
   readonly localStateBits: number;
-  /** The bit position of the shared state id in the last word. */
+  /** The bit position of the shared state ID in the last word. */
   readonly sharedShift: number;
   readonly sharedBits: number;
 }
 
 const maxIdsPerWord = 4;
-/** The widest id of a local or shared state that can be requested from `chooseStateBitLayout`. */
+/** The widest ID of a local or shared state that can be requested from `chooseStateBitLayout`. */
 export const maxInternedIdBits = 22;
 
 /**
- * Returns the smallest layout with at least the given id widths, or null if none fits the kernel.
+ * Returns the smallest layout with at least the given ID widths, or null if none fits the kernel.
  */
 export function chooseStateBitLayout(
   processCount: number,

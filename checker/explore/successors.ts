@@ -1,4 +1,7 @@
-/** Computes successors in TypeScript, without the kernel's packing or caching, to build traces. */
+/**
+ * Computes the successors of a state in plain TypeScript. The search uses the faster WebAssembly
+ * kernel, whereas these functions are used to build traces.
+ */
 
 import type {
   GlobalState,

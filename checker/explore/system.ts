@@ -24,8 +24,8 @@ export type TransitionOf<T extends SystemTypes> = ProcessTransition<
 
 /**
  * A system of processes, each with a local state, and one shared state. A step changes one local
- * state, passes a guard on the shared state, and may send messages. All functions must be pure,
- * because their results are cached.
+ * state, and may update the shared state (see `guard`) and send messages. All functions must be
+ * pure, because their results are cached.
  */
 export interface TransitionSystem<T extends SystemTypes> {
   /** Never set at run time. TypeScript infers `T` from the declared type of this field. */
@@ -64,15 +64,21 @@ export interface TransitionSystem<T extends SystemTypes> {
     message: T["message"],
     view: number,
   ) => MessageReceiveResult<T["localState"], T["sharedEffect"]>;
-  /** Maps equivalent states to one representative. Null disables this. */
+  /**
+   * The mapping from equivalent states to one representative, or null if states are not
+   * canonicalized.
+   */
   readonly canonical: StateCanonicalizer<T["localState"], T["shared"]> | null;
   /**
-   * Returns the part of a local state that properties read. Their results are cached by
+   * Returns the part of a local state that properties read. Property results are cached by
    * observation, so a smaller observation means fewer evaluations.
    */
   readonly observe: (processIndex: number, localState: T["localState"]) => T["observation"];
   readonly observeShared: (shared: T["shared"]) => T["sharedObservation"];
-  /** Every action kind and bound that may occur, so that a report can list those that never did. */
+  /**
+   * Every action kind and bound that may occur, so that a report can list those that never
+   * occurred.
+   */
   readonly actionKinds: readonly string[];
   readonly bounds: readonly string[];
 }
@@ -83,6 +89,7 @@ export interface GlobalState<LocalState, Shared> {
   readonly shared: Shared;
 }
 
+/** The transitions that one process can take from a local state. */
 export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
   readonly transitions: readonly ProcessTransition<LocalState, Action, Message, SharedEffect>[];
   /**
@@ -95,9 +102,12 @@ export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
   readonly refused: readonly string[];
 }
 
+/**
+ * A transition of one process, with its effect on the shared state and the messages that it sends.
+ */
 export interface ProcessTransition<LocalState, Action, Message, SharedEffect> {
   readonly action: Action;
-  /** One of `actionKinds`. */
+  /** The kind of the action, which must be listed in the system's `actionKinds`. */
   readonly kind: string;
   /** The local state after the transition, before any message arrives. */
   readonly localState: LocalState;
@@ -119,24 +129,31 @@ type TransitionGuardResult<Shared> =
   | { readonly shared: Shared; readonly edgeLabels: number; readonly refusedBy: null }
   | { readonly shared: null; readonly refusedBy: string };
 
+/** The result of delivering a message to a process. */
 export interface MessageReceiveResult<LocalState, SharedEffect> {
-  /** Each outcome is a successor. Its shared effect, if any, is passed to `guard`. */
+  /**
+   * The possible outcomes, each of which yields a successor. An outcome's shared effect, if any, is
+   * passed to `guard`.
+   */
   readonly outcomes: readonly {
     readonly localState: LocalState;
     readonly sharedEffect: SharedEffect | null;
   }[];
-  /** If there is no outcome, the bound that prevents the entire step. */
+  /**
+   * The name of the bound that prevents the entire step if there are no outcomes, and otherwise
+   * null.
+   */
   readonly refusedBy: string | null;
 }
 
 /**
- * Chooses one representative among states that differ only by a relabelling. The choice depends
- * only on the signatures of the local states.
+ * Chooses one representative among states that differ only by a relabeling. The choice depends
+ * only on the strings that `signature` returns for the local states.
  */
 export interface StateCanonicalizer<LocalState, Shared = unknown> {
-  /** Serializes everything in a local state that the relabelling depends on. */
+  /** Serializes everything in a local state that the relabeling depends on. */
   readonly signature: (processIndex: number, localState: LocalState) => string;
-  /** Returns the relabelling to the canonical form, or null if the state is canonical. */
+  /** Returns the relabeling to the canonical form, or null if the state is canonical. */
   readonly relabelling: (
     signatures: readonly string[],
   ) => StateRelabelling<LocalState, Shared> | null;
@@ -152,15 +169,15 @@ export interface StateCanonicalizer<LocalState, Shared = unknown> {
  * processes.
  */
 export interface StateRelabelling<LocalState, Shared = unknown> {
-  /** Two relabellings are equal exactly when their keys are equal. */
+  /** A key that uniquely identifies the relabeling. */
   readonly key: string;
   readonly apply: (processIndex: number, localState: LocalState) => LocalState;
-  /** The name of the bound to report if this relabelling may merge inequivalent states, or null. */
+  /** The name of the bound to report if this relabeling may merge inequivalent states, or null. */
   readonly boundHit: string | null;
   /** The new index of each process. If absent, processes keep their indexes. */
   readonly processIndexes?: readonly number[];
   /**
-   * The relabelling to a second canonical form, if the form is ambiguous. Both forms are explored.
+   * The relabeling to a second canonical form, if the form is ambiguous. Both forms are explored.
    */
   readonly alternative?: StateRelabelling<LocalState, Shared>;
   /** Relabels the shared state. If absent, it is unchanged. */
@@ -184,6 +201,7 @@ export interface InvariantProperty<Observation, SharedObservation> {
   readonly relevant: (state: ObservedState<Observation, SharedObservation>) => boolean;
 }
 
+/** The part of a global state that properties can read. */
 export interface ObservedState<Observation, SharedObservation> {
   readonly localStates: readonly Observation[];
   readonly shared: SharedObservation;

@@ -1,4 +1,7 @@
-/** Implements `npm run kernel`, which compiles one module for each width of a packed state. */
+/**
+ * Implements `npm run kernel`, which compiles one WebAssembly module for each width of a packed
+ * state.
+ */
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -55,7 +58,8 @@ export function computeKernelSourceHashHeader(): string {
 }
 
 /**
- * Generates `wasm.generated.ts`. The modules are nearly identical, so they compress well together.
+ * Compiles the kernel and returns the contents of `wasm.generated.ts`. The modules are nearly
+ * identical, so they compress well together.
  */
 export function generateWasmModuleSource(): string {
   execFileSync("npm", ["ci", "--silent", "--prefix", kernelFolder], { stdio: "inherit" });

@@ -1,6 +1,7 @@
 /**
- * The inner loop of the search, in AssemblyScript; `npm run kernel` compiles it. It computes and
- * deduplicates the successors of packed states, and caches every query to the host.
+ * Implements the inner loop of the search in AssemblyScript, which `npm run kernel` compiles to
+ * WebAssembly. It computes and deduplicates the successors of packed states. It queries the host
+ * (kernel-host.ts) for the system's transitions, and caches every result.
  */
 
 import * as layout from "./layout";
@@ -27,7 +28,7 @@ let keepsGraph: bool = false;
 export let newStateCount: i32 = 0;
 export let emittedEdgeCount: i32 = 0;
 let visitedCount: i32 = 0;
-/** This flag is set when memory runs out, which invalidates the current expansion. */
+/** Whether memory has run out, in which case the results of the current expansion are invalid. */
 export let isOutOfMemory: bool = false;
 /** The bit set of properties that are not yet violated. */
 let unviolatedProperties: i32 = 0;
@@ -103,9 +104,13 @@ export function unpackState(from: usize, to: usize): void {
 }
 
 // Hash tables with linear probing. A key is one or more words, and its first word is never 0. An
-// entry's home slot increases monotonically with its hash, which lets a table grow in place.
+// entry's home slot, at which probing starts, increases monotonically with its hash, which lets a
+// table grow in place.
 
-/** Probing does not wrap around, so this many overflow slots follow the last home slot. */
+/**
+ * The number of extra slots after the last home slot. They are needed because probing does not wrap
+ * around.
+ */
 const overflowSlots: u32 = 4096;
 
 @inline
@@ -149,7 +154,7 @@ function copyEntry(from: usize, to: usize, bytes: u32): void {
   if (byte < bytes) store<i32>(to + byte, load<i32>(from + byte));
 }
 
-/** Rehashes a table in place, from its end. Entries that would move backwards are buffered. */
+/** Rehashes a table in place, from its end. Entries that would move backward are buffered. */
 function growTable(
   table: usize,
   bytes: u32,
@@ -399,7 +404,7 @@ function deliverMessages(message: usize, end: usize, source: i32, label: i32, vi
   storeId(layout.workingStateAddress, to, localState);
 }
 
-/** Returns the relabelling to a state's canonical form, or 0 if it is canonical. */
+/** Returns the relabeling to a state's canonical form, or 0 if it is canonical. */
 function findRelabelling(state: usize): i32 {
   let signatures = 0;
   for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
@@ -412,7 +417,7 @@ function findRelabelling(state: usize): i32 {
   return queryCached(layout.findRelabellingQueryCode, signatures, 0);
 }
 
-/** Applies a relabelling and returns the address of the result. */
+/** Applies a relabeling and returns the address of the result. */
 function applyRelabelling(state: usize, relabelling: i32): usize {
   const record: usize =
     layout.relabellingRecordsAddress + relabelling * layout.relabellingRecordBytes;

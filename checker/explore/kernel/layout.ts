@@ -8,7 +8,7 @@ export const maxProcessesPerState = 16;
 /** The maximum length of a packed global state, in 64-bit words. */
 export const maxWordsPerPackedState = 4;
 
-/** Each of these buffers holds one unpacked state: a 32-bit id per process, then the shared id. */
+/** Each of these buffers holds one unpacked state: a 32-bit ID per process, then the shared ID. */
 export const workingStateAddress = 0x0001_1000;
 export const canonicalStateAddress = 0x0001_1080;
 export const violatingStateAddress = 0x0001_1100;
@@ -18,8 +18,8 @@ export const boundHitCountersAddress = 0x0001_2000;
 export const maxBoundHitCounters = 512;
 
 /**
- * A relabelling record holds a bound (0 if it hits none, otherwise the bound's index plus 1), a
- * process permutation, and the id of the alternative relabelling (0 for none).
+ * A relabeling record holds a bound (0 if it hits none, otherwise the bound's index plus 1), a
+ * process permutation, and the ID of the alternative relabeling (0 for none).
  */
 export const relabellingRecordsAddress = 0x1b00_0000;
 export const relabellingRecordBytes = 128;
@@ -44,11 +44,16 @@ export const successorBatchHashesAddress = 0x00a3_0000;
 export const recentStateCacheAddress = 0x00b0_0000;
 export const recentStateCacheIndexBits = 14;
 
-/** This buffer holds the entries that cannot be moved at once while a hash table grows in place. */
+/**
+ * This buffer holds the entries that cannot be moved immediately while a hash table grows in place.
+ */
 export const rehashBufferAddress = 0x00c0_0000;
 export const rehashBufferEndAddress = 0x0100_0000;
 
-/** An expansion outputs the new states, the parent of each, and edges as (target, label) pairs. */
+/**
+ * Expanding a batch of states outputs the new states, the parent of each, and edges as (target,
+ * label) pairs.
+ */
 export const newStatesAddress = 0x0100_0000;
 export const newStateParentsAddress = 0x0180_0000;
 export const emittedEdgesAddress = 0x0190_0000;
@@ -57,13 +62,13 @@ export const maxEdgesPerExpansion = 0x0002_0000;
 export const maxSuccessorsPerState = 0x0001_0000;
 
 /**
- * Guard results for small ids are cached in a square matrix, indexed by shared effect and shared
+ * Guard results for small IDs are cached in a square matrix, indexed by shared effect and shared
  * state. Zero means that a result has not been computed.
  */
 export const guardCacheAddress = 0x01a0_0000;
 export const guardCacheSideLength = 1024;
 
-/** A shared state's record holds the result of `TransitionSystem.view` and its observation's id. */
+/** A shared state's record holds the result of `TransitionSystem.view` and its observation's ID. */
 export const sharedStateRecordsAddress = 0x0200_0000;
 export const sharedStateRecordBytes = 8;
 export const sharedStateViewOffset = 0;
@@ -72,7 +77,7 @@ export const maxSharedStateRecords = 0x0040_0000;
 
 /**
  * A local state's record holds the address of its transition list (0 until it is computed), and the
- * ids of its signature and its observation.
+ * IDs of the results of `StateCanonicalizer.signature` and `TransitionSystem.observe`.
  */
 export const localStateRecordsAddress = 0x0400_0000;
 export const localStateRecordBytes = 12;
@@ -104,7 +109,7 @@ export const transitionSharedEffectOffset = 8;
 export const transitionEdgeLabelOffset = 12;
 export const transitionViolatedPropertiesOffset = 16;
 export const transitionEdgeCountOffset = 20;
-/** A transition's messages follow its header, each as a receiver and a message id times 256. */
+/** A transition's messages follow its header, each as a receiver and a message ID times 256. */
 export const transitionHeaderBytes = 24;
 export const messageRecordBytes = 8;
 
