@@ -15,7 +15,7 @@ interface AlwaysEventuallyOptions {
   readonly time: number;
   /** The label bits of fault edges. */
   readonly faults: number;
-  /** See `LassoSearchOptions`. */
+  /** Selects the states through which a lasso's cycle should pass, if possible. */
   readonly isPreferred?: LassoSearchOptions["isPreferred"];
 }
 
@@ -25,6 +25,7 @@ interface StateSet {
   readonly path: GraphPath;
 }
 
+/** The result of {@link checkAlwaysEventually}, with a witness unless the property holds. */
 export type AlwaysEventuallyResult =
   | { readonly kind: "holds" }
   | { readonly kind: "violated"; readonly lasso: Lasso }
@@ -35,15 +36,16 @@ export type AlwaysEventuallyResult =
  * assumes that faults eventually stop and that time keeps passing whenever it can.
  *
  * The result is `violated` if a reachable, fault-free cycle on which time passes avoids the good
- * states. Such a cycle exists exactly if a time edge lies within a strongly connected component of
- * the graph without good states and faults. Any execution that avoids the good states forever
+ * states. Such a cycle exists if and only if a time edge lies within a strongly connected component
+ * of the graph without good states and faults. Any execution that avoids the good states forever
  * repeats a time edge after its last fault, so it contains such a cycle.
  *
  * The result is `stuck` if there is no such cycle, but some state reaches neither a good state nor
- * a time edge without faults. That is a deadlock or a Zeno execution.
+ * a time edge without faults. Such a state is a deadlock or starts a Zeno execution (infinitely
+ * many steps in which no time passes).
  *
- * In a partial graph, frontier states count as good, so neither `violated` nor `stuck` is ever
- * spurious.
+ * If the search was incomplete, unexpanded (frontier) states count as good, so neither `violated`
+ * nor `stuck` is ever spurious.
  */
 export function checkAlwaysEventually(
   graph: StateGraph,
@@ -64,7 +66,10 @@ export function checkAlwaysEventually(
   return stuck === null ? { kind: "holds" } : { kind: "stuck", ...stuck };
 }
 
-/** In a violation, `canReach` is 0 for the states from which no good state is reachable. */
+/**
+ * The result of {@link checkAlwaysReachable}. In a violation, `canReach` is 0 for the states from
+ * which no good state is reachable.
+ */
 type AlwaysReachableResult =
   | { readonly kind: "holds" }
   | ({ readonly kind: "violated"; readonly canReach: Uint8Array } & StateSet);

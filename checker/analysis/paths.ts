@@ -11,7 +11,9 @@ export interface GraphPath {
   readonly edges: readonly number[];
 }
 
-/** An infinite execution: the stem leads to the cycle, which has at least one edge. */
+/**
+ * An infinite execution, which consists of a finite stem followed by a cycle of at least one edge.
+ */
 export interface Lasso {
   readonly stem: GraphPath;
   readonly cycle: GraphPath;
@@ -42,7 +44,7 @@ export function findShortestPath(
 /** The path that stays in the initial state. */
 export const emptyGraphPath: GraphPath = { states: [0], edges: [] };
 
-/** Tests whether the graph is non-empty and has no edge to a frontier state. */
+/** Tests whether the graph is non-empty and has no edge to an unexpanded (frontier) state. */
 export function isGraphFullyExplored(graph: StateGraph): boolean {
   const { states, targets } = graph;
   for (const target of targets) if (target >= states) return false;
@@ -65,7 +67,10 @@ export function findEdgeSource(graph: StateGraph, edge: number): number {
 const unvisited = 0;
 const root = -1;
 
-/** Runs breadth-first searches on one graph. It needs 8 bytes per state, which it reuses. */
+/**
+ * Runs breadth-first searches on one graph. It allocates 8 bytes per state once, and reuses them
+ * for every search.
+ */
 export class BfsPathFinder {
   readonly #graph: StateGraph;
   /** For each state, the edge by which it was reached plus one, or `unvisited` or `root`. */
@@ -92,7 +97,10 @@ export class BfsPathFinder {
     return path;
   }
 
-  /** Runs one search. `last` is the accepted edge, or null. */
+  /**
+   * Runs one search. Returns the accepted edge (`last`, null if there is none) and the number of
+   * states reached.
+   */
   #search(visitor: EdgeVisitor): { readonly last: number | null; readonly reached: number } {
     const { states, starts, targets } = this.#graph;
     const parentEdges = this.#parentEdges;
@@ -137,7 +145,10 @@ export class BfsPathFinder {
 
 /** Constraints on the cycle of a lasso. */
 export interface LassoSearchOptions {
-  /** The label bits of excluded edges. They must match those used for the components. */
+  /**
+   * The label bits of excluded edges. They must match the bits that were excluded when
+   * `componentOf` was computed.
+   */
   readonly excludedLabels: number;
   /** The cycle must contain an edge that satisfies this predicate. */
   readonly isRequiredEdge: (edge: number, source: number) => boolean;
@@ -145,7 +156,10 @@ export interface LassoSearchOptions {
   readonly isPreferred?: ((state: number) => boolean) | undefined;
 }
 
-/** How many required edges to try as the basis of a cycle, nearest to the initial state first. */
+/**
+ * The maximum number of required edges through which to look for a cycle. Those nearest to the
+ * initial state are tried first.
+ */
 const maxCandidates = 64;
 
 /** Finds a short lasso whose cycle contains a required edge. Returns null if there is none. */

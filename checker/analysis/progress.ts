@@ -1,7 +1,7 @@
 /**
  * Evaluates the progress properties of an explored cluster: exact worst cases and liveness, with
- * their witnesses. If a bound may have hidden behaviour, a property that is not violated is
- * unknown.
+ * their witnesses. If a search bound may have excluded some executions, any property that is not
+ * violated is reported as unknown.
  */
 
 import { edgeLabelBits, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
@@ -48,7 +48,7 @@ interface WorstCaseFinding {
   readonly name: WorstCaseMetric;
   /** The exact worst case, or null if the search was incomplete or hit a bound. */
   readonly worst: number | "unbounded" | null;
-  /** A lower bound, if `worst` is null. */
+  /** A lower bound on the worst case if `worst` is null, and otherwise null. */
   readonly atLeast: number | null;
   readonly withheld?: WithheldVerdict;
   readonly evidence: WitnessPath | null;
@@ -61,8 +61,12 @@ interface LivenessFinding {
   readonly evidence: WitnessPath | null;
 }
 
+/** The worst cases and liveness verdicts that were computed from one state graph. */
 export interface ProgressFindings {
-  /** The number of hits of each bound that may have hidden behaviour. */
+  /**
+   * The number of times that each bound in {@link searchBoundNames} was hit. Bounds without hits
+   * are omitted.
+   */
   readonly limitingBounds: Readonly<Record<string, number>>;
   readonly worst: readonly WorstCaseFinding[];
   readonly liveness: readonly LivenessFinding[];
@@ -70,8 +74,8 @@ export interface ProgressFindings {
 }
 
 /**
- * The bounds that truncate a search, and so can hide behaviour. Any other bound defines the
- * scenario or the network, so hitting it does not weaken a verdict.
+ * The bounds that truncate a search, and can therefore exclude real executions. Any other bound
+ * defines the scenario or the network, so hitting it does not weaken a verdict.
  */
 export const searchBoundNames = ["capacity", "campaigns", "farGap"] as const;
 export type SearchBoundName = (typeof searchBoundNames)[number];
@@ -97,7 +101,8 @@ export const timeDeadlockMessage = "time cannot pass, because no member can tick
 export type ProgressPropertyName = WorstCaseMetric | LivenessPropertyName;
 
 /**
- * The properties that are analyzed by default. The others must unpack every state, which is slow.
+ * The properties that are analyzed by default. The others are slow, because they decode every
+ * state.
  */
 export const defaultProgressPropertyNames: readonly ProgressPropertyName[] = [
   ...worstCaseMetrics,
@@ -157,7 +162,8 @@ const flagStableStates = (graph: StateGraph, hasLeader: Uint8Array): Uint8Array 
 
 /**
  * Tests whether some execution reaches a stable state without an election, after all faults have
- * ended according to `haveFaultsEnded`. Returns null if none was found in a partial graph.
+ * ended according to `haveFaultsEnded`. Returns null if no such execution was found but the graph
+ * is incomplete.
  */
 export function canStabilizeWithoutElection(
   explored: ClusterSearchResult,
@@ -240,9 +246,9 @@ function findWorstCaseForMetric(
  * Returns 1 if a step happens during a tick that only some members have taken, and otherwise 0.
  *
  * Time is counted when the last member ticks, so an election can happen up to a tick later than the
- * count shows. A recovery that begins in the initial state must add this tick. One that begins with a
- * fault must not: in its worst case, the fault happens just before a tick is counted, which makes up
- * for it.
+ * count shows. A recovery that begins in the initial state must add this tick. A recovery that
+ * begins with a fault must not add it. In the worst case of such a recovery, the fault happens just
+ * before a tick is counted, so the count already includes one extra tick.
  *
  * @param environment - The shared state before the step.
  */

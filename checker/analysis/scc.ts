@@ -4,9 +4,9 @@ import type { StateGraph } from "../explore/graph.ts";
 
 /** Selects the part of a graph that an analysis covers. */
 export interface SubgraphFilter {
-  /** Edges with any of these label bits are excluded. */
+  /** The label bits that exclude an edge. */
   readonly excludedLabels: number;
-  /** Flagged states are excluded, with their edges. */
+  /** A flag per state that excludes the state and its edges, or null to include all states. */
   readonly excludedStates: Uint8Array | null;
 }
 

@@ -17,13 +17,15 @@ export interface WorstCaseOptions {
   /** Flags the states whose outgoing edges count as weight 0, such as the stable states. */
   readonly until: Uint8Array | null;
   /**
-   * Weights count only up to an execution's last edge with one of these label bits, and not at all
-   * if it has none. With 0, all edges count.
+   * The label bits of the edges that can end an execution. Weights are summed up to the last such
+   * edge, and an execution without one has weight 0. If this field is 0, all edges count.
    */
   readonly endsWith: number;
-  /** The weight, 0 or 1, that is added if an execution ends with this `endsWith` edge. */
+  /**
+   * Returns the extra weight, 0 or 1, that is added if an execution ends with this `endsWith` edge.
+   */
   readonly finalWeight?: (edge: number, source: number) => number;
-  /** See `LassoSearchOptions`. */
+  /** Selects the states through which a lasso's cycle should pass, if possible. */
   readonly isPreferred?: LassoSearchOptions["isPreferred"];
 }
 
@@ -31,7 +33,7 @@ export interface WorstCaseOptions {
 export type WorstCasePath =
   | {
       readonly kind: "bounded";
-      /** In a partial graph, this is a lower bound. */
+      /** The maximum weight. It is only a lower bound if the graph is incomplete. */
       readonly worst: number;
       /** A shortest path with that weight. */
       readonly path: GraphPath;
@@ -109,7 +111,7 @@ const noFinalEdge = -1;
 
 /**
  * Computes the longest path from each component, in one pass in reverse topological order. Returns
- * false if it is unbounded.
+ * false if the weight is unbounded.
  */
 function computeLongestPaths(
   graph: StateGraph,
@@ -138,7 +140,10 @@ function computeLongestPaths(
   return true;
 }
 
-/** Returns the maximum weight from a state given those of its successors, or Infinity. */
+/**
+ * Returns the maximum weight from a state given the maximum weights of its successors. Returns
+ * Infinity if an edge of positive weight from the state lies on a cycle.
+ */
 function computeMaxWeightFrom(
   { states, starts, targets, edgeLabels }: StateGraph,
   source: number,

@@ -1,6 +1,6 @@
 /**
- * Builds the Markov chain whose states are canonical cluster states and whose steps are rounds of
- * the synchronous schedule.
+ * Builds the Markov chain whose states are canonical cluster states and whose steps are tick
+ * rounds, in which every member ticks once (see schedule.ts).
  */
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -13,6 +13,7 @@ import { applyRestartTickAdvance, tickAndDeliverAll } from "./schedule.ts";
 import type { TickOutcome } from "./schedule.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 
+/** Builds the Markov chains of one cluster, one for each order in which the members tick. */
 export interface MarkovChainBuilder {
   /** Builds the chain for one tick order. `isTruncated` means that it exceeded the state limit. */
   readonly build: (order: readonly number[]) => MarkovChain & { readonly isTruncated: boolean };
@@ -146,7 +147,7 @@ function buildChain(
 }
 
 interface CanonicalStateTable {
-  /** Returns the id of a state's canonical form. */
+  /** Returns the ID of a state's canonical form. */
   readonly idOfState: (members: readonly Member[]) => number;
   readonly membersOf: (state: number) => readonly Member[];
   /** Returns the bound that canonicalizing this state hits, or null. */

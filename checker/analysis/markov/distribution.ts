@@ -1,12 +1,13 @@
 /**
- * Computes recovery time distributions from Markov chains. Each statistic is either exact or null.
+ * Computes recovery time distributions from Markov chains. A statistic that cannot be computed
+ * exactly is returned as null.
  */
 
 import { meanBy, sum, sumBy } from "es-toolkit";
 
 /**
  * A sparse distribution of recovery times, sorted by ticks. Executions that never stabilize or were
- * truncated have no time, and are accounted for separately.
+ * truncated by a limit have no recovery time, and are accounted for separately.
  */
 export interface TickDistribution {
   readonly pairs: readonly (readonly [ticks: number, probability: number])[];
@@ -138,7 +139,9 @@ export function computeRelativeErrorOfMean(
   return mean(b) === 0 ? 0 : Math.abs(mean(a) / mean(b) - 1);
 }
 
-/** An absorbing Markov chain in which each step is one round of ticks. */
+/**
+ * An absorbing Markov chain in which each step is a tick round, in which every member ticks once.
+ */
 export interface MarkovChain {
   readonly initial: number;
   /** The transitions of each state. A non-goal state without any is unexplored. */
@@ -147,29 +150,35 @@ export interface MarkovChain {
   readonly isGoal: readonly boolean[];
 }
 
-/** One round of a chain. The probabilities of a state's transitions add up to 1. */
+/**
+ * A transition of a chain, which takes one tick round. The probabilities of a state's transitions
+ * add up to 1.
+ */
 export interface MarkovTransition {
   readonly to: number;
   readonly probability: number;
   /**
-   * The expected number of elections in this round. Outcomes with and without an election are never
-   * merged, so a positive value means that at least one election occurs.
+   * The expected number of elections in this tick round. Outcomes with and without an election are
+   * never merged, so a positive value means that at least one election occurs.
    */
   readonly elections: number;
   readonly campaigns: number;
   readonly stepDowns: number;
 }
 
-/** The distribution of the round in which the stable leader is elected. */
+/** The distribution of the tick round in which the stable leader is elected. */
 export interface LastElectionDistribution {
-  /** The probability that the last election falls in each round. Round 0 means no election. */
+  /**
+   * The probability that the last election falls in each tick round. Index 0 holds the probability
+   * that there is no election.
+   */
   readonly distribution: readonly number[];
   /** The expected number of campaigns until absorption, over the explored executions. */
   readonly campaigns: number;
   readonly stepDowns: number;
   /** The probability of never reaching a goal. */
   readonly neverStableProbability: number;
-  /** The probability of executions that exceeded the limit on rounds or states. */
+  /** The probability of executions that exceeded the limit on tick rounds or states. */
   readonly truncatedProbability: number;
 }
 
@@ -178,9 +187,9 @@ const negligibleProbability = 1e-12;
 const maxRounds = 100_000;
 
 /**
- * Computes the distribution of the round of the last election by propagating probability round by
- * round. Each election is weighted by the probability that no other follows, which depends only on
- * the state at the end of its round.
+ * Computes the distribution of the tick round of the last election, by propagating probability one
+ * round at a time. Each election is weighted by the probability that no further election follows,
+ * which depends only on the state at the end of its round.
  *
  * @throws Error if the probabilities do not add up to 1.
  */
@@ -283,7 +292,7 @@ function computeNoElectionProbabilities(
     pass += 1
   ) {
     change = 0;
-    // Most transitions lead to later states, so iterating backwards converges faster.
+    // Most transitions lead to later states, so iterating backward converges faster.
     for (let state = transitions.length - 1; state >= 0; state -= 1) {
       if (isGoal[state] === true) continue;
       let value = 0;

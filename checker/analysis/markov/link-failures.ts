@@ -1,6 +1,7 @@
 /**
  * Computes how long a cluster takes to stabilize while some links stay broken. The network is
- * synchronous, and members tick once per round in a random order.
+ * synchronous, and time advances in tick rounds, in which every member ticks once in a random
+ * order.
  */
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -87,8 +88,8 @@ export function computeStabilizationTimes(
 }
 
 /**
- * Lists the timer states of a healthy cluster at the end of a round, with their probabilities. They
- * vary with the tick order and the time since the leader's last quorum check.
+ * Lists the timer states of a healthy cluster at the end of a tick round, with their probabilities.
+ * They vary with the tick order and the time since the leader's last quorum check.
  */
 function listInitialTimers(
   { initial: [{ localStates }], processCount }: ClusterTransitionSystem,
@@ -144,7 +145,7 @@ function summarizeDistribution(
   };
 }
 
-/** Propagates probability along the edges, round by round, until it is absorbed. */
+/** Propagates probability along the edges, one tick round at a time, until it is absorbed. */
 function computeDistribution({ graph, lengths, probabilities }: TickRoundGraph): TickDistribution {
   const { states, starts, targets } = graph;
   const mayStabilize = findStatesThatMayStabilize(graph);
@@ -202,10 +203,10 @@ function findStatesThatMayStabilize(graph: TickRoundGraph["graph"]): Uint8Array 
  * - Only if: a member needs responses from a majority both to be elected and to remain leader.
  * - If: let h have the most up-to-date log among those members. No other log is more up to date,
  *   because only an elected member can have appended its last entry. Without PreVote, every state
- *   has a positive probability that all other timers expire in one round, those of h's neighbours
- *   last, and that h's timer then expires first. At that point no lease is active and h knows the
- *   highest term among its neighbours, so they elect it. With PreVote, no member disrupts h; see
- *   the worst cases that `quorate links` computes.
+ *   has a positive probability that all other timers expire in one tick round, those of h's
+ *   neighbors last, and that h's timer then expires first. At that point no lease is active and h
+ *   knows the highest term among its neighbors, so they elect it. With PreVote, no member disrupts
+ *   h, as the worst cases that `quorate links` computes show.
  */
 
 /** Returns the members that have two-way links to a majority, counting themselves. */
@@ -236,8 +237,8 @@ export function markIrrelevantMembersDown(members: readonly Member[]): readonly 
  *
  * - A member ticks at most twice between heartbeats, so no follower times out and the leader passes
  *   every quorum check.
- * - With CheckQuorum, the followers' leases make them ignore vote requests of a higher term, so no
- *   other member wins a majority.
+ * - With CheckQuorum, the followers' leases make them ignore vote requests with a higher term, so
+ *   no other member wins a majority.
  * - A member without a two-way link cannot respond to the leader, so it cannot report a higher
  *   term.
  */

@@ -1,7 +1,8 @@
 /**
- * Explores rounds with a random tick order until the cluster is stable. A state consists of an
- * untimed state (see timer-abstraction.ts) and the timers at the end of a round. Symmetric states
- * are merged, and rounds in which timers only advance are skipped.
+ * Explores a cluster until it is stable, in tick rounds: in each round, every member ticks once, in
+ * a random order. A state consists of an untimed state (see timer-abstraction.ts) and the timers at
+ * the end of a round. Symmetric states are merged, and rounds in which timers only advance are
+ * skipped.
  */
 
 import type { StateGraph } from "../../explore/graph.ts";
@@ -15,12 +16,12 @@ import {
 import type { UntimedStateSpace, TimerRegion, ElectionTimer } from "./timer-abstraction.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 
-/** The id that represents all stable states. State 0 is an artificial initial state. */
+/** The ID that represents all stable states. State 0 is an artificial initial state. */
 export const stableStateId = 1;
 /** The target of edges to unexplored states. */
 const unexploredStateId = 2 ** 31 - 1;
 
-/** A state graph in which each edge takes one or more rounds of ticks and has a probability. */
+/** A state graph in which each edge takes one or more tick rounds and has a probability. */
 export interface TickRoundGraph {
   readonly graph: StateGraph;
   /** For each state, the number of rounds that its edges take. */
@@ -35,7 +36,10 @@ export interface TimersWithProbability {
   readonly probability: number;
 }
 
-/** Tests for stability, given each member's timer code and a bit set of those that have ticked. */
+/**
+ * Tests whether a cluster is stable, given its untimed state, each member's encoded timer (see
+ * `TickTransitionTable.codeOf`), and the bit set of members that have ticked in this round.
+ */
 export type StabilityPredicate = (
   untimed: number,
   codes: readonly number[],
@@ -198,7 +202,7 @@ export class RandomTickOrderExplorer {
     }
   }
 
-  /** Returns the id of a state at the end of a round, which it shares with all symmetric states. */
+  /** Returns the ID of a state at the end of a round, which it shares with all symmetric states. */
   #internState(untimed: number, codes: readonly number[]): number {
     if (this.#isStable(untimed, codes, 0)) return stableStateId;
     const { pack } = this.#table;
@@ -252,6 +256,7 @@ interface EncodedTickOutcome {
 const regions = Object.keys(timerRegionRepresentatives) as readonly TimerRegion[];
 const expiringRegion = regions.indexOf("expiring");
 
+/** Creates the {@link TickTransitionTable} for a cluster of `processCount` members. */
 export function createTickTransitionTable(
   abstraction: UntimedStateSpace,
   processCount: number,
@@ -383,7 +388,7 @@ function createOutcomeCache(
     codeMaps.set(key, codeMap);
     return codeMap;
   };
-  // Treat larger ids as out of bounds: `pack` would exceed 2^53 and merge distinct states.
+  // Treat larger IDs as out of bounds: `pack` would exceed 2^53 and merge distinct states.
   const maxUntimedId = Math.floor(Number.MAX_SAFE_INTEGER / timers.length ** processCount) - 1;
   const outcomeCache = new Map<number, readonly EncodedTickOutcome[]>();
   return (untimed, processIndex, regionBits) => {

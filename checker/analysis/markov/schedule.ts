@@ -1,7 +1,7 @@
 /**
- * Implements the synchronous schedule. In each round, every member ticks once. After each tick, all
- * messages are delivered in FIFO order before the next member ticks. No faults occur, and a
- * restarted member's peers connect immediately. Only the timeouts are random.
+ * Implements the synchronous schedule. Time advances in tick rounds, in which every member ticks
+ * once. After each tick, all messages are delivered in FIFO order before the next member ticks. No
+ * faults occur, and a restarted member's peers connect immediately. Only the timeouts are random.
  */
 
 import { range, sumBy } from "es-toolkit";
@@ -26,7 +26,10 @@ interface Branch extends TickOutcome {
   readonly queue: readonly Message[];
 }
 
-/** Ticks one member and delivers all resulting messages. A crashed member does nothing. */
+/**
+ * Ticks one member and delivers all resulting messages. If the member is down, the state is
+ * unchanged.
+ */
 export function tickAndDeliverAll(
   cluster: ClusterTransitionSystem,
   members: readonly Member[],
@@ -74,7 +77,10 @@ const createBranch = (members: readonly Member[]): Branch => ({
   queue: [],
 });
 
-/** Ticks one member, branching on whether an undrawn timeout expires. */
+/**
+ * Ticks one member, branching on whether its timeout expires if that timeout has not been drawn
+ * yet.
+ */
 function tickMember(
   cluster: ClusterTransitionSystem,
   branch: Branch,
@@ -117,9 +123,10 @@ export const computeTimeoutExpiryProbability = (timeout: number, electionTick: n
 
 /**
  * Returns the probability that a free-running timer (`RaftRules.followerTimer`) expires `timeout`
- * ticks after the last message, given that it has not expired earlier. When that message arrives, the
- * timer has r ticks left with a probability proportional to that of a period of at least r ticks. If
- * r is below `electionTick`, the member still has contact with the leader and starts another period.
+ * ticks after the last message, given that it has not expired earlier. When that message arrives,
+ * the probability that the timer has r ticks left is proportional to the probability that a timer
+ * period lasts at least r ticks. If r is below `electionTick`, the member still has contact with
+ * the leader and starts another period.
  */
 export function computeFreeRunningExpiryProbability(timeout: number, electionTick: number): number {
   const periods = range(electionTick, 2 * electionTick);

@@ -1,10 +1,11 @@
 /**
  * Splits a cluster state into its election timers and the canonical remainder, the untimed state.
  *
- * Each timer is replaced by the representative of its region, so that the protocol rules run once
- * for all timers in that region. The representative gives the same result as those timers in every
- * comparison. A tick can only reset a timer, increment it or leave it unchanged, and the same
- * change is then applied to the concrete timer.
+ * Timers that the protocol rules cannot distinguish during one tick form a *region*. Each timer is
+ * replaced by the representative of its region, so that the protocol rules run once for all timers
+ * in that region. The representative gives the same result as those timers in every comparison. A
+ * tick can only reset a timer, increment it or leave it unchanged, and the same change is then
+ * applied to the concrete timer.
  */
 
 import { mapValues } from "es-toolkit";
@@ -32,7 +33,7 @@ interface AbstractTickOutcome {
   readonly probability: number;
 }
 
-/** The id of an untimed state that lies beyond the bounds of the analysis. */
+/** The ID of an untimed state that lies beyond the bounds of the analysis. */
 export const outOfBoundsStateId = -1;
 
 /** Numbers the untimed states of a cluster, and computes the effect of a tick on each. */
@@ -49,7 +50,7 @@ export interface UntimedStateSpace {
   readonly symmetries: readonly MemberSymmetry[];
 }
 
-/** A permutation of the members that preserves the links, and therefore the behaviour. */
+/** A permutation of the members that preserves the links, and therefore the behavior. */
 interface MemberSymmetry {
   /** The new index of each process. */
   readonly processIndexes: readonly number[];
@@ -125,8 +126,8 @@ export function createUntimedStateSpace(
 }
 
 /**
- * Resets a member's timer and clears its vote tally. No response is in flight between ticks, so the
- * tally can no longer decide an election.
+ * Returns a member with its timer reset and its vote tally cleared. No response is in flight
+ * between ticks, so the tally can no longer decide an election.
  */
 const toUntimedMember = memoizeByObject((member: Member): Member => {
   const { node, ...others } = withTimer(member, resetTimer);
@@ -227,6 +228,7 @@ const createUndrawnTimer = (
   isOpen: timeout < 2 * electionTick - 1,
 });
 
+/** Returns the election timer of a node. */
 export const electionTimerOf = ({
   electionElapsed,
   timeout,
