@@ -15,6 +15,7 @@ import type { Member, MemberObservation } from "../../model/cluster/member.ts";
  */
 export type InvariantCategory = "safety" | "reads" | "counter" | "user";
 
+/** An invariant of a Raft cluster, which is checked on its states, its steps, or both. */
 export interface ClusterInvariant extends InvariantProperty<
   MemberObservation,
   EnvironmentObservation
@@ -134,7 +135,7 @@ export const logMatching: ClusterInvariant = {
 
 /**
  * A state does not record the term in which an entry was committed. However, a member learns of a
- * commit either from a message of its current term or as the leader of that term, and its term
+ * commit either from a message with its current term or as the leader of that term, and its term
  * never decreases. Its committed entries were therefore committed in its current term or earlier,
  * and every leader of an equal or higher term must have them.
  */
@@ -166,12 +167,12 @@ export const leaderCompleteness: ClusterInvariant = {
 function describeMissingEntry(leader: MemberObservation, member: MemberObservation): string | null {
   const conflict = findFirstLogConflict(leader.log, member.log, member.commit);
   if (conflict !== undefined) {
-    const [own, committed] = conflict.terms;
-    return `at index ${conflict.first} the leader holds term ${own} instead of term ${committed}`;
+    const [leaderTerm, committedTerm] = conflict.terms;
+    return `at index ${conflict.first} the leader holds term ${leaderTerm} instead of term ${committedTerm}`;
   }
   const needed = Math.min(member.commit, lastEntryIndexOf(member.log));
-  const memberEnd = lastEntryIndexOf(leader.log);
-  return memberEnd < needed ? `the leader's log ends at index ${memberEnd}` : null;
+  const leaderEnd = lastEntryIndexOf(leader.log);
+  return leaderEnd < needed ? `the leader's log ends at index ${leaderEnd}` : null;
 }
 
 /**
@@ -289,8 +290,8 @@ export const linearizableReads: ClusterInvariant = {
     );
   },
   checkTransition: null,
-  // Require members in different terms: under one undisputed leader, even a protocol that never
-  // confirms leadership returns fresh data.
+  // Require members in different terms: if there is only ever one leader, even a protocol that
+  // never confirms leadership returns fresh data.
   relevant: ({ shared, localStates }) =>
     shared.reads?.hasRead === true &&
     hasPair(localStates, (a, b) => a.up && b.up && a.term !== b.term),
@@ -315,6 +316,7 @@ interface LogOverlap {
   readonly terms: readonly [number, number];
 }
 
+/** Returns the index of a log's last entry, or its compaction point if it has no entries. */
 export const lastEntryIndexOf = (log: RaftLog): number => log.runs.at(-1)?.last ?? log.base.last;
 
 /** Returns the index up to which the log is compacted. The terms of earlier entries are unknown. */
@@ -408,7 +410,7 @@ function votersFor(
 export const isLeaderFollowedByAll = (members: readonly Member[]): boolean =>
   holdsForReachableMembers(
     members,
-    ({ node }, { node: own }) => node.lead === own.id && node.term === own.term,
+    ({ node }, { node: leader }) => node.lead === leader.id && node.term === leader.term,
   );
 
 /** Tests whether a leader has a quorum, and all members that can reach it have its entire log. */
@@ -441,8 +443,11 @@ function areLinked(a: Member, b: Member): boolean {
 
 /** Tests whether the candidate's log is at least as up to date as the voter's. */
 function isUpToDate(candidate: Member, voter: Member): boolean {
-  const [own, other] = [lastEntryOf(candidate), lastEntryOf(voter)];
-  return own.term > other.term || (own.term === other.term && own.last >= other.last);
+  const [candidateEnd, voterEnd] = [lastEntryOf(candidate), lastEntryOf(voter)];
+  return (
+    candidateEnd.term > voterEnd.term ||
+    (candidateEnd.term === voterEnd.term && candidateEnd.last >= voterEnd.last)
+  );
 }
 
 const lastEntryOf = ({ node: { log } }: Member): { readonly term: number; readonly last: number } =>

@@ -70,7 +70,7 @@ function parseParameterizedName(
   return digits === undefined ? null : { family, max: Number(digits) };
 }
 
-/** Returns the invariant with this name, or null. */
+/** Returns the invariant with the given name, or null if there is none. */
 export function findInvariant(name: string): ClusterInvariant | null {
   const { family, max = 0 } = parseParameterizedName(name) ?? {};
   const bound = counterFamilies.find((bound) => bound.name === family);
@@ -84,6 +84,7 @@ export function findInvariant(name: string): ClusterInvariant | null {
 
 /* Progress properties are computed from the whole graph of an exploration. */
 
+/** The quantities whose worst case over all executions the checker can compute. */
 export const worstCaseMetrics = [
   "ElectionRounds",
   "Elections",
@@ -128,14 +129,15 @@ export const selectDefaultPropertyNames = ({ delay, skew }: NetworkModel): reado
     ? ["safety"]
     : ["safety", "EventuallyStableLeader", "ElectionRounds"];
 
+/** A liveness or worst-case property, which is evaluated on the whole state graph. */
 export interface ProgressProperty {
   readonly name: string;
   readonly description: string;
   /**
-   * The analysis that decides the property. A worst case may be at most `max`, or any finite value
-   * if `max` is null.
+   * The analysis that decides the property.
    */
   readonly analysis: WorstCaseMetric | LivenessPropertyName;
+  /** The largest worst case that satisfies the property, or null if any finite value does. */
   readonly max: number | null;
 }
 
@@ -196,6 +198,7 @@ const progressProperties: readonly ProgressProperty[] = [
 
 const timeLimitDescription = "A stable leader is elected within t ticks in every execution.";
 
+/** Returns the progress property with the given name, or null if there is none. */
 export function findProgressProperty(name: string): ProgressProperty | null {
   const { family, max = 0 } = parseParameterizedName(name) ?? {};
   if (family === "TimeToStableLeader")
@@ -203,7 +206,9 @@ export function findProgressProperty(name: string): ProgressProperty | null {
   return progressProperties.find((property) => property.name === name) ?? null;
 }
 
-/** All properties, for listings. In a name, k and t are numeric parameters. */
+/**
+ * The name and description of every built-in property. In a name, k and t are numeric parameters.
+ */
 export const propertyCatalog: readonly { readonly name: string; readonly description: string }[] = [
   ...safetyProperties,
   invariants.linearizableReads,
@@ -212,7 +217,7 @@ export const propertyCatalog: readonly { readonly name: string; readonly descrip
   { name: "TimeToStableLeader:t", description: timeLimitDescription },
 ];
 
-/** The properties to check for a setup, or in one search. */
+/** The properties to check, split into invariants and progress properties. */
 export interface RequestedProperties {
   readonly properties: readonly ClusterInvariant[];
   /** The properties that are evaluated on the whole state graph. */

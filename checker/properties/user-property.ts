@@ -1,4 +1,7 @@
-/** User-defined properties and their view of a state. */
+/**
+ * Defines the interface for user-defined properties and the read-only views of a state that they
+ * receive, and adapts such properties for the explorer.
+ */
 
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type {
@@ -42,7 +45,10 @@ export interface StateView {
   readonly environment: EnvironmentView;
 }
 
-/** An undrawn timeout represents every possible draw, so properties must not observe it. */
+/**
+ * The fields that are hidden from properties. The model draws election timeouts lazily, so these
+ * fields may hold a lower bound rather than the actual timeout.
+ */
 const hiddenFields: readonly string[] = ["timeout", "timeoutOpen"] satisfies HiddenField[];
 type HiddenField = "timeout" | "timeoutOpen";
 
@@ -68,11 +74,13 @@ export interface MemberView extends Omit<
   readonly progress: readonly (Omit<PeerProgress, "id"> & { readonly member: string })[];
 }
 
+/** The part of a state that does not belong to any member. */
 export interface EnvironmentView {
   /** The remaining fault budgets. */
   readonly remainingBudget: RemainingBudget;
 }
 
+/** Converts a member's state to the frozen form that user properties receive. */
 export function toMemberView(member: Member, members: readonly MemberIdentity[]): MemberView {
   const nameOf = createNameLookupByNodeNumber(members);
   const fields = Object.entries(toTraceMemberState(member, nameOf)).filter(
@@ -91,6 +99,7 @@ export function toMemberView(member: Member, members: readonly MemberIdentity[])
   });
 }
 
+/** Converts the shared state to the frozen form that user properties receive. */
 export const toEnvironmentView = ({ remainingBudget }: ClusterEnvironment): EnvironmentView =>
   deepFreeze({ remainingBudget: { ...remainingBudget } });
 
