@@ -1,6 +1,6 @@
 /**
  * Tests the proof that a partitioned or crashed ("absent") member cannot disrupt the leader, and
- * compares its verdicts with those of the exact search.
+ * compares its verdicts with those of the exact search, which enumerates concrete states.
  */
 
 import assert from "node:assert/strict";
@@ -46,13 +46,13 @@ test("check verifies PreVote with delayed messages", async () => {
   }
 });
 
-test("gives no proof if the absent member can raise its term", async () => {
+test("returns no proof if the absent member can raise its term", async () => {
   for (const variant of ["etcd-3.1.4", "etcd-3.4", "mutant:pre-vote-changes-term"]) {
     assert.equal(await verify(partition(variant)), null, variant);
   }
 });
 
-test("uses each member's own rules", async () => {
+test("respects per-member rule overrides", async () => {
   const setup = partition("etcd-3.5");
   const verifyWith = (memberOverrides: NonNullable<ModelSetup["scenario"]["memberOverrides"]>) =>
     verify({ ...setup, scenario: { ...setup.scenario, memberOverrides } });
@@ -61,7 +61,7 @@ test("uses each member's own rules", async () => {
   assert.equal(await verifyWith({ 1: { checkQuorum: false } }), null);
 });
 
-test("gives no proof if its preconditions fail or a limit is reached", async () => {
+test("returns no proof if its preconditions fail or a limit is reached", async () => {
   const cases: ModelOptions[] = [
     { targets: ["sn-2"] },
     { targets: ["mn-0", "mn-1"] },

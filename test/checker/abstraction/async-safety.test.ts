@@ -1,6 +1,6 @@
 /**
- * Tests the verdicts, counterexamples and assumptions of the term-by-term search, and its use by
- * `check`.
+ * Tests the verdicts, counterexamples and assumptions of the term-by-term search (see
+ * term-search.ts), and its use by `check`.
  */
 
 import assert from "node:assert/strict";
@@ -106,7 +106,7 @@ for (const { name, caughtBy, rules } of mutantVariants) {
   declareTest(`the default check catches ${name}, and its traces replay`, async (context) => {
     const { traces } = await check({ variant: name });
     // Starting from empty logs, this mutant overwrites its entries in the step that elects it.
-    // LeaderAppendOnly cannot see that step, so LeaderCompleteness catches the bug instead.
+    // LeaderAppendOnly does not apply to that step, so LeaderCompleteness catches the bug instead.
     const expected = rules.bug === "leaderOverwritesItsLog" ? "LeaderCompleteness" : caughtBy;
     assert.ok(expected in traces, `caught only by ${Object.keys(traces).join()}`);
     for (const trace of Object.values(traces)) {
@@ -193,9 +193,9 @@ for (const [assumption, violatingStep] of Object.entries(assumptionViolations)) 
   });
 }
 
-/** Bugs that show only in the states or messages that the abstraction erases. */
+/** Bugs that appear only in the states or messages that the abstraction erases. */
 const hiddenBugs: Record<string, StepFunction> = {
-  "a heartbeat commits what was only sent"(node, input, rules) {
+  "a heartbeat commits entries that were sent but not acknowledged"(node, input, rules) {
     const progress = node.progress.map((peer) => ({ ...peer, match: previousIndex(peer.next) }));
     const result = stepNodeUnfrozen(node, input, rules);
     if (input.kind !== "tick") return result;
@@ -206,17 +206,17 @@ const hiddenBugs: Record<string, StepFunction> = {
     const progress = node.progress.map((peer) => (peer.paused ? { ...peer, match } : peer));
     return stepNodeUnfrozen({ ...node, progress }, input, rules);
   },
-  "a rejection's hint counts as a match"(node, input, rules) {
+  "the hint of a rejected append is used as the match index"(node, input, rules) {
     if (input.kind !== "deliver" || input.message.rejectHint === 0)
       return stepNodeUnfrozen(node, input, rules);
     const message = { ...input.message, reject: false, index: input.message.rejectHint };
     return stepNodeUnfrozen(node, { ...input, message }, rules);
   },
-  "a vote expires with the lease"(node, input, rules) {
+  "a follower clears its vote when its lease expires"(node, input, rules) {
     const expires = node.role === "follower" && node.electionElapsed === rules.electionTick - 1;
     return stepNodeUnfrozen(expires ? { ...node, vote: noNode } : node, input, rules);
   },
-  "a request that the lease blocks clears the vote"(node, input, rules) {
+  "a follower clears its vote when it ignores a request during its lease"(node, input, rules) {
     const result = stepNodeUnfrozen(node, input, rules);
     const isBlocked =
       node.role === "follower" && result.events.some(({ kind }) => kind === "leaseNotExpired");
@@ -235,7 +235,7 @@ const hiddenBugs: Record<string, StepFunction> = {
   },
 };
 
-/** Runs the search until it suspects an invariant or finds an assumption broken. */
+/** Tests whether the search finds a possible invariant violation or a broken assumption. */
 function findsProblem(buggyStep: StepFunction, maxEntries: number): boolean {
   const { variant, scenario } = createAsyncNetworkSetup("etcd-3.5");
   const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
@@ -251,10 +251,10 @@ function findsProblem(buggyStep: StepFunction, maxEntries: number): boolean {
 }
 
 for (const [name, bug] of Object.entries(hiddenBugs)) {
-  test(`detects the bug that ${name}`, () => assert.ok(findsProblem(bug, 1)));
+  test(`detects a bug in which ${name}`, () => assert.ok(findsProblem(bug, 1)));
 }
 
-test("detects a bad election even if the winner's log already has maxEntries entries", () => {
+test("detects the election of a stale candidate even if the winner's log already has maxEntries entries", () => {
   const comparesOnlyLengths: StepFunction = (node, input, rules) => {
     if (input.kind !== "deliver" || input.message.type !== "MsgVote")
       return stepNodeUnfrozen(node, input, rules);

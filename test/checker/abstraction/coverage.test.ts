@@ -1,4 +1,7 @@
-/** Every state of small exact searches must be covered by a state of the term-by-term search. */
+/**
+ * Tests that the term-by-term search (see term-search.ts) over-approximates the model. Every
+ * concrete state of several small configurations must be covered by an abstract state.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -20,7 +23,8 @@ import { isSlowSuite, slowTest } from "../../support/suite.ts";
 import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 
 /**
- * Maps the members' logs to abstract states. A state holds the node descriptions of each member.
+ * Maps the members' logs to abstract states. Each abstract state holds, for each member, the
+ * descriptions of its possible nodes.
  */
 type Coverage = Map<string, Set<string>[][]>;
 
@@ -159,7 +163,7 @@ for (const [variant, options] of exactSearches) {
   });
 }
 
-test("covers every state of one election, but not those of a mutant", async () => {
+test("covers every state of a single election, but not every state that a mutant reaches", async () => {
   const coverage = computeCoverage("etcd-3.4", 1);
   const options = {
     budgets: { expiries: 1 },
@@ -170,7 +174,7 @@ test("covers every state of one election, but not those of a mutant", async () =
   assert.ok(!(await searchExactly("mutant:minority-quorum", options)).every(covered));
 });
 
-test("a search with one designated leader reaches the same logs as one where any may lead", () => {
+test("a search with one designated leader reaches the same logs as a search in which any member may lead", () => {
   const [single, all] = [true, false].map((isSingleLeader) => {
     const keys = computeCoverage("etcd-3.4", isSlowSuite ? 2 : 1, isSingleLeader).keys();
     return new Set([...keys].map((key) => key.split(" ").sort().join(" ")));

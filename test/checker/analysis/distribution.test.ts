@@ -96,7 +96,7 @@ test("computes the mean, quantiles and tails of a complete distribution", () => 
   );
 });
 
-test("returns null for statistics that unfinished executions could change", () => {
+test("returns null for statistics that truncated or never-stable executions could change", () => {
   for (const [field, quantiles] of [
     ["neverStableProbability", [1, 2, null]],
     ["truncatedProbability", [1, null, null]],
@@ -111,7 +111,7 @@ test("returns null for statistics that unfinished executions could change", () =
   }
 });
 
-test("scaling interpolates between ticks and keeps the mass at zero", () => {
+test("scaling interpolates between ticks and preserves the probability of zero ticks", () => {
   const original = buildDistribution([0.2, 0.16, 0.64], { campaigns: 3 });
   assertApproximatelyEqual(scaleDistributionToTimeout(original, 3, 6), {
     ...original,

@@ -142,8 +142,8 @@ export function assertValidLasso(graph: StateGraph, { stem, cycle }: Lasso): voi
 }
 
 /**
- * Builds the path 0, 1, 2, and so on. If `backEdgeTarget` is given, the last state has an edge to
- * it.
+ * Builds a graph in which each state has an edge to the next. If `backEdgeTarget` is given, the
+ * last state has an edge to that state.
  */
 export function buildChainGraph(
   states: number,

@@ -3,7 +3,7 @@ import test from "node:test";
 
 import { check } from "../../../checker/api.ts";
 
-test("an incomplete search with no violation leaves progress properties unknown", async () => {
+test("reports progress properties as unknown when an incomplete search finds no violation", async () => {
   const properties = [
     "EventuallyStableLeader",
     "StableLeaderReachable",

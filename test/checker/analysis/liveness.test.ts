@@ -1,3 +1,8 @@
+/**
+ * Tests the liveness checks on hand-built and random graphs. AG AF means that every execution from
+ * every state reaches a good state, and AG EF that some execution does.
+ */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -81,7 +86,7 @@ test("reports deadlocks and Zeno executions as stuck", () => {
   assert.deepEqual(result, { kind: "stuck", ...stuck });
 });
 
-test("does not count a goal as reachable through a fault", () => {
+test("treats a good state as unreachable if every path to it contains a fault", () => {
   const graph = buildGraphFromEdges(3, [
     [0, 1, 0],
     [0, 2, 0],

@@ -1,3 +1,5 @@
+/** Tests the synchronous schedule, the Markov chains built from it, and the timer abstraction. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -75,7 +77,7 @@ function createCluster(
 const tickFirst = (...args: Parameters<typeof createCluster>) =>
   tickAndDeliverAll(createCluster(...args), buildMembers(args[0]), 0);
 
-test("a tick branches on an undrawn timeout and delivers all resulting messages", () => {
+test("a tick branches on whether the timeout expires, and delivers all resulting messages", () => {
   const expiring = { electionElapsed: 4 };
   assertApproximatelyEqual(tickFirst([expiring, leaderless, down]), [
     { probability: 0.2, campaigns: 1, elections: 1, stepDowns: 0 },
@@ -132,7 +134,7 @@ test("restarted members fast-forward their timers as soon as their peers connect
   );
 });
 
-test("of two waiting members, the one that times out first wins the election", () => {
+test("the first of two leaderless followers to time out wins the election", () => {
   const waiting = { lead: 0, timeout: 2 };
   const builder = createMarkovChainBuilder(
     createCluster([waiting, waiting, down], { electionTick: 2 }),
@@ -160,7 +162,7 @@ test("a chain is truncated beyond its state limit, and only stable leaders are g
   assert.ok(build([leader, {}, {}], 50).isGoal.every(Boolean));
 });
 
-test("merging the outcomes of a round preserves the expected counts", () => {
+test("merging the outcomes of a tick round preserves the expected counts", () => {
   const expiring = { lead: 0, electionElapsed: 4 };
   for (const members of [
     [expiring, { ...expiring, term: 6 }, { ...expiring, term: 9, timeoutOpen: false }],
@@ -435,8 +437,9 @@ test("computes stabilization times for a healthy cluster, a truncated search and
 });
 
 test("without leases, an isolated leader is replaced at the first timeout", () => {
-  // A follower times out after 3, 4 or 5 ticks. In the last round, none, one or both of them ticked
-  // after the leader, each with probability 1/3, which gives means of 32/9, 26/9 and 23/9 rounds.
+  // A follower times out after 3, 4 or 5 ticks. In the last tick round, none, one or both of them
+  // ticked after the leader, each with probability 1/3, which gives means of 32/9, 26/9 and 23/9
+  // ticks.
   const members = [
     { lead: 2 },
     { ...leader, lead: 2, ...buildBrokenLinkFields(1, 3) },
@@ -471,9 +474,9 @@ test("the table of abstract ticks caches each state and member separately", () =
   assert.equal(calls, 4 * 3);
 });
 
-test("an outcome whose id is too large to be packed exactly counts as out of bounds", () => {
+test("an outcome whose ID is too large to be packed exactly counts as out of bounds", () => {
   const abstraction = createUntimedStateSpace(createFactory([]), []);
-  // Five members with 140 timer codes each leave room for ids up to 2^53 / 140^5.
+  // Five members with 140 timer codes each leave room for IDs up to 2^53 / 140^5.
   const largestId = 167_473;
   const table = createTickTransitionTable(
     {

@@ -1,3 +1,5 @@
+/** Tests the progress properties on hand-built search results. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -97,7 +99,7 @@ test("computes the requested worst cases and verdicts of a complete search", () 
   assert.throws(() => analyzeProgressProperties({ ...recovery, graph: null }), /graph/);
 });
 
-test("an incomplete search gives lower bounds, but a spent fault budget keeps verdicts", () => {
+test("reports unknown when the search is incomplete, but not when a fault budget is exhausted", () => {
   const unknown = {
     worst: [{ worst: null, atLeast: 2 }],
     liveness: livenessPropertyNames.map((name) => ({ name, verdict: "unknown" })),
@@ -143,7 +145,7 @@ test("prefers a leaderless cycle as the witness of a livelock", () => {
   ]);
 });
 
-test("a state that only a fault can leave is a deadlock, not a livelock", () => {
+test("reports a deadlock when every edge from a state is a fault", () => {
   const { liveness, stableStates } = analyzeProgressProperties(
     buildSearch(
       [withLeader, leaderless],
@@ -164,7 +166,7 @@ test("a state that only a fault can leave is a deadlock, not a livelock", () => 
   assert.match(liveness[1]!.reason!, /stable leader/);
 });
 
-test("a stable leader needs a quorum, but tolerates failed campaigns", () => {
+test("counts a leader as stable despite failed campaigns if it has a quorum", () => {
   const faulty = [{ up: false }, { isolated: true }, buildBrokenLinkFields(1)];
   assertAcceptsAndRejects(
     (state: MemberFieldOverrides[]) =>

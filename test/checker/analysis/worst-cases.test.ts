@@ -1,3 +1,8 @@
+/**
+ * Tests strongly connected components, shortest paths and worst-case paths on hand-built and random
+ * graphs.
+ */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -67,8 +72,8 @@ test("ignores excluded edges and states", () => {
 });
 
 /**
- * Asserts that states share a component exactly if they reach each other, and that components are
- * in reverse topological order.
+ * Asserts that states share a component if and only if they reach each other, and that components
+ * are in reverse topological order.
  */
 function assertComponents(
   graph: StateGraph,
@@ -318,7 +323,7 @@ const stabilizing = buildGraphFromEdges(5, [
   [4, 4, time],
 ]);
 
-test("the time to a stable leader ends at that leader's election", () => {
+test("measures the time to a stable leader up to that leader's election", () => {
   const until = Uint8Array.of(0, 0, 0, 0, 1);
   const result = findWorstCasePath(stabilizing, countLabels(time, { until, endsWith: election }));
   const path = { states: [0, 1, 2, 3], edges: [0, 1, 2] };
@@ -451,7 +456,7 @@ test("worst cases match brute force, and their witnesses attain them", () => {
   assert.ok(Math.min(...Object.values(kinds)) > 50, JSON.stringify(kinds));
 });
 
-test("a partial graph gives a lower bound or a real lasso", () => {
+test("a partial graph gives a lower bound, or a lasso that also exists in the full graph", () => {
   fc.assert(
     fc.property(arbitraryCase, ([graph, options, states]) => {
       const partial = truncateGraph(graph, states);

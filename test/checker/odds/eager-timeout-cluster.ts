@@ -1,6 +1,6 @@
 /**
  * A reference cluster that draws each timeout when etcd does: at startup and at every reset. It has
- * its own scheduler and calls the protocol rules directly, so it shares no code with the Markov
+ * a separate scheduler and calls the protocol rules directly, so it shares no code with the Markov
  * chains under test.
  */
 
@@ -21,6 +21,7 @@ interface EventCounts {
   readonly elections: number;
 }
 
+/** The nodes of the reference cluster, and the events counted while reaching that state. */
 export interface UpfrontTimeoutCluster {
   readonly nodes: readonly NodeState[];
   readonly counts: EventCounts;
@@ -28,7 +29,7 @@ export interface UpfrontTimeoutCluster {
 
 const noEvents: EventCounts = { campaigns: 0, stepDowns: 0, elections: 0 };
 
-/** Draws the initial timeouts and performs the tick advance of restarted members. */
+/** Draws the initial timeouts and fast-forwards the election ticks of restarted members. */
 export function startUpfrontTimeoutCluster(
   { initial: [{ localStates }], rules }: ClusterTransitionSystem,
   draw: DrawTimeout,

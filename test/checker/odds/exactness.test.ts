@@ -1,4 +1,4 @@
-/** Recovery time distributions are either exact or marked as approximate. */
+/** Tests that recovery time distributions are either exact or marked as approximate. */
 
 import assert from "node:assert/strict";
 import test from "node:test";

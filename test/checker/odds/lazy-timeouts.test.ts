@@ -1,4 +1,7 @@
-/** Deferring the draw of a timeout gives the same probabilities as drawing it at every reset. */
+/**
+ * Tests that deferring the draw of a timeout (lazy) gives the same probabilities as drawing it at
+ * every reset (eager). Time is measured in tick rounds, in which every member ticks once.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -67,7 +70,7 @@ function toStateDistribution(
   return probabilities;
 }
 
-/** Returns the state distribution after each round, enumerating every draw at every reset. */
+/** Returns the state distribution after each tick round, enumerating every draw at every reset. */
 function computeEagerDistributions(
   cluster: ClusterTransitionSystem,
   order: readonly number[],
@@ -97,7 +100,8 @@ function computeEagerDistributions(
 type Members = TickOutcome["members"];
 
 /**
- * Returns the state distribution after each round, deciding undrawn timeouts by their hazard rates.
+ * Returns the state distribution after each tick round, branching at each tick on whether a
+ * deferred timeout expires.
  */
 function computeLazyDistributions(
   cluster: ClusterTransitionSystem,
@@ -208,7 +212,9 @@ test("the expiry probabilities make every timeout equally likely", () => {
 });
 
 const electionTick = 5;
-/** A leader that lasts this many rounds without a campaign or step-down is considered stable. */
+/**
+ * A leader that lasts this many tick rounds without a campaign or step-down is considered stable.
+ */
 const quietRounds = 4 * electionTick;
 
 interface Sample {

@@ -1,3 +1,5 @@
+/** Tests the recovery time distributions that `quorate odds` computes, and its reports. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -86,7 +88,7 @@ test("a new cluster's election time is the minimum of three timeouts", () => {
   assertNear(expectedStepDowns, 0, "step-downs");
 });
 
-test("a cluster that is stable from the start takes no time", () => {
+test("the recovery time is zero for a cluster that is initially stable", () => {
   const odds = computeOddsFor("etcd-3.1.4", "partition", 5);
   assert.deepEqual(odds.distribution, [[0, 1]]);
   assert.deepEqual([odds.meanTicks, odds.p99Ticks, odds.expectedCampaigns], [0, 0, 0]);
@@ -308,7 +310,7 @@ test("an absorbing non-goal state counts as never stable", () => {
   assertTotalIsOne(result);
 });
 
-test("the recovery time is the round of the last election, not of reaching the goal", () => {
+test("the recovery time ends at the last election, even if the goal is reached later", () => {
   // State 0 always holds an election. State 1 reaches the goal, stays, or returns to state 0, so
   // each election is the last with probability 1/2.
   const chain: MarkovChain = {
@@ -332,7 +334,7 @@ test("the recovery time is the round of the last election, not of reaching the g
   assertTotalIsOne(result);
 });
 
-test("an initial goal state takes zero rounds", () => {
+test("the recovery time is zero if the initial state is a goal", () => {
   const chain: MarkovChain = {
     initial: 0,
     transitions: [[buildTransition(0, 1, false)]],
@@ -359,7 +361,7 @@ test("unexplored states count as truncated, not as never stable", () => {
   assert.deepEqual([result.truncatedProbability, result.neverStableProbability], [0.25, 0]);
 });
 
-test("probabilities that do not add up to 1 are an error", () => {
+test("throws if the probabilities do not add up to 1", () => {
   const chain: MarkovChain = {
     initial: 0,
     transitions: [[buildTransition(1, 0.75, true)], []],

@@ -1,3 +1,5 @@
+/** Tests the built-in properties on hand-built cluster states. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 

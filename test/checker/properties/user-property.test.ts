@@ -39,7 +39,7 @@ const state = {
 const adapt = (functions: object) =>
   adaptUserProperty({ name: "Mine", description: "A claim.", ...functions }, "./my/checks/mine.ts");
 
-test("a user property sees a frozen state with names and without timeouts", () => {
+test("passes a user property a frozen state that has member names and omits timeouts", () => {
   const views: StateView[] = [];
   adapt({ relevant: (view: StateView) => views.push(view) > 0 }).relevant(state);
   const names = cluster.members.map(({ name }) => name);
@@ -76,7 +76,7 @@ test("returns the results of the user's functions, and uses neutral defaults for
   assert.throws(() => checkTransition!(observeMember(members[0]!), state.localStates[1]!), /state/);
 });
 
-test("an invalid result is a usage error that describes it", () => {
+test("throws a usage error that describes the value when a check returns an invalid result", () => {
   const cases = [
     [undefined, "nothing"],
     [Promise.resolve(), "a promise"],
@@ -91,14 +91,14 @@ test("an invalid result is a usage error that describes it", () => {
   }
 });
 
-test("a relevance predicate that returns no boolean is a usage error", () => {
+test("throws a usage error when relevant() does not return a boolean", () => {
   // A promise is truthy, so an async predicate would hide a vacuous result.
   assert.throws(() => adapt({ relevant: () => Promise.resolve(false) }).relevant(state), {
     message: /mine.ts: Mine: relevant returned a promise; expected a boolean/,
   });
 });
 
-test("an exception is reported with the function and the line of the user's file", () => {
+test("reports the function name and line number when a user's function throws", () => {
   const errorAt = (frame: string) =>
     Object.assign(new TypeError("bad"), {
       stack: `TypeError: bad\n at other.ts:1:1\n at ${frame}`,
