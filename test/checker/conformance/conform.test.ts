@@ -1,4 +1,6 @@
-/** Tests `quorate conform`, and the model against the recordings of etcd's Raft library. */
+/**
+ * Tests `quorate conform`, and checks the model against recorded executions of etcd's Raft library.
+ */
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -57,7 +59,7 @@ function writeTempFile(context: TestContext, name: string, content: string | Buf
   return path;
 }
 
-/** Returns the sample with a replacement in one line, counted from 1. */
+/** Returns the sample recording with `from` replaced by `to` in the given line (1-based). */
 function editSample(line: number, from: string, to: string): string {
   const lines = sample.split("\n");
   const before = lines[line - 1]!;
@@ -84,12 +86,12 @@ async function assertFirstTraces(recordings: string): Promise<void> {
   }
 }
 
-test("the model agrees with the first trace of every recording of 3.1 and 3.4", async () => {
+test("the model agrees with the first trace of every recording of etcd 3.1 and 3.4", async () => {
   await assertFirstTraces(olderRecordings);
 });
 
 slowTest(
-  "the model agrees with every recorded step of 3.1 and 3.4, and the README has the totals",
+  "the model agrees with every recorded step of etcd 3.1 and 3.4, with the totals stated in the README",
   async () => {
     const { exit, out } = await conform(olderRecordings);
     assert.equal(exit, 0, out.join("\n"));
@@ -112,17 +114,20 @@ test("accepts the sample recording, compressed or not", async (context) => {
 
 const newerRecordings = resolveFixture("./recordings/3.5-3.6");
 
-test("the model agrees with the first trace of every recording of 3.5, 3.6 and other cluster sizes", async () => {
+test("the model agrees with the first trace of every recording of etcd 3.5 and 3.6", async () => {
   await assertFirstTraces(newerRecordings);
 });
 
-slowTest("the model agrees with 3.5, 3.6 and clusters of 1 to 5 members", async () => {
-  const { exit, out } = await conform(newerRecordings);
-  assert.equal(exit, 0, out.join("\n"));
-});
+slowTest(
+  "the model agrees with every recorded step of etcd 3.5 and 3.6, for 1 to 5 members",
+  async () => {
+    const { exit, out } = await conform(newerRecordings);
+    assert.equal(exit, 0, out.join("\n"));
+  },
+);
 
 slowTest(
-  "matches the recorded reads only under the read rules of the recorded version",
+  "reports a difference in the recorded reads when any ReadIndex rule is changed",
   async () => {
     const recording = resolveFixture("reads.jsonl.gz");
     const { exit, out } = await conform(recording);
@@ -162,7 +167,7 @@ test("matches recordings of membership changes and snapshots", async () => {
   assert.equal(exit, 0, out.join("\n"));
 });
 
-test("recordings are found at any depth of a folder; .txt files are ignored", async (context) => {
+test("finds recordings in nested folders and ignores .txt files", async (context) => {
   const top = createFolder(context);
   const below = join(top, "a", "b");
   mkdirSync(below, { recursive: true });
@@ -172,11 +177,14 @@ test("recordings are found at any depth of a folder; .txt files are ignored", as
   assert.deepEqual((await conform(top)).out, ["4 traces, 52 actions, 0 differences"]);
 });
 
-/** Line 7 is step 6 of the first trace: node 2 receives the vote request of node 1. */
+/**
+ * Edits to the sample recording, and the differences that they cause. Most change line 7, which is
+ * step 6 of the first trace, in which node 2 receives the vote request of node 1.
+ */
 const edits: readonly (readonly [string, number, string, string, string])[] = [
   ["a state", 7, '"vote":1', '"vote":3', "after.vote recorded 3, computed 1"],
   ["a message", 7, '"MsgVoteResp"', '"MsgAppResp"', "sent[0].type recorded MsgAppResp, computed"],
-  ["a message id", 7, '"sent":[{"id":3', '"sent":[{"id":8', "sent[0].id recorded 8"],
+  ["a message ID", 7, '"sent":[{"id":3', '"sent":[{"id":8', "sent[0].id recorded 8"],
   ["the delivered message", 7, '"commit":0', '"commit":1', "action.msg.commit recorded 1"],
   ["a log level", 7, '["I","2 became', '["W","2 became', "log[1][0] recorded W, computed I"],
   ["a drawn timeout", 7, '"draws":[', '"draws":[5,', "after.randomizedElectionTimeout recorded 9"],
@@ -260,7 +268,7 @@ const invalidInputs: readonly (readonly [string, string, string | Buffer, RegExp
 ];
 
 for (const [description, name, content, expected] of invalidInputs) {
-  test(`rejects ${description} with its location`, async (context) => {
+  test(`rejects ${description} and reports the location`, async (context) => {
     const { exit, error } = await conform(writeTempFile(context, name, content));
     assert.equal(exit, 2);
     assert.match(error, expected);

@@ -47,7 +47,7 @@ status 1
 3: StateSnapshot match=0 next=${next} paused pendingSnap=6
 `;
 
-test("from 3.6 on, sending a snapshot advances the follower's next index", () => {
+test("in etcd 3.6 and later, sending a snapshot advances the follower's next index", () => {
   for (const [version, next, wrongNext] of [
     [etcd36Rules, 7, 6],
     [etcd34Rules, 6, 7],

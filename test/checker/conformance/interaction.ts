@@ -1,7 +1,7 @@
 /**
  * Runs the interaction tests of etcd-io/raft (testdata/*.txt) on the model, and compares what each
- * member logs, sends and receives. Entry payloads are ignored. So are the boundaries between
- * Readys, because the model persists, votes and commits in one step.
+ * member logs, sends and receives. Entry payloads are ignored. The boundaries between Ready batches
+ * are also ignored, because the model persists, votes and commits in one step.
  */
 
 import { partition } from "es-toolkit";
@@ -131,7 +131,8 @@ function addExpectedOutput(
     const [, isDropped, namedMember] = memberPattern.exec(text) ?? [];
     if (namedMember !== undefined) member = isDropped ? "" : namedMember;
     if (commandsComparedVerbatim.includes(name)) {
-      // Skip the leader's own progress: it depends on Ready boundaries, which the model lacks.
+      // Skip the leader's own progress, because it depends on Ready boundaries, which are not
+      // modeled.
       if (name !== "status" || !text.startsWith(`${member}:`))
         appendOutputLine(output, `${name} in line ${line}`, text);
     } else if (isLogLine(text))
@@ -212,7 +213,9 @@ class SimulatedCluster {
     act(command, first, second);
   }
 
-  /** Each handler receives the command and its first two numeric arguments. */
+  /**
+   * The command handlers, by name. Each receives the command and its first two numeric arguments.
+   */
   readonly #commands: Readonly<
     Record<string, (command: Command, first: number, second: number) => void>
   > = {

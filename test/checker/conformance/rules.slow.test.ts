@@ -1,5 +1,5 @@
 /**
- * Checks that the recordings of etcd's Raft library cover every rule: changing a rule must make
+ * Checks that the recordings of etcd's Raft library cover every rule. Changing a rule must make
  * some recording fail to replay, unless the new value is listed in `exceptions`.
  */
 
@@ -24,13 +24,14 @@ import type { RaftRules } from "../../../model/raft/rules.ts";
 
 const serverRule = "the server implements this rule, so only simulate and drill exercise it";
 
-/** The values that no recording distinguishes, with the reason. */
+/** The rule values that no recording contradicts, each with the reason. */
 const exceptions: Readonly<Record<string, string>> = {
   "restartTicks=electionTickLess1AtOnce": serverRule,
   "restartTicks=electionTickLess2OncePeersConnect": serverRule,
   "restartTicks=none": serverRule,
   "learnerVotes=never": "the library's interaction tests cover it",
-  "repeatedVote=granted": "it matters only after a torn vote, which a known bug covers",
+  "repeatedVote=granted":
+    "it matters only after a partially persisted vote, which the known bug hashicorp-661-torn-vote covers",
   "snapshotEnds=onceHeld": "the library's interaction tests cover it",
   "tally=atLeast":
     "with three or five voters, a campaign ends as soon as grants or rejections reach a quorum",
@@ -66,7 +67,7 @@ function listRuleChanges(
   });
 }
 
-test("changing any rule contradicts a recording", async () => {
+test("changing any rule makes at least one recording fail to replay", async () => {
   const [tried, caught] = [new Set<string>(), new Set<string>()];
   for (const name of [
     "sample.jsonl",
@@ -97,6 +98,6 @@ test("changing any rule contradicts a recording", async () => {
   assert.deepEqual(
     survivors,
     Object.keys(exceptions).sort(),
-    "record an execution in which this value matters",
+    "every rule value must be contradicted by a recording or listed in exceptions",
   );
 });

@@ -75,7 +75,7 @@ test("delays messages after the first ReadIndex request, and releases them in or
   assert.deepEqual(arrived, ["other delayed"]);
 });
 
-test("the stale-read check is inconclusive without a successful write, even for an unmodelled version", () => {
+test("the stale-read check is inconclusive without a successful write, even for an unmodeled etcd version", () => {
   const common = {
     process: 0,
     value: null,

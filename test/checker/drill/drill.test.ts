@@ -1,4 +1,4 @@
-/** Tests the drill's checks, report, options and proxies, without etcd. */
+/** Tests the checks, report, options and proxies of `quorate drill`, without running etcd. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -144,7 +144,7 @@ test("accepts runs that the model allows", () => {
   assert.deepEqual(listFailedChecks([quietRun], quietModel, { ...settings, preVote: true }), []);
 });
 
-test("fails the matching check for a run that the model does not allow", () => {
+test("fails the corresponding check for a run that the model does not allow", () => {
   const cases: readonly (readonly [string, Partial<DrillRunMeasurements>])[] = [
     ["the leader is replaced", { elections: 0 }],
     ["step-downs: at most 1", { stepDowns: 2 }],
@@ -160,7 +160,7 @@ test("fails the matching check for a run that the model does not allow", () => {
   }
 });
 
-test("fails the matching check for nonconforming logs", () => {
+test("fails the corresponding check for nonconforming logs", () => {
   const cases: readonly (readonly [string, Partial<DrillLogAnalysis>])[] = [
     ["every Raft line conforms to the model", { verdict: "nonconforming" }],
     ["every Raft line conforms to the model", { verdict: "unknown" }],
@@ -200,7 +200,7 @@ test("excludes a run if the isolated member campaigned twice or the host was ove
   );
 });
 
-/* The distribution test. */
+/* The Kolmogorov-Smirnov test of recovery times. */
 
 /** Creates runs from a histogram of recovery times in ticks. */
 const runsOf = (counts: Readonly<Record<number, number>>): readonly DrillRunMeasurements[] =>
@@ -210,7 +210,7 @@ const runsOf = (counts: Readonly<Record<number, number>>): readonly DrillRunMeas
 
 const distributionFailure = ["the times follow the model's distribution"];
 
-test("rejects a different distribution even if each time is possible", () => {
+test("rejects recovery times with the wrong distribution even if each one is possible", () => {
   assert.deepEqual(listFailedChecks(runsOf({ 8: 200, 10: 200 }), model), []);
   assert.deepEqual(
     listFailedChecks(runsOf({ 8: 180, 10: 220 }), model),
@@ -222,7 +222,7 @@ test("rejects a different distribution even if each time is possible", () => {
   assert.deepEqual(
     listFailedChecks(runsOf({ 8: 7, 10: 13 }), model),
     [],
-    "20 runs are too few for the test",
+    "the test should be skipped with only 20 runs",
   );
   const overloaded = runsOf({ 8: 60 }).map((sample) => ({ ...sample, hostOverloaded: true }));
   assert.deepEqual(
@@ -232,7 +232,7 @@ test("rejects a different distribution even if each time is possible", () => {
   );
 });
 
-test("the recorded rejoins of real servers follow the model's distribution", () => {
+test("the recovery times recorded on real servers follow the model's distribution", () => {
   const file = new URL("../../golden/rejoins.json", import.meta.url);
   const { heartbeatMs, rejoins, ticks } = JSON.parse(readFileSync(file, "utf8")) as RecordedRejoins;
   const odds = computeOdds(buildModelSetup("etcd-3.1.4", { electionTick: 5, tickMs: heartbeatMs }));
@@ -333,7 +333,7 @@ test("prints a row per setting and lists the failed checks", () => {
   ]);
 });
 
-test("prints the distribution of many runs and the smallest detectable difference", () => {
+test("prints the distribution of recovery times and the smallest detectable difference", () => {
   const [row] = drill.rows;
   assert.ok(row !== undefined);
   const textOf = (runs: readonly DrillRunMeasurements[]): string =>
@@ -459,7 +459,7 @@ async function startFakeMembers(
   return { proxies, ports };
 }
 
-/** Isolates the member "one", whose id is 1. */
+/** Isolates the member "one", whose ID is 1. */
 const isolateMemberOne: BrokenLinkPredicate = (from, to) =>
   from === null || from === "1" || to === "one";
 
@@ -517,9 +517,9 @@ test("closes an anonymous connection once it is used over a cut link", async (co
   assert.deepEqual([await send(null), await send("1")], ["two", null]);
 });
 
-/* Clean-up. */
+/* Cleanup. */
 
-/** Starts a process that spawns a fake server, kills that process, and returns the server's pid. */
+/** Starts a process that spawns a fake server, kills that process, and returns the server's PID. */
 async function killDrillWithServer(folder: string): Promise<number> {
   const script = `
     import { createSelfCleaningFolder, spawnServerWithWatchdog } from "./checker/drill/servers.ts";

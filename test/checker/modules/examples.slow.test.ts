@@ -21,7 +21,7 @@ async function worstCase(variant: string, scenario: string, options = "--network
   return [result("ElectionRounds").worst, result("TimeToStableLeader").worst];
 }
 
-test("keep-timer ends the livelock; loser-waits does so only if no member is down", async () => {
+test("keep-timer fixes the livelock in both scenarios, but loser-waits still livelocks when a member is down", async () => {
   const { out } = await runQuorate(
     "compare",
     variantPath("keep-timer"),
@@ -48,13 +48,13 @@ test("keep-timer ends the livelock; loser-waits does so only if no member is dow
   );
 });
 
-test("priority introduces a livelock between equal logs, unless PreVote is on", async () => {
+test("priority livelocks when two members have equal logs, unless PreVote is enabled", async () => {
   assert.deepEqual(await worstCase("etcd-3.4", twoEqual), [1, 9]);
   assert.deepEqual(await worstCase(variantPath("priority"), twoEqual), ["unbounded", "unbounded"]);
   assert.deepEqual(await worstCase(variantPath("priority"), twoEqual, "--pre-vote"), [1, 9]);
 });
 
-test("tie-break ends the split votes that PreVote alone allows", async () => {
+test("tie-break prevents the repeated split votes that are possible with PreVote alone", async () => {
   assert.deepEqual(await worstCase("etcd-3.4+prevote", twoEqual, "--delay 1"), [
     "unbounded",
     "unbounded",
@@ -62,7 +62,7 @@ test("tie-break ends the split votes that PreVote alone allows", async () => {
   assert.deepEqual(await worstCase(variantPath("tie-break"), twoEqual, "--delay 1"), [1, 17]);
 });
 
-test("a witness lets the other member win, unless only the witness has the last entry", async () => {
+test("a cluster with a witness elects a leader unless only the witness has the last entry", async () => {
   assert.deepEqual(await worstCase(variantPath("witness"), twoEqual), [1, 9]);
   assert.deepEqual(await worstCase(variantPath("witness"), oneDown), [0, "unbounded"]);
 });
@@ -79,6 +79,6 @@ test("eager-commit makes a follower panic, and guarded-commit is safe", async ()
   );
 });
 
-test("backoff, which keeps its own counter, bounds the recovery from a rejoin", async () => {
+test("backoff bounds the recovery time after a rejoin", async () => {
   assert.deepEqual(await worstCase(variantPath("backoff"), "rejoin"), [4, 23]);
 });

@@ -1,5 +1,6 @@
 /**
- * Tests the contract, timeouts and hashes of variant modules, and the audit of term normalization.
+ * Tests how variant modules are loaded and validated, including the purity checks, random timeouts,
+ * hashing and the check that term normalization is sound for a module.
  */
 
 import assert from "node:assert/strict";
@@ -59,7 +60,7 @@ const contractViolations: readonly (readonly [string, string, RegExp])[] = [
   ["mutates the log", "node.log.runs.pop()", /mutates its input/],
   ["mutates a message", "if (input.message) input.message.term = 1", /mutates its input/],
   ["mutates the rules", "rules.preVote = true", /mutates its input/],
-  ["is random", "return set({ own: { x: Math.random() } })", /nondeterministic/],
+  ["returns random state", "return set({ own: { x: Math.random() } })", /nondeterministic/],
   [
     "keeps state in a closure",
     "if (next() > 200) return set({ own: { late: true } })",
@@ -77,19 +78,27 @@ const contractViolations: readonly (readonly [string, string, RegExp])[] = [
     "randomInt(9)",
   ].map(
     (call) =>
-      [`calls ${call} without effect`, `if (${call} === null) return`, /nondeterministic/] as const,
+      [
+        `calls ${call} and ignores the result`,
+        `if (${call} === null) return`,
+        /nondeterministic/,
+      ] as const,
   ),
   ["commits beyond its log", "return set({ commit: 1e9 })", /malformed.*node\.commit/],
   ["returns nothing", "return", /malformed.*got undefined/],
   ["returns a promise", "return Promise.reject(new Error())", /malformed.*promise/],
   ["throws a value that is not an error", "throw Object.create(null)", /threw \[Object: null/],
   ["returns a bigint", "return set({ term: 1n })", /malformed.*node\.term.*got 1n/],
-  ["reads a fifth draw", "if (input.draws[4] === 3) return", /input\.draws has only 4 values/],
+  [
+    "reads past the end of input.draws",
+    "if (input.draws[4] === 3) return",
+    /input\.draws has only 4 values/,
+  ],
   ["clones its input", "structuredClone(input)", /copy the input with/],
   ["omits an argument of base", "base(node, input)", /base\(\) expects \(node, input, rules\)/],
   ["returns NaN", "return set({ term: NaN })", /malformed.*node\.term/],
   ["adds a field to the node", "return set({ losses: 1 })", /malformed.*losses/],
-  ["keeps a Set", "return set({ own: { seen: new Set() } })", /malformed.*own\.seen/],
+  ["stores a Set in node.own", "return set({ own: { seen: new Set() } })", /malformed.*own\.seen/],
   [
     "sends to an unknown member",
     "return { ...r, sent: r.sent.map((m) => ({ ...m, to: 9 })) }",
@@ -109,7 +118,7 @@ const impurePreamble = `import { randomInt } from "node:crypto";
   let calls = 0;`;
 
 for (const [name, body, message] of contractViolations) {
-  test(`a module that ${name} causes exit code 2 and an error with its file and the input`, async () => {
+  test(`reports the file and input and exits 2 when a module ${name}`, async () => {
     const file = writeModule(body, impurePreamble);
     const { code, err } = await runQuorate(
       "check",
@@ -125,7 +134,7 @@ for (const [name, body, message] of contractViolations) {
   });
 }
 
-test("a file that is not a variant module is a usage error", () => {
+test("rejects a file that is not a valid variant module", () => {
   for (const [text, message] of [
     ["export const variant = {", /does not compile: .*:1:\d+/],
     ["throw new Error('boom')", /threw while loading at m\d+\.variant\.mjs:1: Error: boom/],
@@ -142,7 +151,7 @@ test("a file that is not a variant module is a usage error", () => {
   }
 });
 
-test("commands and options that rely on the built-in rules refuse a module", async () => {
+test("rejects a module in commands and options that require the built-in rules", async () => {
   const file = writeModule("");
   assert.match((await runQuorate("links", file)).err, /cannot run a variant module/);
   assert.match(
@@ -151,7 +160,7 @@ test("commands and options that rely on the built-in rules refuse a module", asy
   );
 });
 
-test("check, compare and sweep refuse two different variants with the same name", async () => {
+test("rejects two different variants with the same name", async () => {
   const file = writeFile(readFileSync(writeModule(""), "utf8"), "etcd-3.4.mjs");
   for (const command of ["check", "compare"])
     assert.match(
@@ -168,7 +177,7 @@ test("check, compare and sweep refuse two different variants with the same name"
   assert.match(err, /two different variants are named/);
 });
 
-test("a suffix, a free-running timer and a wrapped module object are usage errors", () => {
+test("rejects unsupported ways of specifying or configuring a module", () => {
   const file = writeModule("");
   assert.throws(() => resolveVariant(`${file}+prevote`), /use --pre-vote/);
   const scenario = {
@@ -185,14 +194,14 @@ test("a suffix, a free-running timer and a wrapped module object are usage error
   );
 });
 
-test("etcd-library names the packages to install if Go is missing", (context) => {
+test("etcd-library lists the packages to install if Go is missing", (context) => {
   const path = process.env["PATH"];
   context.after(() => void (process.env["PATH"] = path));
   process.env["PATH"] = folder;
   assert.throws(() => resolveVariant("etcd-library"), /needs Go.*apt-get install golang-go/);
 });
 
-test("a module that only suppresses log events has the same odds as the built-in rules", () => {
+test("a module that only suppresses log events has the same mean recovery time as the built-in rules", () => {
   const variant = writeModule("return { ...r, events: [] }");
   const actual = odds({ variant, electionTick: 3, preVote: true });
   const expected = odds({ variant: "etcd-3.4+prevote", electionTick: 3 });
@@ -200,7 +209,7 @@ test("a module that only suppresses log events has the same odds as the built-in
   assert.ok(Math.abs(actual.expectedCampaigns! - expected.expectedCampaigns!) < 1e-9);
 });
 
-test("two draws in one step are independent, and need not give a uniform timeout", () => {
+test("computes the distribution of a timeout that is the sum of two independent draws", () => {
   const file = writeModule(
     "if (input.kind === 'propose') return set({ timeout: input.draws[0] + input.draws[1] })",
   );
@@ -216,7 +225,7 @@ test("two draws in one step are independent, and need not give a uniform timeout
   );
 });
 
-test("the post-reboot state comes from the module's restart", () => {
+test("uses the module's restart step to compute the post-reboot state", () => {
   const file = writeModule("if (input.kind === 'restart') return set({ own: { rebooted: true } })");
   const { localStates } = createModelCluster(buildModelSetup(file)).initial[0];
   assert.deepEqual(
@@ -228,14 +237,14 @@ test("the post-reboot state comes from the module's restart", () => {
 const valueDependencies = {
   "a threshold on the term": "if (node.term > 5000) return { ...r, sent: [] }",
   "the parity of the term": "if (node.term % 2 === 1) return { ...r, sent: [] }",
-  "one term": "if (node.term === 1000) return { ...r, sent: [] }",
+  "a specific term": "if (node.term === 1000) return { ...r, sent: [] }",
   "a range of terms": "if (node.term > 200 && node.term < 210) return { ...r, sent: [] }",
-  "a remainder of the term": "if (node.term % 1009 === 3) return { ...r, sent: [] }",
+  "the term modulo a constant": "if (node.term % 1009 === 3) return { ...r, sent: [] }",
   "a term that is computed while loading": "if (node.term === computed) return { ...r, sent: [] }",
-  "one commit index": "if (node.commit === 4096) return { ...r, sent: [] }",
-  "one distance between indexes":
+  "a specific commit index": "if (node.commit === 4096) return { ...r, sent: [] }",
+  "a specific distance between indexes":
     "if (node.commit - node.log.base.last === 777) return { ...r, sent: [] }",
-  "a term in its own state": "return set({ own: { term: node.term } })",
+  "a term stored in node.own": "return set({ own: { term: node.term } })",
   "the length of the log": "if (node.commit < 10) return { ...r, sent: [] }",
   "the number of terms in the log": "return set({ own: { terms: node.log.runs.length } })",
   "a ratio of indexes":
@@ -246,7 +255,7 @@ const valueDependencies = {
 };
 
 for (const [name, body] of Object.entries(valueDependencies)) {
-  test(`term normalization is switched off for ${name}`, async () => {
+  test(`disables term normalization when a module depends on ${name}`, async () => {
     const { result } = await runCheckAndParseReport(
       writeModule(body, body.includes("computed") ? "const computed = 31 * 37;" : ""),
       `${smallScenario} --property NoPanic --max-states 30`,
@@ -266,7 +275,7 @@ test("a module reads the pendingConfIndex that the built-in rules have set", asy
   assert.equal(result("NoPanic").reductions.termNormalization, true);
 });
 
-test("the id of a job changes with the files that its module imports", () => {
+test("changes a job's ID when a file imported by its module changes", () => {
   const file = writeModule(
     "if (isMute) return { ...r, sent: [] }",
     "import { isMute } from './flag.ts';",
@@ -280,7 +289,7 @@ test("the id of a job changes with the files that its module imports", () => {
 });
 
 /** Writes a module that creates a marker file when loaded, so that a test can detect loading. */
-function writeTripwire(): { file: string; wasLoaded: () => boolean } {
+function writeLoadDetectingModule(): { file: string; wasLoaded: () => boolean } {
   const marker = join(folder, `loaded-${fileCount}`);
   const file = writeModule(
     "",
@@ -289,7 +298,7 @@ function writeTripwire(): { file: string; wasLoaded: () => boolean } {
   return { file, wasLoaded: () => existsSync(marker) };
 }
 
-test("replay needs the module that recorded a trace, and never loads it implicitly", async () => {
+test("replay requires the module that recorded a trace, and never loads it implicitly", async () => {
   const file = writeModule(
     "if (r.node.role === 'candidate') return { ...r, panic: 'at ' + node.commit }",
   );
@@ -307,10 +316,10 @@ test("replay needs the module that recorded a trace, and never loads it implicit
     /expected the module that recorded the trace/,
   );
 
-  const tripwire = writeTripwire();
+  const detector = writeLoadDetectingModule();
   const forged = {
     ...trace,
-    variant: tripwire.file,
+    variant: detector.file,
     rules: { ...trace.rules, module: "0".repeat(24) },
   };
   const { code, err } = await runQuorate(
@@ -318,35 +327,35 @@ test("replay needs the module that recorded a trace, and never loads it implicit
     writeFile(JSON.stringify(forged), "forged.json"),
   );
   assert.match(err, /not loaded; name it with --variant/);
-  assert.deepEqual([code, tripwire.wasLoaded()], [2, false]);
+  assert.deepEqual([code, detector.wasLoaded()], [2, false]);
 });
 
 slowTest(
-  "a worker thread refuses a job whose module has not already been loaded",
+  "a worker thread rejects a job whose module has not already been loaded",
   async (context) => {
     const job = createAnalysisJob("odds", writeModule(""), { electionTick: 2 });
     const thread = createJobThread({});
     context.after(thread.end);
     assert.equal((await thread.run(job)).result?.format, "quorate-odds");
 
-    const tripwire = writeTripwire();
+    const detector = writeLoadDetectingModule();
     const { variant } = job.setup;
     const forged = {
       ...variant,
-      name: tripwire.file,
-      rules: { ...variant.rules, module: tripwire.file },
+      name: detector.file,
+      rules: { ...variant.rules, module: detector.file },
     };
     const { error: failed, isUsageError } = await thread.run({
       ...job,
       setup: { ...job.setup, variant: forged },
     });
     assert.match(failed!, /not loaded/);
-    assert.deepEqual([isUsageError, tripwire.wasLoaded()], [true, false]);
+    assert.deepEqual([isUsageError, detector.wasLoaded()], [true, false]);
   },
 );
 
 slowTest(
-  "a no-op module has the same states as its base variant with only term normalization",
+  "a no-op module explores as many states as its base variant when only term normalization is enabled",
   async () => {
     for (const base of ["etcd-3.1.4+prevote", "etcd-3.6"]) {
       const config = { scenario: "rejoin", electionTick: 3 };
@@ -397,7 +406,7 @@ slowTest("simulate finds the bug of a module", async () => {
   assert.equal(code, 1, out);
 });
 
-test("liveness is unknown if an endless exchange of messages stops time", async () => {
+test("reports liveness as unknown when an infinite message exchange prevents ticks", async () => {
   const variant = writeModule(`if (input.kind === "deliver") {
       const { from, to } = input.message;
       return { node, events: [], sent: [{ ...input.message, from: to, to: from }] };
@@ -413,7 +422,7 @@ test("liveness is unknown if an endless exchange of messages stops time", async 
   assert.match(JSON.stringify(results), /time can stop forever/);
 });
 
-test("odds rejects an endless exchange of messages, and compare omits the mean", async () => {
+test("does not compute a recovery time for a module that exchanges messages forever", async () => {
   const variant = writeModule(`if (input.kind === "deliver") {
       const reply = { ...input.message, from: input.message.to, to: input.message.from };
       return { node, events: [], sent: [reply, reply] };
@@ -426,7 +435,7 @@ test("odds rejects an endless exchange of messages, and compare omits the mean",
   assert.equal(row.meanSeconds, null);
 });
 
-test("a restart that loses the vote is an error or a violation", async () => {
+test("detects a module that loses its vote on restart", async () => {
   const variant = writeModule('if (input.kind === "restart") return set({ vote: 0 })');
   await assert.rejects(check({ variant, scenario: "rejoin" }), /keep its term, vote/);
   const { results } = await check({ variant, maxEntries: 1 }, { properties: ["VoteOncePerTerm"] });
@@ -438,7 +447,7 @@ for (const [budget, condition] of [
   ["reads", "input.kind === 'readIndex' && node.lead === 0"],
   ["transfers", "input.kind === 'transferLeader' && node.role !== 'leader'"],
 ]) {
-  test(`a module gets the ${budget} that the built-in rules would drop`, async () => {
+  test(`a module receives the ${budget} that the built-in rules would drop`, async () => {
     const { result } = await runCheckAndParseReport(
       writeModule(`if (${condition}) return { ...r, panic: "reached" }`),
       `--${budget} 1 --election-tick 2 --property NoPanic --max-states 500 --scenario`,
@@ -448,7 +457,7 @@ for (const [budget, condition] of [
   });
 }
 
-test("a draw that is read through its property descriptor is varied", () => {
+test("explores every value of a draw that is read through its property descriptor", () => {
   const file = writeModule(
     "if (input.kind === 'propose') return set({ timeout: 2 * Object.getOwnPropertyDescriptor(input.draws, 0).value })",
   );
@@ -460,12 +469,12 @@ test("a draw that is read through its property descriptor is varied", () => {
   );
 });
 
-test("odds mention a panic", () => {
+test("the odds report notes that a module can panic", () => {
   const variant = writeModule("if (r.node.role === 'candidate') return { ...r, panic: 'boom' }");
   assert.match(odds({ variant, electionTick: 2 }).assumptions!.join(), /can panic \("boom"\)/);
 });
 
-test("an explicit --term-normalization that fails its audit is an error", async () => {
+test("rejects an explicit --term-normalization when a module depends on concrete terms", async () => {
   const file = writeModule(valueDependencies["the parity of the term"]);
   for (const command of ["check", "compare"]) {
     const options = `${smallScenario} --term-normalization --max-states 30 --quiet`.split(" ");

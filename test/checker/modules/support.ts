@@ -9,7 +9,10 @@ export function resolveExampleVariantPath(name: string): string {
   return fileURLToPath(new URL(`../../../checker/examples/variants/${name}`, import.meta.url));
 }
 
-/** Runs `quorate check`. `options` is split at spaces; `paths` follow it unchanged. */
+/**
+ * Runs `quorate check` and parses its JSON report. `options` is split into arguments at spaces, and
+ * `paths` are appended without splitting.
+ */
 export async function runCheckAndParseReport(variant: string, options: string, ...paths: string[]) {
   const { code, out, err } = await runQuorate(
     "check",

@@ -1,4 +1,4 @@
-/** Reads histories and validates them without the command line. */
+/** Test helpers that load logs and validate them without going through the CLI. */
 
 import { variantsAndMutants } from "../../../checker/check/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";

@@ -36,7 +36,7 @@ test("the logs of the outage conform to etcd 3.1.4 but not to later versions", (
   ]);
 });
 
-test("versions with the higherTermLead fix cannot print the line that reports a false leader", () => {
+test("rejects the line that names the wrong leader when the variant has the higherTermLead fix", () => {
   for (const name of ["etcd-3.1.4+lead-fix", "etcd-3.4"]) {
     const result = validateAgainstVariant(incident, name, 5);
     assert.equal(result.verdict, "nonconforming");
@@ -52,7 +52,7 @@ test("versions with the higherTermLead fix cannot print the line that reports a 
   }
 });
 
-test("rejects a logged lease when CheckQuorum is off", () => {
+test("rejects a logged lease when CheckQuorum is disabled", () => {
   const result = validateAgainstVariant(incident, "etcd-3.1.4+no-check-quorum", 5);
   assert.match(result.firstImpossibleLine?.text ?? "", /ignored MsgVote .* lease is not expired/);
   assert.ok(

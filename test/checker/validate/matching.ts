@@ -28,7 +28,7 @@ export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void 
       );
     assert.ok(
       logged?.timestamp != null && log.includes(logged.text.trim()),
-      `${file}:${line} is not printed`,
+      `${file}:${line} is not printed by the trace`,
     );
     const lateMs = clockStartMs[member]! + stepTimesMs[step]! - Math.floor(logged.timestamp.ms);
     assert.ok(
@@ -42,7 +42,7 @@ export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void 
       .map((ms, tick) => ms - tick * trace.scenarioSettings.tickMs);
     assert.ok(
       Math.max(...phases) - Math.min(...phases) <= toleranceMs,
-      `${name} ticks irregularly`,
+      `${name} does not tick at regular intervals`,
     );
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Validates the Raft lines of a real etcd 3.4.23 cluster with membership changes. A learner
- * receives a snapshot, is promoted and leads four voters. A fifth member is added; then the leader
- * and a follower are removed.
+ * Validates the Raft lines of a real etcd 3.4.23 cluster with membership changes. In the recording,
+ * a learner receives a snapshot, is promoted and becomes the leader of four voters. A fifth member
+ * is then added, and finally the leader and a follower are removed.
  */
 
 import assert from "node:assert/strict";
@@ -69,9 +69,9 @@ test("rejects a leader elected by two of four voters", () => {
   assert.deepEqual(summarizeValidation(electedTooEarly), ["nonconforming", 0, electionLine]);
 });
 
-test("counts a missing line when a configuration adds two members at once", () => {
+test("counts a missing line when a configuration adds two members in one change", () => {
   // Three of the logs begin by adding three voters, one per line. Without the line that adds the
-  // second voter, each of those logs appears to add two at once.
+  // second voter, each of those logs appears to add two voters in one change.
   const isSecond = /voters=\(6613869475636262352 12869269851847260349\)$/;
   const withoutSecondVoter = transformLogs((raft) =>
     raft.filter(({ text }) => !isSecond.test(text)),

@@ -1,4 +1,4 @@
-/** Generates histories from seeded random executions of the model. */
+/** Generates Raft logs from seeded random executions of the model. */
 
 import { createNode } from "../../../model/raft/restart.ts";
 import { asIndex, noNode, asNodeId, asTerm } from "../../../model/raft/ids.ts";

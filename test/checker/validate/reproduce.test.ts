@@ -1,4 +1,4 @@
-/** Tests the search for an execution that produces a history, using logs of real etcd servers. */
+/** Tests the search for an execution of the model that reproduces the logs of real etcd servers. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -47,7 +47,7 @@ const shiftTimestamps = (
   })),
 });
 
-test("reproduces the last of several rejoins, which took 13 seconds, without faults", async () => {
+test("reproduces a 13-second recovery from a rejoin without assuming any faults", async () => {
   const history = await loadHistory(recording("livelock-13.1s"));
   assert.equal(splitIntoEpisodes(history).length, 4);
   const { match, trace } = reproduce(history, { episode: 3 });
@@ -92,7 +92,7 @@ test("finds no match if the heartbeat interval contradicts the timestamps", asyn
   assert.notEqual(reproduce(history, { maxStates, tickMs: 600 }).match.stopReason, null);
 });
 
-test("reproduces an episode when one member's log is missing", async () => {
+test("reproduces an election when one member's log is missing", async () => {
   const history = await loadHistory(recording("livelock-13.1s"));
   const absent = history.members
     .filter(({ name }) => name === "mn-1")
@@ -133,7 +133,7 @@ test("rejects --max-states without --out", async () => {
   );
 });
 
-test("keeps a pre-vote with its campaign when timestamps have one-second resolution", async () => {
+test("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
   const history = await loadHistory(recording("prevote-leader-partitioned"));
   const { match } = reproduce(history, {
     variant: "etcd-3.4+prevote",
