@@ -158,7 +158,8 @@ export async function evaluateInvariants(
 ): Promise<InvariantSearchResult> {
   const cluster = createClusterForProperties(setup, properties);
   const label = `${setup.variant.name}, ${setup.scenario.name}`;
-  // A violation found under an abstraction must be confirmed without it.
+  // A violation in the abstract state space may be spurious. Stop this search at the first one, and
+  // confirm it below without the abstraction.
   let isUnconfirmed = false;
   const explored = await exploreStateSpace(cluster, {
     properties,

@@ -168,9 +168,9 @@ function recordFindingTrace(
   reason: string,
   evidence: WitnessPath,
 ): Trace | null {
-  const handleSpuriousPath = (why: string): null => {
+  const handleSpuriousPath = (problem: string): null => {
     if ((explored.boundHits["farGap"] ?? 0) > 0) return null;
-    throw new Error(`${property} of ${cluster.name}: ${why}`);
+    throw new Error(`${property} of ${cluster.name}: ${problem}`);
   };
   const edgesOf = ({ edges, states }: GraphPath): readonly StatePathEdge[] =>
     edges.map((edge, i) => ({

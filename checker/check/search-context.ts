@@ -18,8 +18,8 @@ import { unwrapOrThrowUsageError } from "../usage-error.ts";
 export interface SearchContext {
   readonly limits: SearchLimits;
   /**
-   * The value of `nowMs` when the time limit started. If absent, the limit starts with the next
-   * search.
+   * The value of `nowMs` from which elapsed time is measured. If it is absent, the clock starts
+   * with the next search.
    */
   readonly startMs?: number;
   readonly progress: ProgressReporter;
@@ -100,7 +100,7 @@ export const silentProgressReporter: ProgressReporter = {
   done: ignore,
 };
 
-/** Starts the clock of the time limit, unless it is already running. */
+/** Starts measuring elapsed time against the time limit, unless the clock is already running. */
 export const startSearchClock = (context: SearchContext): SearchContext => ({
   startMs: context.nowMs(),
   ...context,

@@ -171,10 +171,10 @@ export async function checkKnownBug(
     context,
     collectTrace,
   );
-  const findResults = (name: string) => results.find((result) => result.property === name);
-  const result = findResults(property);
+  const findResult = (name: string) => results.find((result) => result.property === name);
+  const result = findResult(property);
   if (result === undefined) throw new Error(`${bug.name}: no result for ${property}`);
-  const worst = findResults("TimeToStableLeader")?.worst;
+  const worst = findResult("TimeToStableLeader")?.worst;
   const cycle =
     progress[0]?.analysis === "StableLeaderReachable"
       ? traces.get("EventuallyStableLeader")
@@ -363,9 +363,9 @@ function formatVariantResults(
   bugResults: readonly KnownBugResult[],
   { name }: RaftVariant,
 ): readonly string[] {
-  const findResults = (verdict: PropertyResult["verdict"]): readonly KnownBugResult[] =>
+  const filterByVerdict = (verdict: PropertyResult["verdict"]): readonly KnownBugResult[] =>
     bugResults.filter(({ result }) => result.verdict === verdict);
-  const violated = findResults("violated");
+  const violated = filterByVerdict("violated");
   const listNames = (label: string, group: readonly KnownBugResult[]): readonly string[] =>
     group.length === 0
       ? []
@@ -384,9 +384,12 @@ function formatVariantResults(
       `${result.knownBug.name}: ${summarizeResult(result)}`,
       ...wrapText(`Fix: ${result.knownBug.fixDescription}`, "  ", "  "),
     ]),
-    ...listNames("Verified within the bounds", findResults("holds")),
-    ...listNames("Vacuous (the scenario does not exercise the property)", findResults("vacuous")),
-    ...listNames("Unknown", findResults("unknown")),
+    ...listNames("Verified within the bounds", filterByVerdict("holds")),
+    ...listNames(
+      "Vacuous (the scenario does not exercise the property)",
+      filterByVerdict("vacuous"),
+    ),
+    ...listNames("Unknown", filterByVerdict("unknown")),
   ];
 }
 

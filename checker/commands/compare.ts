@@ -192,11 +192,11 @@ async function runRowJobs(
   );
   const resultsByJob = new Map<AnalysisJob, readonly TimedResult[]>();
   const incomplete: IncompleteSearch[] = [];
-  const onOutcome: Parameters<JobExecutor>[1] = (search, { result, error: failed }, elapsedMs) => {
+  const onOutcome: Parameters<JobExecutor>[1] = (search, { result, error }, elapsedMs) => {
     const job = searches.get(search);
     if (job === undefined || result === null)
       throw new UsageError(
-        `${search.command}: ${failed?.replaceAll(/\n */g, "; ") ?? "produced no result"}`,
+        `${search.command}: ${error?.replaceAll(/\n */g, "; ") ?? "produced no result"}`,
       );
     if (isIncomplete(result)) incomplete.push({ search, result });
     const received = [...(resultsByJob.get(job) ?? []), { result, elapsedMs }];
@@ -269,7 +269,8 @@ function isStricter({ setup: strict }: AnalysisJob, { setup: permissive }: Analy
 function deriveUnknownResult(result: SweepJobResult, { setup }: AnalysisJob): SweepJobResult {
   if (result.format === "quorate-report") return { ...result, explorations: [] };
   if (result.format !== "quorate-comparison") return result;
-  // Only violations carry over to a more permissive network.
+  // A violation on the stricter network is also a violation on the more permissive one. All other
+  // results become unknown.
   const keepUnbounded = (worst: WorstCaseValue): WorstCaseValue =>
     worst === "unbounded" ? worst : null;
   const keepViolated = (verdict: Verdict): Verdict =>

@@ -14,7 +14,10 @@ import { UsageError } from "../usage-error.ts";
 interface StaleReadDrillOptions {
   readonly runs: number;
   readonly onProgress: (text: string) => void;
-  /** The running clusters, which the caller must close. */
+  /**
+   * The set in which running clusters are registered, so that the caller can close them if the
+   * drill fails or is interrupted.
+   */
   readonly started: Set<DrillCluster>;
 }
 

@@ -340,7 +340,7 @@ export function validateDrillTiming(heartbeatMs: number, electionMs: number): vo
 }
 
 /**
- * Determines the version of an etcd executable.
+ * Runs an etcd executable with `--version`, and returns its path and version.
  *
  * @throws UsageError if it cannot run or is unsupported.
  */

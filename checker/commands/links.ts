@@ -190,7 +190,11 @@ const permuteMembers = (links: Pattern, names: ReadonlyMap<string, string>): Pat
 
 const comparePatterns = (a: Pattern, b: Pattern): number => (a.join() < b.join() ? -1 : 1);
 
-const healthy = { scenario: "leader-crash", budgets: zeroFaultBudgets, searchConfig: {} } as const;
+const faultFreeOptions = {
+  scenario: "leader-crash",
+  budgets: zeroFaultBudgets,
+  searchConfig: {},
+} as const;
 
 function analyzePattern(
   variant: RaftVariant,
@@ -198,7 +202,7 @@ function analyzePattern(
   { members, electionTick, maxStates }: LinksCommandOptions & { readonly electionTick: number },
 ): BrokenLinksRow {
   const createSetup = (ticks: number, symmetry: "none" | "members"): ModelSetup => ({
-    ...buildModelSetup(variant, { ...healthy, members, electionTick: ticks, broken }),
+    ...buildModelSetup(variant, { ...faultFreeOptions, members, electionTick: ticks, broken }),
     searchConfig: withMarkovChainReductions(
       overrideSearchConfig(defaultSearchConfig, { skew: "async", capacity: 1000 }),
       { symmetry: symmetry === "members" },

@@ -33,8 +33,8 @@ interface Row {
 }
 
 /**
- * Returns the lines of the table. A lasso's cycle is shown once, although the trace contains two
- * iterations.
+ * Formats a counterexample and returns the lines of the table. A lasso's cycle is shown once,
+ * although the trace contains two iterations.
  */
 export function formatCounterexample(trace: Trace): string[] {
   const timeline = buildTraceTimeline(trace);
@@ -161,7 +161,8 @@ function describeSilentEffects(timelineStep: TimelineStep, includesLogs: boolean
 const withoutPeriod = (sentence: string): string => sentence.replace(/\.$/, "");
 
 /**
- * Keeps one iteration of the cycle, rotated to begin with an event, and adds a heading before it.
+ * Truncates a lasso's rows after one iteration of its cycle, and inserts a heading before that
+ * iteration. The cycle is rotated so that it begins with an event.
  */
 function markCycle({ loop, steps }: ExecutionTimeline, events: readonly Row[]): readonly Row[] {
   if (loop === null) return events;

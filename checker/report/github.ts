@@ -5,8 +5,8 @@ import { formatCheckConfigurationSummary } from "./assumptions.ts";
 import { hasExpectedVerdict, summarizeVerdicts, isInconclusiveVerdict } from "./expectations.ts";
 
 /**
- * Emits an error per unexpected verdict (a warning if it is unknown or vacuous), then a notice with
- * totals and bounds.
+ * Returns an error annotation for each unexpected verdict, or a warning if the verdict is unknown
+ * or vacuous. These are followed by a notice with the totals and the bounds.
  */
 export function formatGithubAnnotations({ results, checks = [] }: CheckReport): string {
   const unexpected = results.filter((result) => !hasExpectedVerdict(result));

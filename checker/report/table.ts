@@ -174,6 +174,7 @@ export interface ComparisonRowGroup {
   readonly rows: readonly VariantComparisonRow[];
 }
 
+/** Groups rows by scenario, network and timer settings. Each group is printed as one table. */
 export function groupRowsByNetwork(
   rows: readonly VariantComparisonRow[],
 ): readonly ComparisonRowGroup[] {

@@ -1,4 +1,7 @@
-/** Creates and runs jobs, and expands a sweep plan into jobs. */
+/**
+ * Creates and runs analysis jobs, and expands a sweep plan into one job for each combination of
+ * parameters.
+ */
 
 import { dirname, isAbsolute, join } from "node:path";
 
