@@ -1,4 +1,7 @@
-/** Schedules for rules that random walks do not reach. */
+/**
+ * Hand-written schedules for protocol behavior that random walks do not reach. Each step has a
+ * name, and "name.N" refers to the Nth message that the step sent, counting from 0.
+ */
 
 import { etcd34Rules } from "../../../model/cluster/variants.ts";
 import { asIndex, asNodeId, noNode, asTerm } from "../../../model/raft/ids.ts";
@@ -27,17 +30,17 @@ const deliver = (name: string, message: string): DriverScheduleStep => ({
 /** Delivers the first two messages of a step, to members 2 and 3. */
 const deliverToBoth = (name: string, from: string): readonly DriverScheduleStep[] =>
   [2, 3].map((to) => deliver(`${name}${to}`, `${from}.${to - 2}`));
-/** Defers the application of committed entries. */
+/** Returns a copy of a step in which the member does not apply its committed entries. */
 const withoutApplying = (step: DriverScheduleStep): DriverScheduleStep => ({
   ...step,
   hold: true,
 });
 
-/** Member 1 campaigns and wins with the vote of member 2. */
+/** The steps in which member 1 campaigns and wins with the vote of member 2. */
 const firstElection: readonly DriverScheduleStep[] = [
-  ...ticks("wait", 3),
-  deliver("vote", "wait3.0"),
-  deliver("won", "vote.0"),
+  ...ticks("tick", 3),
+  deliver("grantVote", "tick3.0"),
+  deliver("becomeLeader", "grantVote.0"),
 ];
 
 /** A snapshot position and the terms of the entries after it. */
@@ -47,7 +50,7 @@ interface InitialLog {
 }
 
 interface ScheduleOptions {
-  /** The log of each member. The default is empty. */
+  /** The initial log of each member. Logs are empty by default. */
   readonly logs?: readonly InitialLog[];
   readonly oneEntryPerAppend?: boolean;
 }
@@ -92,47 +95,47 @@ const shortLog: InitialLog = { base: { term: 2, last: 3 }, terms: [2] };
 export const handWrittenDriverSchedules: readonly DriverSchedule[] = [
   createSchedule("a leader steps down if only a learner responds", 4, 3, [
     ...firstElection,
-    deliver("learnt", "won.2"),
-    deliver("heard", "learnt.0"),
-    ...ticks("lead", 3),
+    deliver("learnerAck", "becomeLeader.2"),
+    deliver("recordAck", "learnerAck.0"),
+    ...ticks("leaderTick", 3),
   ]),
   createSchedule("a leader transfer is aborted when its target is removed", 3, 3, [
     ...firstElection,
-    deliver("first", "won.0"),
-    deliver("committed", "first.0"),
+    deliver("ackNoop", "becomeLeader.0"),
+    deliver("commitNoop", "ackNoop.0"),
     {
-      name: "remove",
+      name: "proposeRemoval",
       type: "proposeChange",
       node: asNodeId(1),
       change: { kind: "remove", member: asNodeId(3) },
       draws,
     },
     { name: "transfer", type: "transferLeader", node: asNodeId(1), to: asNodeId(3), draws },
-    deliver("second", "remove.0"),
-    deliver("removed", "second.0"),
-    ...ticks("lead", 1),
+    deliver("ackRemoval", "proposeRemoval.0"),
+    deliver("commitRemoval", "ackRemoval.0"),
+    ...ticks("leaderTick", 1),
   ]),
   createSchedule("a vote does not count once the voter is removed", 4, 4, [
-    ...ticks("wait", 3),
-    ...deliverToBoth("vote", "wait3"),
-    deliver("seen", "vote2.0"),
-    deliver("won", "vote3.0"),
-    ...deliverToBoth("take", "won"),
-    deliver("held", "take2.0"),
-    deliver("first", "take3.0"),
+    ...ticks("tick", 3),
+    ...deliverToBoth("grantVote", "tick3"),
+    deliver("countFirstVote", "grantVote2.0"),
+    deliver("becomeLeader", "grantVote3.0"),
+    ...deliverToBoth("ackNoop", "becomeLeader"),
+    deliver("recordNoopAck", "ackNoop2.0"),
+    deliver("commitNoop", "ackNoop3.0"),
     {
-      name: "remove",
+      name: "proposeRemoval",
       type: "proposeChange",
       node: asNodeId(1),
       change: { kind: "remove", member: asNodeId(3) },
       draws,
     },
     // The removal is committed below, but member 2 does not apply it until its tick.
-    ...deliverToBoth("took", "remove").map(withoutApplying),
+    ...deliverToBoth("ackRemoval", "proposeRemoval").map(withoutApplying),
     ...[
-      deliver("second", "took2.0"),
-      deliver("committed", "took3.0"),
-      deliver("told", "committed.0"),
+      deliver("recordRemovalAck", "ackRemoval2.0"),
+      deliver("commitRemoval", "ackRemoval3.0"),
+      deliver("updateCommit", "commitRemoval.0"),
     ].map(withoutApplying),
     withoutApplying({
       name: "transfer",
@@ -141,12 +144,12 @@ export const handWrittenDriverSchedules: readonly DriverSchedule[] = [
       to: asNodeId(2),
       draws,
     }),
-    withoutApplying(deliver("ask", "transfer.0")),
-    deliver("granted", "ask.1"),
-    withoutApplying(deliver("counted", "granted.0")),
-    { name: "apply", type: "tick", node: asNodeId(2), draws },
-    deliver("agreed", "ask.0"),
-    deliver("led", "agreed.0"),
+    withoutApplying(deliver("campaign", "transfer.0")),
+    deliver("removedMemberVotes", "campaign.1"),
+    withoutApplying(deliver("countRemovedVote", "removedMemberVotes.0")),
+    { name: "applyRemoval", type: "tick", node: asNodeId(2), draws },
+    deliver("oldLeaderVotes", "campaign.0"),
+    deliver("completeTransfer", "oldLeaderVotes.0"),
   ]),
   createSchedule(
     "a snapshot replaces a longer, conflicting log",
@@ -154,11 +157,11 @@ export const handWrittenDriverSchedules: readonly DriverSchedule[] = [
     3,
     [
       ...firstElection,
-      deliver("refused", "won.1"),
-      deliver("back", "refused.0"),
-      deliver("again", "back.0"),
-      deliver("beyond", "again.0"),
-      deliver("restored", "beyond.0"),
+      deliver("rejectAppend", "becomeLeader.1"),
+      deliver("retryAppend", "rejectAppend.0"),
+      deliver("rejectRetry", "retryAppend.0"),
+      deliver("sendSnapshot", "rejectRetry.0"),
+      deliver("restoreSnapshot", "sendSnapshot.0"),
     ],
     // The third member's entries were never committed.
     { logs: [shortLog, shortLog, { terms: [1, 1, 1, 1, 1] }] },
@@ -169,19 +172,19 @@ export const handWrittenDriverSchedules: readonly DriverSchedule[] = [
     3,
     [
       ...firstElection,
-      { name: "again", type: "duplicate", message: "won.1" },
-      deliver("refused", "won.1"),
-      deliver("late", "again.copy"),
-      deliver("back", "refused.0"),
-      deliver("first", "back.0"),
-      deliver("on", "first.0"),
-      deliver("second", "on.0"),
-      deliver("more", "second.0"),
+      { name: "duplicateAppend", type: "duplicate", message: "becomeLeader.1" },
+      deliver("rejectAppend", "becomeLeader.1"),
+      deliver("rejectDuplicate", "duplicateAppend.copy"),
+      deliver("retryAppend", "rejectAppend.0"),
+      deliver("ackEntry1", "retryAppend.0"),
+      deliver("sendRemaining", "ackEntry1.0"),
+      deliver("ackEntry2", "sendRemaining.0"),
+      deliver("recordAck", "ackEntry2.0"),
       // One append is lost, so the follower rejects the next one and the leader starts probing.
       { name: "propose", type: "propose", node: asNodeId(1), draws },
-      deliver("gap", "propose.0"),
-      deliver("probe", "gap.0"),
-      deliver("far", "late.0"),
+      deliver("rejectProposal", "propose.0"),
+      deliver("startProbing", "rejectProposal.0"),
+      deliver("handleStaleRejection", "rejectDuplicate.0"),
     ],
     { logs: [{ terms: [1, 1] }, { terms: [1, 1] }], oneEntryPerAppend: true },
   ),

@@ -29,10 +29,10 @@ function patchLibrary(context: TestContext, ...edits: readonly Edit[]): string {
   return `etcd-library:${folder}`;
 }
 
-// The unchanged library is compared with the model on every transition; any difference causes exit
-// code 2.
+// The unchanged library is compared with the model on every transition, and any difference causes
+// exit code 2.
 
-test("the library livelocks after the reboot without PreVote, and the trace replays", async (context) => {
+test("finds a replayable livelock in the library when a member rejoins without PreVote", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const { code, result } = await runCheckAndParseReport(
@@ -51,7 +51,7 @@ for (const [scenario, rounds] of [
   ["rejoin", 1],
   ["partition", 0],
 ] as const) {
-  test(`with PreVote the library is safe and live from ${scenario}; election rounds: ${rounds}`, async () => {
+  test(`with PreVote, the library passes every property in ${scenario} (election rounds: ${rounds})`, async () => {
     const { code, result } = await runCheckAndParseReport(
       "etcd-library+prevote",
       `--scenario ${scenario}`,
@@ -156,61 +156,70 @@ const stopTimerAfterThreeTicks = (counter: string): Edit => [
   `$& if ${counter} >= 3 { return }; ${counter}++`,
 ];
 
-const refusals: readonly (readonly [name: string, message: RegExp, ...edits: Edit[]])[] = [
+const unsupportedPatches: readonly (readonly [name: string, message: RegExp, ...edits: Edit[]])[] =
   [
-    "a nested struct",
-    /unknown field "hidden struct.* in raft\.raft;/,
-    [/type raft struct \{/, "$&\nhidden struct{ ticks int }"],
-    stopTimerAfterThreeTicks("r.hidden.ticks"),
-  ],
-  [
-    "a new field of Progress",
-    /unknown field "Misses int" in tracker\.Progress/,
-    [/type Progress struct \{/, "$&\nMisses int", "tracker/progress.go"],
-  ],
-  [
-    "a package variable",
-    /unknown package variable "ticks"/,
-    [/type raft struct/, "var ticks int\n$&"],
-  ],
-  [
-    "state in a field that is not saved",
-    /a restored node differs from a live one/,
-    stopTimerAfterThreeTicks("r.uncommittedSize"),
-  ],
-  [
-    "another range of timeouts",
-    /raft\.go: line \d+ is .*Intn\(3 \* r\.electionTimeout\).*write a variant module/,
-    [/Intn\(r\.electionTimeout/, "Intn(3 * r.electionTimeout"],
-  ],
-  [
-    "a scaled electionTimeout",
-    /electionTimeout is 15 instead of Config\.ElectionTick/,
-    [/electionTimeout: +c\.ElectionTick/, "$& * 3"],
-  ],
-  ["a changed generator", /changes lockedRand/, [/v := r\.rand\.Intn/, "n *= 3; $&"]],
-  ...["globalRand.Intn(20)", "rand.Int()", "time.Now().Unix()"].map(
-    (call): (typeof refusals)[number] => [
-      `a call of ${call}`,
-      /raft\.go: line \d+ is .*no source of randomness or time/,
-      [/r\.Vote = m\.From/, `if ${call} != 19 { $& }`],
+    [
+      "a nested struct",
+      /unknown field "hidden struct.* in raft\.raft;/,
+      [/type raft struct \{/, "$&\nhidden struct{ ticks int }"],
+      stopTimerAfterThreeTicks("r.hidden.ticks"),
     ],
-  ),
-  ["another import of the clock", /imports clock "time"/, [/"time"/, '$&; clock "time"']],
-  [
-    "a change to node.go",
-    /node\.go: differs from the packaged file/,
-    [/\(n \*node\) Tick\(\) \{/, '$& panic("tick")', "node.go"],
-  ],
-  [
-    "a compile error",
-    /does not compile.*raft\.go:\d+.*undefined: typo/,
-    [/r\.Vote = m\.From/, "r.Vote = typo"],
-  ],
-];
+    [
+      "a new field of Progress",
+      /unknown field "Misses int" in tracker\.Progress/,
+      [/type Progress struct \{/, "$&\nMisses int", "tracker/progress.go"],
+    ],
+    [
+      "a package variable",
+      /unknown package variable "ticks"/,
+      [/type raft struct/, "var ticks int\n$&"],
+    ],
+    [
+      "state in a field that is not saved",
+      /a restored node differs from a live one/,
+      stopTimerAfterThreeTicks("r.uncommittedSize"),
+    ],
+    [
+      "a different range of random timeouts",
+      /raft\.go: line \d+ is .*Intn\(3 \* r\.electionTimeout\).*write a variant module/,
+      [/Intn\(r\.electionTimeout/, "Intn(3 * r.electionTimeout"],
+    ],
+    [
+      "a scaled electionTimeout",
+      /electionTimeout is 15 instead of Config\.ElectionTick/,
+      [/electionTimeout: +c\.ElectionTick/, "$& * 3"],
+    ],
+    [
+      "a modified random number generator",
+      /changes lockedRand/,
+      [/v := r\.rand\.Intn/, "n *= 3; $&"],
+    ],
+    ...["globalRand.Intn(20)", "rand.Int()", "time.Now().Unix()"].map(
+      (call): (typeof unsupportedPatches)[number] => [
+        `a call to ${call}`,
+        /raft\.go: line \d+ is .*no source of randomness or time/,
+        [/r\.Vote = m\.From/, `if ${call} != 19 { $& }`],
+      ],
+    ),
+    [
+      "an aliased import of the time package",
+      /imports clock "time"/,
+      [/"time"/, '$&; clock "time"'],
+    ],
+    [
+      "a change to node.go",
+      /node\.go: differs from the packaged file/,
+      [/\(n \*node\) Tick\(\) \{/, '$& panic("tick")', "node.go"],
+    ],
+    [
+      "a compile error",
+      /does not compile.*raft\.go:\d+.*undefined: typo/,
+      [/r\.Vote = m\.From/, "r.Vote = typo"],
+    ],
+  ];
 
-for (const [name, message, ...edits] of refusals) {
-  test(`refuses a library with ${name}`, async (context) => {
+for (const [name, message, ...edits] of unsupportedPatches) {
+  test(`rejects a library with ${name}`, async (context) => {
     const { code, err } = await runQuorate("check", patchLibrary(context, ...edits), "--quiet");
     assert.match(err, message);
     assert.equal(code, 2);

@@ -1,4 +1,7 @@
-/** Random schedules with membership changes, compaction and delayed application of entries. */
+/**
+ * Generates random schedules with membership changes, compaction and delayed application of
+ * entries.
+ */
 
 import { createSeededRandom } from "../../../checker/check/random-walks.ts";
 import type { SeededRandom } from "../../../checker/check/random-walks.ts";
@@ -18,6 +21,7 @@ import {
 } from "./schedule.ts";
 import type { DriverScheduleStep, ScheduleInitialState } from "./schedule.ts";
 
+/** An initial cluster state and the steps to run on both the model and etcd's library. */
 export interface DriverSchedule {
   readonly start: ScheduleInitialState;
   readonly steps: readonly DriverScheduleStep[];
@@ -27,7 +31,7 @@ export interface DriverSchedule {
 /**
  * Generates a deterministic schedule that starts with one to three voters and at most one learner.
  *
- * @param hasReads - Adds ReadIndex requests, some of which reuse an id.
+ * @param hasReads - Adds ReadIndex requests, some of which reuse a request ID.
  */
 export function generateRandomDriverSchedule(
   seed: number,
@@ -48,7 +52,7 @@ export function generateRandomDriverSchedule(
     maxInflight: pick([256, 1, 2]),
     oneEntryPerAppend: pick([false, true]),
   };
-  // The library refuses lease-based reads without CheckQuorum.
+  // The library rejects lease-based reads without CheckQuorum.
   const isLeaseBased = hasReads && baseRules.checkQuorum && random.below(3) === 0;
   const rules: RaftRules = isLeaseBased ? { ...baseRules, readOnly: "leaseBased" } : baseRules;
   const voters = rules.members.slice(0, pick([1, 2, 3]));
@@ -64,8 +68,8 @@ export function generateRandomDriverSchedule(
     const name = String(steps.length);
     const draws = [timeout(), timeout(), timeout()];
     // Defer applying committed entries with probability 1/8 or 7/8, switching every 40 steps.
-    const holds = random.below(8) < (Math.floor(steps.length / 40) % 2 === 0 ? 1 : 7);
-    const common = { name, draws, ...(holds ? { hold: true } : {}) };
+    const defersApply = random.below(8) < (Math.floor(steps.length / 40) % 2 === 0 ? 1 : 7);
+    const common = { name, draws, ...(defersApply ? { hold: true } : {}) };
     const reads = hasReads && random.below(6) === 0;
     const step = reads ? pickRead(rules, common, random) : pickStep(state, common, rules, random);
     if (step === null) continue;

@@ -1,6 +1,7 @@
 /**
- * Schedules of steps for the Go driver. A message is named after the step that sent it, and a step
- * whose message was never sent is skipped, so any step can be removed.
+ * Defines schedules of steps for the Go driver that runs etcd's Raft library. A message is named
+ * after the step that sent it. A step that refers to a message that was never sent is skipped, so a
+ * schedule remains valid if any step is removed.
  */
 
 import type { RecordingHeader, JsonObject } from "../../../checker/conformance/recording.ts";
@@ -14,7 +15,10 @@ import { compactLog } from "../../../model/raft/membership.ts";
 import { createSnapshotStatusMessage, stepNode } from "../../../model/raft/step.ts";
 import { createDriverSetStateRequest } from "../../../checker/modules/etcd-library/step.ts";
 
-/** One step. `name` is unique in its schedule, and `draws` supplies its random timeouts. */
+/**
+ * One step of a schedule. `name` is unique within the schedule, and `draws` supplies the randomized
+ * election timeouts. If `hold` is true, the node does not apply committed entries in this step.
+ */
 export type DriverScheduleStep = { readonly name: string; readonly hold?: boolean } & (
   | {
       readonly type: "proposeChange";
@@ -71,7 +75,10 @@ export interface ScheduleInitialState {
 interface DriverRequests {
   /** The driver's input, starting with the header. */
   readonly lines: readonly [RecordingHeader, ...JsonObject[]];
-  /** The new state of the node that was stepped last, or null if none was or it panicked. */
+  /**
+   * The new state of the node that was stepped last, or null if no node was stepped or the node
+   * panicked.
+   */
   readonly lastNode: NodeState | null;
   /** The messages that were sent in response to the last input to a node. */
   readonly lastSent: readonly Message[];
@@ -82,7 +89,10 @@ interface NumberedMessage {
   readonly message: Message;
 }
 
-/** Converts a schedule to driver input, using the model to number messages and count draws. */
+/**
+ * Converts a schedule to driver input, running the model to assign message IDs and to count the
+ * random timeouts that each step consumes.
+ */
 export function convertScheduleToDriverRequests(
   start: ScheduleInitialState,
   steps: readonly DriverScheduleStep[],
