@@ -1,7 +1,7 @@
 /**
- * Measures the CPU time and peak memory of typical checks, each in its own process: `npm run bench
- * -- --help`. CPU time varies with the machine and its load, so compare with a baseline measured in
- * the same run.
+ * Measures the CPU time and peak memory of typical checks, each in a separate process. See `npm run
+ * bench -- --help` for the options. CPU time varies with the machine and its load, so compare with
+ * a baseline measured in the same run.
  */
 
 import { spawnSync } from "node:child_process";
@@ -19,7 +19,7 @@ interface Benchmark {
   readonly target: string;
   /** The arguments of `quorate check`. */
   readonly args: readonly string[];
-  /** The closest equivalent in checkouts that predate `--network`. */
+  /** The closest equivalent of `args` for baseline checkouts that predate `--network`. */
   readonly legacyArgs: readonly string[];
 }
 
@@ -76,8 +76,8 @@ const outcomeByExitCode: Readonly<Record<number, string>> = {
 };
 
 /**
- * Preloaded into the measured process, to write the resource usage of all its threads to descriptor
- * 3.
+ * A module that is preloaded into the measured process. On exit, it writes the resource usage of
+ * all threads to file descriptor 3.
  */
 const usageReporter = `data:text/javascript,${encodeURIComponent(`
   import { writeSync } from "node:fs";
@@ -85,7 +85,10 @@ const usageReporter = `data:text/javascript,${encodeURIComponent(`
   if (isMainThread) process.on("exit", () => writeSync(3, JSON.stringify(process.resourceUsage())));
 `)}`;
 
-/** Runs `check` in a checkout under a CPU limit, and returns the cell for the table. */
+/**
+ * Runs `check` in a checkout under a CPU limit, and returns its CPU time, peak memory and verdict
+ * as a table cell.
+ */
 function measure(checkout: string, args: readonly string[], maxCpuSeconds: number): string {
   const out = mkdtempSync(join(tmpdir(), "quorate-bench-"));
   const command = [

@@ -27,7 +27,10 @@ interface Measurement {
   readonly bytesPerState: number;
 }
 
-/** The Spin model checks this invariant in every state, so both checkers do the same work. */
+/**
+ * The invariant that the Spin model checks in every state. quorate checks it too, so that both do
+ * the same work.
+ */
 const oneLeaderPerTerm: InvariantProperty<
   { readonly role: string; readonly term: number },
   unknown

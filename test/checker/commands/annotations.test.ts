@@ -7,13 +7,13 @@ import { formatGithubAnnotations } from "../../../checker/report/github.ts";
 import { defaultSearchConfig } from "../../../model/cluster/config.ts";
 import type { CheckReport, PropertyResult } from "../../../traces/schema/documents.ts";
 
-const result = (changed: Partial<PropertyResult>): PropertyResult => ({
+const result = (overrides: Partial<PropertyResult>): PropertyResult => ({
   variant: "mine",
   scenario: "rejoin",
   ...defaultSearchConfig,
   property: "ElectionSafety",
   verdict: "holds",
-  ...changed,
+  ...overrides,
 });
 
 interface Annotation {
@@ -24,9 +24,9 @@ interface Annotation {
 
 /** Parses a line as the GitHub Actions runner does (actions/toolkit, workflow commands). */
 function parseAnnotation(line: string): Annotation {
-  const found = /^::(\w+)(?: (.*?))?::(.*)$/.exec(line);
-  assert.ok(found !== null, line);
-  const [, level = "", properties = "", message = ""] = found;
+  const match = /^::(\w+)(?: (.*?))?::(.*)$/.exec(line);
+  assert.ok(match !== null, line);
+  const [, level = "", properties = "", message = ""] = match;
   const data = (text: string): string =>
     text.replaceAll("%0D", "\r").replaceAll("%0A", "\n").replaceAll("%25", "%");
   const property = (text: string): string =>
@@ -57,9 +57,9 @@ test("annotates unexpected verdicts and escapes workflow commands", () => {
     lines.map(({ level }) => level),
     ["error", "warning", "error", "notice"],
   );
-  const [first, , third, sum] = lines;
+  const [first, , third, summary] = lines;
   assert.equal(first?.properties.get("title"), "quorate: ElectionSafety violated (a:b,c, rejoin)");
   assert.equal(first?.message, `ElectionSafety: violated\n${reason}\ntrace: t.json`);
   assert.equal(third?.message, "TermMonotonic: holds\nexpected: violated");
-  assert.equal(sum?.message, "2 violated, 1 unknown, 2 hold; 3 not as expected");
+  assert.equal(summary?.message, "2 violated, 1 unknown, 2 hold; 3 not as expected");
 });

@@ -1,4 +1,4 @@
-/** The public API and its errors. */
+/** Tests the public API and the errors that it throws. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -35,7 +35,7 @@ test("check returns results, traces and search statistics", async () => {
   assert.equal(
     (await quorate.check(syncRejoin)).results.length,
     12,
-    "by default safety, liveness and election rounds",
+    "the default properties should be safety, liveness and election rounds",
   );
 });
 
@@ -58,12 +58,14 @@ test("check stops at its state limit or when aborted, and reports progress", asy
 
 /** Returns a counterexample in which mn-0 becomes leader. */
 async function findLeaderTrace(): Promise<quorate.Trace> {
-  const claim: quorate.UserProperty = {
+  const neverLeads: quorate.UserProperty = {
     name: "NeverLeads",
     description: "mn-0 never leads.",
     checkState: ({ members }) => (members[0]?.role === "leader" ? "mn-0 leads" : null),
   };
-  const trace = (await quorate.check(syncRejoin, { properties: [claim] })).traces["NeverLeads"];
+  const trace = (await quorate.check(syncRejoin, { properties: [neverLeads] })).traces[
+    "NeverLeads"
+  ];
   assert.ok(trace !== undefined);
   return trace;
 }
@@ -119,12 +121,12 @@ test("parses the same history from a file and from a string", async () => {
 
 test("validates a history", async () => {
   const text = readFileSync(incident, "utf8").split("\n").slice(0, 60).join("\n");
-  const history = await quorate.parseLogs([{ name: "its beginning", text }]);
+  const history = await quorate.parseLogs([{ name: "excerpt.txt", text }]);
   const { validation } = quorate.validate(history);
   assert.deepEqual([validation.variant, validation.verdict], ["etcd-3.1.4", "conforming"]);
 });
 
-test("lists the known names and suggests them for an unknown one", async () => {
+test("lists the built-in variants, scenarios and properties, and rejects unknown names", async () => {
   const names = (list: readonly quorate.CatalogEntry[]): readonly string[] =>
     list.map(({ name }) => name);
   assert.ok(names(quorate.variants).includes("etcd-3.4+prevote"));

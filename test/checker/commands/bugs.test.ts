@@ -31,13 +31,13 @@ const slowBugs = [
 for (const bug of knownBugs) {
   const declareTest = slowBugs.includes(bug.name) ? slowTest : test;
   declareTest(`${bug.title}: reproduces the bug and verifies the fix`, async () => {
-    const found = [];
+    const verdicts = [];
     for (const variant of buildBuggyAndFixedVariants(bug)) {
       const { result, trace } = await checkKnownBug(bug, variant, context);
-      found.push(result.verdict);
+      verdicts.push(result.verdict);
       if (result.verdict === "violated") assert.ok(trace !== null && trace.steps.length > 0);
     }
-    assert.deepEqual(found, bug.fix === null ? ["violated"] : ["violated", "holds"]);
+    assert.deepEqual(verdicts, bug.fix === null ? ["violated"] : ["violated", "holds"]);
   });
 }
 

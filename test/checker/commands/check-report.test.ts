@@ -1,5 +1,5 @@
 /**
- * The report of `check`: its defaults, its header, the counterexample table and the saved files.
+ * Tests the report that `quorate check` prints and the trace files that it saves.
  */
 
 import assert from "node:assert/strict";
@@ -15,7 +15,7 @@ import { parseDocument } from "../../../traces/schema/read.ts";
 import { slowTest } from "../../support/suite.ts";
 import { runQuorate } from "./in-process.ts";
 
-test("by default, finds the 3.1.4 livelock, prints its cycle and saves it", async (context) => {
+test("prints and saves the etcd 3.1.4 livelock when run with the defaults", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
   const { code, out } = await runQuorate(
@@ -49,7 +49,7 @@ test("by default, finds the 3.1.4 livelock, prints its cycle and saves it", asyn
   for (const name of files) assert.ok(out.includes(join(directory, name)), name);
 });
 
-test("states bounds, faults and incompleteness in every format", async () => {
+test("reports the bounds of an incomplete search in every output format", async () => {
   const args = [
     "check",
     "etcd-3.5",
@@ -115,7 +115,7 @@ slowTest("worker threads produce the same report as the main thread", async () =
   assert.deepEqual(parallel, await runQuorate(...args, "--jobs", "1"));
 });
 
-test("replay rejects forged claims about liveness", () => {
+test("replay rejects a liveness trace whose reported violation was edited", () => {
   const read = (name: string) =>
     parseTrace(
       readFileSync(new URL(`../../../traces/examples/${name}.trace.json`, import.meta.url), "utf8"),

@@ -1,4 +1,4 @@
-/** Exit codes, errors and output documents of the command line. */
+/** Tests the exit codes, error messages and JSON output of the CLI. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import type { TestContext } from "node:test";
 import type { CheckReport } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { runQuorate } from "./in-process.ts";
-import { spawnQuorate as ofItsOwn } from "../sweep/processes.ts";
+import { spawnQuorate } from "../sweep/processes.ts";
 import { slowTest } from "../../support/suite.ts";
 
 function createTempFolder(context: TestContext): string {
@@ -29,7 +29,7 @@ test("an invalid argument prints one error and exits with 2", async () => {
     ],
     [["check", "etcd-3.4", "--members", "4"], /--members 4: rejoin has 3 or 5 members/],
     [["check", "etcd-3.4", "--expect", "ElectionSafety=maybe"], /expected NAME=VERDICT/],
-    [["list", "colours"], /no topic "colours"/],
+    [["list", "colors"], /no topic "colors"/],
     [["replay", "nowhere.json"], /nowhere\.json: cannot be read/],
     [
       ["check", "etcd-3.4", "--delay", "soon"],
@@ -51,10 +51,10 @@ test("an invalid argument prints one error and exits with 2", async () => {
     assert.match(err, expected);
   }
   const [[args, expected]] = cases;
-  const process = ofItsOwn(args);
-  assert.equal(await process.ended, 2);
-  assert.equal(process.out(), "");
-  assert.match(process.err(), expected);
+  const child = spawnQuorate(args);
+  assert.equal(await child.ended, 2);
+  assert.equal(child.out(), "");
+  assert.match(child.err(), expected);
 });
 
 test("accepts durations with units, and an etcd version as a variant", async () => {
@@ -74,7 +74,7 @@ test("accepts durations with units, and an etcd version as a variant", async () 
 });
 
 test("a repeated list option accumulates its values", async () => {
-  const ask = async (...broken: readonly string[]) => {
+  const checkWith = async (...broken: readonly string[]) => {
     const { code, out } = await runQuorate(
       "check",
       "etcd-3.4",
@@ -96,12 +96,12 @@ test("a repeated list option accumulates its values", async () => {
     );
     return [code, (JSON.parse(out) as CheckReport).explorations[0]?.states];
   };
-  const both = await ask("--broken", "mn-0--sn-2,mn-1--sn-2");
-  assert.deepEqual(await ask("--broken", "mn-0--sn-2", "--broken", "mn-1--sn-2"), both);
-  assert.notDeepEqual(await ask("--broken", "mn-1--sn-2"), both);
+  const both = await checkWith("--broken", "mn-0--sn-2,mn-1--sn-2");
+  assert.deepEqual(await checkWith("--broken", "mn-0--sn-2", "--broken", "mn-1--sn-2"), both);
+  assert.notDeepEqual(await checkWith("--broken", "mn-1--sn-2"), both);
 });
 
-test("help begins with the main commands, lists every command in a group, and documents the exit codes", async () => {
+test("help lists the commands in groups and documents the exit codes", async () => {
   const { code, out } = await runQuorate("--help");
   assert.equal(code, 0);
   assert.match(
@@ -129,7 +129,7 @@ test("a report is valid and deterministic apart from its timings", async () => {
     "json",
     "--quiet",
   ];
-  const [first, second] = [await runQuorate(...args), ofItsOwn(args)];
+  const [first, second] = [await runQuorate(...args), spawnQuorate(args)];
   assert.equal(first.code, 0);
   assert.equal(await second.ended, 0);
   const report = parseDocument("quorate-report", first.out);
@@ -145,9 +145,9 @@ test("a report is valid and deterministic apart from its timings", async () => {
   assert.ok(report.value.explorations.at(-1)!.states > 1000);
 });
 
-test("a violation exits 1, its trace replays and exports, and an edited trace is refused", async (context) => {
+test("a violation exits with 1 and saves a trace that replays only if it is unmodified", async (context) => {
   const out = createTempFolder(context);
-  const ask = [
+  const args = [
     "check",
     "etcd-3.1.4",
     "--network",
@@ -157,13 +157,13 @@ test("a violation exits 1, its trace replays and exports, and an edited trace is
     "--out",
     out,
   ];
-  assert.equal((await runQuorate(...ask, "--quiet")).code, 1);
+  assert.equal((await runQuorate(...args, "--quiet")).code, 1);
   assert.equal(
-    (await runQuorate(...ask, "--quiet", "--expect", "ElectionRounds:3=violated")).code,
+    (await runQuorate(...args, "--quiet", "--expect", "ElectionRounds:3=violated")).code,
     0,
   );
   const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
-  assert.deepEqual(others, [], "no temporary file remains");
+  assert.deepEqual(others, [], "no temporary file should remain");
   const path = join(out, name);
   const trace = parseDocument("quorate-trace", readFileSync(path, "utf8"));
   assert.ok(trace.ok);
@@ -185,7 +185,7 @@ test("a violation exits 1, its trace replays and exports, and an edited trace is
   const rejected = await runQuorate("replay", path);
   assert.equal(rejected.code, 1);
   assert.match(rejected.out, /steps\[0\]\.hash/);
-  writeFileSync(path, JSON.stringify({ ...trace.value, reason: "all is lost" }));
+  writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
   const exported = await runQuorate("export", path, "--to", "md");
   assert.deepEqual([exported.code, exported.out], [2, ""]);
   assert.match(
@@ -269,13 +269,13 @@ test("an incomplete search reports unknown and exits with 3", async () => {
  * A property that writes to standard error once the search is under way, so that the test knows
  * when to send SIGINT. The full search takes minutes, so it cannot finish first.
  */
-const signalingProperty = `let asked = 0;
-const checkState = () => ((asked += 1) === 500 ? (process.stderr.write("begun"), null) : null);
-export const property = { name: "Telling", description: "Nothing is wrong.", checkState };
+const signalingProperty = `let calls = 0;
+const checkState = () => ((calls += 1) === 500 ? (process.stderr.write("started"), null) : null);
+export const property = { name: "SignalsStart", description: "Always holds.", checkState };
 `;
 
 test("Ctrl-C prints a partial report", async (context) => {
-  const path = join(createTempFolder(context), "telling.mjs");
+  const path = join(createTempFolder(context), "signals-start.mjs");
   writeFileSync(path, signalingProperty);
   const args = [
     "check",
@@ -287,7 +287,7 @@ test("Ctrl-C prints a partial report", async (context) => {
     "--format",
     "json",
   ];
-  const { child, ended, out } = ofItsOwn(args);
+  const { child, ended, out } = spawnQuorate(args);
   child.stderr?.once("data", () => child.kill("SIGINT"));
   assert.equal(await ended, 3);
   assert.match(out(), /"stopReason": "interrupted"/);
@@ -312,7 +312,7 @@ test("checks a valid variant file and rejects an invalid one", async (context) =
   assert.match(rejected.err, /mine\.json: .*prevote/);
 });
 
-test("compare skips a more permissive network if a stricter one was not completed", async () => {
+test("compare skips a more permissive network if the search on a stricter network was incomplete", async () => {
   const limits = ["--max-states", "500", "--jobs", "1"];
   const { code, out } = await runQuorate(
     "compare",

@@ -1,4 +1,4 @@
-/** The cells, assumptions and exit codes of `compare`. */
+/** Tests the output and the exit codes of `quorate compare`. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -11,7 +11,7 @@ import { runQuorate } from "./in-process.ts";
 const compare = (args: string) =>
   runQuorate("compare", ...`--election-tick 2 --jobs 1 --quiet ${args}`.split(" "));
 
-test("reports vacuous cells as check does, and exits with 3", async () => {
+test("exits with 3 and gives the reason when a verdict is vacuous", async () => {
   const { code, out } = await compare(
     "etcd-3.5 --scenario bootstrap --crashes 0 --broken 1--2,1--3,2--3",
   );
@@ -20,7 +20,7 @@ test("reports vacuous cells as check does, and exits with 3", async () => {
   assert.match(out, /vacuous: no member is ever leader/);
 });
 
-test("exits with 3 if a model gives only lower bounds; lists reductions per variant", async () => {
+test("reports unknown and exits with 3 for a variant whose model omits executions", async () => {
   const { code, out } = await compare(
     "etcd-3.5 hashicorp-raft-1.7 --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --election-tick 3",
   );
@@ -31,7 +31,7 @@ test("exits with 3 if a model gives only lower bounds; lists reductions per vari
   assert.match(out, /^Reductions etcd-3\.5: [^:]+\n +hashicorp-raft-1\.7: lazy timeouts/m);
 });
 
-test("JSON names the reductions of each search, and has no odds for a lossy network", async () => {
+test("JSON output lists the applied reductions and omits the mean recovery time on a lossy network", async () => {
   const { out } = await compare("etcd-3.5 --loss 0,1 --max-states 300 --json");
   const [reliable, lossy] = unwrapOrThrowUsageError(parseDocument("quorate-comparison", out)).rows;
   assert.equal(reliable?.appliedReductions.progress?.includes("symmetry"), false);

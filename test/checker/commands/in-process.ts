@@ -3,6 +3,7 @@
 process.env["NO_COLOR"] = "1";
 const { runCli: main } = await import("../../../checker/cli.ts");
 
+/** The exit code, standard output and standard error of a command. */
 export interface CommandOutput {
   readonly code: number;
   readonly out: string;

@@ -25,7 +25,7 @@ const readExample = (file: string): Trace =>
     parseDocument("quorate-trace", readFileSync(join(examples, file), "utf8")),
   );
 
-test("incident prints the README's results on one screen, and regenerates the example traces", async (context) => {
+test("incident prints the results shown in the README and regenerates the example traces", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
   const { code, out } = await runQuorate("incident", "--out", directory, "--quiet");
@@ -66,7 +66,7 @@ test("incident prints the README's results on one screen, and regenerates the ex
   }
 });
 
-test("the trace of the 3.1.4 outage prints exactly the Raft lines after the reboot", async () => {
+test("the trace of the 3.1.4 outage reproduces every Raft log line after the reboot", async () => {
   const log = join(repositoryRoot, "test/traces/logs/samples/incident.txt");
   const trace = readExample("incident.trace.json");
   assertTraceMatchesLogs(trace, await loadHistory(log));

@@ -1,4 +1,4 @@
-/** Search limits and the reporting of incomplete searches. */
+/** Tests the search limits and how incomplete searches are reported. */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -67,10 +67,10 @@ test("a search stops at the time limit", async () => {
 
 test("an interrupted search returns its partial graph", async () => {
   for (const interruptAt of [1, 2, 4]) {
-    let requested = 0;
+    let polls = 0;
     const isInterrupted = (): boolean => {
-      requested += 1;
-      return requested === interruptAt;
+      polls += 1;
+      return polls === interruptAt;
     };
     const explored = await exploreWithTestDefaults(wideSystem, { isInterrupted, keepsGraph: true });
     assert.equal(explored.stopReason, "interrupted");
@@ -107,8 +107,8 @@ test("the frontier counts the states that were found but not expanded", async ()
   });
   const { graph } = explored;
   assert.ok(graph !== null);
-  const farthest = graph.targets.reduce((largest, target) => Math.max(largest, target), 0);
-  assert.equal(farthest, explored.states - 1);
+  const maxTarget = graph.targets.reduce((largest, target) => Math.max(largest, target), 0);
+  assert.equal(maxTarget, explored.states - 1);
   assert.equal(graph.states, explored.states - explored.frontier);
 });
 
@@ -129,15 +129,7 @@ test("the searches of one check share its time limit", async () => {
 });
 
 slowTest("stops cleanly when the heap is full", () => {
-  const requested = [
-    "check",
-    "etcd-3.4",
-    "--delay",
-    "1",
-    "--no-abstraction",
-    "--no-por",
-    "--quiet",
-  ];
+  const args = ["check", "etcd-3.4", "--delay", "1", "--no-abstraction", "--no-por", "--quiet"];
   const { status, stdout } = spawnSync(
     process.execPath,
     [
@@ -145,7 +137,7 @@ slowTest("stops cleanly when the heap is full", () => {
       "--import",
       "tsx",
       "checker/cli.ts",
-      ...requested,
+      ...args,
       "--property",
       "ElectionSafety",
     ],

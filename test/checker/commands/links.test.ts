@@ -1,4 +1,4 @@
-/** Cut links, flapping links, pauses and per-member rules. */
+/** Tests broken and flapping links, process pauses, per-member rules and `quorate links`. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -77,13 +77,17 @@ slowTest("a flapping link deposes the leader only without PreVote", async () => 
 });
 
 test("the direction of a one-way link failure matters", async () => {
-  const ask = ["Elections"];
+  const properties = ["Elections"];
   const inboundBroken = await checkChange(
     "etcd-3.4+prevote",
     { broken: ["mn-0->sn-2", "mn-1->sn-2"] },
-    ask,
+    properties,
   );
-  const outboundBroken = await checkChange("etcd-3.4+prevote", { broken: ["sn-2->mn-0"] }, ask);
+  const outboundBroken = await checkChange(
+    "etcd-3.4+prevote",
+    { broken: ["sn-2->mn-0"] },
+    properties,
+  );
   assert.notDeepEqual(inboundBroken, outboundBroken);
   assert.deepEqual(outboundBroken, { Elections: 0 });
 });
@@ -95,22 +99,22 @@ test("a leader is replaced if its pause outlasts an election timeout", async () 
     targets: ["sn-2"],
     budgets: { ...healthy.budgets, partitions: 1 },
   });
-  const within = async (ticks: number) =>
+  const checkPause = async (ticks: number) =>
     await checkChange("etcd-3.4+prevote", paused(ticks), ["StepDowns"]);
-  assert.deepEqual(await within(2), { StepDowns: 0 });
-  assert.deepEqual(await within(3), { StepDowns: 1 });
+  assert.deepEqual(await checkPause(2), { StepDowns: 0 });
+  assert.deepEqual(await checkPause(3), { StepDowns: 1 });
 });
 
 test("applies per-member rules and timeouts", async () => {
   const flapping = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
-  const ask = ["StepDowns:0"];
-  const without = { ...flapping, memberOverrides: { "mn-0": { preVote: false } } };
-  const elsewhere = { ...flapping, memberOverrides: { "mn-1": { preVote: false } } };
-  assert.deepEqual(await checkChange("etcd-3.4+prevote", without, ask), {
-    [ask[0] ?? ""]: "violated",
+  const properties = ["StepDowns:0"];
+  const onFlappingMember = { ...flapping, memberOverrides: { "mn-0": { preVote: false } } };
+  const onOtherMember = { ...flapping, memberOverrides: { "mn-1": { preVote: false } } };
+  assert.deepEqual(await checkChange("etcd-3.4+prevote", onFlappingMember, properties), {
+    "StepDowns:0": "violated",
   });
-  assert.deepEqual(await checkChange("etcd-3.4+prevote", elsewhere, ask), {
-    [ask[0] ?? ""]: "holds",
+  assert.deepEqual(await checkChange("etcd-3.4+prevote", onOtherMember, properties), {
+    "StepDowns:0": "holds",
   });
   const slow = {
     broken: ["sn-2--mn-0", "sn-2--mn-1"],
@@ -121,11 +125,14 @@ test("applies per-member rules and timeouts", async () => {
 });
 
 test("rejects a malformed link and shows an example", async () => {
-  const ask = async (broken: string) =>
+  const checkLink = async (broken: string) =>
     await checkChange("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
-  await assert.rejects(ask("mn-0"), /"mn-0" is not a link; expected a form such as mn-0--mn-1/);
-  await assert.rejects(ask("mn-0--mn-7"), /no member "mn-7" is in this cluster/);
-  await assert.rejects(ask("mn-0--1"), /links a member with itself/);
+  await assert.rejects(
+    checkLink("mn-0"),
+    /"mn-0" is not a link; expected a form such as mn-0--mn-1/,
+  );
+  await assert.rejects(checkLink("mn-0--mn-7"), /no member "mn-7" is in this cluster/);
+  await assert.rejects(checkLink("mn-0--1"), /links a member with itself/);
 });
 
 /**
@@ -179,13 +186,13 @@ test("checks every pattern of cut links, and matches samples from etcd's library
   );
   assert.ok(Math.abs((exact?.meanTicks ?? 0) - 31 / 5) < 1e-9);
   // With PreVote the worst case is finite whenever some member can become leader.
-  const settling = rows.filter(
+  const recoverableRows = rows.filter(
     ({ variant, possibleLeaders }) => variant.endsWith("+prevote") && possibleLeaders.length > 0,
   );
-  assert.ok(settling.every(({ worst }) => typeof worst === "number"));
+  assert.ok(recoverableRows.every(({ worst }) => typeof worst === "number"));
 });
 
-test("marks stabilization as analytic if the search was too large to confirm it", async () => {
+test("marks an outcome as analytic when the state space is too large to confirm it by search", async () => {
   const broken = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,3--4"];
   const parsed = parseDocument(
     "quorate-links",
@@ -245,7 +252,7 @@ test("rejects a variant without CheckQuorum", async () => {
   assert.match(err, /raft-basic does not use CheckQuorum/);
 });
 
-test("Ctrl-C prints the finished patterns and exits 3", async () => {
+test("Ctrl-C prints the link patterns that were completed and exits with 3", async () => {
   const output: string[] = [];
   const options = {
     members: 3,

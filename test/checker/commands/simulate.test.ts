@@ -1,4 +1,4 @@
-/** Random simulation: determinism, bug finding and shrinking. */
+/** Tests that `quorate simulate` is deterministic, finds violations and shrinks them. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -124,9 +124,13 @@ for (const [mutant, property, seed] of [
     assert.ok(result.seed !== null && result.walkSteps !== null);
     assert.ok((result.depth ?? Infinity) <= result.walkSteps);
     // The reported seed reproduces the violation in one walk. Without --expect, the exit code is 1.
-    const alone = await runSimulate(mutant, { property: [property], seed: result.seed, walks: 1 });
-    assert.equal(alone.code, 1);
-    const again = parseDocument("quorate-simulation", alone.text);
+    const singleWalk = await runSimulate(mutant, {
+      property: [property],
+      seed: result.seed,
+      walks: 1,
+    });
+    assert.equal(singleWalk.code, 1);
+    const again = parseDocument("quorate-simulation", singleWalk.text);
     assert.ok(again.ok);
     assert.deepEqual({ ...again.value.results[0], expected: "violated" }, result);
   });
@@ -153,9 +157,13 @@ test("shrinks a violation to a minimal trace that replays", () => {
   const shrunk = shrinkCounterexample(machine, path, checkViolation);
   assert.ok(shrunk.length < path.length / 2, `${path.length} to ${shrunk.length}`);
   for (const omitted of shrunk.keys()) {
-    assert.deepEqual(replayWithout(omitted), null, `step ${omitted} can be left out`);
+    assert.deepEqual(
+      replayWithout(omitted),
+      null,
+      `the trace is not minimal: step ${omitted} can be removed`,
+    );
   }
-  const found = { kind: "counterexample", property: property.name, reason: "see" } as const;
+  const found = { kind: "counterexample", property: property.name, reason: "test" } as const;
   const trace = recordTrace({ ...setup, ...found }, machine, shrunk);
   const replayed = replayTraceSteps(
     trace,
@@ -164,8 +172,8 @@ test("shrinks a violation to a minimal trace that replays", () => {
   assert.ok(replayed.ok, replayed.ok ? "" : replayed.error);
 
   /**
-   * Replays all steps but one. Returns the index of the violating step, or null if a step is
-   * disabled or none violates.
+   * Replays the shrunk trace without the step at index `omitted`. Returns the index of the
+   * violating step, or null if a step is disabled or there is no violation.
    */
   function replayWithout(omitted: number): number | null {
     let current = machine.initial;
@@ -180,7 +188,7 @@ test("shrinks a violation to a minimal trace that replays", () => {
   }
 });
 
-test("a simulation without violations exits 0, is deterministic and reports unknown", async () => {
+test("a simulation that finds no violation reports unknown and exits with 0", async () => {
   const options = { walks: 3, steps: 60, property: ["ElectionSafety", "NoPanic"] };
   const [first, second] = [
     await runSimulate("etcd-3.4", options),
@@ -219,7 +227,7 @@ test("rejects unsupported properties and lists the supported ones", async () => 
   await assertRejected("LinearizableReads", /no client reads/);
 });
 
-test("checks linearizability whenever clients read", async () => {
+test("checks LinearizableReads by default if the scenario has client reads", async () => {
   const { code, text } = await runSimulate("etcd-3.4+lease-reads", {
     scenario: "reads",
     reads: 20,

@@ -1,4 +1,4 @@
-/** User-defined variants, scenarios and properties. */
+/** Tests user-defined variants, scenarios and properties. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -32,17 +32,20 @@ const createUserProperty = (
   isViolated: (members: readonly MemberView[]) => boolean,
 ): UserProperty => ({
   name,
-  description: "A claim.",
+  description: "A test property.",
   checkState: ({ members }) => (isViolated(members) ? "it is broken" : null),
 });
 
-/** Reads concrete term numbers, which term normalization would hide. */
+/** A property that reads concrete term numbers, which term normalization would hide. */
 const termsBelow153 = createUserProperty("TermsBelow153", (members) =>
   members.some(({ term }) => term >= 153),
 );
 
-/** Requires two responses in flight to one member, which partial-order reduction would hide. */
-const oneResponse = createUserProperty("OneAnswerAtATime", (members) =>
+/**
+ * A property that is violated when two responses are in flight to the same member. Partial-order
+ * reduction would hide that state.
+ */
+const oneResponse = createUserProperty("OneResponseAtATime", (members) =>
   members.some(({ inbox }) => inbox.filter(({ type }) => type === "MsgHeartbeatResp").length > 1),
 );
 
@@ -85,7 +88,7 @@ test("finds a user property's violation that a reduction would hide", async () =
     results.map(({ property, verdict }) => [property, verdict]),
     [
       ["TermsBelow153", "violated"],
-      ["OneAnswerAtATime", "violated"],
+      ["OneResponseAtATime", "violated"],
     ],
   );
   assert.equal(explorations.length, 1);
@@ -98,7 +101,7 @@ test("rejects an explicit reduction with a user property", async () => {
     const config = { ...syncRejoin, delay: "sync", ...reduction } as const;
     await assert.rejects(
       check(config, { properties: [oneResponse] }),
-      /not known to be sound for OneAnswerAtATime/,
+      /not known to be sound for OneResponseAtATime/,
     );
   }
 });
@@ -135,7 +138,7 @@ test("reports unknown with a note when the campaign bound is hit", async () => {
   );
 });
 
-test("replays a user property's trace and checks it if the property is given", async () => {
+test("replay verifies the violation of a user property only if that property is provided", async () => {
   const { traces } = await check(syncRejoin, { properties: [termsBelow153] });
   const trace = parseTrace(JSON.stringify(traces["TermsBelow153"]));
   assert.equal(trace.propertyFile, "TermsBelow153");
@@ -204,7 +207,7 @@ test("imports TypeScript and JavaScript property modules, and rejects invalid on
     ],
     ["e.ts", "export const propertty = 1;", /e\.ts: exports no property\. Export one/],
     ["f.ts", "export const property = (;", /f\.ts: cannot be imported \(.*Fix the file/],
-    ["g.ts", "throw new Error('no luck');", /g\.ts: cannot be imported \(Error: no luck\)/],
+    ["g.ts", "throw new Error('load failed');", /g\.ts: cannot be imported \(Error: load failed\)/],
     ["h.ts", "export const property = () => null;", /h\.ts: expected an object with name/],
     [
       "i.ts",
@@ -260,10 +263,10 @@ test("imports TypeScript and JavaScript property modules, and rejects invalid on
   );
 });
 
-const asRejoin: ScenarioFile = {
+const rejoinCopy: ScenarioFile = {
   format: "quorate-scenario",
   version: 2,
-  name: "as-rejoin",
+  name: "rejoin-copy",
   extends: "rejoin",
   electionTick: 3,
   cluster: [
@@ -290,7 +293,7 @@ test("a custom copy of rejoin has the same states and results", async () => {
   const options = { properties: ["safety", "TimeToStableLeader", "StepDowns"] };
   const named = await check(syncRejoin, options);
   const { results, explorations, traces } = await check(
-    { ...syncRejoin, scenario: asRejoin },
+    { ...syncRejoin, scenario: rejoinCopy },
     options,
   );
   const verdicts = (found: typeof results): unknown =>
@@ -298,12 +301,12 @@ test("a custom copy of rejoin has the same states and results", async () => {
   assert.deepEqual(verdicts(results), verdicts(named.results));
   assert.equal(explorations[0]?.states, named.explorations[0]?.states);
   const trace = traces["TimeToStableLeader"];
-  assert.equal(trace?.scenario, "as-rejoin");
+  assert.equal(trace?.scenario, "rejoin-copy");
   assert.equal(replay(parseTrace(JSON.stringify(trace))).ok, true);
 });
 
 test("rejects an impossible scenario and names the member", async () => {
-  const [first, second, third] = asRejoin.cluster ?? [];
+  const [first, second, third] = rejoinCopy.cluster ?? [];
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
   const withThird = (change: object): object => ({
     cluster: [first, second, { ...third, ...change }],
@@ -338,16 +341,16 @@ test("rejects an impossible scenario and names the member", async () => {
     [withThird({ condition: "asleep" }), /condition: expected one of "up".*, got "asleep"/],
   ];
   for (const [change, expected] of cases) {
-    const scenario = { ...asRejoin, ...change } as ScenarioFile;
+    const scenario = { ...rejoinCopy, ...change } as ScenarioFile;
     await assert.rejects(check({ ...syncRejoin, scenario }), expected, JSON.stringify(change));
   }
   await assert.rejects(
-    check({ ...syncRejoin, scenario: asRejoin, members: 5 }),
+    check({ ...syncRejoin, scenario: rejoinCopy, members: 5 }),
     /defines every member explicitly/,
   );
 });
 
-test("a custom variant needs a new name and a known base", async () => {
+test("accepts a custom variant only if it has an unused name and extends a known variant", async () => {
   const variant = {
     format: "quorate-variant",
     version: 2,

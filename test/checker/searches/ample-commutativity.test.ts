@@ -1,6 +1,7 @@
 /**
- * Checks on random states, with faults, that an ample delivery (partial-order.ts) commutes with
- * every other step.
+ * Checks on random states, with faults, that an ample delivery commutes with every other step. A
+ * delivery is ample if the partial-order reduction explores no other step from its state (see
+ * partial-order.ts).
  */
 
 import assert from "node:assert/strict";
@@ -58,8 +59,8 @@ const withoutBudgets = ({ localStates, shared }: State): State => {
 
 /**
  * Asserts that both orders of two steps reach the same state, or that `other` consumes the message
- * and has the same effect. An action can stand for several steps, because equal messages may differ
- * in age, so it suffices that one pair of those steps commutes.
+ * and has the same effect. An action can correspond to several steps, because equal messages may
+ * differ in age, so it suffices that one pair of those steps commutes.
  */
 function assertCommute(system: ClusterTransitionSystem, ample: Step, other: Step): void {
   const key = (state: State): string => globalStateKey(system, state);

@@ -1,4 +1,8 @@
-/** Tests when a delivery is ample, and that the chosen ample step commutes with all other steps. */
+/**
+ * Tests the conditions under which a delivery is ample, which means that the partial-order
+ * reduction explores no other step from its state. Also tests that the chosen ample step commutes
+ * with all other steps.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -10,7 +14,7 @@ import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { noNode, noTerm, asTerm } from "../../../model/raft/ids.ts";
-import type { RaftStepResult as NodeStep } from "../../../model/raft/inputs.ts";
+import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
@@ -127,7 +131,7 @@ const buildMessage = (
 ): Message =>
   createMessage(leader.id, type, follower, { term: asTerm(leader.term + termOffset), ...rest });
 
-const buildSilentStep = (node: NodeState): NodeStep => ({
+const buildSilentStep = (node: NodeState): RaftStepResult => ({
   node,
   sent: [],
   events: [],
@@ -157,7 +161,7 @@ interface Case {
   readonly description: string;
   readonly node?: NodeState;
   readonly message: Message;
-  readonly step?: NodeStep;
+  readonly step?: RaftStepResult;
   readonly conditions?: Partial<AmpleConditions>;
   readonly expected: boolean;
 }
@@ -282,7 +286,7 @@ const cases: readonly Case[] = [
     expected: true,
   },
   {
-    description: "a granted pre-vote that a tick may precede",
+    description: "a granted pre-vote that may arrive after a tick",
     message: grantedPreVote,
     conditions: { deliversBeforeTick: false },
     expected: false,

@@ -1,5 +1,6 @@
 /**
- * Counts the bisimulation classes of a state graph. An exact abstraction preserves their number.
+ * Counts the bisimulation classes of a state graph. An exact abstraction must leave the number of
+ * classes unchanged.
  */
 
 import type { SearchResult } from "../../../checker/explore/explore.ts";
@@ -10,7 +11,10 @@ import type { Member } from "../../../model/cluster/member.ts";
 
 type ClusterResult = SearchResult<Member, ClusterEnvironment>;
 
-/** An edge with the label bits that progress properties observe. An edge without any is silent. */
+/**
+ * An edge with the label bits that progress properties observe. An edge is silent if none of these
+ * bits is set.
+ */
 interface ObservedEdge {
   readonly observed: number;
   readonly to: number;
@@ -76,7 +80,9 @@ export function countBisimulationClasses(result: ClusterResult): number {
   }
 }
 
-/** Sorts the states so that each follows the targets of its silent edges. */
+/**
+ * Sorts the states topologically, so that each state comes after the targets of its silent edges.
+ */
 function sortBySilentEdges(
   edges: readonly (readonly ObservedEdge[])[],
   flags: readonly number[],

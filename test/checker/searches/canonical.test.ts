@@ -1,5 +1,6 @@
 /**
- * Canonicalization commutes with every step, and merges states that differ only by a term offset.
+ * Tests that canonicalization commutes with every step and merges states that differ only by a term
+ * offset.
  */
 
 import assert from "node:assert/strict";
@@ -45,7 +46,8 @@ function hitsBound(system: ClusterTransitionSystem, state: State): boolean {
 
 /**
  * Asserts that a state and its canonical form have the same canonical successors. It skips states
- * that hit a bound, for example because a leader fills a channel with the entries of a far gap.
+ * that hit a bound, for example because a leader fills a channel with the entries of a far gap (see
+ * {@link hitsBound}).
  */
 function assertCommutes(system: ClusterTransitionSystem, state: State): void {
   const form = canonicalizeState(system, state);
@@ -83,7 +85,7 @@ function walk(
   }
 }
 
-/** These setups allow several campaigns and entries, so that terms and logs diverge. */
+/** Generates setups that allow several campaigns and entries, so that terms and logs diverge. */
 const arbitraryLongSetup = fc
   .record({ setup: arbitraryModelSetup, proposals: fc.nat(3), crashes: fc.nat(2) })
   .map(({ setup, proposals, crashes }): ModelSetup => ({

@@ -1,6 +1,6 @@
 /**
- * Compares the first states of the explorer's graph with the naive successor function on Raft
- * clusters.
+ * Checks on Raft clusters that the explorer computes the same successors as the naive reference
+ * search. Only the first states of each graph are compared.
  */
 
 import assert from "node:assert/strict";

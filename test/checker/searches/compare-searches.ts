@@ -105,7 +105,8 @@ const depthsOf = ({ violations }: ClusterResult): readonly (number | null)[] =>
   violations.map((violation) => violation?.depth ?? null);
 
 /**
- * Each entry disables one reduction. Only partial-order reduction may lengthen a counterexample.
+ * Overrides that each disable one reduction. Of these reductions, only partial-order reduction may
+ * lengthen a counterexample.
  */
 const disabledReductions: readonly SearchConfigOverrides[] = [
   { termNormalization: false },
@@ -114,8 +115,8 @@ const disabledReductions: readonly SearchConfigOverrides[] = [
 ];
 
 /**
- * Asserts that disabling each reduction changes no result. Returns the number of reductions
- * compared, which excludes those without which the graph is too large.
+ * Asserts that disabling each reduction changes no result. Returns the number of reductions that
+ * were compared. A reduction is skipped if the graph is too large to explore without it.
  */
 export async function assertReductionsPreserveResults(
   setup: ModelSetup,
@@ -148,7 +149,7 @@ export async function assertReductionsPreserveResults(
 
 /**
  * Runs a search, and returns null if it exceeds `maxStates` or hits a bound that may hide
- * behaviour.
+ * behavior.
  */
 async function exploreCompletely(
   setup: ModelSetup,

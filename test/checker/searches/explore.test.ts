@@ -66,10 +66,11 @@ test("n counters up to m have (m+1)^n states and depth n*m", async () => {
   }
 });
 
-test("counts stay exact when ids overflow their bit width", async () => {
+test("counts stay exact when state IDs overflow their bit width", async () => {
   for (const keepsGraph of [false, true]) {
-    // A one-word state has 13 bits for each of four processes, or 10 bits for the shared state of
-    // three. The ring overflows the former and the shared counter the latter.
+    // A state that is packed into one word has 13 bits per process if there are four processes, and
+    // the token ring overflows them. With three processes it has 10 bits for the shared state, and
+    // the shared counter overflows those.
     const ring = await exploreWithTestDefaults(createTokenRingSystem(4, 3000), { keepsGraph });
     assert.deepEqual(pickSearchCounts(ring), { states: 12_004, transitions: 24_004, depth: 3003 });
     const sharedCounter = await exploreWithTestDefaults(createSharedCounterSystem(3, 2000), {
@@ -97,7 +98,8 @@ test("widening the packed states keeps the visited states and the cached transit
     search.advance();
     assert.ok(search.stateCount >= before);
   }
-  // Widening keeps the cache, so only a call whose result overflowed reaches the model twice.
+  // The cache survives widening, so the model is called twice only for a transition whose result
+  // overflowed.
   assert.ok(expanded.length - new Set(expanded).size <= 2);
   assert.deepEqual(search.pathTo(search.stateCount - 1)[0], ring.initial[0]);
   const { pass, work } = search.host.readCounters().actions;
@@ -131,8 +133,9 @@ test("passes a token by message to the next process", async () => {
 });
 
 /**
- * The philosophers who eat form an independent set of the ring. A ring has a Lucas number of
- * independent sets, and a path has a Fibonacci number, which gives the expected counts below.
+ * Returns the nth Fibonacci number. The philosophers who are eating form an independent set of the
+ * ring. The number of independent sets is a Lucas number for a ring and a Fibonacci number for a
+ * path, which gives the expected counts below.
  */
 function fibonacci(n: number): number {
   return n < 2 ? n : fibonacci(n - 1) + fibonacci(n - 2);

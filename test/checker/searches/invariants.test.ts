@@ -58,7 +58,8 @@ const buildObservation = (
 });
 
 /**
- * Checks a state of members 1, 2, and so on, each given by the fields that differ from the default.
+ * Checks an invariant on a cluster state and returns the violation, or null. Members are numbered
+ * from 1, and each is given by the fields that differ from the default.
  */
 const checkMembers = (
   { checkState }: ClusterInvariant,

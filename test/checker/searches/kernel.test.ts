@@ -1,4 +1,4 @@
-/** The checked-in WebAssembly kernel matches its source. */
+/** Tests that the checked-in WebAssembly kernel matches its source. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

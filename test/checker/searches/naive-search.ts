@@ -12,7 +12,8 @@ import type { StateSuccessors } from "../../../checker/explore/successors.ts";
 import type { StateOf, SystemTypes, TransitionSystem } from "../../../checker/explore/system.ts";
 
 /**
- * Returns the steps of the first process's ample transition, or all steps if no process has one.
+ * Computes the successors of a state under partial-order reduction. Uses the ample transition of
+ * the first process that has one, or all transitions if no process does.
  */
 export function computeReducedSuccessors<T extends SystemTypes>(
   system: TransitionSystem<T>,
@@ -36,12 +37,13 @@ export interface NaiveSearchResult {
   readonly states: number;
   readonly transitions: number;
   readonly depth: number;
+  /** The number of transitions that each bound prevented, by the name of the bound. */
   readonly refused: Readonly<Record<string, number>>;
   /** The minimum depth of each state, by key. */
   readonly depths: ReadonlyMap<string, number>;
 }
 
-/** Runs a breadth-first search. It is too slow for all but small systems. */
+/** Runs a breadth-first search to completion. It is only fast enough for small systems. */
 export function runNaiveSearch<T extends SystemTypes>(
   system: TransitionSystem<T>,
 ): NaiveSearchResult {

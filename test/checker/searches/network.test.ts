@@ -1,4 +1,4 @@
-/** All commands use the same network model and describe it consistently. */
+/** Tests that all commands use the same network model and describe it consistently. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -7,7 +7,7 @@ import { describeNetworkModel } from "../../../checker/check/describe-network.ts
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { runQuorate } from "../commands/in-process.ts";
 
-test("check, compare and odds report the same network, timing and results", async () => {
+test("check, compare and odds agree on the default network and its results", async () => {
   const variant = "etcd-3.4+prevote";
   const shared = "synchronous network, heartbeat 300 ms, timeout 1500 ms";
   const checked = await runQuorate(

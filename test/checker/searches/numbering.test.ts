@@ -1,4 +1,7 @@
-/** Tests the renumbering of terms and log indexes on hand-built states. */
+/**
+ * Tests the renumbering of terms and log indexes on hand-built states. Renumbering replaces each
+ * gap between non-adjacent indexes with a "far gap" of a fixed, large length (see renumbering.ts).
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -1,4 +1,4 @@
-/** Tests that the progress and safety abstractions preserve verdicts and observable behaviour. */
+/** Tests that the progress and safety abstractions preserve verdicts and observable behavior. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -155,8 +155,8 @@ slowTest("no campaign follows a detected stable state, even on slow networks", a
 });
 
 /**
- * Describes the members up to symmetry and renumbering: their roles and their relative terms and
- * logs.
+ * Summarizes the members' roles and the relative order of their terms and logs. The summary is
+ * invariant under symmetry and renumbering.
  */
 function describeMembers(members: readonly Member[]): string {
   const rankIn = (values: readonly number[]) => (value: number) =>
@@ -193,7 +193,9 @@ slowTest(
       ["etcd-3.4", { delay: "sync", loss: 1 }],
       ["etcd-3.1.4", { delay: "sync" }],
     ] as const) {
-      const views = async (searchConfig: SearchConfigOverrides): Promise<ReadonlySet<string>> => {
+      const observeStates = async (
+        searchConfig: SearchConfigOverrides,
+      ): Promise<ReadonlySet<string>> => {
         const { states, stateAt } = await exploreWithTestDefaults(
           createModelCluster(
             buildSetup(variant, "loss" in bounds ? 4 : 3, { ...bounds, ...searchConfig }),
@@ -202,8 +204,10 @@ slowTest(
         const all = Array.from({ length: states }, (_, i) => stateAt(i).localStates);
         return new Set(all.filter(isLeaderless).map(describeMembers));
       };
-      const reduced = await views({ abstraction: "safety", symmetry: true });
-      const missed = [...(await views({}))].filter((view) => !reduced.has(view));
+      const reduced = await observeStates({ abstraction: "safety", symmetry: true });
+      const missed = [...(await observeStates({}))].filter(
+        (observation) => !reduced.has(observation),
+      );
       assert.deepEqual(missed, [], variant);
     }
   },

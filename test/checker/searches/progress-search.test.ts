@@ -1,4 +1,7 @@
-/** The liveness search stops at the first lasso, and its analysis respects the search limits. */
+/**
+ * Tests that the liveness search stops at the first lasso, and that its analysis respects the
+ * search limits.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";

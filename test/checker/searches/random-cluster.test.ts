@@ -21,7 +21,7 @@ test("the explorer agrees with the naive search", (context) =>
     await assertExplorerMatchesNaiveSearch(setup, isSlowSuite ? 3000 : 1000);
   }));
 
-test("no reduction changes the findings", (context) =>
+test("disabling a reduction changes no result", (context) =>
   compareOnRandomInputs(context, arbitraryModelSetup, isSlowSuite ? 6 : 1, (setup) =>
     assertReductionsPreserveResults(setup, isSlowSuite ? 3000 : 1000),
   ));

@@ -95,7 +95,8 @@ const listViolationsUpTo = (
   ]);
 
 /**
- * These reductions preserve the length of every execution. symmetry.test.ts tests symmetry alone.
+ * The reductions that preserve the length of every execution, with the overrides that enable and
+ * disable them. symmetry.test.ts tests symmetry reduction in isolation.
  */
 const depthPreservingReductions: readonly (readonly [
   string,
@@ -220,7 +221,10 @@ test("detects a canonical form that drops a field which a step reads", async () 
   const unsound = withoutLeadField(createModelCluster(setup));
   const actual = await computeCanonicalDepths(unsound, unsound);
   const expected = await computeCanonicalDepths(createUnnormalizedCluster(setup), unsound);
-  assert.ok(listDifferences(actual, expected).length > 0, "clearing the lead made no difference");
+  assert.ok(
+    listDifferences(actual, expected).length > 0,
+    "clearing the lead field made no difference",
+  );
 });
 
 test("term normalization finds a mutant that reindexes old entries at the same depth", async () => {
@@ -251,9 +255,9 @@ async function computeProgressVerdicts(setup: ModelSetup, maxStates: number): Pr
 }
 
 /**
- * Asserts that partial-order reduction preserves all verdicts. Counterexamples may grow, because
- * they include ample deliveries that they do not need. Returns false if the setup is too large to
- * compare.
+ * Asserts that partial-order reduction preserves all verdicts. Counterexamples may get longer,
+ * because the reduced search performs ample deliveries first even if the violation does not depend
+ * on them. Returns false if the setup is too large to compare.
  */
 async function comparePartialOrderReduction(setup: ModelSetup): Promise<boolean> {
   const unreduced = withSearchOverrides(setup, { por: false });
@@ -265,7 +269,7 @@ async function comparePartialOrderReduction(setup: ModelSetup): Promise<boolean>
     assert.equal(reducedDepth === null, depth === null, properties[i]?.name);
     assert.ok(
       (reducedDepth ?? 0) >= (depth ?? 0),
-      `${properties[i]?.name}: ${reducedDepth}, not ${depth}`,
+      `${properties[i]?.name}: depth ${reducedDepth} is below the unreduced depth ${depth}`,
     );
   });
   assert.ok(reduced.states <= full.states, "the reduction added states");
@@ -276,7 +280,7 @@ async function comparePartialOrderReduction(setup: ModelSetup): Promise<boolean>
   return true;
 }
 
-test("partial-order reduction preserves violations and worst cases, and shortens no counterexample", async (context) => {
+test("partial-order reduction preserves violations and worst cases", async (context) => {
   const searchConfig = { maxCampaigns: 1, capacity: 8, skew: 1, loss: 0, dup: 0 };
   const options = { electionTick: 2, budgets: zeroFaultBudgets };
   const fixed = buildModelSetup("etcd-3.1.4", {

@@ -83,7 +83,7 @@ test("both searches agree on states, transitions, depth and bound hits", async (
   });
 });
 
-test("both searches explore both forms of an ambiguous state", async (context) => {
+test("both searches agree when a state has two canonical forms", async (context) => {
   let affectedSystems = 0;
   await forRandomTables(context, 40, async (tables) => {
     const system = withAmbiguousCanonicalForm(createSystemFromTables(tables, true));

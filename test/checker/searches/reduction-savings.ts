@@ -1,6 +1,7 @@
 /**
  * Measures how many states each reduction saves. Each benchmark is small enough to be explored
- * without reductions, and is run with all of them, with each one disabled, and with none.
+ * without reductions, and is run with all reductions, with each reduction disabled in turn, and
+ * with no reductions.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
@@ -31,7 +32,7 @@ const none: Reductions = {
   symmetry: false,
 };
 
-/** The keys are the column names in the golden file. */
+/** The combinations of reductions to measure, keyed by their column name in the golden file. */
 const settings: Readonly<Record<string, Reductions>> = {
   all,
   "without term normalization": { ...all, termNormalization: false },
@@ -46,7 +47,10 @@ export interface ReductionBenchmark {
   readonly options: ModelSetupOptions;
 }
 
-/** Every benchmark must bound campaigns, because terms are unbounded without term normalization. */
+/**
+ * Defines a benchmark. `searchConfig` must bound the number of campaigns, because terms are
+ * unbounded without term normalization.
+ */
 const defineBenchmark = (
   variant: string,
   scenario: string,
@@ -88,6 +92,7 @@ export interface ReductionSavings {
   readonly columns: Readonly<Record<string, Measurement>>;
 }
 
+/** Explores a benchmark once for each combination of reductions. */
 export async function measureReductionSavings({
   variant,
   options,

@@ -1,4 +1,6 @@
-/** Reductions do not change verdicts, and no bound turns a violation into "holds". */
+/**
+ * Tests that reductions do not change verdicts, and that no bound turns a violation into "holds".
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -42,7 +44,7 @@ async function analyze(
   return { progress: analyzeProgressProperties(result.explored), states: result.explored.states };
 }
 
-/** These variants are explored completely. random-reductions.test.ts covers random setups. */
+/** The variants to explore completely. random-reductions.test.ts covers random setups. */
 const variants = [
   "etcd-3.1.4",
   ...(isSlowSuite ? ["etcd-3.4+prevote", "etcd-3.4", "etcd-3.1.4+no-check-quorum"] : []),

@@ -1,6 +1,6 @@
 /**
  * Compares each invariant with an independent implementation of the paper's definition on random
- * walks, and tests cluster behaviour that no property observes.
+ * walks, and tests cluster behavior that no property observes.
  */
 
 import assert from "node:assert/strict";
@@ -34,7 +34,8 @@ function termAt({ base, runs }: RaftLog, index: number): number | undefined {
 }
 
 /**
- * Returns the indexes on both sides of every term boundary. No log changes its term between them.
+ * Returns the indexes on both sides of every term boundary. The term of every log is constant
+ * between two such indexes, so it suffices to compare the logs there.
  */
 const listTermBoundaries = (...logs: readonly RaftLog[]): readonly number[] => [
   ...new Set(

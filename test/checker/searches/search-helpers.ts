@@ -68,7 +68,8 @@ export function listOutgoingEdges(
 }
 
 /**
- * Returns the first actions of a seeded random walk. There are fewer than `steps` if it deadlocks.
+ * Returns the first `steps` actions of a seeded random walk, or fewer if the walk reaches a
+ * deadlock.
  */
 export function listRandomWalkActions(
   machine: RecordableClusterModel,

@@ -31,8 +31,8 @@ type State = SymmetricTransitionSystem["initial"][number];
 
 const runs = isSlowSuite ? 250 : 25;
 /**
- * About one random system in four exposes an unsound reduction, so this many runs reliably find
- * one.
+ * The number of runs for tests that must detect an unsound reduction. About one in four random
+ * systems exposes such a reduction.
  */
 const detectionRuns = 80;
 
@@ -55,7 +55,10 @@ function computeOrbitKey(system: SymmetricTransitionSystem, state: State): strin
   return keys.sort()[0] ?? "";
 }
 
-/** Returns the minimum depth of each orbit that a search finds. */
+/**
+ * Returns the minimum depth of each orbit (a set of states that are equal up to permutation) that a
+ * search finds.
+ */
 async function computeOrbitDepths(
   system: SymmetricTransitionSystem,
 ): Promise<ReadonlyMap<string, number>> {

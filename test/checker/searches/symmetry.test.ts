@@ -1,6 +1,6 @@
 /**
- * Permuting members commutes with every step, and preserves every property that symmetry reduction
- * is used for.
+ * Tests that permuting members commutes with every step and preserves every property that symmetry
+ * reduction is used for.
  */
 
 import assert from "node:assert/strict";
@@ -53,7 +53,7 @@ const scaleRuns = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
 const createSymmetricCluster = (setup: ModelSetup): ClusterTransitionSystem =>
   createModelCluster(withSearchOverrides(setup, { symmetry: true }));
 
-/** Describes the steps of a state without member ids, applying `permute` to each target state. */
+/** Describes the steps of a state without member IDs, applying `permute` to each target state. */
 function describeSteps(
   cluster: ClusterTransitionSystem,
   state: State,
@@ -64,11 +64,12 @@ function describeSteps(
     const flags = edgeLabels - (decodeStepDownSender(edgeLabels) << 5);
     return `${transition.kind} ${flags} ${globalStateKey(cluster, permute(after))}`;
   });
-  // Only the number of hits is compared, because the first bound to be hit depends on member order.
+  // Compare only the number of bound hits, because the first bound to be hit depends on member
+  // order.
   return [...descriptions.sort(), `refused ${refused.length}`];
 }
 
-test("permuting members commutes with every step of every variant, mutant, scenario and network", async (context) => {
+test("permuting members commutes with every step in random setups", async (context) => {
   let compared = 0;
   await assertForRandomSetups(context, scaleRuns(10), async (setup, choices) => {
     const cluster = createSymmetricCluster(setup);

@@ -1,4 +1,4 @@
-/** Starts child processes for tests: quorate, scripts and Redis. */
+/** Helpers that start the quorate CLI, scripts and Redis as child processes in tests. */
 
 import { spawn } from "node:child_process";
 import type { ChildProcess, ChildProcessWithoutNullStreams } from "node:child_process";
@@ -32,9 +32,9 @@ export async function findFreePort(): Promise<number> {
 
 interface RedisServer {
   readonly url: string;
-  /** Sends SIGKILL. */
+  /** Kills the server with SIGKILL and waits for it to exit. */
   readonly kill: () => Promise<void>;
-  /** Restarts on the same port, from the append-only file. */
+  /** Restarts the server on the same port. It recovers its data from the append-only file. */
   readonly start: () => Promise<void>;
 }
 

@@ -252,7 +252,7 @@ test("takes a cell's limits from the last matching override", () => {
   assert.deepEqual(limits, [{ maxStates: 10 }, { maxStates: 20 }, { maxSeconds: 1 }]);
 });
 
-test("gives equal ids to equivalent cells only", () => {
+test("gives two cells the same ID only if they are equivalent", () => {
   const ids = (overrides: object): readonly string[] =>
     expandSweepPlan(
       createPlan({ matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...overrides } }),
@@ -271,12 +271,12 @@ test("gives equal ids to equivalent cells only", () => {
   assert.deepEqual(
     ids({}),
     ids({ electionTick: [5], tickMs: [300] }),
-    "explicit defaults should not change the id",
+    "explicit defaults should not change the ID",
   );
   assert.throws(() => ids({ analysis: ["odds"], delay: [0] }), /odds analysis accepts no network/);
 });
 
-test("includes the contents of a variant file in the id", (context) => {
+test("includes the contents of a variant file in the cell ID", (context) => {
   const folder = createTempFolder(context);
   const path = join(folder, "plan.json");
   writeFileSync(

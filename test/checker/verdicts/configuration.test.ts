@@ -1,6 +1,6 @@
 /**
- * Regression tests for configurations that were once ignored or misinterpreted, so that the verdict
- * did not answer the question that the user had asked.
+ * Regression tests for configurations that were once ignored or misinterpreted, which produced a
+ * verdict for a different model than the user had requested.
  */
 
 import assert from "node:assert/strict";
@@ -124,9 +124,9 @@ test("the other commands also reject options that cannot take effect", async () 
   );
 });
 
-test("a report names the budgets that no execution could spend", async () => {
-  // Two of the three members run, but one is a learner, so no leader is elected and no write can be
-  // proposed.
+test("a report lists the fault budgets that no execution used", async () => {
+  // Two of the three members are up, but one of them is a learner, so no leader is elected and no
+  // write can be proposed.
   const cluster = downMembers.map((member, i) =>
     i === 0 ? member : { ...member, condition: "up" as const },
   );
@@ -163,7 +163,7 @@ test("safety on any network is unknown if the rules break an assumption of that 
   assert.equal(computeCheckExitCode(results), 3);
 });
 
-test("a stale read on the sync network recurs on the async one, given enough timeouts", async () => {
+test("a stale read on the sync network is also found on the async network if a timeout may expire", async () => {
   const config = { variant: "etcd-3.1.1", scenario: "reads", reads: 1, broken: ["1--3", "2--3"] };
   assert.equal(await verdicts({ ...config, network: "sync" }, "LinearizableReads"), "violated");
   assert.equal(await verdicts({ ...config, expiries: 1 }, "LinearizableReads"), "violated");
@@ -245,7 +245,7 @@ test("client reads add no hidden bound on timeouts", async () => {
   assert.ok(checks[0]?.assumptions.bounds.includes("1 election timeout"));
 });
 
-test("a property's model depends neither on other properties nor on naming its default scenario", () => {
+test("a property uses its default scenario regardless of the other requested properties", () => {
   const setups = (options: object, ...names: string[]) =>
     resolveCheckRequests("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
   const reads = setups({ scenario: "reads" }, "LinearizableReads");
@@ -255,7 +255,7 @@ test("a property's model depends neither on other properties nor on naming its d
   ]);
 });
 
-test("a property that no state exercises is vacuous, has no worst case, and exits 3", async () => {
+test("reports vacuous and exits with 3 when no state exercises a property", async () => {
   const config = { variant: "etcd-3.5", scenario: scenarioFile({ cluster: downMembers }) };
   for (const property of ["safety", "TimeToStableLeader", "ElectionRounds:1"]) {
     const { results } = await check(config, { properties: [property] });
@@ -276,13 +276,13 @@ test("a property that no state exercises is vacuous, has no worst case, and exit
   assert.equal(await verdicts(leaderless, "StepDowns", "StepDowns:0"), "vacuous,vacuous");
 });
 
-test("limits an isolated member's campaigns, and reports unknown if that stops time", async () => {
+test("reports unknown when the limit on an isolated member's campaigns blocks further ticks", async () => {
   const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
   assert.equal(await verdicts({ ...config, soloCampaigns: 0 }, "ElectionRounds:0"), "holds");
   assert.equal(await verdicts(config, "ElectionRounds", "ElectionRounds:0"), "unknown,violated");
 });
 
-test("a campaign bound that is hit gives unknown, whatever the property is called", async () => {
+test("reports unknown when the campaign bound is hit, regardless of the property's name", async () => {
   const mine = { name: "ElectionRounds:mine", description: "Always true.", checkState: () => null };
   assert.equal(
     await verdicts({ variant: "etcd-3.1.4", maxCampaigns: 0 }, "ElectionRounds:3", mine),

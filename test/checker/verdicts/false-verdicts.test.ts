@@ -38,7 +38,7 @@ test("odds agree with a simulation", (context) =>
     createOddsOracle(isSlowSuite ? 400 : 60),
   ));
 
-test("the links command agrees with check from every end-of-round state", (context) => {
+test("the links command agrees with check regardless of when the links break", (context) => {
   const links = memberNames.flatMap((from) =>
     memberNames.filter((to) => to !== from).map((to) => `${from}->${to}`),
   );

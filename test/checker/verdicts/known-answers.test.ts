@@ -1,4 +1,6 @@
-/** Regression tests for wrong verdicts and for traces with unsupported claims. */
+/**
+ * Regression tests for wrong verdicts and for traces that do not violate their reported property.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -26,7 +28,7 @@ type Cluster = NonNullable<ScenarioFile["cluster"]>;
 const scenario = (custom: Partial<ScenarioFile>): ScenarioFile => ({
   format: "quorate-scenario",
   version: 2,
-  name: "own",
+  name: "custom",
   extends: "rejoin",
   ...custom,
 });
@@ -50,7 +52,9 @@ async function checkAndReplay(
     const found = verifyTrace(trace, findInvariant(trace.property));
     assert.ok(found.ok, found.ok ? "" : found.error);
   }
-  return Object.fromEntries(results.map((one) => [one.property, one.worst ?? one.verdict]));
+  return Object.fromEntries(
+    results.map(({ property, worst, verdict }) => [property, worst ?? verdict]),
+  );
 }
 
 test("a follower that restarts in a healthy cluster may depose the leader once", async () => {
@@ -68,19 +72,20 @@ test("a follower that restarts in a healthy cluster may depose the leader once",
 });
 
 test("the worst-case time includes the tick in which the election happens", async () => {
-  // Both survivors may draw the longest timeout, 5 ticks. The first to time out then wins at once.
+  // Both remaining members may draw the longest timeout, which is 5 ticks. The first one to time
+  // out wins the election within the same tick.
   const cluster = [member("mn-0"), member("mn-1"), member("sn-2", { condition: "down" })];
   const config = { variant: "etcd-3.5", scenario: scenario({ cluster }), electionTick: 3 };
   assert.deepEqual(await checkAndReplay(config, "TimeToStableLeader"), { TimeToStableLeader: 5 });
   const { distribution } = odds(config);
-  assert.equal(distribution.at(-1)?.[0], 5, "the longest recovery with a positive probability");
+  assert.equal(distribution.at(-1)?.[0], 5, "the longest possible recovery should take 5 ticks");
 });
 
-test("an unsupported rule disables a reduction", async () => {
+test("skips a reduction that is unsound for the variant's rules", async () => {
   const variant = {
     format: "quorate-variant",
     version: 2,
-    name: "own",
+    name: "custom",
     extends: "etcd-3.5",
     rules: { rejectedAppend: "changesNothing" },
   } as const;
@@ -197,11 +202,11 @@ test("the leader is stable even if a member that cannot reach it campaigns forev
 });
 
 test("odds are approximate if many entries would be sent one at a time", () => {
-  const [one, many] = [true, false].map((oneEntryPerAppend) =>
+  const [singleEntry, batched] = [true, false].map((oneEntryPerAppend) =>
     odds({ variant: "etcd-3.4", scenario: scenario({ electionTick: 2, oneEntryPerAppend }) }),
   );
-  assert.match(one?.approximations?.join() ?? "", /an append carries all missing entries/);
-  assert.deepEqual({ ...one, approximations: [] }, many);
+  assert.match(singleEntry?.approximations?.join() ?? "", /an append carries all missing entries/);
+  assert.deepEqual({ ...singleEntry, approximations: [] }, batched);
 });
 
 test("supports an election timeout of thousands of ticks", async () => {

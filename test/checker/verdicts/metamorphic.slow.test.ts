@@ -1,7 +1,7 @@
 /**
- * Metamorphic tests: two related configurations go through the public API, and their verdicts must
- * be related too. Unlike differential tests, these also catch a configuration that is resolved
- * wrongly.
+ * Metamorphic tests. Each checks two related configurations through the public API and asserts a
+ * relation between their verdicts. Unlike differential tests, these also catch bugs in how options
+ * are resolved.
  */
 
 import assert from "node:assert/strict";
@@ -61,7 +61,10 @@ const anyCase: fc.Arbitrary<Case> = fc.oneof(
   },
 );
 
-/** Returns the results that the search decided, after replaying every trace. */
+/**
+ * Runs a check, asserts that every trace replays, and returns the results whose verdict is not
+ * unknown.
+ */
 async function decide(
   config: ModelConfig,
   properties: readonly string[],
@@ -82,7 +85,8 @@ function assertSameResult(a: PropertyResult, b: PropertyResult): void {
 }
 
 /**
- * Asserts a relation for each property that both configurations decide, and returns their number.
+ * Asserts a relation for each property that has a known verdict under both configurations. Returns
+ * the number of properties compared.
  */
 async function compare(
   { config, properties }: { readonly config: ModelConfig; readonly properties: readonly string[] },
@@ -165,7 +169,7 @@ relation(
   },
 );
 
-/** Without a scenario, the resolver chooses one for each property. */
+/** Generates cases that name no scenario, so that each property uses its default scenario. */
 const anyDefaultScenarioCase = fc.record({
   config: fc.record({
     variant: arbitraryConfigWithReads.map(({ variant }) => variant),
@@ -194,7 +198,7 @@ relation(
 );
 
 relation(
-  "spelling out the defaults changes nothing",
+  "passing the default options explicitly does not change the results",
   fc.oneof(anyCase, anyDefaultScenarioCase),
   async (given) => {
     const { scenario, network, bounds, scenarioSettings } = await summarize(
@@ -284,7 +288,7 @@ relation(
 );
 
 relation(
-  "renaming the variant, the scenario and the members changes nothing",
+  "verdicts do not depend on the names of the variant, scenario or members",
   anyCase,
   async (given) => {
     const { variant, scenario } = given.config;
@@ -306,7 +310,7 @@ relation(
 );
 
 relation(
-  "renaming a user property changes nothing",
+  "the result of a user property does not depend on its name",
   fc.tuple(
     arbitraryModelConfig,
     fc.constantFrom("ElectionRounds:mine", "StepDowns:mine", "LinearizableReads2"),
@@ -373,7 +377,7 @@ relation(
 );
 
 relation(
-  "command-line flags and a scenario passed to the API agree",
+  "command-line flags give the same results as the equivalent API call",
   anyCase,
   async ({ config, properties }) => {
     const directory = mkdtempSync(join(tmpdir(), "quorate-metamorphic-"));

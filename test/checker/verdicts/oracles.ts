@@ -1,4 +1,7 @@
-/** Differential oracles. Each computes results in two ways and returns how many it compared. */
+/**
+ * Oracles for differential tests. Each computes the same results in two ways, asserts that they
+ * agree, and returns the number of results compared.
+ */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -81,11 +84,14 @@ export const oraclePropertyGroups: Readonly<Record<"safety" | "progress", Proper
 
 interface DecidedResult {
   readonly verdict: string;
-  /** Null if the worst case is unknown or does not apply. */
+  /** The worst case, or null if it is unknown or the property has none. */
   readonly worst: number | string | null;
 }
 
-/** Returns the decided results by property name, and asserts that every trace replays. */
+/**
+ * Returns the results whose verdict is not unknown, by property name, and asserts that every trace
+ * replays.
+ */
 async function decideProperties(
   config: RandomModelConfig,
   { properties, bounds }: PropertyGroup,
@@ -130,9 +136,9 @@ export const createReductionOracle =
       const withoutReductions = unreduced.get(property);
       return withoutReductions === undefined
         ? []
-        : [{ property, one: withReductions, other: withoutReductions }];
+        : [{ property, withReductions, withoutReductions }];
     });
-    for (const { property, one: withReductions, other: withoutReductions } of both) {
+    for (const { property, withReductions, withoutReductions } of both) {
       // An incomplete search can find a violation without finding the worst case.
       const worst =
         withReductions.worst === null || withoutReductions.worst === null
@@ -141,15 +147,15 @@ export const createReductionOracle =
       assert.deepEqual(
         { ...withReductions, worst },
         withoutReductions,
-        `${property}, with every reduction and with none`,
+        `${property} differs with and without reductions`,
       );
     }
     return both.length;
   };
 
 /**
- * Creates an oracle that compares exact odds with a simulation. The sample grows until it agrees or
- * differs significantly.
+ * Creates an oracle that compares exact odds with a simulation. The sample size is increased until
+ * the two either agree or differ significantly.
  */
 export const createOddsOracle =
   (runs: number): DifferentialOracle =>
@@ -178,8 +184,8 @@ export const createOddsOracle =
 
 /**
  * Asserts that `quorate links` agrees with `check`, and returns the number of results compared.
- * `links` lets the links break after any round of ticks in a healthy cluster, so the search that
- * `check` uses is run from each such state.
+ * `links` allows the links of a healthy cluster to break after any tick round (one tick of every
+ * member), so this function runs the search of `check` from each such state.
  */
 export async function assertLinksCommandAgreesWithCheck({
   variant,
@@ -187,7 +193,7 @@ export async function assertLinksCommandAgreesWithCheck({
   broken,
 }: LinksCase): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-verdicts-"));
-  const file = join(folder, "own.json");
+  const file = join(folder, "variant.json");
   writeFileSync(file, JSON.stringify(variant));
   const options = [
     "--election-tick",
@@ -238,13 +244,14 @@ export async function assertLinksCommandAgreesWithCheck({
     ({ worst }) => worst.find(({ name }) => name === "TimeToStableLeader")?.worst,
   );
   const worstTicks = ticks.includes("unbounded") ? "unbounded" : Math.max(...ticks.map(Number));
-  assert.equal(row.worst, worstTicks, "ticks until the last election, by links and by check");
+  assert.equal(row.worst, worstTicks, "links and check disagree on the worst-case recovery time");
   return 2;
 }
 
 /**
- * Lists the states of a healthy cluster after a round of ticks. They differ in the ticks since the
- * leader's last quorum check, and in which followers have ticked since its last heartbeat.
+ * Lists the states of a healthy cluster after a tick round. They differ in the number of ticks
+ * since the leader's last quorum check, and in which followers have ticked since its last
+ * heartbeat.
  */
 function listEndOfRoundStates(
   members: readonly Member[],

@@ -19,8 +19,8 @@ import type { RaftRules } from "../../../model/raft/rules.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 
 /**
- * For each run, the tick of the last election: 0 if there was none, and Infinity if no leader
- * became stable.
+ * The tick of the last election in each run. It is 0 if the run had no election, and Infinity if no
+ * leader became stable.
  */
 export type SampledRecoveryTicks = readonly number[];
 
@@ -28,8 +28,8 @@ export interface RecoverySamplingOptions {
   readonly runs: number;
   readonly seed: number;
   /**
-   * A leader counts as stable after this many maximum election timeouts without an election or
-   * step-down.
+   * The length of the quiet period, in multiples of the maximum election timeout. A leader counts
+   * as stable after a quiet period without an election or step-down.
    */
   readonly patience: number;
 }
@@ -140,14 +140,16 @@ export function computeKsDistance(
   ticks: SampledRecoveryTicks,
   pairs: readonly (readonly [tick: number, probability: number])[],
 ): number {
-  const shares = new Map<number, number>();
-  for (const tick of ticks) shares.set(tick, (shares.get(tick) ?? 0) + 1 / ticks.length);
-  const solved = new Map(pairs);
-  const all = [...new Set([...shares.keys(), ...solved.keys()])].filter(Number.isFinite);
+  const frequencies = new Map<number, number>();
+  for (const tick of ticks) frequencies.set(tick, (frequencies.get(tick) ?? 0) + 1 / ticks.length);
+  const probabilities = new Map(pairs);
+  const all = [...new Set([...frequencies.keys(), ...probabilities.keys()])].filter(
+    Number.isFinite,
+  );
   all.sort((a, b) => a - b);
   let [sum, distance] = [0, 0];
   for (const tick of all) {
-    sum += (shares.get(tick) ?? 0) - (solved.get(tick) ?? 0);
+    sum += (frequencies.get(tick) ?? 0) - (probabilities.get(tick) ?? 0);
     distance = Math.max(distance, Math.abs(sum));
   }
   return distance;

@@ -167,8 +167,9 @@ export function createDiningPhilosophersSystem(processCount: number): ToySystem<
 }
 
 /**
- * Creates clocks that each tick once per round, forever. The canonical form keeps only each clock's
- * lead over the slowest, which makes the graph finite.
+ * Creates clocks that tick forever, where no clock ticks again until all the others have ticked.
+ * The canonical form keeps only each clock's offset from the slowest clock, which makes the graph
+ * finite.
  */
 export const createLockstepClocksSystem = (processCount: number): ToySystem<number> =>
   buildSystem(

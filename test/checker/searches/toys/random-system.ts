@@ -35,7 +35,10 @@ interface TransitionRow {
 
 interface EnabledRow {
   readonly transitions: readonly TransitionRow[];
-  /** Selects the ample transition among those without a shared effect. Null selects none. */
+  /**
+   * The index of the ample transition among the transitions without a shared effect, or null if
+   * none is ample.
+   */
   readonly ample: number | null;
   readonly refused: readonly string[];
 }
@@ -46,6 +49,7 @@ interface OutcomeRow {
   readonly sharedEffect: number | null;
 }
 
+/** The dimensions and lookup tables that define a random transition system. */
 export interface RandomSystemTables {
   readonly processCount: number;
   readonly locationCount: number;
@@ -55,6 +59,7 @@ export interface RandomSystemTables {
   readonly enabledRows: readonly EnabledRow[];
   readonly receiveRows: readonly (readonly OutcomeRow[])[];
   readonly guardRows: readonly { readonly shared: number | null; readonly edgeLabels: number }[];
+  /** The value of {@link TransitionSystem.view} for each shared state. */
   readonly views: readonly number[];
   /** The process whose phase is 0 in the canonical form. */
   readonly anchor: number;

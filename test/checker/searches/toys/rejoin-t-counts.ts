@@ -3,7 +3,10 @@
 import type { StateSpaceSize } from "../search-helpers.ts";
 import type { ElectionBenchmarkBounds } from "./rejoin-t.ts";
 
-/** Each key lists the four fields of `ElectionBenchmarkBounds`, in order. */
+/**
+ * The reference counts of each instance. A key has the form "electionTick maxTerm capacity
+ * maxInFlight".
+ */
 export const electionBenchmarkReferenceCounts = {
   "2 3 1 1": { states: 15_616, transitions: 40_219, depth: 24 },
   "2 4 1 1": { states: 246_245, transitions: 764_596, depth: 55 },

@@ -20,11 +20,15 @@ export interface ElectionBenchmarkBounds {
 }
 
 /**
- * `granted` and `rejected` are bit sets of voters. A leader uses `granted` for its active peers.
+ * The Raft state of one node. `granted` and `rejected` are bit sets of voters. A leader reuses
+ * `granted` to track its recently active peers.
  */
 interface Node {
   readonly term: number;
-  /** A node index plus one, or 0 for none. `lead` uses the same encoding. */
+  /**
+   * The index plus one of the node that received this node's vote, or 0 for none. `lead` uses the
+   * same encoding.
+   */
   readonly vote: number;
   readonly role: "follower" | "candidate" | "leader";
   readonly lead: number;
@@ -52,12 +56,12 @@ interface Message {
 
 interface LocalState {
   readonly node: Node;
-  /** One channel per sender. A node's channel from itself stays empty. */
+  /** The inbound channels, indexed by sender. A node's channel from itself stays empty. */
   readonly inbox: readonly (readonly Message[])[];
 }
 
 interface Shared {
-  /** The bit set of nodes that have ticked in this round. */
+  /** The bit set of nodes that have ticked. It is cleared once all three have ticked. */
   readonly ticked: number;
   readonly inFlight: number;
 }
@@ -97,6 +101,7 @@ const nodes = [0, 1, 2];
 const bit = (node: number): number => 1 << node;
 const sizeOf = (set: number): number => nodes.filter((node) => (set & bit(node)) !== 0).length;
 
+/** Creates the REJOIN-T transition system with the given bounds. */
 export function createElectionBenchmarkSystem(
   bounds: ElectionBenchmarkBounds,
 ): ElectionBenchmarkSystem {

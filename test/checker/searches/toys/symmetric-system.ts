@@ -1,7 +1,7 @@
 /**
  * Generates small transition systems of interchangeable processes from random tables. A local state
  * is a location and a reference to a peer, and the shared state holds a budget for each process.
- * All processes follow the same rules and compare ids only for equality, so any permutation is a
+ * All processes follow the same rules and compare IDs only for equality, so any permutation is a
  * symmetry.
  */
 
@@ -44,6 +44,7 @@ interface OutcomeRow {
   readonly spendsBudget: boolean;
 }
 
+/** The dimensions and lookup tables that define a random symmetric system. */
 export interface SymmetricSystemTables {
   readonly processCount: number;
   readonly locationCount: number;
@@ -194,8 +195,8 @@ function receive(
 }
 
 /**
- * Sorts processes by location only. Processes at the same location keep their order, so an orbit
- * may have several representatives.
+ * Sorts processes by location only. Processes at the same location keep their order, so states that
+ * are equal up to permutation may have different representatives.
  */
 function createSortingCanonicalizer(processCount: number): StateCanonicalizer<LocalState, Budgets> {
   return {
@@ -212,7 +213,7 @@ function createSortingCanonicalizer(processCount: number): StateCanonicalizer<Lo
   };
 }
 
-/** Creates the relabelling that moves process `i` to index `to[i]`. */
+/** Creates the relabeling that moves process `i` to index `to[i]`. */
 export const createPermutationRelabelling = (
   to: readonly number[],
 ): StateRelabelling<LocalState, Budgets> => ({
