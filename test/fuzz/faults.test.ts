@@ -107,7 +107,7 @@ test("keeps the exit code when the output pipe is closed", () => {
   assert.deepEqual([incomplete.stdout, incomplete.stderr], ["3\n", ""]);
 });
 
-test("writes no colours to a pipe, even if CI is set", () => {
+test("writes no colors to a pipe, even if CI is set", () => {
   const { status, stdout } = bash("$quorate check etcd-3.4 --max-states 50 --quiet");
   assert.equal(status, 3);
   assert.ok(!stdout.includes("\u001B"), stdout);
@@ -145,8 +145,8 @@ test("reports an unwritable output path once", async (context) => {
 });
 
 /**
- * The first variant fails quickly and writes a trace. The second runs until it is interrupted. The
- * time limit only guards against a hang.
+ * The arguments of a check of two variants. The first variant fails quickly and writes a trace, and
+ * the second runs until it is interrupted. The time limit only guards against a hang.
  */
 const twoChecks = [
   "check",

@@ -1,4 +1,6 @@
-/** Runs a sample of the cases of `npm run fuzz`, and regression tests for its findings. */
+/**
+ * Runs a sample of the cases of `npm run fuzz`, and regression tests for the bugs that it found.
+ */
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
@@ -35,7 +37,7 @@ test("ignores a Raft line whose term is not a safe integer", async () => {
   assert.equal(members[0]?.raft.length, 1);
 });
 
-test("ignores implausible timestamps, pids and timeouts", async () => {
+test("ignores out-of-range numeric fields in log lines", async () => {
   const history = await readHistoryFromTexts({
     "a.log": [
       formatZapLine("1e300", '"logger":"raft",', becameFollowerLine),

@@ -19,7 +19,7 @@ interface Shard {
   readonly seed: number;
   readonly from: number;
   readonly cases: number;
-  /** The stride between the cases of this process. */
+  /** The total number of shards. This shard runs the cases `from`, `from + jobs`, and so on. */
   readonly jobs: number;
 }
 
@@ -30,7 +30,10 @@ type WorkerMessage =
   | { readonly kind: "heap"; readonly used: number };
 
 const casesPerHeapSample = 2000;
-/** Caches fill during the first cases. Later growth beyond this is reported as a leak. */
+/**
+ * The heap growth, in bytes, above which a leak is reported. Growth is measured from the first
+ * sample, by which time the caches have filled.
+ */
 const maxHeapGrowth = 48 * 2 ** 20;
 const hangMs = 180_000;
 const maxFailures = 20;

@@ -8,7 +8,7 @@ export const pickRandomElement = <Value>(random: SeededRandom, values: readonly 
   return value;
 };
 
-/** This payload must never appear unescaped in HTML or XML. */
+/** A script injection payload, which must never appear unescaped in HTML or XML. */
 export const htmlInjectionPayload = "</script><img src=x onerror=alert(1)><!--";
 const terminalEscapes = "\u001b]0;owned\u0007\u001b[2J\u009b31m\u001b[?25l\u202e\u0000";
 

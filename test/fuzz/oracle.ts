@@ -36,7 +36,8 @@ const prototypes = types.map((type) => type.prototype as object);
 const prototypeKeyCounts = prototypes.map((prototype) => Reflect.ownKeys(prototype).length);
 
 /**
- * Describes the first violated condition, or returns null. `exits` lists the allowed exit codes.
+ * Returns a description of the first problem with a command's outcome, or null if there is none.
+ * `exits` lists the allowed exit codes besides 2, which is always allowed.
  */
 export function findOutputViolation(
   { exit, out, error }: CommandOutcome,

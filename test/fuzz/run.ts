@@ -15,7 +15,10 @@ export interface FuzzFailure {
   readonly violation: string;
 }
 
-/** A case needs well under a second. The margin allows for slow machines. */
+/**
+ * The CPU time limit per case. A case normally takes well under a second, so this leaves a wide
+ * margin for slow machines.
+ */
 const maxCpuSeconds = 15;
 
 /** The relative frequency of each target. */
@@ -69,5 +72,5 @@ async function runTarget(
   }
 }
 
-/** Creates the parent of the cases' folders. */
+/** Creates a temporary folder in which each fuzz case gets a subfolder. */
 export const createFuzzRootFolder = (): string => mkdtempSync(join(tmpdir(), "quorate-fuzz-"));

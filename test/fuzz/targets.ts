@@ -235,7 +235,10 @@ const fuzzSweepPlan = async (path: string): Promise<string | null> =>
     "terminal",
   );
 
-/** Reports can contain untrusted text from user properties and file names. */
+/**
+ * Checks that every report format escapes untrusted text, which can come from user properties and
+ * file names.
+ */
 async function fuzzReport(random: SeededRandom): Promise<string | null> {
   const text = (): string =>
     pickRandomElement(random, injectionStrings) + pickRandomElement(random, injectionStrings);

@@ -1,4 +1,4 @@
-/** Packs the package, installs it in an empty folder, and uses it there. */
+/** Tests the npm package after packing it and installing it in an empty folder. */
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -44,7 +44,7 @@ test("installs without the optional Redis clients and prints its version", () =>
   assert.equal(quorate("--version"), `exit 0\n${version}\n`);
 });
 
-test("loads little code at start-up", () => {
+test("loads less than 110 kB of code at startup", () => {
   const reached = new Set<string>();
   const queue = ["cli.js"];
   for (const name of queue) {
@@ -95,7 +95,7 @@ function matchesOutput(printed: readonly string[], [first, ...rest]: readonly st
   return isMatch && matchesOutput(printed.slice(1), rest);
 }
 
-test("exports HTML, runs worker threads, and names the packages that a Redis queue needs", () => {
+test("the installed CLI finds its bundled assets and reports missing optional packages", () => {
   assert.match(
     quorate("export", join(repositoryRoot, "traces/examples/incident.trace.json"), "--to", "html"),
     /^exit 0\n<!doctype html>/i,
@@ -123,7 +123,7 @@ const programs = readdirSync(examples)
   .map((name) => readFileSync(join(examples, name), "utf8"))
   .filter((text) => /^import .* from "quorate";$/m.test(text));
 
-test("each example program prints what its comments say", () => {
+test("each example program prints the output shown in its comments", () => {
   for (const program of programs) {
     writeFileSync(join(folder, "example.mjs"), program);
     const { stdout, stderr } = spawnSync(process.execPath, ["example.mjs"], {

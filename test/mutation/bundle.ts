@@ -14,7 +14,7 @@ const testModule = `
   export const { test, describe, before, after } = globalThis.testRegistry;
   export { test as default, test as it };`;
 
-/** Returns where `bundleTestsWithMutants` writes the bundle of a source file. */
+/** Returns the path to which {@link bundleTestsWithMutants} writes the bundle of a source file. */
 export const testBundlePath = (folder: string, file: string) =>
   join(folder, file.replace(/\.ts$/, ".mjs"));
 

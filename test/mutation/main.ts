@@ -1,4 +1,7 @@
-/** Mutation testing: `npm run mutation -- [--seed S] [--size N] [--resume] [PATH_SUBSTRING…]`. */
+/**
+ * Runs mutation testing. Usage: `npm run mutation -- [--seed S] [--size N] [--resume]
+ * [PATH_SUBSTRING…]`.
+ */
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -17,7 +20,10 @@ interface Progress {
   /** The test that killed each mutant, by the mutant's index. */
   readonly killedBy: Record<number, string>;
   readonly finishedFiles: string[];
-  /** Tests that fail or time out in this runner even without a mutant, and so cannot kill any. */
+  /**
+   * Tests that fail or time out in this runner even without a mutant, and therefore cannot kill any
+   * mutant.
+   */
   readonly unusableTests: string[];
 }
 
@@ -25,7 +31,7 @@ interface Progress {
  * A test that exceeds this CPU time is run again without mutants, to determine whether a mutant
  * slowed it down.
  */
-const suspiciousCpuSeconds = 4;
+const slowTestCpuSeconds = 4;
 const maxTestCpuSeconds = 15;
 const workerFile = "test/mutation/worker.ts";
 
@@ -71,8 +77,8 @@ const listSurvivors = () => [...mutants.keys()].filter((index) => !(index in pro
 const saveProgress = () => writeFileSync(progressPath, JSON.stringify(progress));
 
 /**
- * Finds by bisection the mutants that one test kills. A kill counts only if the test passes with no
- * mutant and fails with that mutant alone.
+ * Uses bisection to find the mutants that one test kills. A kill counts only if the test passes
+ * with no mutant and fails with that mutant alone.
  *
  * @returns Whether the test passes with no mutant.
  */
@@ -96,8 +102,8 @@ async function findKills(bundleUrl: string, index: number, label: string): Promi
 }
 
 /**
- * Runs a test file with all surviving mutants active at once, so that a test that kills none of
- * them runs only once.
+ * Runs a test file with all surviving mutants enabled together. A test that kills none of them
+ * therefore needs to run only once.
  */
 async function runFile(file: string): Promise<void> {
   const bundleUrl = pathToFileURL(testBundlePath(folder, file)).href;
@@ -105,7 +111,7 @@ async function runFile(file: string): Promise<void> {
     const active = listSurvivors();
     const { outcome, test } = await runner.run(
       { bundleUrl, active, from, to: Infinity },
-      suspiciousCpuSeconds,
+      slowTestCpuSeconds,
     );
     if (outcome === "passed") return;
     const label = `${file}: ${test.title}`;

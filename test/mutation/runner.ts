@@ -1,5 +1,6 @@
 /**
- * Runs tests in a worker thread under a limit on CPU time, which does not depend on system load.
+ * Runs tests in a worker thread with a timeout. The timeout is measured in CPU time so that it does
+ * not depend on system load.
  */
 
 import { Worker } from "node:worker_threads";
@@ -8,9 +9,9 @@ import type { TestRunRequest, TestWorkerMessage } from "./worker.ts";
 
 interface TestRunResult {
   readonly outcome: "passed" | "failed" | "timeout";
-  /** The last test that started. Its index is -1 if none did. */
+  /** The last test that started. Its index is -1 if no test started. */
   readonly test: { readonly index: number; readonly title: string };
-  /** The mutants whose switch was evaluated. */
+  /** The indexes of the mutants whose code was reached, whether or not they were enabled. */
   readonly reached: ReadonlySet<number>;
   readonly cpuSeconds: number;
 }
@@ -25,6 +26,7 @@ export function readCpuSeconds(): number {
   return (user + system) / 1e6;
 }
 
+/** Runs tests in a reusable worker thread, and replaces the worker after a timeout or crash. */
 export class MutantTestRunner {
   private worker: Worker | undefined;
   private readonly reached: Uint8Array;

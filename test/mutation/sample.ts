@@ -1,4 +1,7 @@
-/** Draws a uniform sample of Stryker's mutants and puts each behind a run-time switch. */
+/**
+ * Draws a uniform sample of Stryker's mutants and instruments the sources so that each mutant can
+ * be enabled at run time.
+ */
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -28,7 +31,10 @@ export interface MutantSample {
   /** The number of mutants that the sample was drawn from. */
   readonly population: number;
   readonly mutants: readonly StrykerMutant[];
-  /** Sources by path, in which `mutants[i]` takes effect if `isMutantActive(i)` returns true. */
+  /**
+   * The instrumented sources by path, in which `mutants[i]` takes effect if `isMutantActive(i)`
+   * returns true.
+   */
   readonly sources: Readonly<Record<string, string>>;
 }
 
@@ -85,17 +91,18 @@ export async function drawMutantSample(seed: string, size: number): Promise<Muta
 
   const rangesIn = (name: string) =>
     mutants.filter((mutant) => mutant.fileName === name).map((mutant) => mutant.location);
-  const placed = await instrument(
+  const instrumented = await instrument(
     files.map((file) => ({ ...file, mutate: rangesIn(file.name) })),
     [],
   );
-  const idByKey = new Map(placed.mutants.map((mutant) => [keyOf(mutant), mutant.id]));
+  const idByKey = new Map(instrumented.mutants.map((mutant) => [keyOf(mutant), mutant.id]));
   const ids = mutants.map((mutant) => idByKey.get(keyOf(mutant)));
-  assert.ok(!ids.includes(undefined), "Stryker did not place every sampled mutant");
+  assert.ok(!ids.includes(undefined), "Stryker did not instrument every sampled mutant");
 
-  // Stryker also places unsampled mutants that lie within a sampled range. Disable those for good.
+  // Stryker also instruments unsampled mutants that lie within a sampled range. Disable those
+  // permanently.
   const sources: Record<string, string> = {};
-  for (const { name, content } of placed.files) {
+  for (const { name, content } of instrumented.files) {
     sources[name] = content
       .replace(/stryCov_\w+\("[^)]*\)/g, "0")
       .replace(/stryMutAct_\w+\("(\d+)"\)/g, (_, id: string) =>

@@ -1,4 +1,4 @@
-/** The thread that runs bundled tests with some mutants switched on. */
+/** The worker thread that runs bundled tests with a chosen set of mutants enabled. */
 
 import childProcess from "node:child_process";
 import { syncBuiltinESMExports } from "node:module";
@@ -6,7 +6,7 @@ import workerThreads, { parentPort, workerData } from "node:worker_threads";
 
 export interface TestRunRequest {
   readonly bundleUrl: string;
-  /** Indices of the mutants to switch on. */
+  /** The indexes of the mutants to enable. */
   readonly active: readonly number[];
   /** The range of test indexes to run, excluding `to`. The run stops at the first failure. */
   readonly from: number;
@@ -25,18 +25,18 @@ type TestBody = (context: object) => unknown;
  * even if a test never returns.
  */
 const reached = workerData as Uint8Array;
-const switches = new Uint8Array(reached.length);
+const enabled = new Uint8Array(reached.length);
 const post = (message: TestWorkerMessage) => parentPort!.postMessage(message);
 let runCount = 0;
 
 function isMutantActive(index: number): boolean {
   reached[index] = 1;
-  return switches[index] === 1;
+  return enabled[index] === 1;
 }
 
 async function runTests({ bundleUrl, active, from, to }: TestRunRequest): Promise<void> {
-  switches.fill(0);
-  for (const index of active) switches[index] = 1;
+  enabled.fill(0);
+  for (const index of active) enabled[index] = 1;
   const tests: { title: string; body: TestBody }[] = [];
   const setups: Hook[] = [];
   const cleanups: Hook[] = [];
@@ -49,7 +49,8 @@ async function runTests({ bundleUrl, active, from, to }: TestRunRequest): Promis
   };
   Object.assign(globalThis, { testRegistry, isMutantActive });
   try {
-    // A new URL evaluates the bundle again, so no cache holds results of other mutants.
+    // Import the bundle under a unique URL to bypass the module cache. Otherwise, memoized results
+    // would leak from one mutant to the next.
     await import(`${bundleUrl}?run=${runCount++}`);
     for (const hook of setups) await hook();
     for (const [index, { title, body }] of tests.entries()) {
@@ -62,7 +63,8 @@ async function runTests({ bundleUrl, active, from, to }: TestRunRequest): Promis
   }
 }
 
-// A child process would load the original sources, so tests that start one are left out.
+// A child process would load the original sources, so make tests that start one fail. The runner
+// then excludes those tests.
 for (const name of ["spawn", "spawnSync", "execFile", "execFileSync", "fork"] as const) {
   childProcess[name] = (() => {
     throw new Error("Tests cannot start child processes during mutation testing.");

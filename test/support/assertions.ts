@@ -2,7 +2,10 @@
 
 import assert from "node:assert/strict";
 
-/** Copies the parts of `actual` that `shape` mentions. Arrays keep their length. */
+/**
+ * Returns a deep copy of `actual` with only the fields that are present in `shape`. Arrays keep
+ * their length.
+ */
 function project(actual: unknown, shape: unknown): unknown {
   if (typeof actual !== "object" || typeof shape !== "object" || !actual || !shape) return actual;
   if (Array.isArray(actual)) return actual.map((item, i) => project(item, Reflect.get(shape, i)));
@@ -11,14 +14,14 @@ function project(actual: unknown, shape: unknown): unknown {
   );
 }
 
-/** Works like `deepEqual`, but ignores object fields that `expected` does not mention. */
+/** Works like `deepEqual`, but ignores object fields that are absent from `expected`. */
 export function assertFieldsEqual(actual: unknown, expected: object): void {
   assert.deepEqual(project(actual, expected), expected);
 }
 
 /**
- * Asserts that a predicate accepts every input in `yes` and none in `no`. A failure lists the
- * inputs.
+ * Asserts that a predicate accepts every input in `yes` and none in `no`. The failure message lists
+ * the misclassified inputs.
  */
 export function assertAcceptsAndRejects<Input>(
   predicate: (input: Input) => boolean,

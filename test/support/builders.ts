@@ -1,7 +1,7 @@
 /**
  * Builds model values for unit tests. By default, member 1 of 3 follows member 2 in term 5 under
- * the rules of etcd 3.4, with an election timeout of 5 ticks. Its log holds entries 1 to 3 of term
- * 4, which are committed, and entries 4 to 6 of term 5.
+ * the rules of etcd 3.4, with an election timeout of 5 ticks. Its log holds entries 1 to 3 from
+ * term 4, which are committed, and entries 4 to 6 from term 5.
  */
 
 import { omit, pick } from "es-toolkit";
@@ -17,7 +17,7 @@ import type { Message, MessageType } from "../../model/raft/message.ts";
 import type { RaftLog, NodeState, PeerProgress } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 
-/** Replaces terms, indexes and member ids with plain numbers. */
+/** A copy of type `T` that replaces branded terms, indexes and member IDs with plain numbers. */
 export type Unbranded<T> = T extends number ? number : { [Key in keyof T]: Unbranded<T[Key]> };
 /** The fields in which a built value differs from the default. */
 export type FieldOverrides<T> = Partial<Unbranded<T>>;
@@ -113,7 +113,8 @@ export const buildNode = (fields: FieldOverrides<NodeState> = {}) =>
   }) as NodeState;
 
 /**
- * Builds member 1 as a leader that has committed its whole log. `peer` applies to both followers.
+ * Builds member 1 as a leader that has committed its whole log. `peer` overrides the progress of
+ * both followers.
  */
 export const buildLeader = (
   fields: FieldOverrides<NodeState> = {},
@@ -169,7 +170,7 @@ export type MemberFieldOverrides = FieldOverrides<
   NodeState & Pick<Member, (typeof serverFields)[number]>
 >;
 
-/** Builds a member from its own fields and those of its node. */
+/** Builds a cluster member. `fields` may override fields of both the member and its Raft node. */
 export const buildMember = (fields: MemberFieldOverrides = {}) =>
   ({
     ...createMember(buildNode(omit(fields, serverFields))),

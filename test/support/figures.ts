@@ -1,5 +1,6 @@
 /**
- * The results of long searches that are stored in test/golden. `npm run figures` recomputes them.
+ * Computes and reads the golden results of long searches, which are stored in test/golden. `npm run
+ * figures` recomputes them.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
@@ -15,7 +16,10 @@ import { writeGoldenReductionSavings } from "../checker/searches/reduction-savin
 export const repositoryRoot = join(fileURLToPath(new URL(".", import.meta.url)), "../..");
 const goldenPath = (name: string): string => join(repositoryRoot, "test", "golden", `${name}.json`);
 
-/** Variants of 3.5 and 3.6 with an option are omitted: they give the same results as in 3.4. */
+/**
+ * The etcd variants to compare. Variants that add an option to 3.5 or 3.6 are omitted, because they
+ * give the same results as their 3.4 counterparts.
+ */
 const comparedVariants = etcdVariants
   .map(({ name }) => name)
   .filter((name) => !/^etcd-3\.[56]./.test(name));

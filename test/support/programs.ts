@@ -1,4 +1,4 @@
-/** External programs that the integration suite needs. */
+/** Checks for the external programs that the integration suite needs. */
 
 import { spawnSync } from "node:child_process";
 

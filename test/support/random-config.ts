@@ -1,5 +1,5 @@
 /**
- * Generates random model configurations. Most fields are usually left out, which keeps the state
+ * Generates random model configurations. Most fields are usually omitted, which keeps the state
  * space small and lets fast-check shrink a failure to the fields that matter.
  */
 
@@ -23,7 +23,10 @@ import {
 import type { RuleDefinition } from "../../model/raft/rules.ts";
 import { seededFastCheckOptions } from "./seeded.ts";
 
-/** Plain data that the public API accepts, so a printed failure can be pasted into `check`. */
+/**
+ * A generated configuration. It is plain data that the public API accepts, so a failing case can be
+ * pasted into a call to `check`.
+ */
 export interface RandomModelConfig extends ModelConfig {
   readonly variant: string | VariantFile;
   readonly scenario: ScenarioFile;
@@ -147,7 +150,7 @@ const scenario = fc
   )
   .map(merge);
 
-/** Returns null if the resolver rejects the configuration. */
+/** Resolves a configuration into a model setup, or returns null if the configuration is invalid. */
 export function tryResolveModel({ variant, ...options }: RandomModelConfig): ModelSetup | null {
   try {
     return resolveModelOptions(variant, options);
@@ -158,8 +161,8 @@ export function tryResolveModel({ variant, ...options }: RandomModelConfig): Mod
 }
 
 /**
- * Generates a valid configuration in which ticks are counted, so that every property can be
- * checked.
+ * Generates a valid configuration with bounded message delay and clock skew, so that timing
+ * properties can be checked too.
  */
 export const arbitraryModelConfig: fc.Arbitrary<RandomModelConfig> = fc
   .record({
@@ -239,10 +242,10 @@ export const arbitraryModelSetup: fc.Arbitrary<ModelSetup> = fc
 export async function assertForRandomSetups(
   context: TestContext,
   numRuns: number,
-  assertClaim: (setup: ModelSetup, choices: readonly number[]) => Promise<void>,
+  assertion: (setup: ModelSetup, choices: readonly number[]) => Promise<void>,
 ): Promise<void> {
   const choices = fc.array(fc.nat(), { minLength: 30, maxLength: 30 });
-  await fc.assert(fc.asyncProperty(arbitraryModelSetup, choices, assertClaim), {
+  await fc.assert(fc.asyncProperty(arbitraryModelSetup, choices, assertion), {
     ...seededFastCheckOptions(context, numRuns),
     endOnFailure: true,
     includeErrorInReport: true,
@@ -250,8 +253,8 @@ export async function assertForRandomSetups(
 }
 
 /**
- * Runs a comparison on random inputs until `numRuns` of them were conclusive. QUORATE_RUNS
- * overrides that number.
+ * Runs a comparison on random inputs until `numRuns` of them have produced results to compare.
+ * QUORATE_RUNS overrides that number.
  *
  * @param compare - Asserts agreement and returns the number of results compared; 0 discards the
  *   input.

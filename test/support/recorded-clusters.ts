@@ -1,13 +1,19 @@
-/** Logs of real etcd clusters (3.1.4, 3.4.23 and 3.5.16), recorded while a fault was injected. */
+/**
+ * Reads the logs of real etcd clusters (3.1.4, 3.4.23 and 3.5.16), recorded while a fault was
+ * injected.
+ */
 
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 
-/** One three-member cluster. */
+/** The logs and the observed outcome of one run of a three-member cluster. */
 export interface RecordedCluster {
   /** The version, timing and options, such as `3.1.4-300x1500-run1`. */
   readonly name: string;
-  /** `MEMBER.log` is etcd's own output; `MEMBER.journal` is the same in journald's format. */
+  /**
+   * The log files. `MEMBER.log` is etcd's raw output, and `MEMBER.journal` has the same lines in
+   * journald's format.
+   */
   readonly logs: readonly { readonly name: string; readonly text: string }[];
   /** The outcome that the recording harness observed. */
   readonly outcome: {

@@ -6,8 +6,8 @@ import { inspect } from "node:util";
 /**
  * Consumes the events of `node:test`. A skipped test, or a file that did not finish, is a failure.
  *
- * @param files - The files that are expected to run; each is a top-level suite.
- * @param isVerbose - Also prints the duration of files and of slow tests, and the tests'
+ * @param files - The files that are expected to run. Each file is a top-level suite.
+ * @param isVerbose - Whether to also print the duration of files and of slow tests, and the tests'
  *   diagnostics.
  * @returns Whether every test passed.
  */
@@ -57,7 +57,7 @@ export async function printTestResults(
     }
   }
 
-  for (const file of unfinished) fail(file, "The file did not run to its end.");
+  for (const file of unfinished) fail(file, "The file did not run to completion.");
   console.log(`\n${files.length} files in ${Math.round((performance.now() - startMs) / 1000)} s`);
   console.log(`${passed} passed, ${failed} failed`);
   return failed === 0;

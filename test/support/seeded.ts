@@ -1,10 +1,10 @@
-/** Seeds for random tests. */
+/** Provides the seed for randomized tests. */
 
 import type { TestContext } from "node:test";
 
 /**
- * Returns fast-check's run options and prints the seed. The seed is fixed, so that a commit always
- * gets the same result; set QUORATE_SEED to try other cases.
+ * Returns fast-check's run options and prints the seed. The seed is fixed by default, so that
+ * results are reproducible. Set QUORATE_SEED to try other cases.
  */
 export function seededFastCheckOptions(
   context: TestContext,

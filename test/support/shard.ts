@@ -5,11 +5,12 @@ import { join } from "node:path";
 import { after, describe } from "node:test";
 
 /**
- * Runs, one after another, each of `files` that no other process has claimed. Each file becomes a
+ * Sequentially runs each of `files` that no other process has claimed. Each file becomes a
  * suite, so its hooks apply to that file only.
  *
  * @param files - Paths relative to the test folder.
- * @param claimFolder - Shared by all processes. Creating a folder in it claims a file atomically.
+ * @param claimFolder - A folder that all processes share. A process claims a file atomically by
+ *   creating a subfolder in it.
  */
 export async function runUnclaimedTestFiles(
   files: readonly string[],

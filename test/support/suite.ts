@@ -3,7 +3,10 @@
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-/** Whether `npm run test:slow` is running, in which tests use larger inputs and more samples. */
+/**
+ * Whether this is a run of the slow suite (`npm run test:slow`), in which tests use larger inputs
+ * and more samples.
+ */
 export const isSlowSuite = process.env["QUORATE_SUITE"] === "slow";
 
 /** Declares a test that belongs to the slow suite only. */

@@ -80,7 +80,7 @@ for (const signal of ["SIGTERM", "SIGKILL"] as const) {
     await waitFor("the servers", () => countProcesses(folder) >= 3);
     drill.kill(signal);
     assert.deepEqual(await closed, signal === "SIGKILL" ? [null, signal] : [3, null]);
-    await waitFor("the clean-up", () => isCleanedUp(folder));
+    await waitFor("cleanup", () => isCleanedUp(folder));
   });
 }
 
@@ -96,5 +96,5 @@ test("leaves no folder behind when it is killed before the first server starts",
     env: { ...process.env, TMPDIR: folder },
   });
   assert.equal(signal, "SIGKILL");
-  await waitFor("the clean-up", () => isCleanedUp(folder));
+  await waitFor("cleanup", () => isCleanedUp(folder));
 });

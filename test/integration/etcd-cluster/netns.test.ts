@@ -1,5 +1,6 @@
 /**
- * Tests the drill's network namespaces. Needs Linux, iproute2 and permission to create namespaces.
+ * Tests the network namespaces that `quorate drill` uses to inject faults. Requires Linux, iproute2
+ * and permission to create namespaces.
  */
 
 import assert from "node:assert/strict";
@@ -22,7 +23,7 @@ const readFrom = (network: DrillNetwork, from: DrillMemberName, to: DrillMemberN
   return spawnSync(program, args, { encoding: "utf8" }).stdout;
 };
 
-test("isolates, disconnects and reboots a host, and restores it", async (context) => {
+test("network faults and reboots make only the expected hosts unreachable", async (context) => {
   const network = await createNamespaceNetwork();
   const servers: ChildProcess[] = [];
   context.after(() => {

@@ -10,7 +10,7 @@ import { requireProgram } from "../../support/programs.ts";
 
 requireProgram("go", "golang-go");
 
-/** Runs a Go program of this directory, and returns the lines that it prints. */
+/** Runs a Go program from this directory, and returns the lines that it prints. */
 function runGo(program: string, args: readonly number[]): string[] {
   const goPath = "/usr/share/gocode";
   assert.ok(
@@ -33,6 +33,6 @@ test("a slow member that rejoins two terms ahead causes two step-downs, as in th
   const stepDowns = runGo("rejoin", [clusters, termsAhead, heartbeatMs, delayMs]).map(
     (line) => (JSON.parse(line) as { stepDowns: number }).stepDowns,
   );
-  // More than half of all clusters have two step-downs, so one of the 50 almost certainly does.
+  // More than half of all runs have two step-downs, so 50 runs almost certainly include such a run.
   assert.ok(stepDowns.includes(2), stepDowns.join());
 });

@@ -1,11 +1,11 @@
-// This program starts several clusters of the real library, and lets a member with a higher term
-// rejoin each of them.
+// This program starts several hashicorp/raft clusters, in each of which a member rejoins with a
+// higher term.
 //
 //	go run rejoin.go CLUSTERS TERMS_AHEAD HEARTBEAT_MS DELAY_MS
 //
-// Requests to the rejoining member take DELAY_MS longer than others. The program prints one JSON line
-// per cluster, with the number of step-downs and the milliseconds from the first step-down to the last
-// election. The field "timedOut" marks a cluster that did not recover.
+// Requests to the rejoining member are delayed by DELAY_MS. The program prints one JSON line
+// per cluster, with the number of step-downs and the milliseconds from the first step-down to the
+// last election. The field "timedOut" marks a cluster that did not recover.
 package main
 
 import (

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A crashingStore blocks its member forever at the second of the two writes that save a vote.
-// The write takes effect only if isSaved is set.
+// A crashingStore simulates a crash by blocking forever at the second of the two writes that save a
+// vote. The write takes effect only if isSaved is set.
 type crashingStore struct {
 	*raft.InmemStore
 	isSaved bool

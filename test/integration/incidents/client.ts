@@ -1,5 +1,6 @@
 /**
- * A client that writes continuously, and so measures who leads and when the cluster is unavailable.
+ * A client that writes continuously to record which member is the leader and when the cluster is
+ * unavailable.
  */
 
 import type { RealServerCluster } from "./cluster.ts";
@@ -7,11 +8,13 @@ import type { ProductDriver } from "./products.ts";
 import type { ServicePeriod } from "./recording.ts";
 
 export interface AvailabilityMonitor {
+  /** The periods in which the cluster accepted writes, in chronological order. */
   readonly service: readonly ServicePeriod[];
-  /** Returns the period that is still running, or null during an outage. */
+  /** Returns the current service period, or null during an outage. */
   readonly getCurrentPeriod: () => ServicePeriod | null;
   /**
-   * Returns the longest delay of the client's own timer since the last call: a sign of overload.
+   * Returns the longest delay of the probe timer since the previous call. A long delay indicates
+   * that the machine is overloaded.
    */
   readonly takeMaxStallMs: () => number;
   readonly stop: () => void;
@@ -19,8 +22,7 @@ export interface AvailabilityMonitor {
 
 /**
  * Probes the last known leader five times per election timeout, or all members if that leader does
- * not answer. A measured outage is therefore too long by at most 0.4 election timeouts plus
- * latency.
+ * not respond. An outage is therefore overestimated by at most 0.4 election timeouts plus latency.
  */
 export function startAvailabilityMonitor(
   cluster: RealServerCluster,

@@ -1,4 +1,7 @@
-/** Server processes in the network namespaces of `drill`, with their logs and an HTTP client. */
+/**
+ * Runs server processes in the network namespaces that `quorate drill` uses, collects their logs,
+ * and sends them HTTP requests.
+ */
 
 import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync } from "node:fs";
@@ -19,16 +22,20 @@ import type { ServerProcess } from "../../../checker/drill/servers.ts";
 import type { RecordedLogFile } from "./recording.ts";
 import type { IncidentSchedule } from "./schedule.ts";
 
-/** The servers did not follow the schedule, so the run has no reliable ground truth. */
+/**
+ * Thrown when the servers deviate from the schedule, so that the run has no reliable ground truth.
+ */
 export class UnreliableRecordingError extends Error {}
 
 export interface RealServerCluster {
   readonly schedule: IncidentSchedule;
   readonly network: NamespaceNetwork;
+  /** The names of the initial members. */
   readonly founders: readonly string[];
-  /** Names for the members that the schedule adds. */
+  /** The unused names that are reserved for members that the schedule adds. */
   readonly spares: string[];
   readonly journal: readonly string[];
+  /** Appends a timestamped entry to `journal`. */
   readonly note: (action: string) => void;
   readonly dataFolderOf: (member: string) => string;
   readonly spawn: (member: string, args: readonly string[]) => void;
@@ -36,7 +43,7 @@ export interface RealServerCluster {
   readonly waitForExit: (member: string) => Promise<void>;
   readonly terminate: (member: string, signal: NodeJS.Signals) => Promise<void>;
   readonly listRunning: () => string[];
-  /** @throws UnreliableRecordingError if a server exited that was not told to. */
+  /** Throws {@link UnreliableRecordingError} if a server has exited unexpectedly. */
   readonly assertNoCrash: () => void;
   /** Sends JSON to a member's HTTP API, and rejects unless the status is 2xx. */
   readonly call: <Reply>(
@@ -98,7 +105,7 @@ function findProgram({ product, version }: IncidentSchedule): string {
   return path;
 }
 
-/** Creates the network and the data folders. No server runs yet. */
+/** Creates the network and the data folders. It does not start any server. */
 export async function createRealServerCluster(
   schedule: IncidentSchedule,
 ): Promise<RealServerCluster> {

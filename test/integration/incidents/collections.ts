@@ -1,9 +1,12 @@
-/** Presents complete logs in the other forms in which operators collect them. */
+/**
+ * Converts the complete logs of an incident into other forms in which operators collect them, such
+ * as rotated or concatenated files.
+ */
 
 import type { RecordedLogFile, IncidentRecording } from "./recording.ts";
 import { joinIntoLog, shiftLogClock, splitIntoTimedLines } from "./timed-lines.ts";
 
-/** The logs of one incident in some form. `label` describes the form. */
+/** A transformed copy of an incident's logs, with a label that describes the transformation. */
 export interface LabeledLogs {
   readonly label: string;
   readonly logs: readonly RecordedLogFile[];
@@ -19,8 +22,8 @@ const clockOffsetsSeconds = [3, -3, 45, -45, 3600];
 const clockStepMs = 30;
 
 /**
- * Yields the logs rotated, concatenated, duplicated, reversed, interleaved, in a journal, and with
- * clocks that differ.
+ * Yields the logs rotated, concatenated, duplicated, reversed, interleaved, in journald format, and
+ * with clock offsets.
  */
 export function* generateLogCollections({
   logs,

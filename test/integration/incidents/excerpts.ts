@@ -1,6 +1,6 @@
 /**
- * Cuts logs down to the excerpts that operators tend to share. `explain` may be less certain about
- * an excerpt, but must not say anything false.
+ * Truncates logs to the kinds of excerpts that operators tend to share. `explain` may be less
+ * certain about an excerpt, but must not report anything false.
  */
 
 import { UsageError } from "../../../checker/usage-error.ts";
@@ -18,7 +18,10 @@ import {
 import { joinIntoLog, splitIntoTimedLines } from "./timed-lines.ts";
 import type { TimedLine } from "./timed-lines.ts";
 
-/** Yields 8 excerpts of all logs and 5 for each member, or nothing if there was no fault. */
+/**
+ * Yields 8 excerpts that filter all logs alike and 5 more per member. Yields nothing if the
+ * incident had no fault.
+ */
 export function* generateLogExcerpts({ logs, truth }: IncidentRecording): Generator<LabeledLogs> {
   if (truth.faults.length === 0) return;
   const files = logs.map((log) => ({ name: log.name, lines: splitIntoTimedLines(log) }));
@@ -48,20 +51,23 @@ export function* generateLogExcerpts({ logs, truth }: IncidentRecording): Genera
     yield { label: `without ${name}`, logs: logs.filter((log) => log.name !== name) };
     yield { label: `only ${name}`, logs: [joinIntoLog(name, lines)] };
     yield { label: `tail of ${name}`, logs: [joinIntoLog(name, lines.slice(-30))] };
-    // One log was rotated during the incident, or copied before the others.
+    // Simulate a log that was rotated during the incident, or copied earlier than the other logs.
     yield filter(`${name} from 50%`, ({ timeMs }, file) => file !== name || timeMs >= timeAt(50));
     yield filter(`${name} until 50%`, ({ timeMs }, file) => file !== name || timeMs <= timeAt(50));
   }
 }
 
-/** Tells whether the claimed leader, or lack of one, is wrong for the time of the last line. */
+/**
+ * Returns whether the reported leader, or the reported absence of a leader, is wrong at the time of
+ * the last log line.
+ */
 function isFalseLeader(
   { state, member }: Diagnosis["leader"],
   lastMs: number,
   truth: IncidentGroundTruth,
 ) {
   if (state === "unknown" || lastMs < truth.startMs) return false;
-  // Followers take up to three timeouts to notice a failure.
+  // Followers take up to three election timeouts to detect a failure.
   const slackMs = 3 * truth.schedule.electionMs;
   const isCurrent = ({ startMs, endMs }: WallClockInterval): boolean =>
     startMs - slackMs <= lastMs && lastMs <= endMs + slackMs;
@@ -73,8 +79,8 @@ function isFalseLeader(
 }
 
 /**
- * Returns why the answer to an excerpt is false, or null if it is not. It is acceptable for
- * `explain` to reject an excerpt with a usage error.
+ * Runs `explain` on an excerpt and returns a description of the first false statement, or null if
+ * there is none. It is acceptable for `explain` to reject an excerpt with a usage error.
  */
 export async function findFalseAnswerToExcerpt(
   { logs }: LabeledLogs,
@@ -97,10 +103,11 @@ export async function findFalseAnswerToExcerpt(
     );
     return `${blamesHealthy ? "wrong culprit" : "wrong cause"}: ${cause.kind}: ${summary.cause}`;
   }
-  const invented = findings.find(
+  const falseFinding = findings.find(
     (finding) => finding.certainty !== "unknown" && isFalseCauseClaim(finding, truth),
   );
-  if (invented !== undefined) return `false finding: ${invented.kind}: ${invented.message}`;
+  if (falseFinding !== undefined)
+    return `false finding: ${falseFinding.kind}: ${falseFinding.message}`;
   const [state] = findFalseMemberStates(explanation.timelines, truth);
   if (state !== undefined) return `false state: ${state}`;
   const lines = logs.flatMap(splitIntoTimedLines);

@@ -25,7 +25,7 @@ const releases = [
  * Records an incident. If the run is discarded, retries with twice the election timeout, which
  * makes it less sensitive to a busy machine.
  */
-async function recordPatiently(
+async function recordWithRetries(
   schedule: IncidentSchedule,
   context: TestContext,
 ): Promise<IncidentRecording> {
@@ -34,14 +34,14 @@ async function recordPatiently(
   } catch (error) {
     if (!(error instanceof UnreliableRecordingError) || schedule.electionMs >= 8000) throw error;
     context.diagnostic(`discarded a run: ${error.message}`);
-    return recordPatiently({ ...schedule, electionMs: 2 * schedule.electionMs }, context);
+    return recordWithRetries({ ...schedule, electionMs: 2 * schedule.electionMs }, context);
   }
 }
 
 describe("explain on real servers", { concurrency: true }, () => {
   for (const [product, version] of releases) {
     it(`names the killed leader of ${product} ${version} and its successor`, async (context) => {
-      const { truth, logs } = await recordPatiently(
+      const { truth, logs } = await recordWithRetries(
         {
           seed: 1,
           product,

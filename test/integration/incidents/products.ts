@@ -1,6 +1,6 @@
 /**
- * How to start, query and administer each product. Nothing here reads a log, so the ground truth is
- * independent of the logs that are diagnosed.
+ * Drivers that start, query and administer the servers of each product. Nothing here reads a log,
+ * so the ground truth is independent of the logs that are diagnosed.
  */
 
 import { writeFileSync } from "node:fs";
@@ -15,7 +15,10 @@ export interface Voter {
   readonly id: string;
 }
 
-/** Every operation rejects if the server refuses it or does not answer. */
+/**
+ * The operations on one product's servers. Each promise rejects if the server returns an error or
+ * does not respond.
+ */
 export interface ProductDriver {
   readonly start: (member: string) => Promise<void> | void;
   readonly claimsLeadership: (member: string) => Promise<boolean>;
@@ -37,7 +40,7 @@ export const driversByProduct: Record<ProductName, (cluster: RealServerCluster) 
     vault: createVaultDriver,
   };
 
-/** Uses the v2 API, which is the same from 3.1 to 3.4. */
+/** Creates a driver that uses etcd's v2 API, which is the same from 3.1 to 3.4. */
 function createEtcdDriver(cluster: RealServerCluster): ProductDriver {
   const { call, schedule, network, founders } = cluster;
   const members = new Set(founders);
@@ -77,7 +80,7 @@ function createEtcdDriver(cluster: RealServerCluster): ProductDriver {
       members.add(member);
     },
     async remove(leader, { name, id }) {
-      // A leader that removes itself may exit before it answers, so ignore errors and wait for the
+      // A leader that removes itself may exit before it responds, so ignore errors and wait for the
       // exit instead.
       await call(leader, "DELETE", `/v2/members/${id}`).catch(() => undefined);
       await cluster.waitForExit(name);

@@ -31,8 +31,8 @@ let attempts = 0;
 let discarded = 0;
 
 /**
- * Records incidents until `count` are kept. A discarded run is replaced by one with the next seed,
- * up to `count` times.
+ * Records incidents until `count` have succeeded. A discarded run is retried with the next seed, up
+ * to `count` retries in total.
  */
 async function work(): Promise<void> {
   while (attempts - discarded < count && attempts < 2 * count) {

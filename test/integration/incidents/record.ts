@@ -1,4 +1,6 @@
-/** Runs a schedule on real servers. */
+/**
+ * Injects the faults of a schedule into real servers, and records their logs and the ground truth.
+ */
 
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -15,7 +17,12 @@ import type { ScheduledFault, IncidentSchedule } from "./schedule.ts";
 /** A cluster has settled when one leader has served for this many election timeouts. */
 const stableTimeouts = 6;
 
-/** @throws UnreliableRecordingError if the run must be discarded. That decision never depends on the logs. */
+/**
+ * Runs a schedule on a new cluster and returns the recording.
+ *
+ * @throws UnreliableRecordingError if the run must be discarded. That decision never depends on
+ *   the logs.
+ */
 export async function recordIncident(schedule: IncidentSchedule): Promise<IncidentRecording> {
   const cluster = await createRealServerCluster(schedule);
   const driver = driversByProduct[schedule.product](cluster);
@@ -59,7 +66,7 @@ class IncidentRun {
     const faults: InjectedFault[] = [];
     for (const fault of schedule.faults) {
       if (leader === null || this.listConnected().length < 2) break;
-      // Operators do not reconfigure a degraded cluster, and etcd refuses to.
+      // Operators do not reconfigure a degraded cluster, and etcd rejects such changes.
       const isMemberChange = fault.kind === "addMember" || fault.kind === "removeMember";
       if (isMemberChange && this.listConnected().length < this.voterCount) continue;
       const members = this.resolveTarget(fault, leader);
@@ -204,7 +211,7 @@ class IncidentRun {
     });
   }
 
-  /** Returns the stable leader, or null if no quorum is left. */
+  /** Waits for a stable leader and returns its name, or null if the quorum is lost. */
   private async settle(): Promise<string | null> {
     const stableMs = stableTimeouts * this.cluster.schedule.electionMs;
     if (this.listConnected().length <= this.voterCount / 2) {

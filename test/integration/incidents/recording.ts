@@ -1,5 +1,6 @@
 /**
- * A recorded incident: the members' logs, and a ground truth measured independently of the logs.
+ * Reads and writes recorded incidents. A recording consists of the members' logs and a ground truth
+ * that was measured independently of them.
  */
 
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
@@ -8,25 +9,36 @@ import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 
 import type { ScheduledFault, IncidentSchedule } from "./schedule.ts";
 
-/** Times are in milliseconds since 1970, on the clock that also stamps the logs. */
+/**
+ * A time interval in milliseconds since the Unix epoch, on the same clock as the log timestamps.
+ */
 export interface WallClockInterval {
   readonly startMs: number;
   readonly endMs: number;
 }
 
-/** The interval runs from the injection until the cluster has settled. */
+/**
+ * A fault that was injected. Its interval runs from the injection until the leader was stable again
+ * or the quorum was lost.
+ */
 export interface InjectedFault extends WallClockInterval {
   readonly fault: ScheduledFault;
   readonly members: readonly string[];
   readonly leaderBefore: string;
 }
 
-/** A period in which `member` reported that it led, and acknowledged writes without a gap. */
+/**
+ * A period in which `member` reported itself as the leader and acknowledged writes without
+ * interruption.
+ */
 export interface ServicePeriod extends WallClockInterval {
   readonly member: string;
 }
 
-/** The interval runs from the end of the bootstrap to the end of the logs. */
+/**
+ * What actually happened during an incident. Its interval runs from the end of the bootstrap to the
+ * end of the logs.
+ */
 export interface IncidentGroundTruth extends WallClockInterval {
   readonly schedule: IncidentSchedule;
   /** The address and Raft ID of each member, by name. */
@@ -56,7 +68,10 @@ export interface IncidentRecording {
 export const formatIncidentName = ({ seed, product, version }: IncidentSchedule): string =>
   `${seed}-${product}-${version}`;
 
-/** Lists the gaps in the service, including one that lasts to the end. */
+/**
+ * Lists the intervals in which no member accepted writes, including an outage that is still ongoing
+ * at the end of the recording.
+ */
 export function listMeasuredOutages({
   service,
   leader,

@@ -1,15 +1,18 @@
-/** Turns a seed into an incident: a server version, its settings, and up to three faults. */
+/**
+ * Generates incident schedules from a seed. A schedule consists of a server version, its settings,
+ * and up to three faults.
+ */
 
 import { createSeededRandom } from "../../../checker/check/random-walks.ts";
 
 export type ProductName = "etcd" | "consul" | "nomad" | "vault";
 
-/** A role, which is resolved to members when the fault is injected. */
+/** The target of a fault. It is resolved to specific members when the fault is injected. */
 export type FaultTargetRole = "leader" | "follower" | "majority" | "all";
 
 /**
- * `holdMs` is how long a fault lasts. `kill`, `stop` and a partition whose `holdMs` is null last
- * until the recording ends.
+ * A fault to inject. `holdMs` is how long the fault lasts. `kill`, `stop` and a partition whose
+ * `holdMs` is null last until the recording ends.
  */
 export type ScheduledFault = { readonly target: FaultTargetRole } & (
   | { readonly kind: "kill" | "stop" | "transfer" | "addMember" | "removeMember" }
@@ -29,14 +32,17 @@ export interface IncidentSchedule {
   readonly size: number;
   readonly logFormat: "text" | "json";
   readonly electionMs: number;
-  /** etcd's `--pre-vote`. The other products run with the default of their version. */
+  /**
+   * The value of etcd's `--pre-vote` flag. The other products run with the default of their
+   * version.
+   */
   readonly preVote: boolean;
   readonly faults: readonly ScheduledFault[];
 }
 
 /**
- * Seeds cycle through this list, so 60 consecutive seeds give 36 etcd incidents and 8 of each other
- * product.
+ * The product versions to record. Seeds cycle through this list, so 60 consecutive seeds give 36
+ * etcd incidents and 8 of each other product.
  */
 const releases: readonly (readonly [ProductName, string])[] = [
   ["etcd", "3.4.16"],
@@ -56,7 +62,10 @@ const releases: readonly (readonly [ProductName, string])[] = [
   ["etcd", "3.4.16"],
 ];
 
-/** Consul and Vault default to 5 s, and recommend 1 s for production. */
+/**
+ * The election timeouts to choose from. Consul and Vault default to 5 s, and recommend 1 s for
+ * production.
+ */
 const electionTimeoutsMs: Record<ProductName, readonly number[]> = {
   etcd: [1000, 1000, 1000, 1500],
   consul: [1000, 1000, 2000, 5000],
@@ -66,7 +75,10 @@ const electionTimeoutsMs: Record<ProductName, readonly number[]> = {
 
 const versionsWithoutTransfer = ["3.1.12", "3.2.21", "1.7.3", "1.3.14"];
 
-/** Returns a function that picks from non-empty lists, in the same way for the same seed. */
+/**
+ * Returns a function that picks a random item from a non-empty list. The seed determines the
+ * sequence of choices.
+ */
 export function createSeededPicker(seed: number): <Item>(items: readonly Item[]) => Item {
   const random = createSeededRandom(seed);
   return (items) => {
@@ -76,7 +88,10 @@ export function createSeededPicker(seed: number): <Item>(items: readonly Item[])
   };
 }
 
-/** The seed fixes the schedule. The servers' own random timers still differ between runs. */
+/**
+ * Generates the schedule for a seed. The schedule is deterministic, but the servers' randomized
+ * timeouts still differ between runs.
+ */
 export function generateIncidentSchedule(seed: number): IncidentSchedule {
   const pick = createSeededPicker(seed);
   const [product, version] = releases[seed % releases.length]!;

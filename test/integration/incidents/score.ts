@@ -1,4 +1,4 @@
-/** Grades an answer of `explain` against the ground truth. README.md defines the grades. */
+/** Grades a diagnosis from `explain` against the ground truth. README.md defines the grades. */
 
 import { explain, parseLogs } from "../../../checker/api.ts";
 import type { Diagnosis, Explanation } from "../../../traces/schema/explanation.ts";
@@ -11,19 +11,29 @@ import type {
 } from "./recording.ts";
 import type { ScheduledFault } from "./schedule.ts";
 
-/** `unknown` covers every answer that is true but incomplete. */
+/** The grade of one part of a diagnosis. `unknown` means that the part is true but incomplete. */
 export type DiagnosisGrade = "right" | "unknown" | "false";
 
-/** `statements` covers the other findings, the timelines, the advice and the invariant checks. */
+/**
+ * The grade of each part of a diagnosis. `statements` covers the secondary findings, the timelines,
+ * the advice and the invariant checks.
+ */
 export type DiagnosisScore = Record<
   "leader" | "cause" | "culprit" | "duration" | "statements",
   DiagnosisGrade
 >;
 
-type Claim = Diagnosis["cause"];
+type ReportedCause = Diagnosis["cause"];
 
-/** These kinds describe an election rather than its cause, so they may name healthy members. */
-const symptomKinds: readonly Claim["kind"][] = ["lostQuorum", "splitVote", "falseLeadLivelock"];
+/**
+ * The kinds of finding that describe a symptom rather than its cause, and may therefore name
+ * healthy members.
+ */
+const symptomKinds: readonly ReportedCause["kind"][] = [
+  "lostQuorum",
+  "splitVote",
+  "falseLeadLivelock",
+];
 
 export async function explainLogs(logs: readonly RecordedLogFile[]): Promise<Explanation> {
   return explain(await parseLogs(logs), { model: false });
@@ -39,13 +49,15 @@ function pickBestGrade(grades: readonly DiagnosisGrade[]): DiagnosisGrade {
   return grades.includes("unknown") ? "unknown" : "false";
 }
 
-/** Maps a name, address or Raft ID in an answer to the member's name. */
+/** Maps a name, address or Raft ID in a diagnosis to the member's name. */
 export function resolveMemberName(label: string, { aliases }: IncidentGroundTruth): string {
   const bare = label.replace(/\.global$|:\d+$/, "");
   return Object.keys(aliases).find((name) => aliases[name]!.includes(bare)) ?? bare;
 }
 
-export const isAllClear = ({ kind }: Claim): boolean => kind === "none" || kind === "bootstrap";
+/** Returns whether a cause indicates that nothing went wrong. */
+export const isAllClear = ({ kind }: ReportedCause): boolean =>
+  kind === "none" || kind === "bootstrap";
 const toleranceOf = (truth: IncidentGroundTruth): number => 2 * truth.schedule.electionMs;
 const lengthOf = ({ startMs, endMs }: WallClockInterval): number => endMs - startMs;
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
@@ -84,9 +96,10 @@ function measureOutages(injected: InjectedFault, truth: IncidentGroundTruth): nu
 }
 
 /**
- * Returns the faults that an answer should put first: the one that left the cluster without a
- * leader, or else the permanent ones, or else the one with the longest outage. Outages that differ
- * by no more than the tolerance count as equally long.
+ * Returns the faults that a diagnosis may report as the main cause. If the cluster ended without a
+ * leader, that is the last fault. Otherwise, it is any permanent fault or, if there is none, the
+ * fault with the longest outage. Outages that differ by no more than the tolerance count as equally
+ * long.
  */
 function findWorstFaults(truth: IncidentGroundTruth): InjectedFault[] {
   if (truth.leader === null) return truth.faults.slice(-1);
@@ -99,11 +112,11 @@ function findWorstFaults(truth: IncidentGroundTruth): InjectedFault[] {
 }
 
 /**
- * Grades how well the kind of a claimed cause describes one fault. A claim that names a real
+ * Grades how well the kind of a reported cause describes one fault. A cause that names a real
  * consequence of the fault, but not the fault itself, is graded `unknown`.
  */
 function gradeKind(
-  { kind, reason }: Claim,
+  { kind, reason }: ReportedCause,
   injected: InjectedFault,
   truth: IncidentGroundTruth,
 ): DiagnosisGrade {
@@ -120,7 +133,7 @@ function gradeKind(
   const hadOutage = measureOutages(injected, truth).length > 0;
   const returned = wasAbsent && !isLasting(fault);
   const hasAutopilotCleanup = product === "consul" || product === "nomad";
-  const grades: Partial<Record<Claim["kind"], DiagnosisGrade>> = {
+  const grades: Partial<Record<ReportedCause["kind"], DiagnosisGrade>> = {
     memberDown: grade(exit !== null && fault.kind !== "removeMember", exit !== null),
     processPaused: grade(fault.kind === "pause"),
     slowLeader: grade(false, fault.kind === "pause" && hitLeader && reason !== "disk"),
@@ -139,8 +152,11 @@ function gradeKind(
   return grades[kind] ?? "false";
 }
 
-/** Returns the faults that the claim truthfully describes for at least one of its members. */
-function matchFaults(claim: Claim, truth: IncidentGroundTruth): InjectedFault[] {
+/**
+ * Returns the faults that a reported cause describes correctly for at least one of the members that
+ * it names.
+ */
+function matchFaults(claim: ReportedCause, truth: IncidentGroundTruth): InjectedFault[] {
   const names = claim.members.map((label) => resolveMemberName(label, truth));
   return truth.faults.filter(
     (injected) =>
@@ -149,8 +165,11 @@ function matchFaults(claim: Claim, truth: IncidentGroundTruth): InjectedFault[] 
   );
 }
 
-/** Tells whether a claim says that something happened to a member to which it did not happen. */
-export function isFalseCauseClaim(claim: Claim, truth: IncidentGroundTruth): boolean {
+/**
+ * Returns whether a reported cause matches no injected fault, or names a member that the matching
+ * faults did not affect.
+ */
+export function isFalseCauseClaim(claim: ReportedCause, truth: IncidentGroundTruth): boolean {
   if (claim.kind === "unknown" || isAllClear(claim) || symptomKinds.includes(claim.kind))
     return false;
   const affected = matchFaults(claim, truth).flatMap(({ members }) => members);
@@ -170,7 +189,7 @@ function gradeLeader(
 }
 
 function gradeCause(
-  claim: Claim,
+  claim: ReportedCause,
   truth: IncidentGroundTruth,
 ): Pick<DiagnosisScore, "cause" | "culprit"> {
   const both = (grade: DiagnosisGrade) => ({ cause: grade, culprit: grade });
@@ -212,7 +231,7 @@ function gradeCause(
  */
 function gradeDuration(
   outage: Diagnosis["outage"],
-  claim: Claim,
+  claim: ReportedCause,
   truth: IncidentGroundTruth,
 ): DiagnosisGrade {
   const toleranceMs = toleranceOf(truth);
@@ -243,7 +262,10 @@ function gradeDuration(
   );
 }
 
-/** Lists the states in the timelines that a member was never in. */
+/**
+ * Lists the states that a timeline reports for a member but that no injected fault could have
+ * caused.
+ */
 export function findFalseMemberStates(
   timelines: Explanation["timelines"],
   truth: IncidentGroundTruth,
@@ -268,7 +290,8 @@ export function findFalseMemberStates(
 }
 
 /**
- * Lists what is false in an explanation of complete logs, apart from its leader and first finding.
+ * Lists the false statements in an explanation of complete logs. The leader and the first finding
+ * are excluded, because they are graded separately.
  */
 export function findFalseStatements(
   { answer, checks, timelines }: Explanation,
@@ -279,7 +302,7 @@ export function findFalseStatements(
   // Complete logs identify the member that wrote them, so each member must have one timeline.
   // Excerpts are exempt, because they may not link a member's name to its ID.
   const names = timelines.map(({ member }) => resolveMemberName(member, truth));
-  for (const name of names.filter((other, i) => names.indexOf(other) < i))
+  for (const name of names.filter((candidate, i) => names.indexOf(candidate) < i))
     statements.push(`two timelines for ${name}`);
   for (const finding of answer.findings.slice(1)) {
     if (isAllClear(finding)) continue;

@@ -4,11 +4,11 @@ import type { RecordedLogFile } from "./recording.ts";
 
 export interface TimedLine {
   readonly text: string;
-  /** Milliseconds since 1970. */
+  /** The time of the line, in milliseconds since the Unix epoch. */
   readonly timeMs: number;
 }
 
-/** Matches the time of a line, but not the build time in Vault's banner. */
+/** Matches the timestamp of a line, but not the build time in Vault's banner. */
 const timestampPattern = /(?<!built )(\d{4})([-/])(\d\d)\2(\d\d)([T ])(\d\d:\d\d:\d\d)(\.\d+)?/;
 
 const parseWholeSecondsMs = ([, year, , month, day, , time]: RegExpExecArray): number =>
@@ -16,7 +16,7 @@ const parseWholeSecondsMs = ([, year, , month, day, , time]: RegExpExecArray): n
 
 /**
  * Splits a log into lines whose times never decrease. A line without a timestamp, such as a
- * start-up banner, gets the time of the next line that has one.
+ * startup banner, gets the time of the next line that has one.
  */
 export function splitIntoTimedLines({ text: content }: RecordedLogFile): TimedLine[] {
   const lines: TimedLine[] = [];

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
 
-import { runQuorate as inProcess } from "../../checker/commands/in-process.ts";
+import { runQuorate } from "../../checker/commands/in-process.ts";
 import {
   findFreePort,
   spawnQuorate,
@@ -60,7 +60,7 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
 
 test("reports a connection failure without the password", async () => {
   const port = await findFreePort();
-  const { code, err } = await inProcess("worker", "--queue", `redis://:secret@127.0.0.1:${port}`);
+  const { code, err } = await runQuorate("worker", "--queue", `redis://:secret@127.0.0.1:${port}`);
   assert.equal(code, 2);
   const expected =
     /^quorate: --queue redis:\/\/127\.0\.0\.1:\d+: cannot connect to Redis \(.*ECONNREFUSED.*\n$/;

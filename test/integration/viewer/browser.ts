@@ -15,7 +15,7 @@ const chromiumPath: string | null =
     (path) => path !== undefined && existsSync(path),
   ) ?? null;
 
-/** The tests of a file share one browser and open their own pages. */
+/** The browser that all tests in a file share. Each test opens a separate page. */
 let browser: Promise<Browser> | null = null;
 
 function getBrowser(): Promise<Browser> {

@@ -43,7 +43,7 @@ async function assertNoOverlap(page: Page, selector: string): Promise<void> {
   assert.deepEqual(overlaps, []);
 }
 
-/** Asserts that no arrow points upwards, and that each response starts where its request ends. */
+/** Asserts that no arrow points upward, and that each response starts where its request ends. */
 async function assertCausalArrows(page: Page): Promise<void> {
   const arrows = await page.$$eval(".drawing .arrow", (elements) =>
     elements.map((element) => {
@@ -66,7 +66,7 @@ async function assertCausalArrows(page: Page): Promise<void> {
   const responses = arrows.filter(({ type }) => type.endsWith("Resp"));
   assert.ok(responses.length > 0);
   for (const response of responses) {
-    // A member with a higher term answers a heartbeat with MsgAppResp.
+    // A member with a higher term responds to a heartbeat with MsgAppResp.
     const types =
       response.type === "MsgAppResp"
         ? ["MsgApp", "MsgHeartbeat"]

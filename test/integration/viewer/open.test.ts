@@ -47,7 +47,7 @@ async function drop(page: Page, ...files: readonly DroppedFile[]): Promise<void>
 describe("file drop page", () => {
   after(closeBrowser);
 
-  test("shows the diagnosis, chart and evidence for a dropped log", async () => {
+  test("shows the full report for a dropped log", async () => {
     const { page } = await getSharedPage();
     const history = await loadIncidentHistory();
     const { title } = buildPageHeader(

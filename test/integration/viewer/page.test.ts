@@ -29,7 +29,7 @@ const livelockTrace = findCounterexample("etcd-3.1.4+no-check-quorum", "Eventual
 const tracePage = stepDownTrace.then(renderTracePage);
 const historyPage = once(renderIncidentLogPage);
 
-/** Returns the number of the step in which sn-2 steps down and takes mn-1 for the leader. */
+/** Returns the number of the step in which sn-2 steps down and mistakes mn-1 for the leader. */
 async function findStepDownNumber(): Promise<number> {
   const { steps } = await stepDownTrace;
   return (
@@ -58,7 +58,7 @@ async function withPage(
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 /**
- * Asserts that axe finds no violation. The dark scheme changes only colours, so only contrast is
+ * Asserts that axe finds no violation. The dark scheme changes only colors, so only contrast is
  * checked there.
  */
 async function assertAccessible(page: Page, scheme: "light" | "dark" = "light"): Promise<void> {
@@ -92,7 +92,7 @@ describe("interactive HTML report", () => {
     });
   });
 
-  test("the URL selects a step, and rows and messages link to steps", async () => {
+  test("selects a step from the URL or from a link in a row or message", async () => {
     const stepNumber = await findStepDownNumber();
     const heading = new RegExp(`Step ${stepNumber} `);
     await withPage(await tracePage, { hash: `#step=${stepNumber}` }, async ({ page }) => {
@@ -139,7 +139,7 @@ describe("interactive HTML report", () => {
     });
   });
 
-  test("the sequence diagram shows the bands, icons and arrows of the trace", async () => {
+  test("the sequence diagram shows the roles and messages of the trace", async () => {
     await withPage(await tracePage, { hash: "#step=5" }, async ({ page }) => {
       assert.ok((await page.locator(".drawing .band.leader").count()) > 0);
       assert.equal(await page.locator('.drawing [data-icon="deposed"]').first().count(), 1);
@@ -159,7 +159,7 @@ describe("interactive HTML report", () => {
     });
   });
 
-  test("branches off a trace, takes a step and undoes it", async () => {
+  test("undoes a step that was taken after branching off a trace", async () => {
     await withPage(await tracePage, { hash: "#step=5" }, async ({ page }) => {
       await page.click("#tab-Explore");
       await page.click("text=Branch after step 5");
