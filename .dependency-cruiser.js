@@ -1,4 +1,7 @@
-/** Import rules; CONTRIBUTING.md describes the layers. Type-only imports count. */
+/**
+ * Enforces the layers described in CONTRIBUTING.md. The rules also apply to type-only imports,
+ * unless a rule exempts them.
+ */
 export default {
   forbidden: [
     { name: "no-cycles", from: {}, to: { circular: true } },

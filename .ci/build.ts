@@ -1,6 +1,6 @@
 /**
  * Builds the package in `dist/`: Node bundles, browser scripts, type declarations, JSON Schemas and
- * the licences of the bundled packages. `npm pack` runs this as `prepack`.
+ * the licenses of the bundled packages. `npm pack` runs this as `prepack`.
  */
 
 import { execFileSync } from "node:child_process";
@@ -64,13 +64,16 @@ export async function bundleEntryPoints(outdir: string): Promise<Metafile> {
   return metafile;
 }
 
-/** Reads the sample log that quorate.html offers. */
+/** Reads the sample log that is embedded in quorate.html as an example. */
 const readSampleLog = (): { readonly name: string; readonly text: string } => ({
   name: "incident.txt",
   text: readFileSync(join(root, "test", "traces", "logs", "samples", "incident.txt"), "utf8"),
 });
 
-/** The licences that a bundled package may have. They only require us to ship their text. */
+/**
+ * The licenses allowed for bundled packages. Their only requirement is that we ship the license
+ * text.
+ */
 const allowedLicences = [
   "MIT",
   "ISC",
