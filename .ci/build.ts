@@ -74,7 +74,7 @@ const readSampleLog = (): { readonly name: string; readonly text: string } => ({
  * The licenses allowed for bundled packages. Their only requirement is that we ship the license
  * text.
  */
-const allowedLicences = [
+const allowedLicenses = [
   "MIT",
   "ISC",
   "Apache-2.0",
@@ -84,7 +84,7 @@ const allowedLicences = [
   "BlueOak-1.0.0",
 ];
 
-function writeLicences({ inputs }: Metafile): void {
+function writeLicenses({ inputs }: Metafile): void {
   const folders = new Set(
     Object.keys(inputs).flatMap(
       (path) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
@@ -94,19 +94,19 @@ function writeLicences({ inputs }: Metafile): void {
     const { license } = JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8")) as {
       license: string;
     };
-    if (!allowedLicences.includes(license))
-      throw new Error(`${folder} is bundled and has the licence ${license}`);
+    if (!allowedLicenses.includes(license))
+      throw new Error(`${folder} is bundled and has the license ${license}`);
     const [file] = readdirSync(join(root, folder)).filter((name) => /^licen[cs]e/i.test(name));
-    if (file === undefined) throw new Error(`${folder} is bundled and has no licence`);
+    if (file === undefined) throw new Error(`${folder} is bundled and has no license`);
     return `${folder.replace("node_modules/", "")}\n\n${readFileSync(join(root, folder, file), "utf8").trim()}\n`;
   });
-  writeFileSync(join(dist, "LICENCES"), texts.join(`\n${"-".repeat(80)}\n\n`));
+  writeFileSync(join(dist, "LICENSES"), texts.join(`\n${"-".repeat(80)}\n\n`));
 }
 
 /** Rebuilds `dist/` from the sources. */
 export async function buildPackage(): Promise<void> {
   if (existsSync(dist)) rmSync(dist, { recursive: true });
-  writeLicences(await bundleEntryPoints(dist));
+  writeLicenses(await bundleEntryPoints(dist));
   await writeViewerBundles(dist);
   writeFileSync(join(dist, "quorate.html"), await renderFileDropPage(readSampleLog()));
   // Ship the sample log as a file too, because `quorate incident` reads it at run time.

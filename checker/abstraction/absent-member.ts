@@ -70,7 +70,8 @@ const maxNodes = 50_000;
 const noSuspiciousEdge: ClusterInvariant = {
   name: "NoSuspiciousEdge",
   kind: "safety",
-  description: "No member takes a suspicious edge of the timing automaton.",
+  description:
+    "No member takes a transition that the timing automaton marks as a possible disruption.",
   source: "Raft dissertation §9.6",
   checkState: null,
   checkTransition: (before, after) => (before.term === after.term ? null : "suspicious edge"),

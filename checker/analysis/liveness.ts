@@ -110,7 +110,8 @@ function findTimeDivergentLasso(
     isRequiredEdge,
     isPreferred,
   });
-  if (lasso === null) throw new Error("a state of the graph is not reachable from state 0");
+  if (lasso === null)
+    throw new Error("the graph contains a state that is unreachable from the initial state");
   return lasso;
 }
 
@@ -143,7 +144,8 @@ function findUnflagged(graph: StateGraph, flags: Uint8Array): StateSet | null {
   for (const flag of flags) if (flag === 0) states += 1;
   if (states === 0) return null;
   const path = findShortestPath(graph, (state) => flags[state] === 0);
-  if (path === null) throw new Error("a state of the graph is not reachable from state 0");
+  if (path === null)
+    throw new Error("the graph contains a state that is unreachable from the initial state");
   return { states, path };
 }
 

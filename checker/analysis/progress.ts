@@ -93,7 +93,7 @@ export const livenessViolationMessages: Readonly<Record<LivenessPropertyName, st
  * example because a partitioned member can rejoin at any time.
  */
 export const unstableLeaderMessage =
-  "the leader can still be forced to step down after any length of time";
+  "the leader never becomes stable: it can always be forced to step down later";
 
 /** The message for a state from which time cannot advance. */
 export const timeDeadlockMessage = "time cannot pass, because no member can tick within the bounds";
@@ -113,14 +113,14 @@ export const defaultProgressPropertyNames: readonly ProgressPropertyName[] = [
 /**
  * Evaluates the requested properties. If the graph is partial, no verdict is "holds".
  *
- * @throws Error if the search did not keep its graph.
+ * @throws Error if the search did not record the state graph.
  */
 export function analyzeProgressProperties(
   explored: ClusterSearchResult,
   requested: readonly ProgressPropertyName[] = defaultProgressPropertyNames,
 ): ProgressFindings {
   const { graph } = explored;
-  if (graph === null) throw new Error("the search did not keep its graph");
+  if (graph === null) throw new Error("the search did not record the state graph");
   const limitingBounds = searchBoundNames.flatMap((name): [string, number][] => {
     const hits = explored.boundHits[name] ?? 0;
     return hits > 0 ? [[name, hits]] : [];
@@ -170,7 +170,7 @@ export function canStabilizeWithoutElection(
   haveFaultsEnded: (state: ReturnType<ClusterSearchResult["stateAt"]>) => boolean,
 ): boolean | null {
   const { graph, stateAt } = explored;
-  if (graph === null) throw new Error("the search did not keep its graph");
+  if (graph === null) throw new Error("the search did not record the state graph");
   const stable = flagStableStates(graph, flagStatesWithLeader(explored));
   const isGoal = (state: number): boolean => stable[state] === 1 && haveFaultsEnded(stateAt(state));
   const path = new BfsPathFinder(graph).find(0, (edge, _source, target) => {

@@ -71,7 +71,8 @@ export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions):
       isRequiredEdge,
       isPreferred,
     });
-    if (lasso === null) throw new Error("a state of the graph is not reachable from state 0");
+    if (lasso === null)
+      throw new Error("the graph contains a state that is unreachable from the initial state");
     return { kind: "unbounded", lasso };
   }
   const worst = graph.states === 0 ? noFinalEdge : (longest[componentOf[0] as number] as number);

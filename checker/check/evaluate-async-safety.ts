@@ -134,11 +134,11 @@ function describeObstacle(variant: RaftVariant, outcome: AsyncSafetyOutcome): st
   const { suspected, brokenAssumption, stopReason, states } = outcome;
   if (suspected.length > 0) return null;
   if (brokenAssumption !== null)
-    return `Its rules break the assumption that ${termSearchAssumptions[brokenAssumption]}.`;
+    return `Its rules violate the assumption that ${termSearchAssumptions[brokenAssumption]}.`;
   if (variant.rules.module === undefined || stopReason !== null) return null;
   return (
-    `No violation was found in ${states.toLocaleString("en")} abstract states, but that is a proof ` +
-    "only for built-in rules."
+    `No violation was found in ${states.toLocaleString("en")} abstract states, but the abstraction is ` +
+    "known to be sound only for built-in rules."
   );
 }
 
@@ -150,19 +150,22 @@ function decideVerdict(
   if (trace !== undefined)
     return { verdict: "violated", reason: trace.reason, depth: trace.steps.length };
   if (isVerified && vacuous.includes(property))
-    return { verdict: "vacuous", reason: "no reachable state exercises it" };
+    return { verdict: "vacuous", reason: "no reachable state exercises the property" };
   if (isVerified) return { verdict: "holds" };
   if (counterexamples.size > 0)
     return { verdict: "unknown", reason: "another invariant is violated" };
   if (suspected.includes(property))
-    return { verdict: "unknown", reason: "suspected, but no real execution was found" };
+    return {
+      verdict: "unknown",
+      reason: "violated in the abstraction, but no concrete counterexample was found",
+    };
   if (suspected.length === 0 && brokenAssumption !== null)
-    return { verdict: "unknown", reason: "an assumption of the search is broken" };
+    return { verdict: "unknown", reason: "the variant violates an assumption of the abstraction" };
   if (suspected.length === 0) return { verdict: "unknown" };
   const names = suspected.map(({ name }) => name).join(", ");
   return {
     verdict: "unknown",
-    reason: `the invariants are verified together; suspected: ${names}`,
+    reason: `depends on invariants that may be violated: ${names}`,
   };
 }
 

@@ -288,9 +288,7 @@ function recordCounterexample(
   });
   if (path === null) {
     if ((explored.boundHits["farGap"] ?? 0) > 0) return null;
-    throw new Error(
-      `${cluster.name}: no concrete execution follows the path that violates ${property.name}`,
-    );
+    throw new Error(`${cluster.name}: cannot concretize the path that violates ${property.name}`);
   }
   reason ??= describeStepViolation(cluster, property, initial, initial);
   if (reason === null) throw new Error(`the concrete path does not violate ${property.name}`);
@@ -356,12 +354,12 @@ function describeLimitingBound(
       );
     case "capacity":
       return (
-        `a channel was full (${capacity} messages) ${times}, which excluded further steps: ` +
+        `the channel capacity of ${capacity} messages was reached ${times}: ` +
         "raise --capacity to search further"
       );
     case "farGap":
       return (
-        `logs diverged so far that normalization may have merged distinct states (${times}): ` +
+        `term normalization may have merged distinct states with widely diverging logs (${times}): ` +
         "use --no-term-normalization with --max-campaigns to distinguish them"
       );
   }

@@ -50,19 +50,19 @@ export function rejectIneffectiveOptions(
   }
   if (unlimitedFaults && flappingLinks.length > 0 && budgets.partitions > 0 && targets.length > 0) {
     throw new UsageError(
-      "flapping links cannot be combined with partitions of whole members: add --partitions 0.",
+      "flapping links cannot be combined with partitions that isolate a member; add --partitions 0.",
     );
   }
   const mayPartition = unlimitedFaults ? flappingLinks.length === 0 : budgets.partitions > 0;
   if (pauseTicks !== undefined && (!mayPartition || targets.length === 0)) {
-    reject("pauseTicks", "a pause replaces a partition, and there is none; add --partitions 1");
+    reject("pauseTicks", "pauses use the partition budget, which is 0; add --partitions 1");
   }
   if (
     given.targets !== undefined &&
     !mayPartition &&
     budgets.crashes + budgets.restarts + budgets.heals === 0
   ) {
-    reject("targets", "no fault is budgeted; add --crashes or --partitions");
+    reject("targets", "all fault budgets are 0; add --crashes or --partitions");
   }
   if (unlimitedFaults && targets.length + flappingLinks.length === 0) {
     reject("unlimitedFaults", "expected targets or flappingLinks");
@@ -107,15 +107,15 @@ export function findUnusableBudgets({
 
   const unusable = new Map<keyof FaultBudgets, string>();
   if (!hasRunningTarget) {
-    const problem = "no running member is a target; choose some with --targets";
+    const problem = "no running member is a fault target; set --targets";
     unusable.set("crashes", problem);
     if (flappingLinks.length === 0) unusable.set("partitions", problem);
   }
   if (!targets.some(({ up }) => !up || budgets.crashes > 0)) {
-    unusable.set("restarts", "no target is ever down; add --crashes");
+    unusable.set("restarts", "no fault target is ever down; add --crashes");
   }
   if (!mayIsolate && !mayHealLink && !targets.some(({ isolated }) => isolated)) {
-    unusable.set("heals", "only partitions and flapping links heal, and there are none");
+    unusable.set("heals", "there are no partitions or flapping links to heal");
   }
   if (!mayIsolate && !members.some(({ isolated }) => isolated)) {
     unusable.set("soloCampaigns", "no member is ever partitioned; add --partitions");
@@ -132,17 +132,15 @@ export function findUnusableBudgets({
     for (const name of ["proposals", "transfers", "reads"] as const)
       unusable.set(name, "no member knows a leader, and none can reach a quorum to become one");
   }
-  if ((budgets.reads ?? 0) === 0) unusable.set("readRetries", "no client reads; add --reads");
+  if ((budgets.reads ?? 0) === 0)
+    unusable.set("readRetries", "the scenario has no client reads; add --reads");
   else if (
     resolveMemberRules(rules, scenario).every(({ repeatedRead }) => repeatedRead === "none")
   ) {
     unusable.set("readRetries", `${variant.name} never retries a read`);
   }
   if (searchConfig.network.timers !== "free") {
-    unusable.set(
-      "expiries",
-      "clocks decide when timers expire, except with --network async and unbounded skew",
-    );
+    unusable.set("expiries", "it applies only with --network async and unbounded clock skew");
     unusable.set("heartbeats", "heartbeats are only counted with --network async and --expiries");
   }
   return unusable;
@@ -191,7 +189,7 @@ export function rejectUndecidableProperties(
 ): void {
   const readProperty = requested.properties.find(({ kind }) => kind === "reads");
   if (readProperty !== undefined && (scenario.budgets.reads ?? 0) === 0) {
-    throw new UsageError(`${readProperty.name}: no client reads in this scenario. Add --reads 2.`);
+    throw new UsageError(`${readProperty.name}: this scenario has no client reads. Add --reads 2.`);
   }
   const [progressProperty] = requested.progress;
   if (progressProperty !== undefined && searchConfig.network.skew === "async") {

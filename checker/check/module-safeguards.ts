@@ -37,6 +37,10 @@ export async function withModuleSafeguards<T>(
   } catch (error) {
     if (!(error instanceof TermNormalizationError) || setup.requiresTermNormalization) throw error;
     const concrete = { ...setup, searchConfig: withoutTermNormalization(setup.searchConfig) };
-    return await search(concrete, context, `term normalization is off, because ${error.reason}`);
+    return await search(
+      concrete,
+      context,
+      `term normalization is disabled, because ${error.reason}`,
+    );
   }
 }

@@ -94,7 +94,7 @@ export function resolveOddsModel(
   )) {
     if (count !== 0) {
       throw new UsageError(
-        `--${toFlagName(name)} has no effect: odds leave out events that have no probability; expected 0.`,
+        `--${toFlagName(name)} has no effect: odds models only random timeouts, not faults or client requests; expected 0.`,
       );
     }
   }
@@ -106,7 +106,7 @@ function assertOddsApply({ scenario }: ModelSetup): void {
   const faults = listFaultsWithoutProbability(scenario);
   if (faults.length === 0) return;
   throw new UsageError(
-    `odds: scenario ${scenario.name} allows ${faults.join(", ")} at any time, with no probability. ` +
+    `odds: scenario ${scenario.name} allows ${faults.join(", ")} at arbitrary times, but odds has no probability model for faults. ` +
       'Use a scenario without fault budgets that starts after the fault, such as rejoin or a file with "condition": "down"; ' +
       "or get the worst case with check --property TimeToStableLeader.",
   );
@@ -169,7 +169,7 @@ function listSimplifications(setup: ModelSetup): string[] {
   }
   if (budgets.proposals + (budgets.reads ?? 0) > 0) {
     simplifications.push(
-      "The scenario's client requests are left out, because they have no probability.",
+      "The scenario's client requests are omitted, because there is no probability model for them.",
     );
   }
   if (
@@ -252,7 +252,7 @@ function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
   const approximation =
     `Scaled up from an election timeout of ${scalingBaseTicks} ticks: times may be off by about ` +
     `${(100 * error).toFixed(1)} % and ${Math.ceil(electionTick / scalingBaseTicks)} ticks. ` +
-    "Small probabilities may be entirely wrong. --max-states 1000000 disables the scaling.";
+    "Small probabilities are unreliable. --max-states 1000000 disables the scaling.";
   return {
     ...base,
     found: scaleDistributionToTimeout(base.found, scalingBaseTicks, electionTick),
@@ -271,7 +271,7 @@ function solveAllOrders(
     panic === null
       ? []
       : [
-          `A member can panic (${JSON.stringify(panic)}) and then stays down; check --property NoPanic shows how.`,
+          `A member can panic (${JSON.stringify(panic)}) and then stays down; run check --property NoPanic for a counterexample.`,
         ];
   return {
     found: mixDistributions(chains.map(computeLastElectionDistribution)),
@@ -299,7 +299,7 @@ export function listPermutations(items: readonly number[]): readonly (readonly n
 
 const listOddsAssumptions = (orders: number): readonly string[] => [
   "Every reset draws a timeout uniformly from electionTick to 2 x electionTick - 1 ticks.",
-  `In every round, each member ticks once, always in the same order; ${orders} orders are equally likely.`,
+  `The members tick in a fixed order, which is chosen uniformly from ${orders} orders.`,
   "All messages arrive in FIFO order before the next member ticks; no further faults occur.",
   "The peers of a member that has just restarted connect immediately.",
 ];

@@ -8,7 +8,7 @@ import type { ProgressFindings } from "../analysis/progress.ts";
 import type { ModelSetup } from "./setup.ts";
 
 export const omittedExecutionsNote =
-  "the model lacks some executions of hashicorp/raft, so it verifies no property and gives no upper bound for that library";
+  "the model omits some executions of hashicorp/raft, so it cannot verify properties or upper bounds for that library";
 
 const withheldVerdict = { verdict: "unknown", reason: "no violation in the model" } as const;
 

@@ -224,7 +224,7 @@ export function rejectUnsoundReductions(
         continue;
       const names = [...properties, ...progress].map((property) => property.name).join(", ");
       throw new UsageError(
-        `--${toFlagName(name)}: this reduction is not known to be sound for ${names} in this model; leave it out.`,
+        `--${toFlagName(name)}: this reduction is not known to be sound for ${names} in this model; remove the option.`,
       );
     }
   }

@@ -91,7 +91,7 @@ export function selectAnalysisForProperty(
   name: ProgressPropertyName,
   [primary, stricter]: readonly ProgressSearchResult[],
 ): ProgressSearchResult {
-  if (primary === undefined) throw new Error(`nothing was analyzed for ${name}`);
+  if (primary === undefined) throw new Error(`no analysis result for ${name}`);
   return stricter !== undefined && isRefuted(name, stricter.progress) ? stricter : primary;
 }
 
@@ -159,7 +159,7 @@ async function searchAndAnalyze(
       );
       if (!isDecided && newlyRefuted.length > 0)
         context.progress.print(
-          `${label}: found a counterexample for ${newlyRefuted.join(", ")}. Still searching; Ctrl-C prints the report.`,
+          `${label}: found a counterexample for ${newlyRefuted.join(", ")}. Still searching; press Ctrl-C to stop and print the report.`,
         );
       latest = progress;
       return isDecided;

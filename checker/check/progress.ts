@@ -97,7 +97,7 @@ function decideProperty(
   const livenessFinding = liveness.find(({ name }) => name === analysis);
   if (livenessFinding !== undefined) return { ...livenessFinding, worst: null };
   const found = worstCases.find(({ name }) => name === analysis);
-  if (found === undefined) throw new Error(`no finding ${analysis}`);
+  if (found === undefined) throw new Error(`no analysis result for ${analysis}`);
   const { worst, atLeast, evidence } = found;
   const noun = metricUnitNames[found.name];
   const formatMetric = (count: number): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
@@ -155,7 +155,7 @@ export function withholdUnsupportedFindings(
   };
 }
 
-const noConcretePath = "no concrete execution follows the path";
+const noConcretePath = "cannot concretize the path";
 const maxWarmUpIterations = 8;
 
 /**

@@ -55,7 +55,7 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
     trace.rules.module === undefined &&
     !isJsonEqual(builtIn.rules, trace.rules)
   ) {
-    const problem = `its rules are not those of ${trace.variant}; change its variant name or its rules.`;
+    const problem = `the trace's rules do not match the variant ${trace.variant}; correct either field.`;
     return { ok: false, step: -1, error: problem };
   }
   const cluster = createClusterForTrace(trace);
@@ -72,14 +72,14 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
     const problem = findUnsupportedClaim(trace, system, replayed.states);
     return problem === null
       ? replayed
-      : { ok: false, step: -1, error: `every step replays, but ${problem}.` };
+      : { ok: false, step: -1, error: `all steps are valid, but ${problem}.` };
   }
   if (property === null) {
     if (trace.propertyFile !== undefined && findProgressProperty(name) === null) return replayed;
     return {
       ok: false,
       step: -1,
-      error: `it claims to violate "${name}", which is not a known property. List them: quorate list properties`,
+      error: `unknown property "${name}". See: quorate list properties`,
     };
   }
   const { states } = replayed;
@@ -92,17 +92,17 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
     step: Math.max(-1, first - 1),
     error: problem,
   });
-  if (first === -1) return reject(`every step replays, but none violates ${name}.`);
+  if (first === -1) return reject(`all steps are valid, but none violates ${name}.`);
   const { violatedAt = trace.steps.length - 1 } = trace;
   if (first - 1 !== violatedAt) {
     return reject(
-      `every step replays, but ${name} is first violated by step ${first - 1}, not by step ${violatedAt}.`,
+      `all steps are valid, but ${name} is first violated by steps[${first - 1}], not by steps[${violatedAt}].`,
     );
   }
   const reason = substituteMemberNames(reasons[first] ?? "", trace.members);
   return reason === trace.reason
     ? replayed
-    : reject(`its reason differs from the model's: ${reason}.`);
+    : reject(`the recorded reason differs from the model's: ${reason}.`);
 }
 
 /* Verification of lassos and worst-case witnesses. */
@@ -127,9 +127,9 @@ function findUnsupportedClaim(
     : describeUnboundedMetric(analysis);
   if (kind === "witness" && isLiveness(analysis)) {
     if (keepsTicking(cluster, states.at(-1) ?? cluster.initial[0]))
-      return `it has neither a cycle nor a deadlock, so it shows nothing about ${name}`;
+      return `a counterexample for ${name} must end in a cycle or a deadlock`;
     const expected = analysis === "StableLeaderReachable" ? claim : timeDeadlockMessage;
-    return reason === expected ? null : `its reason should be "${expected}"`;
+    return reason === expected ? null : `the recorded reason should be "${expected}"`;
   }
   if (kind === "witness") {
     const problem = findCountMismatch(
@@ -157,11 +157,11 @@ function findUnsupportedClaim(
     // deposed after any number of iterations.
     (stabilityFindings.includes(property.analysis) &&
       canLeaderChange(cluster, states[loop] ?? cluster.initial[0]));
-  if (!isRefuted) return `nothing in its cycle breaks ${name}`;
+  if (!isRefuted) return `the cycle does not violate ${name}`;
   const keepsLeader =
     analysis === "EventuallyStableLeader" && !hasUnstableLeadership(cycle, cycleStates);
   const expected = keepsLeader ? unstableLeaderMessage : claim;
-  return reason === expected ? null : `its reason should be "${expected}"`;
+  return reason === expected ? null : `the recorded reason should be "${expected}"`;
 }
 
 const isLiveness = (analysis: ProgressProperty["analysis"]): analysis is LivenessPropertyName =>
@@ -346,7 +346,7 @@ function findCountMismatch(
   );
   return isStated
     ? null
-    : `it has ${count} ${unit}${count === 1 ? "" : "s"}, which differs from its stated reason`;
+    : `the trace has ${count} ${unit}${count === 1 ? "" : "s"}, which does not match the recorded reason`;
 }
 
 /** Throws `UsageError` unless `variant` is the module with which the trace was recorded. */

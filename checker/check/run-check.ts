@@ -89,7 +89,7 @@ export function planCheck(
   });
   if (maxEntries !== undefined && checks.every(({ asyncSafety }) => asyncSafety === undefined)) {
     throw new UsageError(
-      "--max-entries has no effect: it bounds the safety check on any network, which needs a safety " +
+      "--max-entries has no effect: it applies to the any-network safety check, which requires a safety " +
         "property and is disabled by --scenario, --no-abstraction, --no-symmetry and --no-term-normalization.",
     );
   }

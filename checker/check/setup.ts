@@ -210,7 +210,7 @@ export function resolveVariant(name: string): RaftVariant {
   const current = upgradeVariantName(name);
   if (current !== name) {
     throw new UsageError(
-      `variant "${name}" was renamed: use "${current}" (the feature is switched off)`,
+      `variant "${name}" was renamed: use "${current}" (the feature is disabled)`,
     );
   }
   const unknown = formatUnknownNameError(
@@ -219,7 +219,7 @@ export function resolveVariant(name: string): RaftVariant {
     variantsAndMutants.map((variant) => variant.name),
   );
   throw new UsageError(
-    `${unknown} List them: quorate list variants. A custom variant is a .json file or a .ts or .mjs module.`,
+    `${unknown} See: quorate list variants. A custom variant is a .json file or a .ts or .mjs module.`,
   );
 }
 
@@ -229,7 +229,7 @@ function findScenario(name: string): Scenario {
   if (isJsonFile(name)) return readScenarioFile(name);
   const unknown = formatUnknownNameError("scenario", name, scenarioNames);
   throw new UsageError(
-    `${unknown} List them: quorate list scenarios. A custom scenario is a .json file.`,
+    `${unknown} See: quorate list scenarios. A custom scenario is a .json file.`,
   );
 }
 
@@ -280,7 +280,7 @@ function validateScenarioOptions(
     reject(`--members ${members}: ${scenario.name} refers to member ${missing}.`);
   const replacesMember = scenario.steps !== undefined;
   if (given.changes !== undefined && !replacesMember) {
-    reject(`--changes: ${scenario.name} replaces no member. Add --scenario replace-member.`);
+    reject(`--changes: ${scenario.name} has no membership changes. Add --scenario replace-member.`);
   }
   if (electionTick < 2) {
     const { electionTimeout, tickMs = scenario.tickMs } = given;

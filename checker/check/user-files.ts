@@ -144,7 +144,7 @@ function buildScenario(text: string, where: string): Scenario {
     (file.term ?? base.term) !== base.term
   ) {
     throw new UsageError(
-      `${where}: term: the initial term of ${base.name} is fixed; leave it out.`,
+      `${where}: term: the initial term of ${base.name} is fixed; remove this field.`,
     );
   }
   if (cluster === null && (file.voters !== undefined || (file.changes && !base.steps))) {
@@ -300,9 +300,7 @@ function parseInitialMembers(
 function findMemberNumber(name: string, names: readonly string[], where: string): number {
   const index = names.indexOf(name);
   if (index !== -1) return index + 1;
-  throw new UsageError(
-    `${where}: no member "${name}" is in this cluster; expected one of ${names.join(", ")}.`,
-  );
+  throw new UsageError(`${where}: unknown member "${name}"; expected one of ${names.join(", ")}.`);
 }
 
 type DocumentKind = "variant" | "scenario";
@@ -362,7 +360,7 @@ export async function loadProperties(
   );
   if (duplicate !== undefined) {
     throw new UsageError(
-      `${duplicate.origin}: name: "${duplicate.name}" is given twice; property names must be unique.`,
+      `${duplicate.origin}: name: "${duplicate.name}" is defined twice; property names must be unique.`,
     );
   }
   return resolveProperties(names, userProperties);
@@ -392,7 +390,7 @@ export function resolveProperties(
       ...propertyCatalog.map((property) => property.name),
     ]);
     throw new UsageError(
-      `${text} List them: quorate list properties. A custom property is a .ts or .js file.`,
+      `${text} See: quorate list properties. A custom property is a .ts or .js file.`,
     );
   }
   const builtIn = names.flatMap((name): readonly (ClusterInvariant | null)[] =>
@@ -417,14 +415,14 @@ export async function importUserProperties(path: string): Promise<readonly UserP
   const found = [property, properties].flat().filter((value) => value !== undefined);
   if (found.length > 0) return found.map((value) => validateUserProperty(value, path));
   throw new UsageError(
-    `${path}: exports no property. Export one: export const property = { name, description, checkState }`,
+    `${path}: no property is exported; expected: export const property = { name, description, checkState }`,
   );
 }
 
 async function importModule(path: string): Promise<Readonly<Record<string, unknown>>> {
   const file = resolve(path);
   if (!existsSync(file)) {
-    throw new UsageError(`${path}: there is no such file; expected the path of a property module.`);
+    throw new UsageError(`${path}: no such file; expected the path of a property module.`);
   }
   try {
     return (await import(pathToFileURL(file).href)) as Record<string, unknown>;
@@ -437,7 +435,7 @@ async function importModule(path: string): Promise<Readonly<Record<string, unkno
     }
     const cause = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
     throw new UsageError(
-      `${path}: cannot be imported (${cause.split("\n").slice(0, 3).join(" ")}). Fix the file.`,
+      `${path}: cannot be imported (${cause.split("\n").slice(0, 3).join(" ")}).`,
     );
   }
 }
@@ -453,7 +451,7 @@ export function validateUserProperty(value: unknown, where: string): UserPropert
       ? findShapeError(value)
       : "expected an object with name, description and checkState";
   if (problem === null) return value as UserProperty;
-  throw new UsageError(`${where}: ${problem}. Fix the property.`);
+  throw new UsageError(`${where}: ${problem}.`);
 }
 
 function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknown }):

@@ -34,7 +34,7 @@ export function findInvariantVacuity(
   if (relevantStates > 0) return null;
   return kind === "reads"
     ? "no read can coincide with a change of term"
-    : "no reachable state exercises it";
+    : "no reachable state exercises the property";
 }
 
 /**
@@ -92,13 +92,13 @@ function findWithheldVerdict(
     return {
       verdict: "unknown",
       reason:
-        "time stops when --solo-campaigns is spent and the partition cannot heal; raise --heals",
+        "time cannot advance once --solo-campaigns is exhausted and the partition cannot heal; raise --heals",
     };
   }
   if (setup.variant.rules.module !== undefined && hasTimelock(explored)) {
     return {
       verdict: "unknown",
-      reason: "time can stop forever, for example because members exchange messages without end",
+      reason: "time can stop forever, for example because members exchange messages indefinitely",
     };
   }
   return null;

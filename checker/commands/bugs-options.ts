@@ -12,7 +12,7 @@ export function addBugsCommand(program: Command, { out, setExitCode }: CommandCo
     .argument("[name]", "the name of a known bug; default: all")
     .option("--variant <name>", "test this variant for the bugs: a name or a .json file")
     .option("--out <dir>", "directory for traces and HTML reports")
-    .addOption(createFormatOption("report", "text", "json"))
+    .addOption(createFormatOption("text", "json"))
     .action(async (name: string | undefined, options: BugsCommandOptions) => {
       const { runBugsCommand } = await import("./bugs.ts");
       setExitCode(await runBugsCommand(name, options, out));

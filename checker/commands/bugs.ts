@@ -308,7 +308,7 @@ function formatText(
   const pages = folder === undefined ? [] : ["", `HTML report: ${join(folder, "index.html")}`];
   const more = isSingleBug
     ? []
-    : ["", `For the source, rules and bounds of one bug: ${formatCommandHint("bugs NAME")}`];
+    : ["", `For details about a bug, run: ${formatCommandHint("bugs NAME")}`];
   const names = missing.map((bug) => bug.name).join(", ");
   const stopped =
     missing.length === 0 ? [] : ["", ...wrapText(`Stopped early. Not checked: ${names}.`, "", "")];
@@ -349,7 +349,7 @@ function formatBugTable(bugResults: readonly KnownBugResult[]): readonly string[
     fix !== null
       ? summarizeResult(fix)
       : bug.knownBug.fix === null
-        ? "Raft has no fix"
+        ? "no known fix"
         : "not checked",
   ]);
   return [formatTerminalTable({ head: ["known bug", "with the bug", "with the fix"], rows })];
@@ -378,7 +378,7 @@ function formatVariantResults(
           ),
         ];
   return [
-    `${name} fails in ${violated.length} of ${bugResults.length} known bugs${violated.length === 0 ? "." : ":"}`,
+    `${name} is affected by ${violated.length} of ${bugResults.length} known bugs${violated.length === 0 ? "." : ":"}`,
     ...violated.flatMap((result) => [
       "",
       `${result.knownBug.name}: ${summarizeResult(result)}`,

@@ -29,7 +29,7 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
     )
     .option(
       "--max-entries <n>",
-      "log length up to which safety is checked on any network; default: 2",
+      "maximum log length for the any-network safety check; default: 2",
       createIntegerParser(1),
     )
     .addOption(createExpectOption())
@@ -44,7 +44,7 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
       "directory for counterexamples and worst-case traces; default: counterexamples only, in traces-out",
     )
     .option("--no-out", "do not save traces")
-    .addOption(createFormatOption("report", "text", "json", "junit", "github"))
+    .addOption(createFormatOption("text", "json", "junit", "github"))
     .option("--verbose", "print every invariant, every counterexample and search statistics", false)
     .action(async (names: string[], options: CheckCommandOptions) => {
       const { runCheckCommand } = await import("./check.ts");

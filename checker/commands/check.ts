@@ -160,7 +160,7 @@ function createViolationReporter(
   return (property) => {
     if (properties.length > 1)
       progress.print(
-        `${name}: ${property} is violated. Still searching; Ctrl-C prints the report.`,
+        `${name}: ${property} is violated. Still searching; press Ctrl-C to stop and print the report.`,
       );
   };
 }

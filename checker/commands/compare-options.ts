@@ -21,7 +21,7 @@ export function addCompareCommand(program: Command, { out, setExitCode }: Comman
   )
     .option("--out <dir>", "directory for counterexamples and worst-case traces")
     .addOption(createJobsOption())
-    .addOption(createFormatOption("table", "text", "json", "md"))
+    .addOption(createFormatOption("text", "json", "md"))
     .description("compare variants side by side")
     .argument(
       "[variant...]",

@@ -56,10 +56,10 @@ const networks: readonly Network[] = [
   { title: "sync network", options: { ...timedOptions, delay: "sync" } },
   { title: "bounded delay 0", options: { ...timedOptions, delay: 0 } },
   {
-    title: "leader cut off",
+    title: "isolated leader",
     options: { ...timedOptions, delay: "sync", broken: ["mn-0--sn-2", "mn-1--sn-2"] },
   },
-  { title: "any delay, any clocks", options: { scenario: "reads", delay: "async" } },
+  { title: "async network", options: { scenario: "reads", delay: "async" } },
 ];
 
 /**
@@ -117,7 +117,7 @@ export async function runCompareReadsCommand(
     run: { elapsedMs },
   };
   const table = {
-    head: ["variant", "reads by", ...networks.map(({ title }) => title)],
+    head: ["variant", "read mode", ...networks.map(({ title }) => title)],
     rows,
     keyColumns: 2,
   };

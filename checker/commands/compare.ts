@@ -386,7 +386,7 @@ function formatFooter(
     ...undecided
       .slice(0, 1)
       .flatMap(({ job, row }) => [
-        `Safety is not decided in ${undecided.length} of ${found.length} rows. To search ${row.variant} without limits:`,
+        `Safety is unknown in ${undecided.length} of ${found.length} rows. To search ${row.variant} without limits:`,
         `    ${formatCommandHint(toSafetyCommand(job))}`,
       ]),
     "Counts are worst cases. A disruption is a step-down caused by a stale member.",
@@ -399,7 +399,7 @@ function formatFooter(
     ...(folder === null
       ? []
       : [
-          `${traces} traces in ${folder}: ${formatCommandHint("export TRACE.json --to md")} prints one`,
+          `${traces} traces in ${folder}: view one with ${formatCommandHint("export TRACE.json --to md")}`,
         ]),
     `${seconds(elapsedMs)} s`,
   ];

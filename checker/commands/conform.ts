@@ -71,7 +71,7 @@ async function conformFile(file: string, out: (line: string) => void): Promise<C
       continue;
     }
     if (trace === null) {
-      throw new UsageError(`${where}: an action before any header. Begin with a trace's header.`);
+      throw new UsageError(`${where}: expected a trace header before the first action.`);
     }
     actions += 1;
     if (!hasMismatch)

@@ -87,7 +87,7 @@ export function summarizeStaleReadDrill(
 function describeModel(version: string): string {
   try {
     return resolveVariant(version).rules.repeatedRead === "sameId"
-      ? `This release retries a read with the same id (etcd#20418): quorate check etcd-${version} --property LinearizableReads`
+      ? `This release retries a read with the same ID (etcd#20418): quorate check etcd-${version} --property LinearizableReads`
       : "This release is not known to have the bug (etcd#20418).";
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
@@ -97,8 +97,8 @@ function describeModel(version: string): string {
 
 function formatOperation({ process, type, f, value, time, member }: ClientHistoryEntry): string {
   const seconds = `${(time / 1e9).toFixed(2)} s`.padStart(8);
-  const completion = f === "read" ? `reads ${value ?? "nothing"}` : `has written ${value}`;
+  const completion = f === "read" ? `reads ${value ?? "nothing"}` : `wrote ${value}`;
   const invocation = `asks ${member} to ${f}${f === "write" ? ` ${value}` : ""}`;
-  const text = type === "invoke" ? invocation : type === "ok" ? completion : "gets no answer";
+  const text = type === "invoke" ? invocation : type === "ok" ? completion : "gets no response";
   return `${seconds}  client ${process} ${text}`;
 }

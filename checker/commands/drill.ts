@@ -326,15 +326,15 @@ function withWriteErrors(write: () => void): void {
  */
 export function validateDrillTiming(heartbeatMs: number, electionMs: number): void {
   const reject = (problem: string): never => {
-    throw new UsageError(`--election-ms ${electionMs}: ${problem}`);
+    throw new UsageError(`--election-timeout ${electionMs}ms: ${problem}`);
   };
   if (electionMs < 5 * heartbeatMs)
-    reject(`etcd requires at least 5 times --heartbeat-ms (${heartbeatMs}).`);
-  if (electionMs > 50_000) reject("etcd accepts at most 50000.");
+    reject(`etcd requires at least 5 times --heartbeat-interval (${heartbeatMs}ms).`);
+  if (electionMs > 50_000) reject("etcd accepts at most 50000ms.");
   if (electionMs > 20 * heartbeatMs) {
     reject(
-      `more than 20 heartbeats of ${heartbeatMs} ms; checking the model would take too long. ` +
-        "Increase --heartbeat-ms.",
+      `expected at most 20 heartbeat intervals of ${heartbeatMs}ms, or model checking takes too long. ` +
+        "Increase --heartbeat-interval.",
     );
   }
 }
@@ -353,8 +353,8 @@ export function inspectEtcdBinary(path: string): EtcdBinary {
     const problem =
       (error as NodeJS.ErrnoException).code === "ENOENT" ? "not found" : error.message;
     throw new UsageError(
-      `no etcd: cannot run "${path}" (${problem}). ` +
-        "Install it (Debian: apt-get install etcd-server), or give its path: --etcd PATH.",
+      `cannot run etcd: "${path}" (${problem}). ` +
+        "Install it (Debian: apt-get install etcd-server), or pass its path with --etcd.",
     );
   }
   const version = /^etcd Version: (\d+\.\d+\.\d+\S*)/m.exec(stdout)?.[1];
@@ -367,5 +367,5 @@ export function inspectEtcdBinary(path: string): EtcdBinary {
   // to be looked up in PATH.
   const absolute = path.includes("/") ? resolve(path) : path;
   if (/^3\.([1-9]|\d\d)\./.test(version)) return { path: absolute, version };
-  throw new UsageError(`--etcd ${path}: is version ${version}; a drill needs 3.1 or newer.`);
+  throw new UsageError(`--etcd ${path}: found version ${version}; expected 3.1 or later.`);
 }

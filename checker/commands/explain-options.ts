@@ -15,15 +15,19 @@ export function addExplainCommand(program: Command, { out, setExitCode }: Comman
     )
     .option(
       "--member <name=id>",
-      "a member's name, if the logs do not have it; may be repeated",
+      "name of a member that the logs identify only by ID; may be repeated",
       collectRepeatedOption,
       [],
     )
-    .option("--etcd-version <version>", "etcd's version, if the logs do not have it")
-    .option("--full", "add a timeline, the evidence by file and line, and the model's odds", false)
-    .option("--model", "add the model's odds")
-    .option("--no-model", "leave out the model's odds")
-    .addOption(createFormatOption("explanation", "text", "md", "html", "json"))
+    .option("--etcd-version <version>", "etcd version, if the logs do not state it")
+    .option(
+      "--full",
+      "add a timeline, the supporting log lines, and predicted recovery times",
+      false,
+    )
+    .option("--model", "add the recovery times that the model predicts")
+    .option("--no-model", "omit the predicted recovery times")
+    .addOption(createFormatOption("text", "md", "html", "json"))
     .action(async (paths: string[], options: ExplainCommandOptions) => {
       const { runExplainCommand } = await import("./explain.ts");
       setExitCode(await runExplainCommand(paths, options, out));

@@ -157,8 +157,8 @@ async function readLocalHistory(
   throw new UsageError(
     (firstError === undefined
       ? "no etcd logs were found on this machine."
-      : `no logs of etcd on this machine: ${firstError}`) +
-      `${sudoHint === "" ? " Give" : `${sudoHint} give`} a file or a folder, or pipe them in: ` +
+      : `cannot read etcd logs on this machine: ${firstError}`) +
+      `${sudoHint === "" ? " Pass" : `${sudoHint} pass`} a file or directory, or pipe the logs to standard input: ` +
       "kubectl logs -n kube-system etcd-NODE | quorate explain",
   );
 }

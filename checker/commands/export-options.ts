@@ -17,7 +17,7 @@ export function addExportCommand(program: Command, { out }: CommandContext): voi
   program
     .command("export")
     .description("convert a trace to HTML, Markdown, logs or JSON")
-    .argument("<trace>", "a trace's JSON file")
+    .argument("<trace>", "the trace file (JSON)")
     .addOption(to.choices(traceExporters.map(({ name }) => name)).makeOptionMandatory())
     .option("--variant <file>", variantHelp)
     .action(async (path: string, { format, variant }: { format: string; variant?: string }) => {
@@ -30,9 +30,12 @@ export function addReplayCommand(program: Command, { out, setExitCode }: Command
   program
     .command("replay")
     .description("verify a trace against the model")
-    .argument("<trace>", "a trace's JSON file")
+    .argument("<trace>", "the trace file (JSON)")
     .option("--variant <file>", variantHelp)
-    .option("--property <file>", "your own property, if the trace is about one")
+    .option(
+      "--property <file>",
+      "the file that defines the trace's property, if it is not built in",
+    )
     .action(async (path: string, options: ReplayCommandOptions) => {
       const { runReplayCommand } = await import("./export.ts");
       setExitCode(await runReplayCommand(path, out, options));

@@ -64,15 +64,18 @@ export async function runReplayCommand(
     return 1;
   }
   const { property: name, propertyFile, reason, steps, loop, kind } = trace;
-  const cycleNote = loop === undefined ? "" : `, the cycle from step ${loop + 1} twice`;
+  const cycleNote =
+    loop === undefined
+      ? ""
+      : `, including two iterations of the cycle that starts at step ${loop + 1}`;
   out(
     `${path}: ${steps.length} steps replayed${cycleNote}; every state, message and log line matches.`,
   );
   if (trace.history !== undefined)
-    out("Not checked: that it matches the original logs (use quorate validate).");
+    out("Not checked: whether the trace matches the original logs (use quorate validate).");
   if (kind === "witness")
     out(`Not checked: the verdict on ${name}, which needs a search (use quorate check).`);
-  if (kind === "walk") out("Not checked: any property, because the trace is a plain execution.");
+  if (kind === "walk") out("No property was checked, because the trace is not a counterexample.");
   if (kind !== "counterexample") return 0;
   const violatingStep = (trace.violatedAt ?? steps.length - 1) + 1;
   const uncheckedNote = `${name} is defined in ${propertyFile} and was not checked: add --property ${propertyFile}.`;

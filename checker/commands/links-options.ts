@@ -28,7 +28,7 @@ export function addLinksCommand(program: Command, { out, setExitCode }: CommandC
     )
     .option(
       "--broken <links>",
-      "analyze only this pattern: 1--2 both ways, '1->2' one way",
+      "analyze only these broken links: 1--2 (both directions) or '1->2' (one direction)",
       createListParser(String),
     )
     .option(
@@ -42,7 +42,7 @@ export function addLinksCommand(program: Command, { out, setExitCode }: CommandC
       createIntegerParser(1),
       200_000,
     )
-    .addOption(createFormatOption("table", "text", "json", "md"))
+    .addOption(createFormatOption("text", "json", "md"))
     .action(async (names: string[], options: LinksCommandOptions) => {
       const { runLinksCommand } = await import("./links.ts");
       setExitCode(await runLinksCommand(names, options, out));

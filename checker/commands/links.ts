@@ -262,11 +262,11 @@ function formatLinksTable(table: BrokenLinksReport, isMarkdown: boolean): readon
       rows.find((row) => row.variant === variant && row.broken.join() === pattern),
     ),
   );
-  const isUndisturbed = (cells: readonly (BrokenLinksRow | undefined)[]): boolean =>
+  const hasNoDisruption = (cells: readonly (BrokenLinksRow | undefined)[]): boolean =>
     cells.every((row) => row?.outcome === "noDisruption");
   const shown =
     patterns.length > maxListedPatterns
-      ? patterns.filter((cells) => !isUndisturbed(cells))
+      ? patterns.filter((cells) => !hasNoDisruption(cells))
       : patterns;
   const cells = {
     head: ["broken links", ...variants],
@@ -280,7 +280,7 @@ function formatLinksTable(table: BrokenLinksReport, isMarkdown: boolean): readon
     ...(shown.length === patterns.length
       ? []
       : [
-          `In ${patterns.length - shown.length} of ${patterns.length} patterns the leader is not disrupted. The others:`,
+          `In ${patterns.length - shown.length} of ${patterns.length} patterns the leader is not disrupted. Remaining patterns:`,
         ]),
     "",
     isMarkdown ? formatMarkdownTable(cells) : formatTerminalTable(cells),
@@ -288,8 +288,8 @@ function formatLinksTable(table: BrokenLinksReport, isMarkdown: boolean): readon
     ...(skippedRows > 0
       ? [`Incomplete: interrupted after ${rows.length} of ${rows.length + skippedRows} searches.`]
       : []),
-    `The links stay broken. Ticks of ${tickMs} ms until the last election, over all executions.`,
-    "∞: elections can fail repeatedly, with decreasing probability; ?: --max-states ended the search.",
+    `Links never heal. Numbers give the time to a stable leader in ticks of ${tickMs} ms, over all executions.`,
+    "∞: elections can fail repeatedly, with decreasing probability; ?: the search reached --max-states.",
     ...(rows.some(({ isAnalytic }) => isAnalytic === true)
       ? [
           "eventually: elections may fail repeatedly. Eventual success is argued analytically, not established by a search;",
@@ -320,17 +320,17 @@ function formatCell(row: BrokenLinksRow | undefined): string {
   const { outcome, worst, p99Ticks, meanTicks, cutOffFromLeader, stopReason, isAnalytic } = row;
   switch (outcome) {
     case "noDisruption":
-      return `undisturbed${cutOffFromLeader.length === 0 ? "" : `, without ${cutOffFromLeader.join(" and ")}`}`;
+      return `no disruption${cutOffFromLeader.length === 0 ? "" : `, ${cutOffFromLeader.join(" and ")} cut off`}`;
     case "recovers": {
       const worstText =
         stopReason !== null ? "?" : worst === "unbounded" ? "∞" : `at most ${worst}`;
       const within = worst === "unbounded" && p99Ticks !== null ? [`99 % within ${p99Ticks}`] : [];
       const average = meanTicks === null ? [] : [`mean ${meanTicks.toFixed(1)}`];
       const numbers = [...within, ...average];
-      if (isAnalytic === true) return ["settles eventually", ...numbers].join(", ");
-      return `settles: ${[worstText, ...numbers].join(", ")}`;
+      if (isAnalytic === true) return ["recovers eventually", ...numbers].join(", ");
+      return `recovers: ${[worstText, ...numbers].join(", ")}`;
     }
     case "neverStable":
-      return "never settles";
+      return "never recovers";
   }
 }

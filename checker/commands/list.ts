@@ -48,7 +48,7 @@ const topics = {
       reductionFlags.includes(name)
         ? {
             name: `--no-${toFlagName(name)}`,
-            description: `switch off a reduction (${description})`,
+            description: `disable a reduction (${description})`,
           }
         : { name: `--${toFlagName(name)}`, description },
     ),
@@ -66,7 +66,7 @@ const topics = {
 } as const;
 
 const combinationsHint =
-  "Variants take suffixes, as in etcd-3.1.4+prevote: quorate list combinations";
+  "Variant names accept suffixes, as in etcd-3.1.4+prevote. See: quorate list combinations";
 
 /** Describes the entries of one topic, or prints an overview of the main names. */
 export function runListCommand(topic: string | undefined, out: (line: string) => void): void {
@@ -82,7 +82,8 @@ export function runListCommand(topic: string | undefined, out: (line: string) =>
     printRow("", 0, `For descriptions, run quorate list TOPIC. Topics: ${known}.`);
     return;
   }
-  if (!Object.hasOwn(topics, topic)) throw new UsageError(`no topic "${topic}". Known: ${known}.`);
+  if (!Object.hasOwn(topics, topic))
+    throw new UsageError(`unknown topic "${topic}"; expected one of ${known}.`);
   const entries = topics[topic as keyof typeof topics];
   const width = 4 + Math.max(...entries.map(({ name }) => name.length));
   for (const { name, description } of entries) printRow(`  ${name}`, width, description);

@@ -28,20 +28,24 @@ export function addOddsCommand(program: Command, { out, setExitCode }: CommandCo
     )
     .option(
       "--max-states <n>",
-      "stop after this many states for each order of ticks",
+      "stop after this many states for each tick order",
       createIntegerParser(1),
     );
   addInitialStateOptions(odds)
     .option("--election-tick <ticks>", "election timeout in ticks", createIntegerParser(0))
     .option(
       "--crashes <n>",
-      "0 removes the scenario's crashes, which have no probability",
+      "set to 0 to remove the scenario's crashes, which odds cannot model",
       createIntegerParser(0),
     )
-    .option("--restarts <n>", "0 removes its restarts", createIntegerParser(0))
-    .option("--proposals <n>", "0 removes its client writes", createIntegerParser(0))
+    .option("--restarts <n>", "set to 0 to remove the scenario's restarts", createIntegerParser(0))
+    .option(
+      "--proposals <n>",
+      "set to 0 to remove the scenario's client writes",
+      createIntegerParser(0),
+    )
     .optionsGroup("Output:")
-    .addOption(createFormatOption("answer", "text", "json"))
+    .addOption(createFormatOption("text", "json"))
     .action(async (name: string, options: OddsCommandOptions) => {
       const { runOddsCommand } = await import("./odds.ts");
       setExitCode(runOddsCommand(name, options, out));

@@ -115,7 +115,7 @@ function formatHistogram(
   approximationMark: string,
 ): readonly string[] {
   const first = distribution[0]?.[0];
-  if (first === undefined) return ["No execution was found to become stable."];
+  if (first === undefined) return ["No explored execution reaches a stable leader."];
   const shareFrom = (from: number, to = Infinity): number =>
     distribution.reduce(
       (sum, [ticks, share]) => (ticks >= from && ticks <= to ? sum + share : sum),
@@ -141,7 +141,7 @@ function formatHistogram(
   const width = Math.max("seconds".length, ...shown.map(({ label }) => label.length));
   const maxShare = Math.max(...shown.map(({ share }) => share));
   return [
-    `${"seconds".padStart(width)}  probability of the stable leader's election`,
+    `${"seconds".padStart(width)}  probability of electing the stable leader`,
     ...shown.map(({ label, share }) => {
       const bar = "#".repeat(Math.round((share / maxShare) * barWidth));
       return `${label.padStart(width)}  ${(approximationMark + formatPercent(share)).padStart(8)} ${bar}`.trimEnd();
@@ -183,7 +183,7 @@ function formatStatistics(
       texts((ticks) => formatSeconds(ticks, tickMs)),
     ),
     row("ticks", texts(formatRounded)),
-    `expected until stable: ${formatExpected(expectedCampaigns)} campaigns, ${formatExpected(expectedStepDowns)} step-downs`,
+    `expected until stable: ${formatExpected(expectedCampaigns)} election rounds, ${formatExpected(expectedStepDowns)} step-downs`,
   ];
 }
 

@@ -126,13 +126,8 @@ export const collectRepeatedOption = (
 const parseCount = createIntegerParser(0);
 
 /** Creates the `--format` option. The first of `names` is its default. */
-export const createFormatOption = (
-  subject: string,
-  ...names: readonly [string, ...string[]]
-): Option =>
-  new Option("--format <format>", `output format of the ${subject}`)
-    .choices(names)
-    .default(names[0]);
+export const createFormatOption = (...names: readonly [string, ...string[]]): Option =>
+  new Option("--format <format>", "output format").choices(names).default(names[0]);
 
 /** The callbacks through which a command prints its output and reports its exit code. */
 export interface CommandContext {
@@ -203,7 +198,7 @@ const networkGroup = "Network and clocks:";
 export const addInitialStateOptions = (command: Command): Command =>
   command
     .optionsGroup("Initial state and timing:")
-    .option("--scenario <name>", "quorate list scenarios; default: rejoin")
+    .option("--scenario <name>", "a name (quorate list scenarios) or a .json file; default: rejoin")
     .option(
       "--nodes, --members <n>",
       "cluster size: 3 or 5; 2 to 7 when a member is replaced",
@@ -249,7 +244,7 @@ const addFaultOptions = (command: Command): Command => {
     )
     .option(
       "--broken <links>",
-      "links that are broken: 1--2 both ways, '1->2' one way",
+      "broken links: 1--2 (both directions) or '1->2' (one direction)",
       createListParser(String),
     )
     .option("--flapping <links>", "links that break and heal repeatedly", createListParser(String))
@@ -274,7 +269,7 @@ function addReductionOptions(command: Command): Command {
   }
   return command.addHelpText(
     "after",
-    "\nTo switch off state-space reductions, see: quorate list reductions",
+    "\nTo disable state-space reductions, see: quorate list reductions",
   );
 }
 

@@ -27,7 +27,7 @@ export function addSimulateCommand(program: Command, { out, setExitCode }: Comma
     .argument("<variant>", "a name (quorate list variants), a .json file or a .ts/.mjs module")
     .option(
       "--seed <n>",
-      "seed of the first walk; each further walk adds 1",
+      "seed of the first walk; incremented for each subsequent walk",
       createIntegerParser(0),
       1,
     )
@@ -48,7 +48,7 @@ export function addSimulateCommand(program: Command, { out, setExitCode }: Comma
   addQuietOption(addModelOptions(simulate).optionsGroup("Output:"))
     .option("--out <dir>", "directory for counterexamples; default: traces-out")
     .option("--no-out", "do not save traces")
-    .addOption(createFormatOption("answer", "text", "json"))
+    .addOption(createFormatOption("text", "json"))
     .addHelpText("after", simulationHelp)
     .action(async (name: string, options: SimulateCommandOptions) => {
       const { runSimulateCommand } = await import("./simulate.ts");

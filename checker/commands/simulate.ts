@@ -75,7 +75,7 @@ export async function runSimulateCommand(
   for (const [property, verdict] of expectations) {
     if (verdict === "holds" || verdict === "vacuous") {
       throw new UsageError(
-        `--expect ${property}=${verdict}: a simulation verifies nothing; expected violated or unknown.`,
+        `--expect ${property}=${verdict}: a simulation cannot verify a property; expected violated or unknown.`,
       );
     }
   }
@@ -268,6 +268,6 @@ function formatSimulation(
   return [
     ...lines,
     `No violation ${extent}.`,
-    `This samples ${formatCountWithNoun(results.length, "invariant")}; use check for an exhaustive search.`,
+    `Checked ${formatCountWithNoun(results.length, "invariant")} on a random sample; use check for an exhaustive search.`,
   ];
 }

@@ -17,7 +17,7 @@ export function addSweepCommand(program: Command, { out, setExitCode }: CommandC
     .addOption(createJobsOption())
     .addOption(createQueueOption())
     .option("--store <dir>", "directory of cached results; default: in the user's cache")
-    .addOption(createFormatOption("results", "text", "json", "csv", "md"))
+    .addOption(createFormatOption("text", "json", "csv", "md"))
     .action(async (path: string, options: SweepCommandOptions) => {
       const { runSweepCommand } = await import("./sweep.ts");
       setExitCode(await runSweepCommand(path, options, out));
@@ -30,7 +30,10 @@ export function addWorkerCommand(program: Command): void {
     .description("run sweep jobs from a Redis queue")
     .addOption(createQueueOption().makeOptionMandatory())
     .addOption(createJobsOption())
-    .option("--variant <file...>", "variant modules that jobs may use; a job never supplies code")
+    .option(
+      "--variant <file...>",
+      "variant modules that jobs may use (code is never loaded from the queue)",
+    )
     .action(async (options: WorkerCommandOptions) => {
       const { runWorkerCommand } = await import("./sweep.ts");
       await runWorkerCommand(options);

@@ -53,7 +53,7 @@ export async function runWorkerCommand({
   for (const name of variant) {
     if (resolveVariant(name).rules.module === undefined) {
       throw new UsageError(
-        `--variant ${name}: expected a variant module; jobs contain all other rules.`,
+        `--variant ${name}: expected a variant module; other variants do not need this option.`,
       );
     }
   }

@@ -17,19 +17,26 @@ export function addValidateCommand(program: Command, { out, setExitCode }: Comma
   addQuietOption(program.command("validate"))
     .description("check that logs conform to the model")
     .argument("<log...>", "files or folders; - is standard input")
-    .option("--variant <name>", "a name, a .json file, or auto: the version in the logs", "auto")
+    .option(
+      "--variant <name>",
+      "a name, a .json file, or auto to use the version in the logs",
+      "auto",
+    )
     .option(
       "--member <name=id>",
-      "a member's name, if the logs do not have it; may be repeated",
+      "name of a member that the logs identify only by ID; may be repeated",
       collectRepeatedOption,
       [],
     )
     .option(
       "--election-tick <ticks>",
-      "election timeout in ticks, if the logs do not have it",
+      "election timeout in ticks, if the logs do not state it",
       createIntegerParser(2),
     )
-    .option("--out <dir>", "search for the executions that produce the logs, and write them here")
+    .option(
+      "--out <dir>",
+      "search for the executions that produce the logs, and write them to this directory",
+    )
     .option(
       "--heartbeat-interval <time>",
       "with --out: the heartbeat interval, such as 100ms, if the logs do not state it",
@@ -46,7 +53,7 @@ export function addValidateCommand(program: Command, { out, setExitCode }: Comma
       parseDurationSeconds,
       60,
     )
-    .addOption(createFormatOption("answer", "text", "json"))
+    .addOption(createFormatOption("text", "json"))
     .action(async (paths: string[], options: ValidateCommandOptions) => {
       const { runValidateCommand } = await import("./validate.ts");
       setExitCode(await runValidateCommand(paths, options, out));

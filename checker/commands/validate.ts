@@ -244,7 +244,7 @@ export function validateLogsAgainstVariants(
   if (found.lines.raft === 0) {
     throw new UsageError(
       "the logs contain no Raft line about terms, votes or leaders, so there is nothing to validate: " +
-        "give info-level logs that include a restart or an election",
+        "provide info-level logs that include a restart or an election",
     );
   }
   const others = etcdVariants.filter(({ name }) => name !== found.variant && !isTimeUp());

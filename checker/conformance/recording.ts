@@ -329,7 +329,7 @@ function validateHeader(
   const isAscending = config.ids.toSorted((a, b) => a - b).join() === ids;
   if (!isAscending || members.map(({ id }) => id).join() !== ids) {
     throw createError(
-      `config.ids (${ids}): expected ascending ids, and one state for each in "initial", in the same order.`,
+      `config.ids (${ids}): expected ascending IDs, and one state for each in "initial", in the same order.`,
     );
   }
   for (const { id, base, log } of members) {

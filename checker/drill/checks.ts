@@ -177,7 +177,7 @@ export function compareDrillWithModel(
       ? [checkRuns("the leader is replaced", ({ elections }) => elections > 0)]
       : []),
     ...atMost("elections", maxElections, ({ elections }) => elections),
-    ...atMost("campaigns", maxCampaigns, ({ campaigns }) => campaigns),
+    ...atMost("election rounds", maxCampaigns, ({ campaigns }) => campaigns),
     ...atMost("step-downs", maxStepDowns, ({ stepDowns }) => stepDowns),
     ...(typeof maxTicks === "number"
       ? [

@@ -290,7 +290,9 @@ export class WasmKernelHost<T extends SystemTypes> {
     const { outcomes, refusedBy } = this.#system.receive(processIndex, localState, message, view);
     if (outcomes.length === 0) {
       if (refusedBy === null)
-        throw new Error("receive() returned no outcome and did not name the bound that was hit");
+        throw new Error(
+          "receive() must return an outcome or the name of the bound that was reached",
+        );
       return this.#appendRecord([0, this.#boundIndexOf(refusedBy)]);
     }
     const record = [outcomes.length];

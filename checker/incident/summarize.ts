@@ -119,7 +119,7 @@ function describeCause(
       {
         time: timeOf(first),
         text:
-          `The term in its MsgAppResp made ${stepDowns.length} leaders step down. Each took the sender for the leader ` +
+          `The term in its MsgAppResp made ${stepDowns.length} leaders step down. Each mistook the sender for the leader ` +
           `(a bug fixed in 3.3), and the CheckQuorum lease made its peers ignore ` +
           `${causedByRejoiner("leaseNotExpired").length} of its vote requests.`,
       },

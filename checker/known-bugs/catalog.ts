@@ -181,7 +181,7 @@ export const knownBugs: readonly KnownBug[] = [
   },
   {
     name: "canonical-142-prevote-refused",
-    title: "A pre-vote is refused because of an earlier vote",
+    title: "A pre-vote is rejected because of an earlier vote",
     description:
       "A member rejects a pre-vote if it has voted for another member in the current term. " +
       "Every member has voted for the leader, so no pre-vote succeeds after the leader crashes.",
@@ -271,7 +271,7 @@ export const knownBugs: readonly KnownBug[] = [
   },
   {
     name: "raft-constrained-election",
-    title: "The only connected member has a stale log",
+    title: "The only member that reaches a quorum has a stale log",
     description:
       "One member is connected to all others, which have no other working links. It lacks the " +
       "last entry, so it cannot collect a quorum of votes. Four of five members are running, " +
@@ -350,8 +350,7 @@ export const knownBugs: readonly KnownBug[] = [
     extends: "etcd-3.6",
     bug: {},
     fix: null,
-    fixDescription:
-      "None. etcd deliberately favours a stable leader, so the link must be repaired.",
+    fixDescription: "None. etcd deliberately favors a stable leader, so the link must be repaired.",
     start: { cluster: describeHealthyCluster([a, b, c], c), broken: [`${a}--${c}`] },
     property: "EventuallyFollowed",
   },
@@ -560,7 +559,7 @@ export const knownBugs: readonly KnownBug[] = [
   },
   {
     name: "hashicorp-661-torn-vote",
-    title: "A crash tears a vote that is saved in two writes",
+    title: "A crash between two writes corrupts the persisted vote",
     description:
       "A vote is persisted in two writes, starting with its term. After a crash between them, a " +
       "member appears to have voted in the new term for the candidate of an earlier one. That " +

@@ -119,7 +119,7 @@ function createBaseStep(): ConcreteTimeoutStepFunction {
   let last: StepFunctionCall | undefined;
   return (node, input, rules) => {
     if (rules === undefined || typeof input.draws !== "object")
-      throw new TypeError("base() expects (node, input, rules), and the input must keep its draws");
+      throw new TypeError("base() expects (node, input, rules), with input.draws unchanged");
     if (input.kind !== "deliver") return freeze(stepNodeUnfrozen(node, input, rules), true);
     if (
       last?.rules !== rules ||

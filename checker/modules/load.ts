@@ -122,7 +122,7 @@ export function ensureVariantModuleLoaded({
   const source = getEnvironmentData(sourceKey(hash)) as ModuleSource | undefined;
   if (source === undefined) {
     throw new UsageError(
-      `${name} is a variant module (hash ${hash}) that is not loaded; name it with --variant.`,
+      `${name} is a variant module (hash ${hash}) that is not loaded; pass it with --variant.`,
     );
   }
   const { file } = source;

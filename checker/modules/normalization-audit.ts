@@ -66,7 +66,7 @@ export function auditTermNormalization(
     result.node.term < node.term ||
     result.sent.some((sent) => sent.term > 0 && sent.term < minLiveTerm)
   ) {
-    throw new TermNormalizationError(file, "the module goes back to an earlier term", call);
+    throw new TermNormalizationError(file, "the module decreases the term", call);
   }
   if (movesOldEntries(node, message, result)) {
     throw new TermNormalizationError(

@@ -48,8 +48,8 @@ function createResultSchema(members: number): object {
     description,
   });
   const count = integer(0, Number.MAX_SAFE_INTEGER, "a non-negative integer");
-  const id = integer(1, members, `a member id from 1 to ${members}`);
-  const idOrNone = integer(0, members, `a member id from 1 to ${members}, or 0 for none`);
+  const id = integer(1, members, `a member ID from 1 to ${members}`);
+  const idOrNone = integer(0, members, `a member ID from 1 to ${members}, or 0 for none`);
   const boolean = { type: "boolean" };
   const string = { type: "string" };
   const stringOrNull = { type: ["string", "null"], description: "a string or null" };
@@ -134,7 +134,7 @@ function createResultSchema(members: number): object {
   );
   const kind = {
     enum: Object.keys(raftLineTemplates),
-    description: "a kind of event that base() logs",
+    description: "one of the event kinds that base() emits",
   };
   return closedObjectSchema<RaftStepResult>(
     {

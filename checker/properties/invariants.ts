@@ -51,12 +51,12 @@ const hasPair = (
 export const electionSafety: ClusterInvariant = {
   kind: "safety",
   name: "ElectionSafety",
-  description: "At most one member leads in any one term.",
+  description: "At most one leader is elected in a given term.",
   source: "Raft §5.2, Figure 3",
   checkState: ({ localStates }) =>
     findPairViolation(localStates, (a, b) =>
       isLeader(a) && isLeader(b) && a.term === b.term
-        ? `member ${a.id} and member ${b.id} both lead in term ${a.term}`
+        ? `member ${a.id} and member ${b.id} are both leaders in term ${a.term}`
         : null,
     ),
   checkTransition: null,
@@ -74,7 +74,9 @@ export const leaderAppendOnly: ClusterInvariant = {
     const lost = staysLeader
       ? describeLostEntries(before, after, lastEntryIndexOf(before.log))
       : null;
-    return lost === null ? null : `member ${before.id} leads term ${before.term}, but ${lost}`;
+    return lost === null
+      ? null
+      : `member ${before.id} is leader in term ${before.term}, but ${lost}`;
   },
   relevant: ({ localStates }) =>
     localStates.some(
@@ -91,13 +93,11 @@ function describeLostEntries(
   const changed = findFirstLogConflict(before.log, after.log, to);
   if (changed !== undefined) {
     const [oldTerm, newTerm] = changed.terms;
-    return `its entry at index ${changed.first} was of term ${oldTerm} and is now of term ${newTerm}`;
+    return `its entry at index ${changed.first} changed from term ${oldTerm} to term ${newTerm}`;
   }
   const oldEnd = Math.min(to, lastEntryIndexOf(before.log));
   const newEnd = lastEntryIndexOf(after.log);
-  return newEnd < oldEnd
-    ? `its log, which held index ${oldEnd}, now ends at index ${newEnd}`
-    : null;
+  return newEnd < oldEnd ? `its last index decreased from ${oldEnd} to ${newEnd}` : null;
 }
 
 /**
@@ -118,8 +118,8 @@ export const logMatching: ClusterInvariant = {
       const same = indexes.findLast(hasEqualTerms);
       if (differing === undefined || same === undefined || same.last < differing.first) return null;
       return (
-        `member ${a.id} and member ${b.id} hold the same entry at index ${same.last} ` +
-        `(term ${same.terms[0]}), but at index ${differing.first} they hold entries of terms ` +
+        `member ${a.id} and member ${b.id} have the same entry at index ${same.last} ` +
+        `(term ${same.terms[0]}), but at index ${differing.first} they have entries with terms ` +
         `${differing.terms.join(" and ")}`
       );
     }),
@@ -150,7 +150,7 @@ export const leaderCompleteness: ClusterInvariant = {
       const missing = describeMissingEntry(leader, member);
       if (missing === null) return null;
       return (
-        `member ${leader.id} leads in term ${leader.term}, but member ${member.id} of term ` +
+        `member ${leader.id} is leader in term ${leader.term}, but member ${member.id} in term ` +
         `${member.term} has commit index ${member.commit}, and ${missing}`
       );
     }),
@@ -168,7 +168,7 @@ function describeMissingEntry(leader: MemberObservation, member: MemberObservati
   const conflict = findFirstLogConflict(leader.log, member.log, member.commit);
   if (conflict !== undefined) {
     const [leaderTerm, committedTerm] = conflict.terms;
-    return `at index ${conflict.first} the leader holds term ${leaderTerm} instead of term ${committedTerm}`;
+    return `at index ${conflict.first} the leader has term ${leaderTerm} instead of term ${committedTerm}`;
   }
   const needed = Math.min(member.commit, lastEntryIndexOf(member.log));
   const leaderEnd = lastEntryIndexOf(leader.log);
@@ -206,13 +206,13 @@ const noVote = 0;
 export const voteOncePerTerm: ClusterInvariant = {
   kind: "safety",
   name: "VoteOncePerTerm",
-  description: "A vote, once cast, is neither changed nor forgotten within its term.",
+  description: "A member never changes or loses its vote within a term.",
   source: "Raft §5.2, Figure 2 (votedFor)",
   checkState: null,
   checkTransition: (before, after) => {
     const isSameTerm = before.term === after.term;
     if (!isSameTerm || before.vote === noVote || before.vote === after.vote) return null;
-    const now = after.vote === noVote ? "has forgotten it" : `now votes for member ${after.vote}`;
+    const now = after.vote === noVote ? "has lost that vote" : `now votes for member ${after.vote}`;
     return `member ${before.id} voted for member ${before.vote} in term ${before.term} and ${now}`;
   },
   relevant: ({ localStates }) => localStates.some(({ vote }) => vote !== noVote),

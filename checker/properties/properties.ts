@@ -30,11 +30,11 @@ interface CounterFamily {
 const counterFamilies: readonly CounterFamily[] = [
   {
     name: "ElectionRounds",
-    description: "The number of election rounds is at most k.",
+    description: "The number of election rounds (campaigns by any member) is at most k.",
     source: "the etcd 3.1.4 incident, whose cluster campaigned nine times in 13 seconds",
     counter: "campaigns",
     reason: (count) =>
-      count === 1 ? "there has been 1 campaign" : `there have been ${count} campaigns`,
+      count === 1 ? "1 election round was started" : `${count} election rounds were started`,
   },
   {
     name: "StepDowns",
@@ -154,7 +154,7 @@ const defineProgressProperty = (
 const progressProperties: readonly ProgressProperty[] = [
   defineProgressProperty(
     "ElectionRounds",
-    "The number of election rounds is bounded. Reports the exact worst case.",
+    "The number of election rounds (campaigns by any member) is bounded. Reports the exact worst case.",
   ),
   defineProgressProperty(
     "Elections",

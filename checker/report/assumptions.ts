@@ -64,9 +64,7 @@ export function buildCheckConfigurationSummary(
     assumptions: describeAssumptions(setup, requested.progress.length > 0),
     complete,
     ...(unspent.length > 0 && {
-      notes: [
-        `Not exercised: no execution has ${unspent.join(", ")}, although the bounds allow them.`,
-      ],
+      notes: [`Allowed by the bounds, but never reached in any execution: ${unspent.join(", ")}.`],
     }),
   };
 }
@@ -120,8 +118,8 @@ export function describeAssumptions(setup: ModelSetup, checksProgress: boolean):
 }
 
 const retryDescriptions = {
-  newId: "a retried read gets a new id, as in etcd 3.4.42, 3.5.28, 3.6.9 and later",
-  sameId: "a retried read keeps its id",
+  newId: "a retried read gets a new ID, as in etcd 3.4.42, 3.5.28, 3.6.9 and later",
+  sameId: "a retried read keeps its ID",
   none: "reads are not retried",
 };
 
@@ -150,7 +148,7 @@ function describeNetwork({ searchConfig: { network } }: ModelSetup): string {
     case 0:
       return `bounded delay 0 (messages arrive before the receiver's next tick), ${order}`;
     default:
-      return `bounded delay (up to ${formatCountWithNoun(network.delay, "tick")} of the receiver), ${order}`;
+      return `bounded delay (the receiver ticks at most ${formatCountWithNoun(network.delay, "time")} before a message arrives), ${order}`;
   }
 }
 
@@ -158,7 +156,7 @@ function describeClocks({
   scenario: { tickMs, electionTick },
   searchConfig: { network },
 }: ModelSetup): string {
-  if (network.timers === "free") return "not counted; a timer may expire at any time";
+  if (network.timers === "free") return "not modeled; a timer may expire at any time";
   const skew =
     network.skew === "async"
       ? "unbounded skew"
@@ -170,7 +168,8 @@ function describeClocks({
 function listBounds({ scenario, searchConfig: { bounds, network } }: ModelSetup): string[] {
   const list = [`${formatCountWithNoun(bounds.capacity, "message")} per channel`];
   const { expiries = 0, heartbeats = 0, soloCampaigns } = scenario.budgets;
-  if (bounds.maxCampaigns !== null) list.push(formatCountWithNoun(bounds.maxCampaigns, "campaign"));
+  if (bounds.maxCampaigns !== null)
+    list.push(formatCountWithNoun(bounds.maxCampaigns, "election round"));
   if (network.timers === "free")
     list.push(
       formatCountWithNoun(expiries, "election timeout"),
@@ -230,7 +229,9 @@ function listFaults(setup: ModelSetup, names: readonly string[]): string[] {
     );
   }
   if (pauseTicks !== undefined)
-    faults.push(`a pause of ${formatCountWithNoun(pauseTicks, "tick")} replaces each partition`);
+    faults.push(
+      `members are paused for ${formatCountWithNoun(pauseTicks, "tick")} instead of partitioned`,
+    );
   if (broken.length > 0) faults.push(`broken links: ${broken.map(formatLink).join(", ")}`);
   if (flappingLinks.length > 0)
     faults.push(`flapping links: ${flappingLinks.map(formatLink).join(", ")}`);

@@ -137,7 +137,7 @@ const stopReasons: Readonly<Record<string, string>> = {
   states: "reached --max-states",
   time: "reached --max-seconds",
   memory: "reached the memory limit",
-  machine: "reached the memory limit, half of this machine's memory",
+  machine: "reached the memory limit (half of this machine's memory)",
   heap: "reached the memory limit of the JavaScript heap; raise it with NODE_OPTIONS=--max-old-space-size=MB",
   kernel: "reached the memory limit of the search kernel's 32-bit tables",
 };

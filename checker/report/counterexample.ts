@@ -17,7 +17,7 @@ const minEventWidth = 32;
 const timeWidth = 6;
 
 const roleLetters = { follower: "F", preCandidate: "P", candidate: "C", leader: "L" } as const;
-const legend = "F follower, P pre-candidate, C candidate, L leader, with its term; . unchanged";
+const legend = "Role and term: F follower, P pre-candidate, C candidate, L leader; . unchanged";
 
 interface Row {
   /** The index of the event's first step. */

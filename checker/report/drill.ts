@@ -29,7 +29,7 @@ export const listFailedDrillChecks = ({ rows }: Pick<DrillReport, "rows">): read
   rows.flatMap(({ fault, variant, checks }) =>
     checks
       .filter(({ holds }) => !holds)
-      .map(({ description }) => `${fault}, ${variant}: does not hold: ${description}`),
+      .map(({ description }) => `${fault}, ${variant}: check failed: ${description}`),
   );
 
 export function formatDrillReport(document: DrillReport): string {
@@ -62,7 +62,7 @@ export function formatDrillReport(document: DrillReport): string {
 
 function formatVerdict(rows: readonly DrillConfigurationResult[]): readonly string[] {
   const failed = listFailedDrillChecks({ rows });
-  if (failed.length > 0) return ["Servers and model differ:", ...failed];
+  if (failed.length > 0) return ["The servers differ from the model:", ...failed];
   if (rows.some(isStaleReadCheckInconclusive))
     return ["Inconclusive: reads were not checked, because no write or no read succeeded."];
   const fewest = Math.min(...rows.map((row) => selectComparableDrillRuns(row).runs.length));
@@ -73,7 +73,7 @@ function formatVerdict(rows: readonly DrillConfigurationResult[]): readonly stri
       "Some runs could not be compared with the model (see below); the others agree with it.",
     ];
   const runs = `${formatCountWithNoun(fewest, "run")}${rows.length === 1 ? "" : " of each kind"}`;
-  return [`Servers and model agree, as far as ${runs} can show.`];
+  return [`The servers agree with the model in ${runs}.`];
 }
 
 function describeExcludedRuns(row: DrillConfigurationResult): readonly string[] {
@@ -93,7 +93,7 @@ function describeExcludedRuns(row: DrillConfigurationResult): readonly string[] 
   if (runs.length === 0) lines.push(`${label}: no run could be compared with the model.`);
   else if (row.model.odds !== null && runs.length + busy >= minRunsForKsTest) {
     lines.push(
-      `${label}: times are not compared with the odds, as the machine was busy in ${busy} runs.`,
+      `${label}: times were not compared with the model's distribution, because the machine was busy in ${busy} runs.`,
     );
   }
   return lines;
@@ -137,8 +137,8 @@ function formatDistributionComparison(row: DrillConfigurationResult): readonly s
       ? ""
       : `; ${others} more were excluded, because their initial state differed or the machine was busy`;
   const conclusion = passesKsTest(agreement)
-    ? "so a smaller difference would not show"
-    : "so this is a real difference";
+    ? "so the difference is not significant"
+    : "so the difference is significant";
   return [
     "",
     `${fault}, ${variant}: ${formatCountWithNoun(runs.length, "run")}${excluded}`,
@@ -182,9 +182,9 @@ function buildMeasurementTable(
         percent(cumulativeProbability(limit)),
       ]),
       ["mean time", seconds(average(ticks)), meanTicks === null ? "-" : seconds(meanTicks)],
-      ["the longest", seconds(ticks.at(-1) ?? 0), describeLongestRun(odds, ticks)],
+      ["longest time", seconds(ticks.at(-1) ?? 0), describeLongestRun(odds, ticks)],
       [
-        "campaigns, mean",
+        "election rounds, mean",
         expected(average(runs.map((run) => run.campaigns))),
         expected(expectedCampaigns),
       ],

@@ -70,7 +70,7 @@ export function createAnalysisJob(
   const models = resolveJobModels(analysis, variant, model);
   if (analysis === "odds" && limits.maxSeconds !== undefined) {
     throw new UsageError(
-      'maxSeconds has no effect on odds, which are limited by maxStates only: give these cells their own limits in "overrides".',
+      'maxSeconds has no effect on the odds analysis, which supports only maxStates; set separate limits for these cells in "overrides".',
     );
   }
   const oddsFlags = [...Object.keys(oddsOptionSchemas), "maxStates"];

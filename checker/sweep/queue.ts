@@ -195,7 +195,7 @@ async function loadBullMq(url: string): Promise<typeof BullMQ> {
   const bullMq = await import("bullmq").catch(() => null);
   if (bullMq === null) {
     throw new UsageError(
-      "a queue needs BullMQ, which is not installed: npm install bullmq ioredis",
+      "--queue requires BullMQ, which is not installed: npm install bullmq ioredis",
     );
   }
   const { protocol, host } = URL.canParse(url) ? new URL(url) : { protocol: "", host: "" };

@@ -51,13 +51,13 @@ function describeGuard(
   context: LogMatchContext,
 ): string {
   const { mismatchedEvent, to } = rejected;
-  if (mismatchedEvent === null) return "it prints nothing";
+  if (mismatchedEvent === null) return "the member logs nothing";
   const idOf = (node: number): string => context.members[node - 1]?.id ?? "0";
   const printed =
     formatRaftEvent(mismatchedEvent, context.rules.wording, idOf)?.text ?? mismatchedEvent.kind;
   const rule = findBlockingRule(rejected, lines, context);
   const explanation = rule ?? describeFieldDifferences(mismatchedEvent, lines[to], idOf);
-  return `${explanation === null ? "" : `${explanation}; `}it prints "${printed}" instead`;
+  return `${explanation === null ? "" : `${explanation}; `}the member logs "${printed}" instead`;
 }
 
 /**
@@ -88,7 +88,7 @@ function findBlockingRule(
       if (value === current) continue;
       const { events } = stepNode(node, input, { ...rules, [rule]: value });
       if (matchEventsToLines(events, lines, from, members).agreementEnd <= to) continue;
-      return `${rule} is ${JSON.stringify(current)}, and only ${JSON.stringify(value)} would print the line`;
+      return `the line requires the rule ${rule} to be ${JSON.stringify(value)}, but it is ${JSON.stringify(current)}`;
     }
   }
   return null;
@@ -114,13 +114,13 @@ function describeInput(members: readonly MemberSeenInLogs[], input: MemberStepIn
   const nameOf = (node: number): string => members[node - 1]?.name ?? "none";
   switch (input.kind) {
     case "tick":
-      return input.fires ? "its election timer expires" : "it applies a membership change";
+      return input.fires ? "the election timer expires" : "a membership change is applied";
     case "deliver": {
       const { type, from, term } = input.message;
-      return `${type} of term ${term} from ${nameOf(from)} arrives`;
+      return `${type} with term ${term} from ${nameOf(from)} arrives`;
     }
     case "restart":
-      return "it restarts";
+      return "the member restarts";
   }
 }
 

@@ -45,7 +45,7 @@ export function formatValidationReport(validation: LogValidationReport): string 
     output.push(
       refutedBy === "otherLog"
         ? `The log of ${member} conforms on its own, but another member's log contradicts it.`
-        : `No sequence of messages makes ${member} print this line.`,
+        : `No sequence of messages causes ${member} to log this line.`,
     );
   }
   if (verdict !== "conforming") {
@@ -104,7 +104,7 @@ export function formatEpisodeReproduction(
     if (trace.kind === "counterexample") add("Violates", trace.property);
   } else {
     add("Result", `not reproduced: the search ${stopReasons[stopReason]} (${states})`);
-    add("Prefix", `the longest execution found prints ${matched}`);
+    add("Prefix", `the longest execution found matches ${matched}`);
   }
   if (blockingLine !== null) {
     const { member, file, line, text } = blockingLine;
@@ -114,7 +114,7 @@ export function formatEpisodeReproduction(
   add("Assumed", describeAssumptions(trace));
   if (match.membersWithoutLog.length > 0) {
     const names = match.membersWithoutLog.join(", ");
-    add("No log", `${names}: their steps, including any election rounds, are inferred`);
+    add("No log", `${names} (steps and election rounds are inferred)`);
   }
   add(
     "Timers",

@@ -69,7 +69,7 @@ export function reproduceEpisode(
   const electionRounds = path.filter(({ events }) =>
     events.some(({ kind }) => kind === "becameCandidate"),
   ).length;
-  const summary = `it prints ${best.matchedLines} of the ${lines.length} election lines in the logs`;
+  const summary = `the execution matches ${best.matchedLines} of the ${lines.length} election lines in the logs`;
   const trace =
     stopReason === null && electionRounds > 1
       ? recordRoundsCounterexample(setup, actions, electionRounds)

@@ -113,10 +113,10 @@ function inferTerm(
   const isFirst = knowledge === "sinceLogStart" && node.term === 0;
   if (termBelow !== undefined) {
     if (isFirst) return termBelow - 1;
-    return node.term < termBelow ? node.term : `it is already at term ${node.term}`;
+    return node.term < termBelow ? node.term : `the member is already at term ${node.term}`;
   }
   if (term === undefined || term === node.term) return node.term;
-  return term > node.term ? term : `it is at term ${node.term}, and terms never decrease`;
+  return term > node.term ? term : `the member is at term ${node.term}, and terms never decrease`;
 }
 
 /** Raises the member's term. This counts as a missing line, except at the start of the log. */
@@ -160,10 +160,10 @@ function inferLog(
   const isEarlier =
     end.term < currentEnd.term || (end.term === currentEnd.term && end.index < currentEnd.index);
   if (isEarlier && !isRestart) {
-    return `its log ends at index ${currentEnd.index} of term ${currentEnd.term}, which is after the logged position`;
+    return `the member's log ends at index ${currentEnd.index} (term ${currentEnd.term}), which is after the logged position`;
   }
   if (end.index < node.commit) {
-    return `it has committed up to index ${node.commit}, and its log would end at ${end.index}`;
+    return `the member has committed index ${node.commit}, but its log would end at index ${end.index}`;
   }
   const knownCommit = Math.max(commit ?? 0, node.commit);
   return { log: createLogEndingAt(end, commit ?? end.index), commit: knownCommit as LogIndex };
@@ -193,16 +193,16 @@ function inferLoggedFields(
 ): InferredLoggedFields | string {
   const role = inferRole(node, knowledge, precondition);
   if (role === null)
-    return `it is a ${node.role} in term ${node.term}, not a ${precondition.roles?.[0] ?? ""}`;
+    return `the member is a ${node.role} in term ${node.term}, not a ${precondition.roles?.[0] ?? ""}`;
   const vote =
     role === "candidate" || role === "leader" ? node.id : (precondition.vote ?? node.vote);
   if (node.vote !== noNode && vote !== node.vote)
-    return `it has already voted in term ${node.term}`;
+    return `the member has already voted in term ${node.term}`;
   // Before etcd 3.3, a member may mistake the sender of any message with a higher term for the
   // leader, so its `lead` field can change within a term.
   const isLeaderCertain = knowledge === "complete" && rules.higherTermLead === "leadersOnly";
   const lead = inferLeader({ ...node, role, vote }, isLeaderCertain, precondition);
-  if (lead === null) return `it follows another leader in term ${node.term}`;
+  if (lead === null) return `the member follows another leader in term ${node.term}`;
   const votes = inferVotes({ ...node, role }, precondition, rules);
   const changed =
     role !== node.role || vote !== node.vote || lead !== node.lead || votes !== node.votes;

@@ -137,13 +137,13 @@ export const searchOptionDescriptions = {
   loss: "number of messages that may be lost",
   dup: "number of messages that may be delivered twice",
   skew: "maximum clock difference between running members, in ticks, or async",
-  capacity: "number of messages that one channel holds",
-  maxCampaigns: "maximum number of campaigns per execution",
-  timeouts: "when a random timeout is drawn: lazy (once it matters) or eager (at every reset)",
+  capacity: "maximum number of messages in flight on each link",
+  maxCampaigns: "maximum number of campaigns (election rounds) per execution",
+  timeouts: "when a random timeout is drawn: lazy (when first needed) or eager (at every reset)",
   termNormalization: "merge states that differ only in the numbering of terms and log indexes",
-  por: "partial-order reduction: take independent deliveries in one order only",
+  por: "partial-order reduction: explore only one order of independent deliveries",
   symmetry: "merge states that differ only by a permutation of members",
-  abstraction: "merge states that the checked properties cannot tell apart",
+  abstraction: "merge states that are equivalent for the checked properties",
 };
 
 /** Help texts for the budgets that every scenario has. */
@@ -161,7 +161,7 @@ export const faultBudgetDescriptions = {
 export const readBudgetDescriptions = {
   reads: "client reads",
   readRetries: "retries of a ReadIndex request",
-  expiries: "with --network async: election timer expiries, since ticks are not counted",
+  expiries: "with --network async: election timeouts",
   heartbeats: "with --expiries: periodic heartbeats; default: 0",
 };
 

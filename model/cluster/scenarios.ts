@@ -120,7 +120,7 @@ export const builtInScenarios: readonly Scenario[] = [
     name: "rejoin",
     start: "rejoin",
     description:
-      "The incident after the reboot: mn-1 is back, with a stale log and one term ahead.",
+      "mn-1 has just rebooted and rejoins with a stale log and a higher term, as in the etcd 3.1.4 incident.",
     budgets: zeroFaultBudgets,
     targets: everyMember,
   },
@@ -138,7 +138,7 @@ export const builtInScenarios: readonly Scenario[] = [
     name: "partition",
     start: "partition",
     description:
-      "The incident from its beginning: mn-1 may be partitioned, campaign alone, crash, restart and rejoin.",
+      "A healthy cluster in which mn-1 may be partitioned, campaign, crash, restart and rejoin.",
     budgets: {
       ...zeroFaultBudgets,
       crashes: 1,

@@ -36,12 +36,12 @@ export const requiredRuleDefinitions = {
     false,
   ),
   higherTermLead: rule(
-    "Which sender of a higher term is assumed to be the leader: any that does not request a vote, or only a real leader.",
+    "Which higher-term messages identify their sender as the leader: all except vote requests, or only appends, heartbeats and snapshots.",
     "sender",
     "leadersOnly",
   ),
   answersOldLeader: rule(
-    "The options under which a member reports its higher term to a stale leader.",
+    "Which options make a member respond to a stale leader with its higher term.",
     "checkQuorum",
     "checkQuorumOrPreVote",
     "always",
@@ -63,12 +63,12 @@ export const requiredRuleDefinitions = {
     "neither",
   ),
   voteNeeds: rule(
-    "Whether voting in the current term requires no earlier vote, or also no known leader.",
+    "Whether a member that has not voted in the current term may vote even if it knows a leader.",
     "noVote",
     "noVoteAndNoLead",
   ),
   tally: rule(
-    "Whether exactly a quorum of grants or rejections decides a campaign, or it is won with at least a quorum and lost once that is impossible.",
+    "When a campaign is decided: when the grants or rejections equal a quorum, or as soon as a quorum of grants is reached or becomes impossible.",
     "exactly",
     "atLeast",
   ),
@@ -118,7 +118,7 @@ export const ruleDefinitionsAfterEtcd34 = {
     "afterRequests",
   ),
   commitUpdate: rule(
-    "Which peer gets another append after a response that commits nothing: a paused one or, from 3.6 on, one whose commit index can advance.",
+    "When a leader sends another append after a response that commits nothing: if the peer was paused or, from 3.6 on, if the peer's commit index can advance.",
     "toPaused",
     "ifCommitAdvances",
   ),
@@ -133,7 +133,7 @@ export const ruleDefinitionsAfterEtcd34 = {
     "replicates",
   ),
   snapshotEnds: rule(
-    "When appends resume after a snapshot: once the peer has it or, from 3.6 on, once the peer's log reaches the leader's compaction point.",
+    "When appends resume after a snapshot: once the peer has installed the snapshot or, from 3.6 on, once the peer's log reaches the leader's compaction point.",
     "onceHeld",
     "onceLogConnects",
   ),
@@ -210,13 +210,13 @@ export const nonEtcdRuleDefinitions = {
     "campaigns",
   ),
   lease: rule(
-    "When a member that knows a leader refuses vote requests: only with CheckQuorum, always, or until its own timer expires.",
+    "When a member that knows a leader rejects vote requests: only with CheckQuorum, always, or until its own timer expires.",
     "withCheckQuorum",
     "always",
     "untilTimeout",
   ),
   refusedVote: rule(
-    "Whether a vote request that has a lower term or arrives during a lease is ignored, or rejected as an RPC whose late result is discarded.",
+    "How a member handles a vote request that has a lower term or arrives during a lease. etcd ignores it. hashicorp/raft sends a rejection, and its candidates discard late responses.",
     "silent",
     "answered",
   ),
@@ -226,7 +226,7 @@ export const nonEtcdRuleDefinitions = {
     "granted",
   ),
   deposedTerm: rule(
-    "Whether a leader that receives a response of a higher term adopts that term, or steps down in its own.",
+    "Whether a leader that receives a response of a higher term adopts that term when it steps down, or keeps its current term.",
     "higher",
     "own",
   ),

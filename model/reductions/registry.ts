@@ -32,7 +32,7 @@ interface ReductionDefinition {
 
 const definitions = {
   "lazy timeouts": {
-    description: "Draws a random timeout only when its value matters.",
+    description: "Draws a random timeout only when its value is first needed.",
     option: "timeouts",
     isEnabled: ({ reductions, network }) =>
       reductions.timeouts === "lazy" && network.timers !== "free",
@@ -52,7 +52,7 @@ const definitions = {
       computeSymmetryClasses(rules.members.length, scenario).length > 0,
   },
   "partial order": {
-    description: "Explores independent deliveries in one order only.",
+    description: "Explores only one order of independent deliveries.",
     option: "por",
     argument: "partialOrder",
     isEnabled: ({ reductions }) => reductions.por,

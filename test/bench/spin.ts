@@ -36,7 +36,7 @@ const oneLeaderPerTerm: InvariantProperty<
   unknown
 > = {
   name: "ElectionSafety",
-  description: "At most one node leads in any one term.",
+  description: "At most one leader is elected in a given term.",
   source: "Raft §5.2, Figure 3",
   checkState: ({ localStates }) => {
     const terms = localStates.flatMap(({ role, term }) => (role === "leader" ? [term] : []));

@@ -22,7 +22,7 @@ slowTest("reports unknown for upper bounds on hashicorp/raft", async () => {
   for (const property of ["StepDowns:9", "TimeToStableLeader:99"]) {
     const { verdict, notes } = await checkRejoin("hashicorp-raft-1.3", 1, property);
     assert.equal(verdict, "unknown");
-    assert.match(notes?.join() ?? "", /no upper bound/);
+    assert.match(notes?.join() ?? "", /cannot verify properties or upper bounds/);
   }
 });
 

@@ -38,7 +38,7 @@ test("describes a lost message", () => {
   const path = walkToyMachine(12, (count, i) => (i === 7 ? count - 1 : 0));
   assert.match(
     formatTraceAsMarkdown(recordToyWalk(path)),
-    /mn-0's MsgVote of term 152 to sn-2 is lost/,
+    /mn-0's MsgVote with term 152 to sn-2 is lost/,
   );
 });
 

@@ -142,7 +142,7 @@ test("reports how a disabled action differs from the closest enabled one", () =>
   const old = editPath(original, [...action, "message", "term"], () => 150);
   assert.equal(
     findReplayError(JSON.stringify(old)),
-    `steps[${position}].action: mn-1 has no such MsgVote to deliver as recorded; ` +
+    `steps[${position}].action: mn-1 cannot deliver this MsgVote as recorded; ` +
       "the closest enabled action differs in message.term: recorded 150, enabled 152; " +
       "bounds that disable steps here: delay.",
   );

@@ -302,7 +302,7 @@ function describeServerEvent(event: ServerLogEvent, nameOf: NameOf): string | nu
     case "diskSlow":
       return `waits ${event.durationMs === null ? "too long" : formatDuration(event.durationMs)} for its disk to sync`;
     case "heartbeatLate":
-      return "sends its heartbeats too late";
+      return "fails to send heartbeats on time";
     case "stopping":
       return "begins to shut down";
     case "panic":

@@ -39,7 +39,7 @@ export function deriveClientReadEvent(
   const { type, from, context } = action.message;
   const request = requests.has(context)
     ? `request ${requests.get(context) ?? ""}`
-    : "its pending reads";
+    : "the pending read requests";
   const sender = nameOf(from);
   switch (type) {
     case "MsgReadIndex":

@@ -179,7 +179,7 @@ const describeOutcomes = (outcomes: readonly TimelineEvent[]): string =>
       if (event.kind === "elected") return ` and becomes leader${describeVoters(event.voters)}`;
       const and = i === outcomes.length - 1 ? " and" : ",";
       return event.kind === "campaign"
-        ? `, wins them${and} starts an election at term ${event.term}`
+        ? `, wins the pre-vote${and} starts an election at term ${event.term}`
         : "";
     })
     .join("");
@@ -266,7 +266,7 @@ function describeMembership({
 
 const campaignPhrases = {
   timeout: "starts a new",
-  wonPreVotes: "wins its pre-votes and starts an",
+  wonPreVotes: "wins the pre-vote and starts an",
   transfer: "receives MsgTimeoutNow and starts an",
 } as const;
 
@@ -293,7 +293,7 @@ function describeStepDownCause({
   term,
   newTerm,
 }: Extract<TimelineEvent, { readonly kind: "deposed" }>): string {
-  if (by !== null) return `, because of ${by.from}'s ${by.type} of term ${newTerm}`;
+  if (by !== null) return `, because of ${by.from}'s ${by.type} with term ${newTerm}`;
   return newTerm === term ? "" : `: the term is now ${newTerm}`;
 }
 
@@ -331,7 +331,7 @@ export function describeTraceAction(
     return `${member} ${verb} (election timer: ${state.electionElapsed ?? 0})`;
   }
   const { type, from, term } = action.message;
-  const message = `${nameOf(from)}'s ${type}${term === 0 ? "" : ` of term ${term}`}`;
+  const message = `${nameOf(from)}'s ${type}${term === 0 ? "" : ` with term ${term}`}`;
   if (action.kind === "lose") return `${message} to ${member} is lost`;
   const duplicateClause = action.kind === "duplicate" ? ", and a duplicate stays in flight" : "";
   if (!isFromStaleLeader(action.message, state))

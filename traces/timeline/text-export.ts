@@ -138,7 +138,7 @@ function describeCycle({ loop, steps, initial }: ExecutionTimeline): string | nu
     ([name, { term = 0 }]) => term - (startStates.get(name)?.term ?? 0),
   );
   const [shift = 0, ...others] = new Set(shifts);
-  const growth = others.length > 0 ? "terms are higher" : `every term is ${shift} higher`;
+  const growth = others.length > 0 ? "terms are higher" : `every term is higher by ${shift}`;
   const terms = shift === 0 && others.length === 0 ? "" : `, in which ${growth}`;
   return `Each iteration of ${loop.length} steps returns the cluster to an equivalent state${terms}.`;
 }

@@ -210,8 +210,8 @@ function describeDisabledAction(
   const message = messageOf(action);
   const error =
     message !== null && !ofSameKind.some((candidate) => isJsonEqual(messageOf(candidate), message))
-      ? `${member} has no such ${message.type} to ${action.kind}`
-      : `${member} cannot ${action.kind} here`;
+      ? `${member} cannot ${action.kind} this ${message.type}`
+      : `${member} cannot ${action.kind} in this state`;
   const closest = describeClosestAction(action, ofSameKind);
   const bounds = [...new Set(limitingBounds)].join(", ");
   const boundsNote = bounds === "" ? "" : `; bounds that disable steps here: ${bounds}`;

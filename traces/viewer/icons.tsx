@@ -128,12 +128,12 @@ export function TermBadge({
 }
 
 const legendEntries: readonly (readonly [meaning: string, shape: ComponentChildren])[] = [
-  ["follower, coloured and numbered by term", <rect class="band" x="9" width="14" height="18" />],
+  ["follower, colored and numbered by term", <rect class="band" x="9" width="14" height="18" />],
   ["leader", <rect class="band leader" x="9" width="14" height="18" />],
   ["candidate", <rect fill="url(#stripes)" x="9" width="14" height="18" />],
   ["lease active: vote requests are ignored", <path class="lead lease" d="M16 0V18" />],
   ["follows a member that was not elected", <path class="lead false" d="M16 0V18" />],
-  ["message, coloured by term", <path class="arrow" d="M1 9H30M24 4L30 9L24 14" />],
+  ["message, colored by term", <path class="arrow" d="M1 9H30M24 4L30 9L24 14" />],
   ["ignored message", <path class="arrow ignored" d="M1 9H30M24 4L30 9L24 14" />],
   ["send time inferred, not logged", <circle class="inferred" cx="16" cy="9" r="3.5" />],
   ["lost message", <path class="arrow lost" d="M1 9H20M15 4L25 14M25 4L15 14" />],

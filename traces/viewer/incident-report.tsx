@@ -250,7 +250,7 @@ function TimelineComparison({ report }: { readonly report: IncidentReport }) {
           <li>
             <i class="swatch" /> no stable leader
           </li>
-          <li>Numbers and colours indicate terms.</li>
+          <li>Numbers and colors indicate terms.</li>
         </ul>
         <p>
           {

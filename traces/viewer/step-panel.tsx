@@ -121,7 +121,7 @@ function MessageList({
           return (
             <li key={i}>
               {escapeInvisibleCharacters(
-                `${from} → ${to}: ${type}${term === 0 ? "" : ` of term ${term}`}${reject ? " (rejection)" : ""}, `,
+                `${from} → ${to}: ${type}${term === 0 ? "" : ` with term ${term}`}${reject ? " (rejection)" : ""}, `,
               )}
               <SendTime {...arrow} />
               {`, ${outcomeLabels[outcome]} `}

@@ -320,7 +320,7 @@ function assertTotalProbability(result: LastElectionDistribution): LastElectionD
   const total =
     sum(result.distribution) + result.neverStableProbability + result.truncatedProbability;
   if (Math.abs(total - 1) <= probabilityTolerance) return result;
-  throw new Error(`the probabilities of the last election add up to ${total}, not to 1`);
+  throw new Error(`expected the distribution to sum to 1, got ${total}`);
 }
 
 /** Flags the states from which a target state is reachable, including the targets themselves. */

@@ -175,7 +175,7 @@ function deliverAll(cluster: ClusterTransitionSystem, branch: Branch): readonly 
     );
   }
   throw new EndlessDeliveryError(
-    `${cluster.name}: the members exchange messages without end after a tick, so time cannot advance and no recovery time can be computed.`,
+    `${cluster.name}: the members exchange messages indefinitely after a tick, so time cannot advance and no recovery time can be computed.`,
   );
 }
 

@@ -33,7 +33,7 @@ export function findUnsupportedLibraryChange(library: GoFiles, packaged: GoFiles
     const problem = text === original ? null : findNondeterminism(text, original);
     if (problem === null) continue;
     return (
-      `${path}: ${problem}. A search explores no source of randomness or time other than ${supportedDraw}; ` +
+      `${path}: ${problem}. The only supported source of nondeterminism is ${supportedDraw}; ` +
       "for other distributions, write a variant module that combines input.draws"
     );
   }

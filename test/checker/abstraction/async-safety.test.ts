@@ -72,7 +72,7 @@ test("reports unknown and also runs the exact search if the rules break an assum
   );
   assert.match(
     checks[0]?.notes?.[0] ?? "",
-    /break the assumption that a member that enters a term/,
+    /violate the assumption that a member that enters a term/,
   );
   assert.deepEqual(
     results.map(({ method }) => method),
@@ -80,7 +80,10 @@ test("reports unknown and also runs the exact search if the rules break an assum
   );
   assert.deepEqual(
     results.slice(0, safetyProperties.length).map(({ verdict, reason }) => [verdict, reason]),
-    safetyProperties.map(() => ["unknown", "an assumption of the search is broken"]),
+    safetyProperties.map(() => [
+      "unknown",
+      "the variant violates an assumption of the abstraction",
+    ]),
   );
 });
 

@@ -73,7 +73,7 @@ test("reports a variant's known bugs, and exits with 1 only if one of them has a
   };
   assert.match(
     await runBugs("etcd-8129-lease-lockout", "etcd-3.6"),
-    /^0 [^]*etcd-3.6 fails in 1 of 1 known bugs:[^]* {2}Fix: None/,
+    /^0 [^]*etcd-3.6 is affected by 1 of 1 known bugs:[^]* {2}Fix: None/,
   );
   assert.match(
     await runBugs("canonical-142-prevote-refused", "etcd-3.6"),
@@ -81,6 +81,6 @@ test("reports a variant's known bugs, and exits with 1 only if one of them has a
   );
   assert.match(
     await runBugs("etcd-10355-stale-leader-lease", "etcd-3.1.4+prevote"),
-    /^1 [^]*fails in 1 of 1/,
+    /^1 [^]*is affected by 1 of 1/,
   );
 });

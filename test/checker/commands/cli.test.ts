@@ -29,7 +29,7 @@ test("an invalid argument prints one error and exits with 2", async () => {
     ],
     [["check", "etcd-3.4", "--members", "4"], /--members 4: rejoin has 3 or 5 members/],
     [["check", "etcd-3.4", "--expect", "ElectionSafety=maybe"], /expected NAME=VERDICT/],
-    [["list", "colors"], /no topic "colors"/],
+    [["list", "colors"], /unknown topic "colors"/],
     [["replay", "nowhere.json"], /nowhere\.json: cannot be read/],
     [
       ["check", "etcd-3.4", "--delay", "soon"],
@@ -190,7 +190,7 @@ test("a violation exits with 1 and saves a trace that replays only if it is unmo
   assert.deepEqual([exported.code, exported.out], [2, ""]);
   assert.match(
     exported.err,
-    /: its reason differs from the model's: there have been 4 campaigns\.\n$/,
+    /: the recorded reason differs from the model's: 4 election rounds were started\.\n$/,
   );
 });
 
@@ -327,5 +327,5 @@ test("compare skips a more permissive network if the search on a stricter networ
   assert.equal(code, 3);
   assert.match(out, /stop reason: states\)/);
   assert.match(out, /stop reason: states on a stricter\s+network/);
-  assert.match(out, /Safety is not decided in 2 of 2 rows/);
+  assert.match(out, /Safety is unknown in 2 of 2 rows/);
 });

@@ -131,7 +131,7 @@ test("rejects a malformed link and shows an example", async () => {
     checkLink("mn-0"),
     /"mn-0" is not a link; expected a form such as mn-0--mn-1/,
   );
-  await assert.rejects(checkLink("mn-0--mn-7"), /no member "mn-7" is in this cluster/);
+  await assert.rejects(checkLink("mn-0--mn-7"), /unknown member "mn-7"/);
   await assert.rejects(checkLink("mn-0--1"), /links a member with itself/);
 });
 
@@ -268,5 +268,5 @@ test("Ctrl-C prints the link patterns that were completed and exits with 3", asy
   await setImmediate();
   process.listeners("SIGINT").at(-1)?.("SIGINT");
   assert.equal(await running, 3);
-  assert.match(output.join("\n"), /^none +undis[^]*interrupted after 1 of 6 searches/m);
+  assert.match(output.join("\n"), /^none +no disruption[^]*interrupted after 1 of 6 searches/m);
 });

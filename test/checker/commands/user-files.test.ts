@@ -151,7 +151,7 @@ test("replay verifies the violation of a user property only if that property is 
   assert.deepEqual(other, {
     ok: false,
     step: -1,
-    error: "every step replays, but none violates TermsBelow153.",
+    error: "all steps are valid, but none violates TermsBelow153.",
   });
 });
 
@@ -205,8 +205,8 @@ test("imports TypeScript and JavaScript property modules, and rejects invalid on
       "module.exports = { property: { name: 'C', description: 's', checkState: () => null } };",
       "C",
     ],
-    ["e.ts", "export const propertty = 1;", /e\.ts: exports no property\. Export one/],
-    ["f.ts", "export const property = (;", /f\.ts: cannot be imported \(.*Fix the file/],
+    ["e.ts", "export const propertty = 1;", /e\.ts: no property is exported; expected: export/],
+    ["f.ts", "export const property = (;", /f\.ts: cannot be imported \(.+\)\./],
     ["g.ts", "throw new Error('load failed');", /g\.ts: cannot be imported \(Error: load failed\)/],
     ["h.ts", "export const property = () => null;", /h\.ts: expected an object with name/],
     [
@@ -257,10 +257,7 @@ test("imports TypeScript and JavaScript property modules, and rejects invalid on
         name,
       );
   }
-  await assert.rejects(
-    importUserProperties(join(base, "none.ts")),
-    /none\.ts: there is no such file/,
-  );
+  await assert.rejects(importUserProperties(join(base, "none.ts")), /none\.ts: no such file/);
 });
 
 const rejoinCopy: ScenarioFile = {
@@ -315,10 +312,10 @@ test("rejects an impossible scenario and names the member", async () => {
     [{ extends: "rejoins" }, /unknown scenario "rejoins"\. Did you mean rejoin\?/],
     [{ name: "rejoin" }, /"rejoin" is a built-in scenario/],
     [{ term: 7 }, /each member in "cluster" has its own/],
-    [{ targets: ["mn-9"] }, /targets\[0\]: no member "mn-9"/],
+    [{ targets: ["mn-9"] }, /targets\[0\]: unknown member "mn-9"/],
     [{ budgets: { crash: 1 } }, /unknown field "crash"; did you mean "crashes"/],
     [{ cluster: [first, second, second] }, /expected each of mn-0, mn-1, sn-2 once/],
-    [withThird({ name: "mn-7" }), /cluster\[2\]\.name: no member "mn-7"/],
+    [withThird({ name: "mn-7" }), /cluster\[2\]\.name: unknown member "mn-7"/],
     [
       withThird({ commit: 2602518 }),
       /\(mn-1\)\.commit: expected at most \d+ \(the last log index\), got 2602518/,

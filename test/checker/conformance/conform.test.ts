@@ -232,7 +232,7 @@ const invalidInputs: readonly (readonly [string, string, string | Buffer, RegExp
   ["a truncated archive", "a.jsonl.gz", gzipSync(sample).subarray(0, 900), /\.gz:\d+: cannot be/],
   ["a .gz file that is not compressed", "a.jsonl.gz", sample, /a\.jsonl\.gz:1: cannot be read/],
   ["a file without a header", "a.jsonl", "\n", /a\.jsonl: no trace header found/],
-  ["an action before a header", "a.jsonl", withoutHeader, /a\.jsonl:1: an action before any/],
+  ["an action before a header", "a.jsonl", withoutHeader, /a\.jsonl:1: expected a trace header/],
   [
     "an unsupported version",
     "a.jsonl",

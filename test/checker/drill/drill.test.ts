@@ -182,7 +182,7 @@ test("rejects any campaign when the model predicts none", () => {
     ...settings,
     preVote: true,
   });
-  assert.deepEqual(result, ["campaigns: at most 0", "stable within 0 ticks"]);
+  assert.deepEqual(result, ["election rounds: at most 0", "stable within 0 ticks"]);
 });
 
 test("excludes a run if the isolated member campaigned twice or the host was overloaded", () => {
@@ -328,9 +328,7 @@ test("prints a row per setting and lists the failed checks", () => {
     row,
     "| rejoin | etcd-3.4 | 1 of 2 | 2 of 2 (always) | 2.0 (2.0) | 1.0 (at most 1) | 0.9 (0.9) |",
   );
-  assert.deepEqual(listFailedDrillChecks(drill), [
-    "rejoin, etcd-3.4: does not hold: example check",
-  ]);
+  assert.deepEqual(listFailedDrillChecks(drill), ["rejoin, etcd-3.4: check failed: example check"]);
 });
 
 test("prints the distribution of recovery times and the smallest detectable difference", () => {
@@ -340,10 +338,10 @@ test("prints the distribution of recovery times and the smallest detectable diff
     formatDrillReport({ ...drill, rows: [{ ...row, runs, checks: [] }] });
   const agreement = textOf(runsOf({ 8: 104, 10: 96 }));
   assert.match(agreement, /within 0\.8 s +52 % +50 %/);
-  assert.match(agreement, /^Servers and model agree, as far as 200 runs can show\.\n/);
-  assert.match(agreement, /so a smaller difference would not show/);
-  assert.match(textOf(runsOf({ 8: 20, 10: 180 })), /so this is a real difference/);
-  assert.match(textOf([run]), /^Servers and model agree, as far as 1 run can show\.\n/);
+  assert.match(agreement, /^The servers agree with the model in 200 runs\.\n/);
+  assert.match(agreement, /so the difference is not significant/);
+  assert.match(textOf(runsOf({ 8: 20, 10: 180 })), /so the difference is significant/);
+  assert.match(textOf([run]), /^The servers agree with the model in 1 run\.\n/);
   const other = textOf([{ ...run, soloCampaigns: 2 }]);
   assert.match(
     other,
@@ -357,7 +355,7 @@ test("rejects invalid timing before starting a server", () => {
   validateDrillTiming(100, 500);
   assert.throws(() => validateDrillTiming(100, 400), /at least 5 times/);
   assert.throws(() => validateDrillTiming(3000, 60_000), /at most 50000/);
-  assert.throws(() => validateDrillTiming(10, 500), /more than 20 heartbeats/);
+  assert.throws(() => validateDrillTiming(10, 500), /at most 20 heartbeat intervals/);
 });
 
 /** Creates a fake executable with the given version output. */
@@ -382,11 +380,11 @@ test("rejects an executable that is missing, not etcd, or too old", (context) =>
       },
     );
   };
-  assertRejected("/no/such/etcd", /no etcd: cannot run .*not found.*--etcd PATH/);
+  assertRejected("/no/such/etcd", /cannot run etcd: .*not found.*with --etcd/);
   assertRejected(createFakeEtcd(context, "hello"), /not an etcd executable/);
   assertRejected(
     createFakeEtcd(context, "etcd Version: 2.3.8"),
-    /version 2\.3\.8; .* 3\.1 or newer/,
+    /version 2\.3\.8; .* 3\.1 or later/,
   );
   const path = createFakeEtcd(context, "etcd Version: 3.5.16");
   assert.deepEqual(inspectEtcdBinary(relative(".", path)), { path, version: "3.5.16" });

@@ -261,7 +261,7 @@ for (const [name, body] of Object.entries(valueDependencies)) {
       `${smallScenario} --property NoPanic --max-states 30`,
     );
     assert.equal(result("NoPanic").reductions.termNormalization, false);
-    assert.match(result("NoPanic").notes![0]!, /term normalization is off/);
+    assert.match(result("NoPanic").notes![0]!, /term normalization is disabled/);
   });
 }
 
@@ -326,7 +326,7 @@ test("replay requires the module that recorded a trace, and never loads it impli
     "replay",
     writeFile(JSON.stringify(forged), "forged.json"),
   );
-  assert.match(err, /not loaded; name it with --variant/);
+  assert.match(err, /not loaded; pass it with --variant/);
   assert.deepEqual([code, detector.wasLoaded()], [2, false]);
 });
 
@@ -427,7 +427,10 @@ test("does not compute a recovery time for a module that exchanges messages fore
       const reply = { ...input.message, from: input.message.to, to: input.message.from };
       return { node, events: [], sent: [reply, reply] };
     }`);
-  assert.throws(() => odds({ variant }), { name: "UsageError", message: /without end/ });
+  assert.throws(() => odds({ variant }), {
+    name: "UsageError",
+    message: /exchange messages indefinitely/,
+  });
   const row = await computeComparisonRow(
     buildModelSetup(variant),
     createSilentSearchContext({ ...noSearchLimits, maxStates: 10 }),

@@ -367,7 +367,7 @@ test("throws if the probabilities do not add up to 1", () => {
     transitions: [[buildTransition(1, 0.75, true)], []],
     isGoal: [false, true],
   };
-  assert.throws(() => computeLastElectionDistribution(chain), /add up to 0.75, not to 1/);
+  assert.throws(() => computeLastElectionDistribution(chain), /sum to 1, got 0.75/);
 });
 
 test("flags exactly the states from which a target is reachable", () => {

@@ -104,7 +104,7 @@ test("a bound in a property name is an integer of up to six digits", () => {
 
 test("a bounded counter is violated once it exceeds the bound", () => {
   for (const [name, counter, singular, plural] of [
-    ["ElectionRounds:0", "campaigns", /1 [a-z ]+[^s]$/, /2 [a-z ]+s$/],
+    ["ElectionRounds:0", "campaigns", /^1 election round was/, /^2 election rounds were/],
     ["StepDowns:0", "stepDowns", /1 time$/, /2 times$/],
   ] as const) {
     const property = findInvariant(name)!;
@@ -215,7 +215,7 @@ test("a violated transition invariant reports the old and new values", () => {
       observeMember(buildMember({ ...leader, ...after })),
     ) ?? "holds";
   for (const property of [leaderAppendOnly, committedEntriesSurvive]) {
-    assert.match(check(property, withLog("44455")), /member 1.*index 6.*index 5/);
+    assert.match(check(property, withLog("44455")), /member 1.*last index decreased from 6 to 5/);
     assert.match(check(property, withLog("445555")), /index 3.*term 4.*term 5/);
     assert.equal(check(property, withLog("4445|55")), "holds");
   }

@@ -83,7 +83,7 @@ test("ElectionSafety is violated only by two leaders in the same term", () => {
   const property = invariants.electionSafety;
   assert.equal(
     checkMembers(property, { ...asLeader, term: 3 }, {}, { ...asLeader, term: 3 }),
-    "member 1 and member 3 both lead in term 3",
+    "member 1 and member 3 are both leaders in term 3",
   );
   assert.equal(checkMembers(property, { ...asLeader, term: 3 }, { ...asLeader, term: 4 }), null);
   assert.equal(
@@ -97,11 +97,11 @@ test("LeaderAppendOnly is violated by a leader whose log shrinks or changes in i
   const before = { ...asLeader, term: 3, log: buildLog([1, 1, 3]) };
   assert.equal(
     checkStep(property, before, { ...before, log: buildLog([1, 1]) }),
-    "member 1 leads term 3, but its log, which held index 3, now ends at index 2",
+    "member 1 is leader in term 3, but its last index decreased from 3 to 2",
   );
   assert.equal(
     checkStep(property, before, { ...before, log: buildLog([1, 2, 3]) }),
-    "member 1 leads term 3, but its entry at index 2 was of term 1 and is now of term 2",
+    "member 1 is leader in term 3, but its entry at index 2 changed from term 1 to term 2",
   );
   assert.equal(checkStep(property, before, { ...before, log: buildLog([1, 1, 3, 3]) }), null);
   assert.equal(checkStep(property, before, before), null);
@@ -112,7 +112,7 @@ test("LogMatching is violated by logs that differ below an entry that they share
   const property = invariants.logMatching;
   assert.equal(
     checkMembers(property, { log: buildLog([1, 1, 3]) }, { log: buildLog([1, 2, 3]) }),
-    "member 1 and member 2 hold the same entry at index 3 (term 3), but at index 2 they hold entries of " +
+    "member 1 and member 2 have the same entry at index 3 (term 3), but at index 2 they have entries with " +
       "terms 1 and 2",
   );
   assert.equal(
@@ -142,13 +142,13 @@ test("LeaderCompleteness is violated by a leader that lacks a previously committ
   const behind = { term: 2, commit: 2, log: buildLog([1, 2, 2]) };
   assert.equal(
     checkMembers(property, { ...asLeader, term: 3, log: buildLog([1]) }, behind),
-    "member 1 leads in term 3, but member 2 of term 2 has commit index 2, " +
+    "member 1 is leader in term 3, but member 2 in term 2 has commit index 2, " +
       "and the leader's log ends at index 1",
   );
   assert.equal(
     checkMembers(property, { ...asLeader, term: 3, log: buildLog([1, 1, 3]) }, behind),
-    "member 1 leads in term 3, but member 2 of term 2 has commit index 2, " +
-      "and at index 2 the leader holds term 1 instead of term 2",
+    "member 1 is leader in term 3, but member 2 in term 2 has commit index 2, " +
+      "and at index 2 the leader has term 1 instead of term 2",
   );
   assert.equal(
     checkMembers(property, { ...asLeader, term: 3, log: buildLog([1, 2, 3]) }, behind),
@@ -157,7 +157,7 @@ test("LeaderCompleteness is violated by a leader that lacks a previously committ
   const sameTerm = { ...behind, term: 3 };
   assert.equal(
     checkMembers(property, { ...asLeader, term: 3, log: buildLog([1]) }, sameTerm),
-    "member 1 leads in term 3, but member 2 of term 3 has commit index 2, " +
+    "member 1 is leader in term 3, but member 2 in term 3 has commit index 2, " +
       "and the leader's log ends at index 1",
   );
   const ahead = { ...behind, term: 4 };
@@ -190,7 +190,7 @@ test("VoteOncePerTerm is violated by a vote that changes or is forgotten within 
   );
   assert.equal(
     checkStep(property, { term: 2, vote: 3 }, { term: 2, vote: 0 }),
-    "member 1 voted for member 3 in term 2 and has forgotten it",
+    "member 1 voted for member 3 in term 2 and has lost that vote",
   );
   assert.equal(checkStep(property, { term: 2, vote: 0 }, { term: 2, vote: 2 }), null);
   assert.equal(checkStep(property, { term: 2, vote: 3 }, { term: 3, vote: 0 }), null);
@@ -215,12 +215,11 @@ test("CommittedEntriesSurvive is violated if a committed entry is removed or cha
   const before = { commit: 2, log: buildLog([1, 1, 1]) };
   assert.equal(
     checkStep(property, before, { commit: 2, log: buildLog([1]) }),
-    "member 1 had committed index 2, but its log, which held index 2, now ends at index 1",
+    "member 1 had committed index 2, but its last index decreased from 2 to 1",
   );
   assert.equal(
     checkStep(property, before, { commit: 2, log: buildLog([1, 2]) }),
-    "member 1 had committed index 2, but its entry at index 2 was of term 1 and is now " +
-      "of term 2",
+    "member 1 had committed index 2, but its entry at index 2 changed from term 1 " + "to term 2",
   );
   assert.equal(checkStep(property, before, { commit: 2, log: buildLog([1, 1, 2]) }), null);
   assert.equal(checkStep(property, before, { commit: 2, log: buildLog([1, 1]) }), null);
@@ -353,7 +352,7 @@ test("a bound on a count is violated as soon as the count exceeds it", () => {
   });
   const rounds = findInvariant("ElectionRounds:3");
   assert.equal(rounds?.checkState?.(buildState(3, 9)), null);
-  assert.equal(rounds?.checkState?.(buildState(4, 0)), "there have been 4 campaigns");
+  assert.equal(rounds?.checkState?.(buildState(4, 0)), "4 election rounds were started");
   const stepDowns = findInvariant("StepDowns:0");
   assert.equal(stepDowns?.checkState?.(buildState(9, 0)), null);
   assert.equal(stepDowns?.checkState?.(buildState(0, 1)), "leaders stepped down 1 time");

@@ -34,7 +34,7 @@ test("reports a possible step-down, not a livelock, if a leader survives the cyc
   );
   const trace = traces["EventuallyStableLeader"];
   assert.equal(trace?.kind, "lasso");
-  assert.match(trace.reason, /can still be forced to step down/);
+  assert.match(trace.reason, /can always be forced to step down/);
   assert.ok(replay(trace).ok);
 });
 

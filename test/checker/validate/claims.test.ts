@@ -84,7 +84,7 @@ test("replay reports the violating step and lists what it did not check", async 
   const trace = readExample("incident");
   const { out } = await replay(context, trace);
   assert.ok(out.includes(`ElectionRounds:8 is violated at step ${trace.violatedAt! + 1}:`), out);
-  assert.match(out, /Not checked: that it matches the original logs/);
+  assert.match(out, /Not checked: whether the trace matches the original logs/);
   assert.match((await replay(context, readExample("prevote"))).out, /Not checked: the verdict/);
 });
 

@@ -44,7 +44,7 @@ test("reports the first impossible line and the responsible rule, and exits 1", 
   assert.equal(code, 1);
   assert.match(out, /^The logs do not conform to etcd-3\.4:/);
   assert.match(out, /First impossible line \(sn-2, .*incident\.txt:\d+\):/);
-  assert.match(out, /higherTermLead is "leadersOnly"/);
+  assert.match(out, /higherTermLead to be "sender", but it is "leadersOnly"/);
   assert.match(out, /They conform to: etcd-3\.1\.4,/);
 });
 
@@ -65,7 +65,7 @@ test("throws UsageError for unreadable logs and invalid options", async (context
       [["nowhere.log"], {}, /nowhere\.log/],
       [[empty], {}, /empty\.log/],
       [[incident], { variant: "etcd-9" }, /unknown variant "etcd-9"/],
-      [[incident], { member: ["mn-0"] }, /--member mn-0: expected NAME=ID with a hexadecimal id/],
+      [[incident], { member: ["mn-0"] }, /--member mn-0: expected NAME=ID with a hexadecimal ID/],
     ];
   for (const [paths, overrides, expected] of cases) {
     await assert.rejects(run(paths, overrides), (error) => {

@@ -46,8 +46,11 @@ test("rejects the line that names the wrong leader when the variant has the high
         "from 60d080439b99d9ca to 8296553e8d2c027d at term 152",
     );
     const [nearest] = result.nearMisses;
-    assert.equal(nearest?.action, "MsgAppResp of term 152 from mn-1 arrives");
-    assert.match(nearest.guard, /^higherTermLead is "leadersOnly", and only "sender" would print/);
+    assert.equal(nearest?.action, "MsgAppResp with term 152 from mn-1 arrives");
+    assert.match(
+      nearest.guard,
+      /^the line requires the rule higherTermLead to be "sender", but it is "leadersOnly"/,
+    );
     assert.match(nearest.guard, /lost leader 60d080439b99d9ca at term 152" instead$/);
   }
 });

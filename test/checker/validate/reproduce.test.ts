@@ -118,7 +118,7 @@ test("reports the longest prefix and the blocking line, and exits 3", async (con
   assert.equal(code, 3);
   assert.match(
     out,
-    /prints 10 of 31 election lines\n +Blocked +mn-0, .*mn-0\.log:80\n.*rejected MsgVote/,
+    /matches 10 of 31 election lines\n +Blocked +mn-0, .*mn-0\.log:80\n.*rejected MsgVote/,
   );
   assert.deepEqual(readdirSync(directory).sort(), [
     "episode-1.prefix.html",

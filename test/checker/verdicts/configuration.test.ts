@@ -111,7 +111,7 @@ test("the other commands also reject options that cannot take effect", async () 
     "links --one-way --broken 1--2": /--one-way has no effect/,
     "compare --property LinearizableReads --jobs 2": /cannot be used with/,
     "compare --property LinearizableReads --loss 1": /--loss has no effect/,
-    "simulate etcd-3.5 --expect NoPanic=holds": /verifies nothing/,
+    "simulate etcd-3.5 --expect NoPanic=holds": /cannot verify a property/,
   };
   for (const [command, expected] of Object.entries(cases)) {
     const { code, err } = await runQuorate(...command.split(" "));
@@ -135,7 +135,7 @@ test("a report lists the fault budgets that no execution used", async () => {
     { variant: "etcd-3.5", scenario, proposals: 1 },
     { properties: ["NoPanic"] },
   );
-  assert.match(checks[0]?.notes?.join() ?? "", /no execution has client writes/);
+  assert.match(checks[0]?.notes?.join() ?? "", /never reached in any execution: client writes/);
 });
 
 test("no property is reported to hold for a library whose model omits executions", async () => {
@@ -158,7 +158,7 @@ test("safety on any network is unknown if the rules break an assumption of that 
     { variant, maxEntries: 1, electionTick: 2 },
     { properties: ["NoPanic"], maxStates: 200 },
   );
-  assert.match(checks[0]?.notes?.join() ?? "", /break the assumption/);
+  assert.match(checks[0]?.notes?.join() ?? "", /violate the assumption/);
   assert.equal(results[0]?.verdict, "unknown");
   assert.equal(computeCheckExitCode(results), 3);
 });

@@ -267,7 +267,7 @@ test("rejects a lasso whose cycle has only heartbeats", () => {
   ]) {
     const found = verifyTrace(forgeLasso(property, "there is no bound"), null);
     assert.ok(
-      !found.ok && found.error.includes(`nothing in its cycle breaks ${property}`),
+      !found.ok && found.error.includes(`the cycle does not violate ${property}`),
       property,
     );
   }

@@ -197,7 +197,7 @@ const unsupportedPatches: readonly (readonly [name: string, message: RegExp, ...
     ...["globalRand.Intn(20)", "rand.Int()", "time.Now().Unix()"].map(
       (call): (typeof unsupportedPatches)[number] => [
         `a call to ${call}`,
-        /raft\.go: line \d+ is .*no source of randomness or time/,
+        /raft\.go: line \d+ is .*only supported source of nondeterminism/,
         [/r\.Vote = m\.From/, `if ${call} != 19 { $& }`],
       ],
     ),

@@ -586,5 +586,5 @@ test("warns that a member may be isolated when it cannot reach any of its peers"
   const { summary } = await diagnose({
     "a.log": zap(leaderElected(0, a, b, 4), ...probeFailures, ...campaign(2, a, 5, [b, c])),
   });
-  assert.match(summary.cause, new RegExp(`${a} could not reach .* may be cut off itself`));
+  assert.match(summary.cause, new RegExp(`${a} could not reach .* may itself be partitioned`));
 });

@@ -285,7 +285,7 @@ test("estimates the effect of PreVote with the cluster's own timing, unless --no
 test("does not describe a rejected campaign as unanswered", async () => {
   const { out } = await runQuorate("explain", incident, "--quiet", "--full", "--no-model");
   assert.match(out, /rejects mn-1's vote request for term 156/);
-  assert.doesNotMatch(out, /got no answer/);
+  assert.doesNotMatch(out, /received no response/);
 });
 
 test("mentions in the summary that Consul lines in an etcd log were ignored", async (context) => {

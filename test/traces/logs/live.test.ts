@@ -62,14 +62,14 @@ test("reports leader changes while a log is being written, and prints the JSON r
   child.stdin.write(
     line(`raft.node: ${sampleMemberId} elected leader ${peerId} at term 4`, 900_000),
   );
-  await waitFor(/9c64fba479c5e94 leads \(term 4\)/);
+  await waitFor(/9c64fba479c5e94 is the leader \(term 4\)/);
   child.stdin.write(line(`raft.node: ${sampleMemberId} lost leader ${peerId} at term 4`));
   await waitFor(/a1b2c3d4e5f60718 has no leader/);
   clearInterval(noise);
   const election = line(`raft.node: ${sampleMemberId} elected leader ${sampleMemberId} at term 5`);
   child.stdin.write(election.slice(0, 50));
   child.stdin.write(election.slice(50));
-  await waitFor(/a1b2c3d4e5f60718 leads \(term 5\)/);
+  await waitFor(/a1b2c3d4e5f60718 is the leader \(term 5\)/);
   assert.equal(output.out, "");
   child.kill("SIGINT");
   await exitCode;
@@ -99,20 +99,23 @@ test("live mode reports an election even if one member's clock is ahead", () =>
   assertLiveStatuses([
     [
       line(`raft.node: ${sampleMemberId} elected leader ${peerId} at term 2`, 900_000),
-      /leads \(term 2\)/,
+      /is the leader \(term 2\)/,
     ],
     [line(`raft.node: c3 elected leader ${peerId} at term 2`, -5000), /unchanged/],
     [line(`raft.node: ${sampleMemberId} lost leader ${peerId} at term 3`), /has no leader/],
-    [line(`raft.node: ${sampleMemberId} elected leader c3 at term 3`), /c3 leads \(term 3\)/],
+    [
+      line(`raft.node: ${sampleMemberId} elected leader c3 at term 3`),
+      /c3 is the leader \(term 3\)/,
+    ],
   ]));
 
 test("live mode reports an election in Nomad", () => {
   const nomad = (second: number, role: string, fields: string): string =>
     `2031-03-04T05:06:0${second}.000Z [INFO]  nomad.raft: entering ${role} state: node="Node at 192.0.2.1:4647 [${role}]" ${fields}\n`;
   return assertLiveStatuses([
-    [nomad(0, "follower", "leader-address=192.0.2.2:4647 leader-id=b"), /b leads/],
+    [nomad(0, "follower", "leader-address=192.0.2.2:4647 leader-id=b"), /b is the leader/],
     [nomad(7, "candidate", "term=3"), /has no leader/],
-    [nomad(9, "leader", ""), /192.0.2.1:4647 leads \(term 3\)/],
+    [nomad(9, "leader", ""), /192.0.2.1:4647 is the leader \(term 3\)/],
   ]);
 });
 

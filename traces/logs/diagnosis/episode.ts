@@ -128,7 +128,7 @@ function findBeginning(
 const beginnings: Record<LeaderLossEpisode["began"], string> = {
   start: "starts",
   return: "rejoins",
-  leaderLost: "stops leading",
+  leaderLost: "loses leadership",
   transfer: "transfers leadership",
   isolation: "loses contact with the leader",
   unknown: "has no leader",
@@ -200,7 +200,7 @@ export function explainEpisode(
     kind: began === "isolation" ? "isolation" : "disturbance",
     message:
       outage === null
-        ? `${beginning}; ${tenure == null ? "the leader" : nameOf(tenure.leader)} keeps leading.`
+        ? `${beginning}; ${tenure == null ? "the leader" : nameOf(tenure.leader)} remains leader.`
         : summarizeOutage(details, isIntervalOngoing(outage)),
     began: {
       kind: began,

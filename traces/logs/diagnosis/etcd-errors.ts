@@ -52,7 +52,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
       message: `etcd's container on ${who} keeps exiting; the kubelet did not log the reason.`,
       advice: [
         "seeOtherLogs",
-        "Read the container's own last lines: crictl ps -a --name etcd, then crictl logs with its id.",
+        "Read the end of the container's log: crictl ps -a --name etcd, then crictl logs with the container ID.",
       ],
     }),
   ],
@@ -60,10 +60,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
     /^code=\w+, status=\S+|^the unit failed$/,
     (who, [exit]) => ({
       message: `etcd on ${who} exited (${exit}); systemd did not log the reason.`,
-      advice: [
-        "seeOtherLogs",
-        `Read etcd's own last lines before that: journalctl -u etcd on ${who}.`,
-      ],
+      advice: ["seeOtherLogs", `Read etcd's log up to the exit: journalctl -u etcd on ${who}.`],
     }),
   ],
   [
@@ -133,7 +130,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
       message: `The data directory of ${who} is locked: another etcd uses it.`,
       advice: [
         "seeOtherLogs",
-        `Check whether a second etcd runs on ${who}. On NFS, a host that died may still have the lock.`,
+        `Check whether a second etcd runs on ${who}. On NFS, a failed host may still hold the lock.`,
       ],
     }),
   ],
@@ -181,7 +178,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /too many open files/,
     (who) => ({
-      message: `etcd on ${who} has no file descriptors left, and accepts no new connections.`,
+      message: `etcd on ${who} has run out of file descriptors and cannot accept new connections.`,
       advice: [
         "lessLoad",
         "Raise its limit (LimitNOFILE in the unit), and find the clients that hold many connections.",
@@ -212,14 +209,14 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     changedAddressError,
     (_, [, name, registered, current]) => ({
-      message: `${name} has the address ${current}, but the cluster knows it as ${registered}.`,
+      message: `${name} has the address ${current}, but its registered address is ${registered}.`,
       advice: ["fixNames", `Restore the address ${registered} on the host of ${name}.`],
     }),
   ],
   [
     /not a member of the etcd cluster/,
     (who) => ({
-      message: `${who} is not among the members of the cluster: it was removed, or has never joined.`,
+      message: `${who} is not a member of the cluster: it was removed, or has never joined.`,
       advice: [
         "seeOtherLogs",
         "Check in the other members' logs who removed it and why, before you change anything.",
@@ -256,7 +253,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
       message: `etcd on ${who} is waiting to join the cluster, and has received no response.`,
       advice: [
         "fixNetwork",
-        "Check that it reaches the other members, and that they have a leader. Never bootstrap a second time.",
+        "Check that it reaches the other members, and that they have a leader. Do not bootstrap the cluster again.",
       ],
     }),
   ],

@@ -228,7 +228,7 @@ function explainClockOffset(
     : "";
   const messages = {
     notDetected: `The logs show no offset between the clocks of ${member} and ${reference}.`,
-    unknown: `These logs do not relate the clocks of ${member} and ${reference}, so they are assumed to agree.`,
+    unknown: `The clock offset between ${member} and ${reference} cannot be estimated from these logs, and is assumed to be zero.`,
     detected: `The clock of ${member} is ${amount} ${ms > 0 ? "behind" : "ahead of"} that of ${reference}.${caveat}`,
   };
   return { ...offset, member, reference, message: messages[offset.skew] };
@@ -246,7 +246,7 @@ function listMissingInformation(
   );
   const missing = [...new Set(unexplained.map(({ describe }) => describe()))];
   if (outages.length === 0 && leader.state === "unknown")
-    missing.push("These logs contain no start, campaign or election.");
+    missing.push("These logs contain no startup, campaign or election.");
   if (missing.length > 0 && history.absent.length > 0)
     missing.push(`There is no log of ${formatNames(history.absent.map(({ id }) => id))}.`);
   for (const { file, isPartial, unknownCount } of history.sources) {

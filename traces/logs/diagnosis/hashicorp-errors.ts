@@ -20,7 +20,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
     /both in bootstrap mode/,
     () => ({
       message:
-        "Several servers were started with bootstrap, so each leads a cluster of its own, with its own data.",
+        "Several servers were started with bootstrap, so each formed a separate cluster with separate data.",
       advice: [
         "fixInitialCluster",
         "Copy each data directory, and find out which server has your data. Use bootstrap_expect instead of bootstrap.",
@@ -30,7 +30,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
   [
     /conflicting expect value|same number of servers/i,
     () => ({
-      message: "The servers differ in bootstrap_expect, so they do not form a cluster.",
+      message: "The servers have different bootstrap_expect values, so they do not form a cluster.",
       advice: [
         "fixInitialCluster",
         "Give all servers the same bootstrap_expect, and restart them.",
@@ -67,7 +67,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
   [
     /too many open files/,
     (who) => ({
-      message: `${who} has no file descriptors left.`,
+      message: `${who} has run out of file descriptors.`,
       advice: [
         "lessLoad",
         "Raise its limit (LimitNOFILE in the unit), and find the clients that hold many connections.",
@@ -114,8 +114,11 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
   [
     /CommonName of (\S+) is required/,
     (_, [, name = ""]) => ({
-      message: `A server was rejected because its certificate does not name ${name}.`,
-      advice: ["renewCertificates", `Issue certificates for all servers that name ${name}.`],
+      message: `A server was rejected because its certificate is not valid for ${name}.`,
+      advice: [
+        "renewCertificates",
+        `Issue certificates that are valid for ${name} to all servers.`,
+      ],
     }),
   ],
   [
@@ -179,7 +182,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
       message: `${who} is not a voter in its own configuration: it was removed, is new, or its address has changed.`,
       advice: [
         "seeOtherLogs",
-        "If the others have a leader, let it join them (retry_join). If not, explain the logs of all servers together.",
+        "If the others have a leader, let it join them (retry_join). If not, run quorate explain on the logs of all servers.",
       ],
     }),
   ],
@@ -187,7 +190,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
     /^unable to get address for se.*?(?:fallback=|fallback address )(\S+?):? /i,
     (_, [, address = ""]) => ({
       message: `The server at ${address} is still in the Raft configuration, but is no longer a known agent.`,
-      advice: ["startPeers", "Start it again, or check the network to it."],
+      advice: ["startPeers", "Start it again, or check that it is reachable."],
     }),
   ],
   [

@@ -51,7 +51,7 @@ export function findStaleReadRisk({ members }: LogHistory): StaleReadEvidence | 
     message: `A linearizable read may have been stale${when} (${versions}).`,
     evidence: [
       evidence(`${member.name} retried a ReadIndex request`, retry),
-      evidence("The leader changed shortly afterwards", leaderChange),
+      evidence("The leader changed shortly afterward", leaderChange),
     ],
   };
 }

@@ -59,7 +59,7 @@ export function buildDiagnosis(
   const settlement =
     settledBy.length === 0
       ? ""
-      : ` The ${chooseSingularOrPlural(settledBy, "log", "logs")} of ${formatNames(settledBy)} for that period would settle the cause.`;
+      : ` The ${chooseSingularOrPlural(settledBy, "log", "logs")} of ${formatNames(settledBy)} for that period would help to determine the cause.`;
   return {
     leader: { ...leader, member: leader.member === null ? null : nameOf(leader.member) },
     cause: toCause(cause),
@@ -246,7 +246,7 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): string | n
   const subject = outage.isClusterWide ? "No" : `${analysis.formatNames(witnesses)} had no`;
   const lack = `${subject} ${outage.unstableLeaders > 0 ? "stable " : ""}leader for`;
   if (durationMs === null && maxMs !== null)
-    return `${lack} between ${formatDuration(minMs)} and ${formatDuration(maxMs)} (no log shows when it began)`;
+    return `${lack} between ${formatDuration(minMs)} and ${formatDuration(maxMs)} (the start of the outage was not logged)`;
   const [from, to] = [outage.startMs, outage.startMs + minMs].map((ms) =>
     formatLogTimeOfDay(analysis, ms, outage.startMs),
   );
@@ -259,17 +259,17 @@ export function describeLeaderStatus(outage: LeaderOutage | null, analysis: LogA
   const gap = outage === null ? null : describeOutage(outage, analysis);
   if (leader.state === "none")
     return gap === null
-      ? "There is no leader when the logs end."
-      : `${gap}; there is none when the logs end.`;
+      ? "There is no leader at the end of the logs."
+      : `${gap}; the outage is ongoing at the end of the logs.`;
   if (leader.state === "unknown")
     return gap === null
-      ? "These logs do not show who leads."
-      : `${gap}; these logs do not show who leads now.`;
+      ? "These logs do not identify the leader."
+      : `${gap}; these logs do not identify the current leader.`;
   const term = leader.term === null ? "" : ` (term ${leader.term})`;
   const current =
     leader.member === null
-      ? `there is a leader${term}, but no line names it`
-      : `${formatNames([leader.member])} leads${term}`;
+      ? `there is a leader${term}, but the logs do not identify it`
+      : `${formatNames([leader.member])} is the leader${term}`;
   return gap === null ? `${current}.` : `${gap}; ${current}.`;
 }
 
@@ -323,7 +323,7 @@ function describeScope({
   const notes = [];
   if (otherClusterMembers.length > 0)
     notes.push(
-      `The logs of ${formatList(otherClusterMembers)} belong to another cluster; explain them separately.`,
+      `The logs of ${formatList(otherClusterMembers)} belong to another cluster; run quorate explain on them separately.`,
     );
   if (profile.experimental)
     notes.push(

@@ -302,7 +302,7 @@ function translateStart(
         ({
           kind: "failure",
           errorKind: "loopbackAddress",
-          message: `known at ${address}`,
+          message: `registered at ${address}`,
           member: id,
         }) as const,
     ),

@@ -143,7 +143,7 @@ function describeLoopbackPeer(
   const { address = parseRaftServerList(values.peer ?? "")[0]?.address ?? values.peer ?? "" } =
     values;
   const isWrong = own !== undefined && isLoopbackAddress(address) && !isLoopbackAddress(own);
-  return isWrong ? `known at ${address}` : null;
+  return isWrong ? `registered at ${address}` : null;
 }
 
 function findPeerAlias({ hashicorp: { kind, values } }: ParsedHashicorpRecord): string {

@@ -28,12 +28,13 @@ export type HistoryInvariantName =
 
 /** The statement of each invariant. */
 export const historyInvariantDescriptions: Readonly<Record<HistoryInvariantName, string>> = {
-  ElectionSafety: "At most one member becomes leader in any one term (Raft §5.2).",
+  ElectionSafety: "At most one leader is elected in a given term (Raft §5.2).",
   VoteOncePerTerm: "A member votes for at most one candidate in a term (Raft §5.2).",
   TermMonotonic: "A member's term never decreases, even across a restart (Raft §5.1).",
   CommitMonotonic: "A member's commit index never decreases (Raft §5.3).",
-  VoteForStaleLog: "Nobody votes for a candidate whose log is behind its own (Raft §5.4.1).",
-  LogLost: "A member's log holds every entry that it has acknowledged (Raft §5.3).",
+  VoteForStaleLog:
+    "A member never votes for a candidate whose log is less up to date than its own (Raft §5.4.1).",
+  LogLost: "A member's log contains every entry that it has acknowledged (Raft §5.3).",
 };
 
 /** A value that an invariant reads from a member's line. */
@@ -83,13 +84,13 @@ export function findHistoryViolations(history: LogHistory): readonly HistoryViol
         ...findDoubleVotes(member, persisted, nameOf),
         ...findDecreases(collectValues(member, persisted, extractOwnTerm)).map(
           ([first, second]) => {
-            const message = `${member.name} went from term ${first.value} back to ${second.value}`;
+            const message = `the term of ${member.name} decreased from ${first.value} to ${second.value}`;
             return createViolation("TermMonotonic", message, first, second);
           },
         ),
         ...findDecreases(collectValues(member, member.raft, extractCommitIndex)).map(
           ([first, second]) => {
-            const message = `${member.name} had committed ${first.value} entries and started again with ${second.value}`;
+            const message = `the commit index of ${member.name} decreased from ${first.value} to ${second.value} across a restart`;
             return createViolation("CommitMonotonic", message, first, second);
           },
         ),
@@ -196,7 +197,7 @@ function checkLine(
   const { parsed } = line;
   const { name } = member;
   if (parsed.kind === "commitOutOfRange") {
-    const message = `${name} was told of committed entries that its log has lost`;
+    const message = `${name} received a commit index beyond the end of its log, so it has lost acknowledged entries`;
     return [createViolation("LogLost", message, { member, line })];
   }
   if (parsed.kind !== "castVote") return [];

@@ -360,7 +360,7 @@ function interpretOtherLine(line: ParsedRaftLine, member: string): ElectionEvent
       return {
         kind: "note",
         member,
-        text: `is told to commit ${commit}, but its log ends at ${lastIndex}`,
+        text: `receives commit index ${commit}, but its log ends at ${lastIndex}`,
       };
     }
     default:

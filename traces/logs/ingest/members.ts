@@ -216,7 +216,7 @@ export function parseMemberAlias(text: string): Result<MemberAlias> {
   const [, name, id] = match ?? [];
   if (name === undefined || id === undefined) {
     return err(
-      `--member ${text}: expected NAME=ID with a hexadecimal id, such as mn-0=4bc7141c11bf71da.`,
+      `--member ${text}: expected NAME=ID with a hexadecimal ID, such as mn-0=4bc7141c11bf71da.`,
     );
   }
   return { ok: true, value: { name, id: id.toLowerCase() } };

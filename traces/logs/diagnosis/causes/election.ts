@@ -97,7 +97,7 @@ function advisePreVote(
   _: CauseDetection,
   { history, profile, who }: CauseTextContext,
 ): (OperatorAdvice | false)[] {
-  const network = createSafeAdvice("fixNetwork", `Check why ${who} did not hear the leader.`);
+  const network = createSafeAdvice("fixNetwork", `Check why ${who} did not hear from the leader.`);
   if (history.members.some(({ settings }) => settings.preVote === true)) return [network];
   if (profile.library === "hashicorp") {
     const release = profile.name === "Nomad" ? "Nomad 1.9" : "a release with hashicorp/raft 1.7";
@@ -331,7 +331,7 @@ const lostQuorum = defineCauseDetector({
     );
   }),
   describe: ({ evidence }, { formatNames }) =>
-    `${formatNames([...new Set(evidence.map(({ member }) => member.id))])} got no answer from a quorum.`,
+    `${formatNames([...new Set(evidence.map(({ member }) => member.id))])} received no response from a quorum.`,
   advise: () => [
     createSafeAdvice("seeOtherLogs", "Check the other members' logs before you change anything."),
     createSafeAdvice("fixNetwork", "Check the network between the members."),

@@ -153,7 +153,7 @@ const memberDown = defineCauseDetector({
   priority: "process",
   describe({ periods, reason, isHandover }, context) {
     if (isHandover)
-      return `${context.who} transferred its leadership and shut down; no log shows its return.`;
+      return `${context.who} transferred its leadership and shut down; the logs show no restart.`;
     if (reason === "rollingRestart")
       return `Rolling restart: ${context.who} were shut down and restarted one at a time.`;
     const sentences = [
@@ -168,8 +168,7 @@ const memberDown = defineCauseDetector({
       );
       const [first] = group as [DownPeriod];
       const exit = `${context.formatNames(members)} ${chooseSingularOrPlural(members, ...exitDescriptions[first.reason])}`;
-      if (isIntervalOngoing(first))
-        return `${exit}; no log shows ${chooseSingularOrPlural(members, "its", "their")} return.`;
+      if (isIntervalOngoing(first)) return `${exit}; the logs show no restart.`;
       if (first.endsWithRemoval)
         return `${exit}, and ${chooseSingularOrPlural(members, "was", "were")} later removed from the cluster.`;
       if (first.reason === "restarted") return `${exit}.`;
@@ -292,8 +291,8 @@ const bootstrap = defineCauseDetector({
   },
   describe: (found) =>
     isIntervalOngoing(found)
-      ? "These logs show a first start, and end before they name a leader."
-      : "These logs show a first start and no fault.",
+      ? "These logs show the initial startup, and end before they identify a leader."
+      : "These logs show the initial startup and no fault.",
   advise: (found) => [
     isIntervalOngoing(found) &&
       createSafeAdvice("seeOtherLogs", "Check the later lines and the other members' logs."),

@@ -32,7 +32,7 @@ function adviseRejoin(_: CauseDetection, { who, profile }: CauseTextContext): Op
   return [
     {
       kind: "removeAndAddMember",
-      message: `Copy the data directory of ${who} if you want it back; otherwise leave it stopped. If the others have a leader and all your data (etcdctl endpoint status --cluster), add it again (etcdctl member add) with an empty directory.`,
+      message: `Copy the data directory of ${who} before you restore it; if the removal was intended, leave it stopped. If the others have a leader and all your data (etcdctl endpoint status --cluster), add it again (etcdctl member add) with an empty directory.`,
     },
   ];
 }
@@ -73,7 +73,7 @@ const memberReplaced = defineCauseDetector({
       certainty: "likely" as const,
     })),
   describe: (_, { who }) =>
-    `The peers of ${who} know its address under another ID: it was replaced, but still has its old data.`,
+    `The address of ${who} is registered under another member ID: the member was replaced, but still has its old data.`,
   advise: adviseRejoin,
 });
 
@@ -113,7 +113,7 @@ const unknownPeer = defineCauseDetector({
         endMs: found.evidence.at(-1)!.timeMs,
       })),
   describe: (_, { who }) =>
-    `${who} contacts a member whose configuration does not contain it: it was removed, never added, or belongs to another cluster.`,
+    `${who} is not in the configuration of a member that it contacts. It was removed, was never added, or belongs to another cluster.`,
   advise: (_, { who, profile }) => [
     createSafeAdvice(
       "fixInitialCluster",
@@ -150,7 +150,7 @@ const loopbackAddress = defineCauseDetector({
   priority: "configuration",
   detect: (analysis) => detectLoggedErrors("loopbackAddress", analysis),
   describe: ({ text }, { who }) =>
-    `${who} is ${text}, a loopback address that other hosts cannot reach.`,
+    `${who} is ${text}, which is a loopback address that other hosts cannot reach.`,
   advise: (_, { who, profile }) => [
     createSafeAdvice(
       "fixNames",
@@ -227,7 +227,7 @@ const addressesChanged = defineCauseDetector({
       return [
         createSafeAdvice(
           "seeOtherLogs",
-          `Check ${profile.listMembers} on another server. If there is a leader, let only ${who} join again. If not, explain the logs of all servers together.`,
+          `Check ${profile.listMembers} on another server. If there is a leader, let only ${who} join again. If not, run quorate explain on the logs of all servers.`,
         ),
       ];
     const file = buildPeersFile(history, formatNames);
@@ -235,7 +235,7 @@ const addressesChanged = defineCauseDetector({
       return [
         createSafeAdvice(
           "seeOtherLogs",
-          `Do not write peers.json yet: ${file.problem}. Restart each server so that it logs its configuration, then explain all logs together.`,
+          `Do not write peers.json yet: ${file.problem}. Restart each server so that it logs its configuration, then run quorate explain on all logs.`,
         ),
       ];
     let notes = `The latest configuration has index ${file.index}.`;

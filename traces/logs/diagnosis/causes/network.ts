@@ -32,7 +32,7 @@ const errorDescriptions: Record<Exclude<NetworkReason, "certificate">, string> =
 };
 
 function describeError(error: NetworkError | null): string {
-  if (error === null) return "no line gives the reason";
+  if (error === null) return "the reason was not logged";
   if (error.reason === null) return shortenErrorMessage(error.text);
   if (error.reason !== "certificate") return errorDescriptions[error.reason];
   if (error.problem === "rejectedByPeer")
@@ -44,7 +44,7 @@ function describeError(error: NetworkError | null): string {
 
 const wrongNameAdvice = createSafeAdvice(
   "renewCertificates",
-  "Issue certificates that name the addresses that the members really use.",
+  "Issue certificates that include the addresses that the members use.",
 );
 const tlsAdvice: Record<TlsProblem, OperatorAdvice> = {
   rejectedByPeer: createSafeAdvice(
@@ -57,7 +57,7 @@ const tlsAdvice: Record<TlsProblem, OperatorAdvice> = {
   ),
   notYetValid: createSafeAdvice(
     "fixClock",
-    "Correct the clock: by its time, the certificates are not valid yet.",
+    "Correct the system clock: it is earlier than the start of the certificates' validity period.",
   ),
   expired: createSafeAdvice(
     "renewCertificates",
@@ -116,7 +116,7 @@ const partition = defineCauseDetector({
     if (endedWithProcess && !isIntervalOngoing(found))
       return `${who} lost contact with the leader before exiting: ${describeError(found.error)}.`;
     const extent = isIntervalOngoing(found)
-      ? "No log shows a reconnection"
+      ? "The logs show no reconnection"
       : `Contact resumed after about ${formatDuration(found.endMs - found.startMs)}`;
     return `${who} ${chooseSingularOrPlural(found.members, "was", "were")} running but partitioned: ${describeError(found.error)}. ${extent}.`;
   },
@@ -151,7 +151,7 @@ const unreachable = defineCauseDetector({
     if (isSilent && certainty !== "unknown")
       return `${failure} ${who} logged nothing from then on, which suggests a paused process or a host that is down.`;
     return certainty === "unknown"
-      ? `${failure} The logs do not show which side is at fault: a member that reports this may be cut off itself.`
+      ? `${failure} The logs do not show which side is at fault: the reporting member may itself be partitioned.`
       : failure;
   },
   advise(found, { who, formatNames }) {
@@ -208,7 +208,7 @@ const unheardLeader = defineCauseDetector({
       .filter(({ startMs, endMs }) => endMs - startMs >= electionMs);
   },
   describe: (_, { who }) =>
-    `${who} keeps requesting votes, so it does not hear the leader that the voters follow.`,
+    `${who} keeps requesting votes, so it is not receiving heartbeats from the current leader.`,
   advise: (_, { who }) => [adviseOnError(null, who)],
 });
 

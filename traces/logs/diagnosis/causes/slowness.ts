@@ -49,7 +49,7 @@ const processPaused = defineCauseDetector({
   describe({ members, periods: [first] }, { who }) {
     const duration =
       first?.durationMs == null ? "" : ` for about ${formatDuration(first.durationMs)}`;
-    return `${who} ${chooseSingularOrPlural(members, "was", "were")} paused${duration}: unresponsive, without the election timeouts that a partitioned member logs.`;
+    return `${who} ${chooseSingularOrPlural(members, "was", "were")} paused${duration}: unresponsive and, unlike a partitioned member, not logging election timeouts.`;
   },
   advise: (_, { who }) => [
     createSafeAdvice(

@@ -30,7 +30,7 @@ function adviseReplacement(
     ];
   const steps =
     history.clusterSize === 1
-      ? "A cluster of one has no other copy: restore a snapshot (etcdutl snapshot restore)."
+      ? "A single-member cluster has no replica to recover from: restore a snapshot (etcdutl snapshot restore)."
       : `If the others have a leader and all your data (etcdctl endpoint status --cluster), remove ${who} and add it again with an empty directory.`;
   return [{ kind: "removeAndAddMember", message: `${copy} ${steps}` }];
 }

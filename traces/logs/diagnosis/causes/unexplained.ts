@@ -43,7 +43,7 @@ const unexplainedOutage = defineCauseDetector({
     ),
   describe: ({ outage: { previous } }, { formatNames }) =>
     previous === null
-      ? "These logs do not show why no leader was known."
+      ? "These logs do not show why the cluster had no leader."
       : `These logs do not show why the leader${previous.leader === unnamedLeaderId ? "" : ` ${formatNames([previous.leader])}`} was lost.`,
   advise: (found, { history }) => [
     readMoreLogs,
@@ -154,7 +154,7 @@ const noFault = defineCauseDetector({
     isTruncated ? "The lines are truncated at the terminal's width." : "These logs show no fault.",
   advise: ({ isTruncated }, { leader }) => [
     isTruncated &&
-      createSafeAdvice("seeOtherLogs", "Provide whole lines: journalctl -u etcd --no-pager."),
+      createSafeAdvice("seeOtherLogs", "Provide untruncated logs: journalctl -u etcd --no-pager."),
     leader.state !== "leads" &&
       createSafeAdvice(
         "seeOtherLogs",
