@@ -153,7 +153,7 @@ test("reports how a disabled action differs from the closest enabled one", () =>
   );
   assert.equal(
     findReplayError(JSON.stringify(early)),
-    "steps[1].action: mn-0 cannot tick here; mn-0 has no enabled actions; " +
+    "steps[1].action: mn-0 cannot tick in this state; mn-0 has no enabled actions; " +
       "bounds that disable steps here: skew.",
   );
 });
