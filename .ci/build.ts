@@ -85,20 +85,20 @@ const allowedLicenses = [
 ];
 
 function writeLicenses({ inputs }: Metafile): void {
-  const folders = new Set(
+  const directories = new Set(
     Object.keys(inputs).flatMap(
       (path) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
     ),
   );
-  const texts = [...folders].sort().map((folder) => {
-    const { license } = JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8")) as {
+  const texts = [...directories].sort().map((directory) => {
+    const { license } = JSON.parse(readFileSync(join(root, directory, "package.json"), "utf8")) as {
       license: string;
     };
     if (!allowedLicenses.includes(license))
-      throw new Error(`${folder} is bundled and has the license ${license}`);
-    const [file] = readdirSync(join(root, folder)).filter((name) => /^licen[cs]e/i.test(name));
-    if (file === undefined) throw new Error(`${folder} is bundled and has no license`);
-    return `${folder.replace("node_modules/", "")}\n\n${readFileSync(join(root, folder, file), "utf8").trim()}\n`;
+      throw new Error(`${directory} is bundled and has the license ${license}`);
+    const [file] = readdirSync(join(root, directory)).filter((name) => /^licen[cs]e/i.test(name));
+    if (file === undefined) throw new Error(`${directory} is bundled and has no license`);
+    return `${directory.replace("node_modules/", "")}\n\n${readFileSync(join(root, directory, file), "utf8").trim()}\n`;
   });
   writeFileSync(join(dist, "LICENSES"), texts.join(`\n${"-".repeat(80)}\n\n`));
 }

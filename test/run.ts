@@ -14,21 +14,21 @@ import { parseArgs } from "node:util";
 
 import { printTestResults } from "./support/reporter.ts";
 
-const testFolder = fileURLToPath(new URL(".", import.meta.url));
+const testDirectory = fileURLToPath(new URL(".", import.meta.url));
 
-/** Returns the suites that run a test file, given its path relative to this folder. */
+/** Returns the suites that run a test file, given its path relative to this directory. */
 function listSuites(file: string): readonly string[] {
   if (file.startsWith("integration")) return ["integration"];
   if (file.endsWith(".slow.test.ts")) return ["slow"];
-  const hasSlowCases = readFileSync(join(testFolder, file), "utf8").includes("support/suite.ts");
+  const hasSlowCases = readFileSync(join(testDirectory, file), "utf8").includes("support/suite.ts");
   return hasSlowCases ? ["fast", "slow"] : ["fast"];
 }
 
 /** Writes the entry point of one test process and returns its path. */
-function writeShard(folder: string, index: number, files: readonly string[]): string {
-  const path = join(folder, `shard-${index}.mjs`);
+function writeShard(directory: string, index: number, files: readonly string[]): string {
+  const path = join(directory, `shard-${index}.mjs`);
   const runner = JSON.stringify(new URL("./support/shard.ts", import.meta.url));
-  const call = `runUnclaimedTestFiles(${JSON.stringify(files)}, ${JSON.stringify(folder)})`;
+  const call = `runUnclaimedTestFiles(${JSON.stringify(files)}, ${JSON.stringify(directory)})`;
   writeFileSync(path, `import { runUnclaimedTestFiles } from ${runner};\nawait ${call};\n`);
   return path;
 }
@@ -41,7 +41,7 @@ const {
   options: { verbose: { type: "boolean", default: false } },
 });
 
-const files = readdirSync(testFolder, { recursive: true, encoding: "utf8" })
+const files = readdirSync(testDirectory, { recursive: true, encoding: "utf8" })
   .filter((file) => file.endsWith(".test.ts") && listSuites(file).includes(suite))
   .filter((file) => filters.length === 0 || filters.some((text) => `test/${file}`.includes(text)))
   .sort();
@@ -55,11 +55,11 @@ process.env["QUORATE_SUITE"] = suite;
 const concurrency = suite === "integration" ? 1 : Math.min(availableParallelism(), files.length, 8);
 const groups =
   suite === "fast" ? Array.from({ length: concurrency }, () => files) : files.map((file) => [file]);
-const folder = mkdtempSync(join(tmpdir(), "quorate-tests-"));
+const directory = mkdtempSync(join(tmpdir(), "quorate-tests-"));
 try {
-  const shards = groups.map((group, i) => writeShard(folder, i, group));
+  const shards = groups.map((group, i) => writeShard(directory, i, group));
   const hasPassed = await printTestResults(run({ files: shards, concurrency }), files, verbose);
   process.exitCode = hasPassed ? 0 : 1;
 } finally {
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 }

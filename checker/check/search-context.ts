@@ -244,14 +244,14 @@ export async function runInterruptibleSearch<Result>(
 export type TraceWriter = (trace: Trace, verdict?: Verdict) => string | null;
 
 /**
- * Creates a writer that saves traces in `subfolder` of `folder`. Returned names are relative to
- * `folder`.
+ * Creates a writer that saves traces in `subdirectory` of `directory`. Returned names are relative
+ * to `directory`.
  */
 export const createTraceWriter =
-  (folder: string, subfolder = ""): TraceWriter =>
+  (directory: string, subdirectory = ""): TraceWriter =>
   (trace) => {
     unwrapOrThrowUsageError(
-      writeDocument(join(folder, subfolder), formatTraceFileName(trace), trace),
+      writeDocument(join(directory, subdirectory), formatTraceFileName(trace), trace),
     );
-    return join(subfolder, formatTraceFileName(trace));
+    return join(subdirectory, formatTraceFileName(trace));
   };

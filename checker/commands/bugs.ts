@@ -67,7 +67,7 @@ const maxSeconds = 120;
  */
 export async function runBugsCommand(
   name: string | undefined,
-  { variant, out: folder, format, quiet }: BugsCommandOptions,
+  { variant, out: directory, format, quiet }: BugsCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
   const requested = name === undefined ? knownBugs : [findKnownBug(name)];
@@ -85,10 +85,12 @@ export async function runBugsCommand(
     }
   });
   const written =
-    folder === undefined ? found : await writeReports(found, missing, folder, customVariant);
+    directory === undefined ? found : await writeReports(found, missing, directory, customVariant);
   if (format === "json") out(JSON.stringify(buildReport(written), null, 1));
   else
-    out(formatText(written, customVariant, { missing, isSingleBug: name !== undefined, folder }));
+    out(
+      formatText(written, customVariant, { missing, isSingleBug: name !== undefined, directory }),
+    );
   return missing.length > 0 ? 3 : computeExitCode(written, customVariant !== null);
 }
 
@@ -200,7 +202,7 @@ const reportFileName = (result: KnownBugResult): string | null =>
 async function writeReports(
   bugResults: readonly KnownBugResult[],
   missing: readonly KnownBug[],
-  folder: string,
+  directory: string,
   customVariant: RaftVariant | null,
 ): Promise<readonly KnownBugResult[]> {
   const { renderKnownBugsPage, renderTracePage } = await import("../../traces/viewer/page.tsx");
@@ -209,10 +211,12 @@ async function writeReports(
     for (const entry of [pair.bug, pair.fix]) {
       const page = entry === null ? null : reportFileName(entry);
       if (entry === null || entry.trace === null || page === null) continue;
-      unwrapOrThrowUsageError(writeDocument(folder, formatTraceFileName(entry.trace), entry.trace));
+      unwrapOrThrowUsageError(
+        writeDocument(directory, formatTraceFileName(entry.trace), entry.trace),
+      );
       unwrapOrThrowUsageError(
         writeFileAtomic(
-          folder,
+          directory,
           page,
           await renderTracePage(entry.trace, buildPageFrame(entry, pair)),
         ),
@@ -221,7 +225,9 @@ async function writeReports(
   }
   const titles = missing.map(({ title }) => title);
   const index = { bugs: pairs.map((pair) => toIndexEntry(pair, customVariant)), missing: titles };
-  unwrapOrThrowUsageError(writeFileAtomic(folder, "index.html", await renderKnownBugsPage(index)));
+  unwrapOrThrowUsageError(
+    writeFileAtomic(directory, "index.html", await renderKnownBugsPage(index)),
+  );
   return bugResults.map((result) =>
     result.trace !== null && result.result.verdict === "violated"
       ? { ...result, result: { ...result.result, trace: formatTraceFileName(result.trace) } }
@@ -284,13 +290,13 @@ function computeExitCode(bugResults: readonly KnownBugResult[], isCustomVariant:
 interface TextOptions {
   readonly missing: readonly KnownBug[];
   readonly isSingleBug: boolean;
-  readonly folder: string | undefined;
+  readonly directory: string | undefined;
 }
 
 function formatText(
   bugResults: readonly KnownBugResult[],
   customVariant: RaftVariant | null,
-  { missing, isSingleBug, folder }: TextOptions,
+  { missing, isSingleBug, directory }: TextOptions,
 ): string {
   const lines =
     customVariant === null
@@ -305,7 +311,8 @@ function formatText(
           "",
         ]
       : [];
-  const pages = folder === undefined ? [] : ["", `HTML report: ${join(folder, "index.html")}`];
+  const pages =
+    directory === undefined ? [] : ["", `HTML report: ${join(directory, "index.html")}`];
   const more = isSingleBug
     ? []
     : ["", `For details about a bug, run: ${formatCommandHint("bugs NAME")}`];

@@ -131,7 +131,7 @@ async function runComparison(
   options: CompareCommandOptions,
   out: Printer,
 ): Promise<VariantComparison> {
-  const { out: folder, jobs: concurrency, format } = options;
+  const { out: directory, jobs: concurrency, format } = options;
   const startMs = performance.now();
   const found: (FinishedRow | undefined)[] = [];
   const unprinted = groupByNetwork(jobs);
@@ -140,8 +140,8 @@ async function runComparison(
   await runInterruptibleSearch(options, async (context, signal) => {
     const isSequential = jobs.length === 1 || concurrency === 1;
     const execute = isSequential
-      ? createInlineExecutor(context, folder)
-      : createThreadPoolExecutor(concurrency, { out: folder, note: context.progress.note });
+      ? createInlineExecutor(context, directory)
+      : createThreadPoolExecutor(concurrency, { out: directory, note: context.progress.note });
     const onRow = (row: FinishedRow): void => {
       found[jobs.indexOf(row.job)] = row;
       while (
@@ -170,7 +170,7 @@ async function runComparison(
   else if (format === "md") out(groupRowsByNetwork(rows).map(formatMarkdownGroup).join("\n\n"));
   else {
     for (const line of formatTextTables(finishedRows(unprinted.flat()))) out(line);
-    for (const line of formatFooter(all, elapsedMs, folder ?? null)) out(line);
+    for (const line of formatFooter(all, elapsedMs, directory ?? null)) out(line);
   }
   return comparison;
 }
@@ -375,7 +375,7 @@ const formatTextTables = (found: readonly FinishedRow[]): readonly string[] =>
 function formatFooter(
   found: readonly FinishedRow[],
   elapsedMs: number,
-  folder: string | null,
+  directory: string | null,
 ): readonly string[] {
   const traces = found.reduce((sum, { row }) => sum + Object.keys(row.traces).length, 0);
   const undecided = found.filter(
@@ -396,10 +396,10 @@ function formatFooter(
         : [],
     ),
 
-    ...(folder === null
+    ...(directory === null
       ? []
       : [
-          `${traces} traces in ${folder}: view one with ${formatCommandHint("export TRACE.json --to md")}`,
+          `${traces} traces in ${directory}: view one with ${formatCommandHint("export TRACE.json --to md")}`,
         ]),
     `${seconds(elapsedMs)} s`,
   ];

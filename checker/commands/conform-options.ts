@@ -8,7 +8,7 @@ export function addConformCommand(program: Command, { out, setExitCode }: Comman
   program
     .command("conform")
     .description("replay recordings of the etcd raft library")
-    .argument("<recording...>", ".jsonl and .jsonl.gz files, or folders of them")
+    .argument("<recording...>", ".jsonl and .jsonl.gz files, or directories of them")
     .action(async (paths: string[]) => {
       const { runConformCommand } = await import("./conform.ts");
       setExitCode(await runConformCommand(paths, out));

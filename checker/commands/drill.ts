@@ -67,15 +67,15 @@ export async function runDrillCommand(
   options: DrillCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const { heartbeatMs, electionMs, out: folder } = options;
+  const { heartbeatMs, electionMs, out: directory } = options;
   validateDrillTiming(heartbeatMs, electionMs);
   const program = inspectEtcdBinary(options.etcd);
   const { fault } = options;
   // Check that the output directory is writable now, rather than after a long drill.
-  if (folder !== undefined) {
+  if (directory !== undefined) {
     withWriteErrors(() => {
-      ensureDirectory(folder);
-      accessSync(`${folder}/.`, constants.W_OK);
+      ensureDirectory(directory);
+      accessSync(`${directory}/.`, constants.W_OK);
     });
   }
   if (fault === "late-acknowledgements") return runReadDrill(program, options, out);
@@ -103,8 +103,11 @@ export async function runDrillCommand(
     run: { at, seconds: (performance.now() - startMs) / 1000 },
   };
   const text = JSON.stringify(document, null, 1);
-  if (folder !== undefined) {
-    unwrapOrThrowUsageError(writeFileAtomic(folder, "drill.json", `${text}\n`), `--out ${folder}`);
+  if (directory !== undefined) {
+    unwrapOrThrowUsageError(
+      writeFileAtomic(directory, "drill.json", `${text}\n`),
+      `--out ${directory}`,
+    );
   }
   const formatters = {
     json: () => text,
@@ -125,7 +128,7 @@ async function runReadDrill(
   options: DrillCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const { runs, out: folder, format } = options;
+  const { runs, out: directory, format } = options;
   if (format !== "text")
     throw new UsageError(`--format ${format}: late-acknowledgements supports only text output.`);
   if (isOlderThanEtcd34(program)) {
@@ -142,11 +145,11 @@ async function runReadDrill(
     progress.done();
     out(exitCodes.length === 0 ? text : `\n${text}`);
     exitCodes.push(exitCode);
-    if (folder === undefined) continue;
+    if (directory === undefined) continue;
     for (const [i, history] of histories.entries()) {
       const name = `late-acknowledgements-${setting.variant}-${i + 1}.jsonl`;
       unwrapOrThrowUsageError(
-        writeFileAtomic(folder, name, formatClientHistory(history, false)),
+        writeFileAtomic(directory, name, formatClientHistory(history, false)),
         "--out",
       );
     }
@@ -300,14 +303,20 @@ function summarizeClients(
 
 const saveLogs = (
   { cluster: { logFiles }, history }: DrillClusterRunResults,
-  folder: string,
+  directory: string,
 ): void =>
   withWriteErrors(() => {
-    ensureDirectory(folder);
-    for (const file of logFiles) copyFileSync(file, join(folder, basename(file)));
+    ensureDirectory(directory);
+    for (const file of logFiles) copyFileSync(file, join(directory, basename(file)));
     if (history.length === 0) return;
-    writeFileSync(join(folder, "clients-linearizable.jsonl"), formatClientHistory(history, false));
-    writeFileSync(join(folder, "clients-serializable.jsonl"), formatClientHistory(history, true));
+    writeFileSync(
+      join(directory, "clients-linearizable.jsonl"),
+      formatClientHistory(history, false),
+    );
+    writeFileSync(
+      join(directory, "clients-serializable.jsonl"),
+      formatClientHistory(history, true),
+    );
   });
 
 function withWriteErrors(write: () => void): void {

@@ -109,11 +109,11 @@ export async function runSweepCommand(
 
 async function runSweepJobs(
   path: string,
-  { jobs, queue, store: folder, quiet }: SweepCommandOptions,
+  { jobs, queue, store: directory, quiet }: SweepCommandOptions,
 ): Promise<{ found: SweepReport; hasUsageError: boolean }> {
   const { plan, cells } = readSweepPlan(path);
   const sourceVersion = getSourceVersion();
-  const store = openResultCache(folder, sourceVersion);
+  const store = openResultCache(directory, sourceVersion);
   const startMs = performance.now();
   const outcomes = new Map<string, JobOutcome>();
   for (const { id } of cells) {

@@ -16,7 +16,7 @@ import type { ValidateCommandOptions } from "./validate.ts";
 export function addValidateCommand(program: Command, { out, setExitCode }: CommandContext): void {
   addQuietOption(program.command("validate"))
     .description("check that logs conform to the model")
-    .argument("<log...>", "files or folders; - is standard input")
+    .argument("<log...>", "files or directories; - is standard input")
     .option(
       "--variant <name>",
       "a name, a .json file, or auto to use the version in the logs",

@@ -346,7 +346,7 @@ function validateHeader(
 const recordingExtensions = [".jsonl", ".jsonl.gz"] as const;
 
 /**
- * Lists the recordings at the given paths. Folders are searched recursively, in name order.
+ * Lists the recordings at the given paths. Directories are searched recursively, in name order.
  *
  * @throws UsageError if a path is unreadable or contains no recording.
  */
@@ -366,14 +366,14 @@ function listRecordings(path: string): readonly string[] {
 
 const createNoRecordingError = (where: string): UsageError =>
   new UsageError(
-    `${where}: no recording found; expected ${recordingExtensions.join(" or ")} files, or a folder that contains some.`,
+    `${where}: no recording found; expected ${recordingExtensions.join(" or ")} files, or a directory that contains some.`,
   );
 
 function listFiles(path: string): readonly string[] {
   try {
     return listFilesRecursively(path);
   } catch (error) {
-    throw createReadError(path, error, "Expected a readable file or folder.");
+    throw createReadError(path, error, "Expected a readable file or directory.");
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * Starts and controls the three etcd servers into which `quorate drill` injects faults. Other etcd
  * servers on the machine are unaffected, because the drill signals only its child processes and
- * keeps data and sockets in a private temporary folder.
+ * keeps data and sockets in a private temporary directory.
  */
 
 import { spawn } from "node:child_process";
@@ -88,12 +88,12 @@ export interface DrillCluster {
   readonly failure: () => string | null;
   /** Stops every server. The log files are complete afterward. */
   readonly stop: () => Promise<void>;
-  /** Synchronously kills every server, closes the network and removes the folder. */
+  /** Synchronously kills every server, closes the network and removes the directory. */
   readonly close: () => void;
 }
 
 /**
- * Creates the network and the folder of a cluster, without starting its servers.
+ * Creates the network and the directory of a cluster, without starting its servers.
  *
  * @param usesNamespaces - Whether to use network namespaces (netns.ts) or proxies (proxy.ts).
  * @param intercept - Intercepts peer traffic. It applies only to proxies.
@@ -104,19 +104,19 @@ export async function createDrillCluster(
   usesNamespaces: boolean,
   intercept: TrafficInterceptor | null = null,
 ): Promise<DrillCluster> {
-  const folder = join(tmpdir(), `quorate-drill-${randomUUID().slice(0, 8)}`);
-  const logFile = (name: DrillMemberName): string => join(folder, "logs", `${name}.log`);
+  const directory = join(tmpdir(), `quorate-drill-${randomUUID().slice(0, 8)}`);
+  const logFile = (name: DrillMemberName): string => join(directory, "logs", `${name}.log`);
   const { raftLines, serverEvents, onLine } = createLogCollector(logFile);
   const network = usesNamespaces
     ? await createNamespaceNetwork()
     : await createProxyNetwork(
         (member) => findMemberId(raftLines, member),
-        (member) => join(folder, peerSocket(member)),
+        (member) => join(directory, peerSocket(member)),
         intercept,
       );
   // Do not await below: the caller must receive the cluster before a signal handler can run, or the
   // handler could not close it.
-  const removeFolder = createSelfCleaningFolder(folder);
+  const removeDirectory = createSelfCleaningDirectory(directory);
   const token = `quorate-drill-${randomUUID()}`;
   let isClosed = false;
   const running = new Map<DrillMemberName, ServerProcess>();
@@ -136,10 +136,10 @@ export async function createDrillCluster(
     start: (member) => {
       // A killed server leaves its sockets behind, and etcd refuses to listen on them again.
       for (const socket of [peerSocket, clientSocket])
-        rmSync(join(folder, socket(member)), { force: true });
+        rmSync(join(directory, socket(member)), { force: true });
       const args = buildServerArguments(
         member,
-        join(folder, member),
+        join(directory, member),
         network,
         token,
         program,
@@ -148,7 +148,7 @@ export async function createDrillCluster(
       const command = network.commandOn(member, [program.path, ...args]);
       running.set(
         member,
-        spawnServerWithWatchdog(command, folder, (text) => {
+        spawnServerWithWatchdog(command, directory, (text) => {
           // A killed server's last lines can arrive after its log directory has been removed.
           if (!isClosed) onLine(member, text);
         }),
@@ -157,8 +157,8 @@ export async function createDrillCluster(
     setPaused: (member, isPaused) =>
       running.get(member)?.process.kill(isPaused ? "SIGSTOP" : "SIGCONT"),
     idOf: (member) => findMemberId(raftLines, member),
-    socketOf: (member) => join(folder, clientSocket(member)),
-    put: (member) => put(join(folder, clientSocket(member)), program, settings.electionMs),
+    socketOf: (member) => join(directory, clientSocket(member)),
+    put: (member) => put(join(directory, clientSocket(member)), program, settings.electionMs),
     failure: () => {
       const exited = [...running].find(([, server]) => server.exitStatus() !== null);
       return exited === undefined
@@ -172,25 +172,25 @@ export async function createDrillCluster(
       isClosed = true;
       for (const server of running.values()) server.process.kill("SIGKILL");
       network.close();
-      removeFolder();
+      removeDirectory();
     },
   };
 }
 
 /**
- * Creates a folder and returns a function that removes it. A watchdog process, started first,
- * removes the folder if this process is killed.
+ * Creates a directory and returns a function that removes it. A watchdog process, started first,
+ * removes the directory if this process is killed.
  */
-export function createSelfCleaningFolder(folder: string): () => void {
-  const watchdog = spawn("/bin/sh", ["-c", 'read -r over; sleep 1; rm -rf -- "$FOLDER"'], {
-    env: { ...process.env, FOLDER: folder },
+export function createSelfCleaningDirectory(directory: string): () => void {
+  const watchdog = spawn("/bin/sh", ["-c", 'read -r over; sleep 1; rm -rf -- "$DIRECTORY"'], {
+    env: { ...process.env, DIRECTORY: directory },
     stdio: ["pipe", "ignore", "ignore"],
   });
   // Ignore a missing shell here; the error is reported when a server is started.
   watchdog.on("error", () => undefined).unref();
-  mkdirSync(join(folder, "logs"), { recursive: true, mode: 0o700 });
+  mkdirSync(join(directory, "logs"), { recursive: true, mode: 0o700 });
   return () => {
-    rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+    rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
     watchdog.kill("SIGKILL");
   };
 }
@@ -230,7 +230,7 @@ const clientSocket = (name: DrillMemberName): string => `${name}:2`;
 
 function buildServerArguments(
   member: DrillMemberName,
-  dataFolder: string,
+  dataDirectory: string,
   { urlsOf }: DrillNetwork,
   token: string,
   program: EtcdBinary,
@@ -240,7 +240,7 @@ function buildServerArguments(
   const client = `unix://${clientSocket(member)}`;
   const options: Readonly<Record<string, string>> = {
     name: member,
-    "data-dir": dataFolder,
+    "data-dir": dataDirectory,
     "listen-peer-urls": listen,
     "initial-advertise-peer-urls": peer,
     "listen-client-urls": client,
@@ -282,16 +282,16 @@ exec "$@" 3<&-
  */
 const fatalLinePattern = /"level":"(fatal|panic)"|not defined|invalid value|\b(fatal|panic)\b/i;
 
-/** Runs `command` in `folder`, and passes each line of its output to the callback. */
+/** Runs `command` in `directory`, and passes each line of its output to the callback. */
 export function spawnServerWithWatchdog(
   command: readonly string[],
-  folder: string,
+  directory: string,
   onLine: (text: string) => void,
 ): ServerProcess {
   // ETCD_* environment variables would change the server's configuration.
   const environment = Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD"));
-  const child = spawn("/bin/sh", ["-c", watchdogScript, folder, ...command], {
-    cwd: folder,
+  const child = spawn("/bin/sh", ["-c", watchdogScript, directory, ...command], {
+    cwd: directory,
     env: { ...Object.fromEntries(environment), TZ: "UTC" },
     stdio: ["ignore", "pipe", "pipe", "pipe"],
   });

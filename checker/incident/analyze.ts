@@ -152,7 +152,7 @@ async function checkSetup(
   return { ...report, setup, traces };
 }
 
-/** Removes the folders from a trace's log paths, which depend on where quorate is installed. */
+/** Removes the directories from a trace's log paths, which depend on where quorate is installed. */
 function stripDirectories(trace: Trace): Trace {
   if (trace.history === undefined) return trace;
   const lines = trace.history.lines.map((line) => ({ ...line, file: basename(line.file) }));

@@ -37,11 +37,11 @@ export function compileVariantModule(file: string): {
   }
   // Load esbuild on demand, so that commands without a variant module start faster.
   const esbuild = createRequire(import.meta.url)("esbuild") as typeof Esbuild;
-  const folder = dirname(path);
+  const directory = dirname(path);
   try {
     const { outputFiles, metafile } = esbuild.buildSync({
       entryPoints: [path],
-      absWorkingDir: folder,
+      absWorkingDir: directory,
       bundle: true,
       write: false,
       metafile: true,
@@ -56,7 +56,7 @@ export function compileVariantModule(file: string): {
       logLevel: "silent",
     });
     const sources = Object.keys(metafile.inputs).map((input) =>
-      readFileSync(resolve(folder, input), "utf8"),
+      readFileSync(resolve(directory, input), "utf8"),
     );
     return { script: outputFiles[0]!.text, hash: hashSourceTexts(sources) };
   } catch (error) {

@@ -56,7 +56,7 @@ const objectHashes = new WeakMap<object, string>();
  */
 const sourceKey = (hash: string) => `quorate module ${hash}`;
 
-const libraryName = /^etcd-library(?<preVote>\+prevote)?(?::(?<folder>.+))?$/;
+const libraryName = /^etcd-library(?<preVote>\+prevote)?(?::(?<directory>.+))?$/;
 
 /** Tests whether a name has the extension of a JavaScript or TypeScript file. */
 export function isVariantModulePath(name: string): boolean {
@@ -69,14 +69,14 @@ export function isModuleOrLibraryVariantName(name: string): boolean {
 }
 
 /**
- * Loads a module's file, or builds `etcd-library[+prevote][:FOLDER]`.
+ * Loads a module's file, or builds `etcd-library[+prevote][:DIRECTORY]`.
  *
  * @throws UsageError if the code cannot be compiled or is not a valid variant.
  */
 export function loadModuleOrLibraryVariant(name: string, resolveBase: ResolveBase): RaftVariant {
   const library = libraryName.exec(name)?.groups;
   if (library !== undefined)
-    return loadLibrary(name, library["folder"], library["preVote"] !== undefined);
+    return loadLibrary(name, library["directory"], library["preVote"] !== undefined);
   const { script, hash } = compileVariantModule(name);
   const variant = registerModule(name, hash, evaluateVariantModule(name, script), resolveBase);
   setEnvironmentData(sourceKey(hash), {
@@ -185,16 +185,16 @@ function registerEvaluated(
   return registerStep(file, hash, step, findConstantsToProbe(evaluated.code, values));
 }
 
-function loadLibrary(file: string, folder: string | undefined, preVote: boolean): RaftVariant {
-  const { binary, hash, patchedLines } = buildEtcdDriver(folder);
-  const isPatched = folder !== undefined;
+function loadLibrary(file: string, directory: string | undefined, preVote: boolean): RaftVariant {
+  const { binary, hash, patchedLines } = buildEtcdDriver(directory);
+  const isPatched = directory !== undefined;
   setEnvironmentData(sourceKey(hash), {
     kind: "library",
     file,
     binary,
     patchedLines: isPatched ? patchedLines : null,
   } satisfies ModuleSource);
-  const name = isPatched ? `etcd-library-${toVariantName(folder)}` : "etcd-library";
+  const name = isPatched ? `etcd-library-${toVariantName(directory)}` : "etcd-library";
   const variant = {
     name: preVote ? `${name}+prevote` : name,
     description: isPatched

@@ -121,7 +121,7 @@ function resolveJobModels(
 }
 
 export interface AnalysisJobOptions {
-  /** The folder for traces. If it is absent, none are written. */
+  /** The directory for traces. If it is absent, none are written. */
   readonly out?: string | undefined;
   /** The fraction of this machine's memory that the search may use. */
   readonly memoryFraction?: number;
@@ -137,7 +137,7 @@ export async function runAnalysisJob(
   if (analysis === "odds") return computeOdds(setup, { maxStates: limits.maxStates });
   const { maxBytes, ...others } = resolveSearchLimits(limits);
   const limitedContext = { ...context, limits: { ...others, maxBytes: maxBytes * memoryFraction } };
-  const writeTrace = out === undefined ? null : createTraceWriter(out, traceFolderName(setup));
+  const writeTrace = out === undefined ? null : createTraceWriter(out, traceDirectoryName(setup));
   if (analysis === "compare" || analysis === "progress") {
     const row = await (analysis === "compare" ? computeComparisonRow : computeProgressRow)(
       setup,
@@ -162,10 +162,10 @@ export async function runAnalysisJob(
 }
 
 /**
- * Names a folder after the network and timer settings. A trace's file name omits them, so jobs that
- * differ only in those settings would otherwise overwrite each other's traces.
+ * Names a directory after the network and timer settings. A trace's file name omits them, so jobs
+ * that differ only in those settings would otherwise overwrite each other's traces.
  */
-const traceFolderName = ({ searchConfig, scenario }: ModelSetup): string =>
+const traceDirectoryName = ({ searchConfig, scenario }: ModelSetup): string =>
   sanitizeFileName(
     `${formatNetworkLabel(searchConfig)}, election tick ${scenario.electionTick}`.replaceAll(
       ", ",
@@ -222,13 +222,13 @@ export function readSweepPlan(path: string): {
 /**
  * Returns the distinct jobs of a plan, in order.
  *
- * @param folder - The base for relative paths of variant and scenario files.
+ * @param directory - The base for relative paths of variant and scenario files.
  */
-export function expandSweepPlan(plan: SweepPlan, folder: string): readonly SweepJob[] {
+export function expandSweepPlan(plan: SweepPlan, directory: string): readonly SweepJob[] {
   const { limits = {}, overrides = [] } = plan;
   const resolvePath = (name: string): string =>
     (name.endsWith(".json") || isVariantModulePath(name)) && !isAbsolute(name)
-      ? join(folder, name)
+      ? join(directory, name)
       : name;
   const cells = expandMatrix(plan).map((parameters): SweepJob => {
     const { variant = "", analysis = "compare", scenario, ...others } = parameters;

@@ -20,20 +20,20 @@ interface ResultCache {
   readonly put: (id: string, result: SweepJobResult) => void;
 }
 
-/** Returns the default location, inside the user's cache folder. */
-const defaultCacheFolder = (): string =>
+/** Returns the default location, inside the user's cache directory. */
+const defaultCacheDirectory = (): string =>
   join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quorate", "sweeps");
 
 /** Opens the cache of one source version. Results of other versions are ignored. */
 export function openResultCache(
-  folder: string = defaultCacheFolder(),
+  directory: string = defaultCacheDirectory(),
   sourceVersion: string,
 ): ResultCache {
-  const versionFolder = join(folder, sourceVersion);
+  const versionDirectory = join(directory, sourceVersion);
   return {
     get: (id) => {
       try {
-        return parseJobResult(readFileSync(join(versionFolder, `${id}.json`), "utf8"));
+        return parseJobResult(readFileSync(join(versionDirectory, `${id}.json`), "utf8"));
       } catch {
         return null;
       }
@@ -41,7 +41,7 @@ export function openResultCache(
     put: (id, result) => {
       if (!isCacheableJobResult(result)) return;
       unwrapOrThrowUsageError(
-        writeFileAtomic(versionFolder, `${id}.json`, JSON.stringify(result)),
+        writeFileAtomic(versionDirectory, `${id}.json`, JSON.stringify(result)),
         "--store",
       );
     },
@@ -110,11 +110,11 @@ export const getSourceVersion = (): string =>
 /** Hashes the sources of the model and the checker, ignoring line endings. */
 export function hashSourceFiles(): string {
   const root = fileURLToPath(new URL("../../", import.meta.url));
-  const texts = ["model", "checker"].flatMap((folder) =>
-    readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
+  const texts = ["model", "checker"].flatMap((directory) =>
+    readdirSync(join(root, directory), { recursive: true, encoding: "utf8" })
       .filter((name) => name.endsWith(".ts") && !name.includes("node_modules"))
       .sort()
-      .map((name) => readFileSync(join(root, folder, name), "latin1").replaceAll("\r\n", "\n")),
+      .map((name) => readFileSync(join(root, directory, name), "latin1").replaceAll("\r\n", "\n")),
   );
   return computeContentHash(texts.join("\u0000"));
 }

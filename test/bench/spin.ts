@@ -84,8 +84,8 @@ function runProgram(
 /**
  * Builds Spin's fastest exact verifier: a depth-first search with the transitions in embedded C.
  */
-function buildSpin(parameters: ElectionBenchmarkName, folder: string): void {
-  cpSync(fileURLToPath(new URL("./peers/", import.meta.url)), folder, { recursive: true });
+function buildSpin(parameters: ElectionBenchmarkName, directory: string): void {
+  cpSync(fileURLToPath(new URL("./peers/", import.meta.url)), directory, { recursive: true });
   const { electionTick, maxTerm, capacity, maxInFlight } = parseElectionBenchmarkBounds(parameters);
   const model = [
     `-DET=${electionTick}`,
@@ -93,18 +93,18 @@ function buildSpin(parameters: ElectionBenchmarkName, folder: string): void {
     `-DCAP=${capacity}`,
     `-DKMAX=${maxInFlight}`,
   ];
-  runProgram("spin", [...model, "-a", "rejoin-t.pml"], folder);
+  runProgram("spin", [...model, "-a", "rejoin-t.pml"], directory);
   const exact = ["-O3", "-march=native", "-DNOREDUCE", "-DSAFETY", "-DNOFAIR"];
-  runProgram("gcc", [...exact, ...model, "-w", "-o", "pan", "pan.c"], folder);
+  runProgram("gcc", [...exact, ...model, "-w", "-o", "pan", "pan.c"], directory);
 }
 
 /** Runs Spin. Its initialization adds one state and two transitions, which are subtracted. */
-function measureSpin(parameters: ElectionBenchmarkName, folder: string): Measurement {
+function measureSpin(parameters: ElectionBenchmarkName, directory: string): Measurement {
   const tableBits = Math.ceil(Math.log2(electionBenchmarkReferenceCounts[parameters].states)) + 1;
   const { stdout, stderr } = runProgram(
     "bash",
     ["-c", `time -p ./pan -E -m100000 -w${tableBits}`],
-    folder,
+    directory,
   );
   const read = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1] ?? NaN);
   const states = read(stdout, /(\d+) states, stored/) - 1;
@@ -117,11 +117,11 @@ function measureSpin(parameters: ElectionBenchmarkName, folder: string): Measure
 }
 
 function compare(parameters: ElectionBenchmarkName): void {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-bench-"));
+  const directory = mkdtempSync(join(tmpdir(), "quorate-bench-"));
   try {
-    buildSpin(parameters, folder);
+    buildSpin(parameters, directory);
     const { states, transitions } = electionBenchmarkReferenceCounts[parameters];
-    const runs = { quorate: measureQuorate(parameters), Spin: measureSpin(parameters, folder) };
+    const runs = { quorate: measureQuorate(parameters), Spin: measureSpin(parameters, directory) };
     console.log(`REJOIN-T: ${states} states, ${transitions} transitions`);
     for (const [name, run] of Object.entries(runs)) {
       if (run.states !== states || run.transitions !== transitions)
@@ -131,7 +131,7 @@ function compare(parameters: ElectionBenchmarkName): void {
       );
     }
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 

@@ -1,4 +1,4 @@
-/** Tests how real processes handle full disks, unwritable folders, closed pipes and signals. */
+/** Tests how real processes handle full disks, unwritable directories, closed pipes and signals. */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -52,13 +52,15 @@ function bash(script: string): ProcessResult {
   );
 }
 
-function createTempFolder(context: TestContext): string {
+function createTempDirectory(context: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), "quorate-faults-"));
   context.after(() => rmSync(path, { recursive: true, force: true }));
   return path;
 }
 
-/** The arguments of a check that fails and writes a trace. The caller appends the output folder. */
+/**
+ * The arguments of a check that fails and writes a trace. The caller appends the output directory.
+ */
 const failingCheck = [
   "check",
   "mutant:minority-quorum",
@@ -71,7 +73,7 @@ const failingCheck = [
 const writeErrorPattern = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Choose [^\n]+\.\n$/;
 
 test("reports a full disk and leaves no partial file", (context) => {
-  const out = createTempFolder(context);
+  const out = createTempDirectory(context);
   // A file size limit, with its signal ignored, simulates a full disk.
   const limited = bash(`trap '' XFSZ; ulimit -f 1; $quorate ${failingCheck.join(" ")} ${out}`);
   assert.match(limited.stderr, writeErrorPattern);
@@ -89,7 +91,7 @@ if (process.platform === "linux") {
 }
 
 test("reports a partial write to standard output", (context) => {
-  const page = join(createTempFolder(context), "page.html");
+  const page = join(createTempDirectory(context), "page.html");
   const log = "test/traces/logs/samples/incident.txt";
   const truncated = bash(
     `trap '' XFSZ; ulimit -f 40; $quorate explain ${log} --quiet --format html > ${page}`,
@@ -113,7 +115,7 @@ test("writes no colors to a pipe, even if CI is set", () => {
   assert.ok(!stdout.includes("\u001B"), stdout);
 });
 
-test("rejects a folder that cannot be created", () => {
+test("rejects a directory that cannot be created", () => {
   for (const path of ["/proc/quorate", "/proc/a/b", "/dev/null/x"]) {
     const written = writeFileAtomic(path, "x.json", "{}");
     assert.ok(!written.ok);
@@ -124,8 +126,8 @@ test("rejects a folder that cannot be created", () => {
   }
 });
 
-test("creates nested folders and rejects a dangling symlink", (context) => {
-  const parent = createTempFolder(context);
+test("creates nested directories and rejects a dangling symlink", (context) => {
+  const parent = createTempDirectory(context);
   ensureDirectory(join(parent, "a", "b", "c"));
   ensureDirectory(join(parent, "a", "b"));
   assert.deepEqual(readdirSync(join(parent, "a")), ["b"]);
@@ -134,7 +136,7 @@ test("creates nested folders and rejects a dangling symlink", (context) => {
 });
 
 test("reports an unwritable output path once", async (context) => {
-  const path = join(createTempFolder(context), "taken");
+  const path = join(createTempDirectory(context), "taken");
   writeFileSync(path, "kept");
   for (const out of [path, join(path, "below")]) {
     const { code, err } = await runQuorate(...failingCheck, out);
@@ -186,7 +188,7 @@ function assertValidTraces(out: string): void {
 // The fast suite skips SIGINT, which cli.test.ts also covers.
 for (const signal of isSlowSuite ? (["SIGINT", "SIGTERM"] as const) : (["SIGTERM"] as const)) {
   test(`${signal} stops a search with a partial report and valid files`, async (context) => {
-    const out = createTempFolder(context);
+    const out = createTempDirectory(context);
     const { status, stdout, stderr } = await runAndSignal(signal, out);
     // A violation takes precedence over an unknown verdict.
     assert.deepEqual([status, stderr], [1, ""]);
@@ -196,13 +198,13 @@ for (const signal of isSlowSuite ? (["SIGINT", "SIGTERM"] as const) : (["SIGTERM
 }
 
 slowTest("SIGKILL leaves only valid files", async (context) => {
-  const out = createTempFolder(context);
+  const out = createTempDirectory(context);
   assert.equal((await runAndSignal("SIGKILL", out)).status, null);
   assertValidTraces(out);
 });
 
 test("an atomic write is never torn by SIGKILL", async (context) => {
-  const out = createTempFolder(context);
+  const out = createTempDirectory(context);
   const text = JSON.stringify(toyLassoTrace);
   const script = `import { writeFileAtomic } from "./traces/schema/write.ts"; import { readFileSync } from "node:fs";
     const text = readFileSync(0, "utf8"); console.log("on");

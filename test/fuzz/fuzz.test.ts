@@ -17,12 +17,12 @@ import {
   sampleMemberId,
   formatZapLine,
 } from "../traces/logs/fixtures.ts";
-import { createFuzzRootFolder, runFuzzCase } from "./run.ts";
+import { createFuzzRootDirectory, runFuzzCase } from "./run.ts";
 
 const [seed, cases] = [4711, 80];
 
 test("malformed inputs cause no crash or injection", async () => {
-  const root = createFuzzRootFolder();
+  const root = createFuzzRootDirectory();
   for (let number = 0; number < cases; number += 1) {
     const failure = await runFuzzCase(seed, number, root);
     assert.equal(failure, null, `seed ${seed}, case ${number}: ${failure?.violation ?? ""}`);

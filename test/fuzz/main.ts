@@ -12,7 +12,7 @@ import { rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { createFuzzRootFolder, runFuzzCase } from "./run.ts";
+import { createFuzzRootDirectory, runFuzzCase } from "./run.ts";
 import type { FuzzFailure } from "./run.ts";
 
 interface Shard {
@@ -72,7 +72,7 @@ async function main(): Promise<number> {
 }
 
 async function runSingleCase(seed: number, number: number): Promise<number> {
-  const root = createFuzzRootFolder();
+  const root = createFuzzRootDirectory();
   const failure = await runFuzzCase(seed, number, root);
   process.stdout.write(
     `${failure === null ? "passed" : `${failure.target}: ${failure.violation}\ninput: ${root}`}\n`,
@@ -128,7 +128,7 @@ const startWorker = (shard: Shard): ChildProcess =>
 
 async function runShard({ seed, from, cases, jobs }: Shard): Promise<void> {
   const send = (message: WorkerMessage): void => void process.send?.(message);
-  let root = createFuzzRootFolder();
+  let root = createFuzzRootDirectory();
   for (let number = from, done = 0; number < cases; number += jobs, done += 1) {
     send({ kind: "started", number });
     const failure = await runFuzzCase(seed, number, root);
@@ -137,7 +137,7 @@ async function runShard({ seed, from, cases, jobs }: Shard): Promise<void> {
         kind: "failed",
         failure: { ...failure, violation: `${failure.violation}\n  input: ${root}` },
       });
-      root = createFuzzRootFolder();
+      root = createFuzzRootDirectory();
     }
     if (done % casesPerHeapSample === casesPerHeapSample - 1) {
       globalThis.gc?.();

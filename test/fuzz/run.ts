@@ -39,7 +39,7 @@ const names = (Object.keys(weights) as FuzzTargetName[]).flatMap((name) =>
   Array.from({ length: weights[name] }, () => name),
 );
 
-/** Runs a case in a new folder under `root`. Returns its failure, or null if it passes. */
+/** Runs a case in a new directory under `root`. Returns its failure, or null if it passes. */
 export async function runFuzzCase(
   seed: number,
   number: number,
@@ -47,30 +47,30 @@ export async function runFuzzCase(
 ): Promise<FuzzFailure | null> {
   const name = names[number % names.length]!;
   const random = createSeededRandom(seed * 2 ** 21 + number);
-  const folder = mkdtempSync(join(root, "case-"));
+  const directory = mkdtempSync(join(root, "case-"));
   const before = process.cpuUsage();
-  const targetViolation = await runTarget(name, random, folder);
+  const targetViolation = await runTarget(name, random, directory);
   const used = process.cpuUsage(before);
   const seconds = (used.user + used.system) / 1e6;
-  const outside = readdirSync(root).find((entry) => join(root, entry) !== folder);
+  const outside = readdirSync(root).find((entry) => join(root, entry) !== directory);
   let violation = targetViolation;
   if (seconds > maxCpuSeconds) violation ??= `the case used ${seconds.toFixed(1)} s of CPU time`;
-  if (outside !== undefined) violation ??= `the case wrote ${outside} outside its folder`;
-  if (violation === null) rmSync(folder, { recursive: true });
+  if (outside !== undefined) violation ??= `the case wrote ${outside} outside its directory`;
+  if (violation === null) rmSync(directory, { recursive: true });
   return violation === null ? null : { number, target: name, violation };
 }
 
 async function runTarget(
   name: FuzzTargetName,
   random: SeededRandom,
-  folder: string,
+  directory: string,
 ): Promise<string | null> {
   try {
-    return await fuzzTargets[name](random, folder);
+    return await fuzzTargets[name](random, directory);
   } catch (error) {
     return `uncaught exception: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`;
   }
 }
 
-/** Creates a temporary folder in which each fuzz case gets a subfolder. */
-export const createFuzzRootFolder = (): string => mkdtempSync(join(tmpdir(), "quorate-fuzz-"));
+/** Creates a temporary directory in which each fuzz case gets a subdirectory. */
+export const createFuzzRootDirectory = (): string => mkdtempSync(join(tmpdir(), "quorate-fuzz-"));

@@ -29,42 +29,50 @@ import { findOutputViolation, captureCommandOutcome } from "./oracle.ts";
 import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
 import * as seeds from "./seeds.ts";
 
-/** Writes an input to `folder` and runs a command on it. Returns the failure, or null. */
-type FuzzTarget = (random: SeededRandom, folder: string) => Promise<string | null>;
+/** Writes an input to `directory` and runs a command on it. Returns the failure, or null. */
+type FuzzTarget = (random: SeededRandom, directory: string) => Promise<string | null>;
 
 export const fuzzTargets = {
-  log: (random: SeededRandom, folder: string) =>
-    fuzzExplain(writeInput(folder, "mn-0.log", mutateBytes(pickSeedLog(random), random)), random),
-  "generated log": (random: SeededRandom, folder: string) =>
-    fuzzExplain(writeInput(folder, "mn-0.log", generateLog(random)), random),
-  "compressed log": (random: SeededRandom, folder: string) =>
-    fuzzExplain(writeInput(folder, "mn-0.log.gz", generateGzipLog(random)), random),
-  "validated log": (random: SeededRandom, folder: string) =>
-    fuzzValidate(writeInput(folder, "mn-0.log", mutateBytes(pickSeedLog(random), random)), random),
-  trace: (random: SeededRandom, folder: string) =>
+  log: (random: SeededRandom, directory: string) =>
+    fuzzExplain(
+      writeInput(directory, "mn-0.log", mutateBytes(pickSeedLog(random), random)),
+      random,
+    ),
+  "generated log": (random: SeededRandom, directory: string) =>
+    fuzzExplain(writeInput(directory, "mn-0.log", generateLog(random)), random),
+  "compressed log": (random: SeededRandom, directory: string) =>
+    fuzzExplain(writeInput(directory, "mn-0.log.gz", generateGzipLog(random)), random),
+  "validated log": (random: SeededRandom, directory: string) =>
+    fuzzValidate(
+      writeInput(directory, "mn-0.log", mutateBytes(pickSeedLog(random), random)),
+      random,
+    ),
+  trace: (random: SeededRandom, directory: string) =>
     fuzzTrace(
       writeInput(
-        folder,
+        directory,
         "a.trace.json",
         mutateDocument(pickRandomElement(random, seeds.fuzzSeedTraces), random),
       ),
       random,
     ),
-  recording: (random: SeededRandom, folder: string) =>
-    fuzzConform(writeInput(folder, "a.jsonl", mutateRecording(random))),
-  variant: (random: SeededRandom, folder: string) =>
-    fuzzVariantFile(writeInput(folder, "a.json", mutateDocument(seeds.fuzzSeedVariant, random))),
-  scenario: (random: SeededRandom, folder: string) =>
-    fuzzScenarioFile(writeInput(folder, "a.json", mutateDocument(seeds.fuzzSeedScenario, random))),
-  plan: (random: SeededRandom, folder: string) =>
-    fuzzSweepPlan(writeInput(folder, "a.json", mutateDocument(seeds.fuzzSeedSweepPlan, random))),
+  recording: (random: SeededRandom, directory: string) =>
+    fuzzConform(writeInput(directory, "a.jsonl", mutateRecording(random))),
+  variant: (random: SeededRandom, directory: string) =>
+    fuzzVariantFile(writeInput(directory, "a.json", mutateDocument(seeds.fuzzSeedVariant, random))),
+  scenario: (random: SeededRandom, directory: string) =>
+    fuzzScenarioFile(
+      writeInput(directory, "a.json", mutateDocument(seeds.fuzzSeedScenario, random)),
+    ),
+  plan: (random: SeededRandom, directory: string) =>
+    fuzzSweepPlan(writeInput(directory, "a.json", mutateDocument(seeds.fuzzSeedSweepPlan, random))),
   report: (random: SeededRandom) => fuzzReport(random),
 } as const satisfies Readonly<Record<string, FuzzTarget>>;
 
 export type FuzzTargetName = keyof typeof fuzzTargets;
 
-function writeInput(folder: string, name: string, content: Buffer | string): string {
-  const path = join(folder, name);
+function writeInput(directory: string, name: string, content: Buffer | string): string {
+  const path = join(directory, name);
   writeFileSync(path, content);
   return path;
 }

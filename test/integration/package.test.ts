@@ -1,4 +1,4 @@
-/** Tests the npm package after packing it and installing it in an empty folder. */
+/** Tests the npm package after packing it and installing it in an empty directory. */
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -10,22 +10,26 @@ import test, { after, before } from "node:test";
 import { buildPackage } from "../../.ci/build.ts";
 import { repositoryRoot } from "../support/figures.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-after(() => rmSync(folder, { recursive: true }));
-const modules = join(folder, "node_modules");
+const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+after(() => rmSync(directory, { recursive: true }));
+const modules = join(directory, "node_modules");
 const dist = join(modules, "quorate", "dist");
 
 /** Runs the installed CLI and returns its exit code and output. */
 function quorate(...args: readonly string[]): string {
-  const env = { ...process.env, NO_COLOR: "1", XDG_CACHE_HOME: folder };
+  const env = { ...process.env, NO_COLOR: "1", XDG_CACHE_HOME: directory };
   const bin = join(modules, ".bin", "quorate");
-  const { status, stdout, stderr } = spawnSync(bin, args, { cwd: folder, encoding: "utf8", env });
+  const { status, stdout, stderr } = spawnSync(bin, args, {
+    cwd: directory,
+    encoding: "utf8",
+    env,
+  });
   return `exit ${status}\n${stdout}${stderr}`;
 }
 
 before(async () => {
   await buildPackage();
-  // `--install-links` packs the folder and installs the result.
+  // `--install-links` packs the directory and installs the result.
   const flags = [
     "--install-links",
     "--ignore-scripts",
@@ -33,7 +37,7 @@ before(async () => {
     "--no-audit",
     "--no-fund",
   ];
-  execFileSync("npm", ["install", repositoryRoot, ...flags], { cwd: folder });
+  execFileSync("npm", ["install", repositoryRoot, ...flags], { cwd: directory });
 });
 
 test("installs without the optional Redis clients and prints its version", () => {
@@ -66,12 +70,12 @@ const readme = ["README.md", "checker/README.md", "checker/examples/README.md"]
 test("the console examples in the READMEs match the output", () => {
   cpSync(
     join(repositoryRoot, "test", "traces", "logs", "samples"),
-    join(folder, "test", "traces", "logs", "samples"),
+    join(directory, "test", "traces", "logs", "samples"),
     {
       recursive: true,
     },
   );
-  cpSync(examples, join(folder, "checker", "examples"), { recursive: true });
+  cpSync(examples, join(directory, "checker", "examples"), { recursive: true });
   const blocks = [...readme.matchAll(/^```console\n([^]*?)\n```$/gm)].map(
     ([, block = ""]) => block,
   );
@@ -102,7 +106,7 @@ test("the installed CLI finds its bundled assets and reports missing optional pa
   );
   const matrix = { variant: ["etcd-3.4"], electionTick: [2, 3], analysis: ["odds"] };
   const plan = { format: "quorate-sweep-plan", version: 2, name: "two", matrix };
-  writeFileSync(join(folder, "plan.json"), JSON.stringify(plan));
+  writeFileSync(join(directory, "plan.json"), JSON.stringify(plan));
   assert.match(
     quorate("sweep", "plan.json", "--format", "csv", "--quiet"),
     /^exit 0\nelectionTick,.*\n2,.*\n3,.*\n$/,
@@ -125,9 +129,9 @@ const programs = readdirSync(examples)
 
 test("each example program prints the output shown in its comments", () => {
   for (const program of programs) {
-    writeFileSync(join(folder, "example.mjs"), program);
+    writeFileSync(join(directory, "example.mjs"), program);
     const { stdout, stderr } = spawnSync(process.execPath, ["example.mjs"], {
-      cwd: folder,
+      cwd: directory,
       encoding: "utf8",
     });
     const expected = [...program.matchAll(/^\/\/ (.*)$/gm)].map(([, line = ""]) => line);
@@ -144,8 +148,8 @@ test("each example program prints the output shown in its comments", () => {
 
 test("the examples compile against the published types", () => {
   const names = programs.map((_, i) => `example-${i}.mts`);
-  programs.forEach((program, i) => writeFileSync(join(folder, names[i] ?? ""), program));
-  cpSync(join(examples, "variants", "backoff.variant.ts"), join(folder, "backoff.mts"));
+  programs.forEach((program, i) => writeFileSync(join(directory, names[i] ?? ""), program));
+  cpSync(join(examples, "variants", "backoff.variant.ts"), join(directory, "backoff.mts"));
   names.push("backoff.mts");
   const tsc = join(repositoryRoot, "node_modules", "typescript", "bin", "tsc");
   const types = ["--types", "node", "--typeRoots", join(repositoryRoot, "node_modules", "@types")];
@@ -158,5 +162,5 @@ test("the examples compile against the published types", () => {
     "nodenext",
   ];
   const args = [tsc, ...names, ...strict, "--target", "es2022", ...types];
-  assert.equal(spawnSync(process.execPath, args, { cwd: folder, encoding: "utf8" }).stdout, "");
+  assert.equal(spawnSync(process.execPath, args, { cwd: directory, encoding: "utf8" }).stdout, "");
 });

@@ -5,15 +5,15 @@ import test from "node:test";
 
 import { runDataDrivenRaftScript } from "./step-script.ts";
 
-const folder = new URL("scenarios/", import.meta.url);
-const scripts = readdirSync(folder).filter((name) => name.endsWith(".txt"));
+const directory = new URL("scenarios/", import.meta.url);
+const scripts = readdirSync(directory).filter((name) => name.endsWith(".txt"));
 const isUpdate = process.env["UPDATE"] === "1";
 
 /** Returns the first comment of a script, which describes the behavior that it tests. */
 const titleOf = (text: string): string => /^# (.*)$/m.exec(text)?.[1] ?? "";
 
 for (const name of scripts) {
-  const path = new URL(name, folder);
+  const path = new URL(name, directory);
   const text = readFileSync(path, "utf8");
   test(`${name}: ${titleOf(text)}`, () => {
     const actual = runDataDrivenRaftScript(text);

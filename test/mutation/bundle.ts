@@ -15,14 +15,14 @@ const testModule = `
   export { test as default, test as it };`;
 
 /** Returns the path to which {@link bundleTestsWithMutants} writes the bundle of a source file. */
-export const testBundlePath = (folder: string, file: string) =>
-  join(folder, file.replace(/\.ts$/, ".mjs"));
+export const testBundlePath = (directory: string, file: string) =>
+  join(directory, file.replace(/\.ts$/, ".mjs"));
 
 /** Writes one bundle per file. Packages stay external, so a worker loads them only once. */
 export async function bundleTestsWithMutants(
   files: string[],
   sample: MutantSample,
-  folder: string,
+  directory: string,
 ): Promise<void> {
   const plugin: Plugin = {
     name: "mutants",
@@ -39,7 +39,7 @@ export async function bundleTestsWithMutants(
   await build({
     entryPoints: files,
     outbase: ".",
-    outdir: folder,
+    outdir: directory,
     outExtension: { ".js": ".mjs" },
     bundle: true,
     format: "esm",

@@ -12,7 +12,7 @@ import { chunk, sortBy } from "es-toolkit";
 
 import { testBundlePath, bundleTestsWithMutants } from "./bundle.ts";
 import { readCpuSeconds, MutantTestRunner } from "./runner.ts";
-import { drawMutantSample, formatMutant, mutatedFolders } from "./sample.ts";
+import { drawMutantSample, formatMutant, mutatedDirectories } from "./sample.ts";
 import type { MutantSample } from "./sample.ts";
 
 interface Progress {
@@ -52,8 +52,8 @@ for (const name of ["seed", "size"] as const) {
   if (!/^[1-9]\d*$/.test(options[name]))
     exitWithUsageError(`--${name}: expected a positive integer`);
 }
-const folder = resolve("coverage", `mutation-${options.seed}-${options.size}`);
-const progressPath = join(folder, "progress.json");
+const directory = resolve("coverage", `mutation-${options.seed}-${options.size}`);
+const progressPath = join(directory, "progress.json");
 if (options.resume && !existsSync(progressPath))
   exitWithUsageError(`--resume: ${progressPath} does not exist`);
 
@@ -72,7 +72,7 @@ const progress: Progress = options.resume
       unusableTests: [],
     };
 const { mutants, population } = progress.sample;
-const runner = new MutantTestRunner(testBundlePath(folder, workerFile), mutants.length);
+const runner = new MutantTestRunner(testBundlePath(directory, workerFile), mutants.length);
 const listSurvivors = () => [...mutants.keys()].filter((index) => !(index in progress.killedBy));
 const saveProgress = () => writeFileSync(progressPath, JSON.stringify(progress));
 
@@ -106,7 +106,7 @@ async function findKills(bundleUrl: string, index: number, label: string): Promi
  * therefore needs to run only once.
  */
 async function runFile(file: string): Promise<void> {
-  const bundleUrl = pathToFileURL(testBundlePath(folder, file)).href;
+  const bundleUrl = pathToFileURL(testBundlePath(directory, file)).href;
   for (let from = 0; ;) {
     const active = listSurvivors();
     const { outcome, test } = await runner.run(
@@ -126,7 +126,7 @@ function printReport(): void {
   for (const label of progress.unusableTests) console.log(`Not usable: ${label}`);
   const survivors = listSurvivors().map((index) => mutants[index]!);
   for (const mutant of survivors) console.log(`Survived: ${formatMutant(mutant)}`);
-  for (const prefix of [...mutatedFolders, ""]) {
+  for (const prefix of [...mutatedDirectories, ""]) {
     const count = (list: typeof mutants) =>
       list.filter(({ fileName }) => fileName.startsWith(prefix)).length;
     console.log(
@@ -137,15 +137,15 @@ function printReport(): void {
 
 console.log(`Seed ${options.seed}: ${mutants.length} of ${population} mutants`);
 const pendingFiles = testFiles.filter((file) => !progress.finishedFiles.includes(file));
-await bundleTestsWithMutants([workerFile, ...pendingFiles], progress.sample, folder);
+await bundleTestsWithMutants([workerFile, ...pendingFiles], progress.sample, directory);
 saveProgress();
 const bundles = pendingFiles.map((file) => ({
   file,
-  code: readFileSync(testBundlePath(folder, file), "utf8"),
+  code: readFileSync(testBundlePath(directory, file), "utf8"),
 }));
 // Unit tests kill mutants most cheaply, so they run first. Smaller bundles run before larger ones.
 const rankFile = (file: string) =>
-  mutatedFolders.some((name) => file.startsWith(`test/${name}`)) ? 0 : 1;
+  mutatedDirectories.some((name) => file.startsWith(`test/${name}`)) ? 0 : 1;
 for (const { file, code } of sortBy(bundles, [
   ({ file }) => rankFile(file),
   ({ code }) => code.length,

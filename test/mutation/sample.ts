@@ -10,7 +10,7 @@ import { join } from "node:path";
 
 import { sortBy } from "es-toolkit";
 
-export const mutatedFolders = [
+export const mutatedDirectories = [
   "model/raft",
   "model/reductions",
   "checker/properties",
@@ -67,9 +67,11 @@ const keyOf = (mutant: StrykerMutant) =>
 
 /** Draws `size` mutants without replacement. The same sources and seed give the same sample. */
 export async function drawMutantSample(seed: string, size: number): Promise<MutantSample> {
-  const files = mutatedFolders
-    .flatMap((folder) =>
-      readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => join(folder, name)),
+  const files = mutatedDirectories
+    .flatMap((directory) =>
+      readdirSync(directory, { recursive: true, encoding: "utf8" }).map((name) =>
+        join(directory, name),
+      ),
     )
     .filter((name) => name.endsWith(".ts"))
     .map((name): SourceFile => ({ name, content: readFileSync(name, "utf8"), mutate: true }));

@@ -8,17 +8,17 @@ import { after, describe } from "node:test";
  * Sequentially runs each of `files` that no other process has claimed. Each file becomes a
  * suite, so its hooks apply to that file only.
  *
- * @param files - Paths relative to the test folder.
- * @param claimFolder - A folder that all processes share. A process claims a file atomically by
- *   creating a subfolder in it.
+ * @param files - Paths relative to the test directory.
+ * @param claimDirectory - A directory that all processes share. A process claims a file atomically
+ *   by creating a subdirectory in it.
  */
 export async function runUnclaimedTestFiles(
   files: readonly string[],
-  claimFolder: string,
+  claimDirectory: string,
 ): Promise<void> {
   for (const file of files) {
     try {
-      mkdirSync(join(claimFolder, encodeURIComponent(file)));
+      mkdirSync(join(claimDirectory, encodeURIComponent(file)));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "EEXIST") continue;
       throw error;

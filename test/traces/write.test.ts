@@ -14,18 +14,18 @@ import {
 } from "../../traces/schema/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
 
-function withTempDirectory(run: (folder: string) => void): void {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-write-"));
+function withTempDirectory(run: (directory: string) => void): void {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-write-"));
   try {
-    run(folder);
+    run(directory);
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 
 test("writes and overwrites a document without leaving temporary files", () => {
-  withTempDirectory((folder) => {
-    const out = join(folder, "new", "out");
+  withTempDirectory((directory) => {
+    const out = join(directory, "new", "out");
     for (const name of [formatTraceFileName(toyLassoTrace), formatTraceFileName(toyLassoTrace)]) {
       const written = writeDocument(out, name, toyLassoTrace);
       assert.ok(written.ok, JSON.stringify(written));
@@ -36,16 +36,16 @@ test("writes and overwrites a document without leaving temporary files", () => {
 });
 
 test("a failed write returns an error and leaves existing files intact", () => {
-  withTempDirectory((folder) => {
-    mkdirSync(join(folder, "taken", "inner"), { recursive: true });
-    const failed = writeDocument(folder, "taken", toyLassoTrace);
+  withTempDirectory((directory) => {
+    mkdirSync(join(directory, "taken", "inner"), { recursive: true });
+    const failed = writeDocument(directory, "taken", toyLassoTrace);
     assert.ok(!failed.ok);
     assert.match(failed.error, /taken: cannot be written \(.+\)\. Choose a writable directory/);
-    assert.deepEqual(readdirSync(folder), ["taken"]);
-    writeFileSync(join(folder, "file"), "kept");
-    const belowFile = writeDocument(join(folder, "file"), "x.json", toyLassoTrace);
+    assert.deepEqual(readdirSync(directory), ["taken"]);
+    writeFileSync(join(directory, "file"), "kept");
+    const belowFile = writeDocument(join(directory, "file"), "x.json", toyLassoTrace);
     assert.ok(!belowFile.ok);
-    assert.equal(readFileSync(join(folder, "file"), "utf8"), "kept");
+    assert.equal(readFileSync(join(directory, "file"), "utf8"), "kept");
   });
 });
 

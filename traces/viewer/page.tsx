@@ -35,12 +35,13 @@ export const renderExplanationPage = (
 ): Promise<string> => renderInteractivePage(buildLogPageData(history, explanation), []);
 
 /**
- * Writes the incident report to `folder`: index.html, logs.html, and each trace as JSON and HTML.
+ * Writes the incident report to `directory`: index.html, logs.html, and each trace as JSON and
+ * HTML.
  *
  * @returns The path of index.html, or the error of the first file that could not be written.
  */
 export async function writeIncidentReport(
-  folder: string,
+  directory: string,
   report: IncidentReport,
 ): Promise<Result<string>> {
   const links = [{ text: "← Incident report", href: "index.html" }];
@@ -53,17 +54,17 @@ export async function writeIncidentReport(
     files.set(jsonName, serializeDocument(trace));
     files.set(
       `${name}.html`,
-      await renderTracePage(trace, { links, jsonPath: join(folder, jsonName) }),
+      await renderTracePage(trace, { links, jsonPath: join(directory, jsonName) }),
     );
   }
   const logs = buildLogPageData(report.history, report.explanation);
   files.set("logs.html", await renderInteractivePage({ ...logs, options: { links } }, []));
   for (const [name, text] of files) {
-    const written = writeFileAtomic(folder, name, text);
+    const written = writeFileAtomic(directory, name, text);
     if (!written.ok) return written;
   }
   const body = renderToString(<IncidentReportView report={report} />);
-  return writeFileAtomic(folder, "index.html", await renderDocument(report.title, body, "", []));
+  return writeFileAtomic(directory, "index.html", await renderDocument(report.title, body, "", []));
 }
 
 /**
@@ -234,10 +235,10 @@ function loadBundle(name: BundleName): Promise<string> {
 
 /** Prebuilds all bundles for the published package. */
 export async function writeViewerBundles(compiledViewer: string): Promise<void> {
-  const folder = join(compiledViewer, "bundles");
-  mkdirSync(folder, { recursive: true });
+  const directory = join(compiledViewer, "bundles");
+  mkdirSync(directory, { recursive: true });
   for (const name of Object.keys(entryPoints) as BundleName[]) {
-    writeFileSync(join(folder, `${name}.txt`), await buildBundle(name));
+    writeFileSync(join(directory, `${name}.txt`), await buildBundle(name));
   }
 }
 

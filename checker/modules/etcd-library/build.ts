@@ -21,9 +21,9 @@ import { UsageError } from "../../usage-error.ts";
 import { hashSourceTexts } from "../compile.ts";
 import { findUnsupportedLibraryChange } from "./patch-limits.ts";
 
-/** The folder in which Debian installs the sources of Go libraries. */
+/** The directory in which Debian installs the sources of Go libraries. */
 const debianGoPath = "/usr/share/gocode";
-export const debianEtcdRaftFolder = `${debianGoPath}/src/go.etcd.io/etcd/raft`;
+export const debianEtcdRaftDirectory = `${debianGoPath}/src/go.etcd.io/etcd/raft`;
 
 interface BuiltDriver {
   readonly binary: string;
@@ -36,34 +36,34 @@ interface BuiltDriver {
 /**
  * Builds the driver in a temporary copy of the library, and runs its self-test, which checks that
  * the driver saves and restores all of the library's state. Verified binaries are kept in the
- * user's cache folder.
+ * user's cache directory.
  *
- * @param folder - The `raft` folder of etcd 3.4. It is not modified.
+ * @param directory - The `raft` directory of etcd 3.4. It is not modified.
  * @throws UsageError if Go or the library is missing, if the library has an unsupported patch, or
  *   if building or verifying fails.
  */
-export function buildEtcdDriver(folder: string = debianEtcdRaftFolder): BuiltDriver {
+export function buildEtcdDriver(directory: string = debianEtcdRaftDirectory): BuiltDriver {
   const install = "On Debian 12: apt-get install golang-go golang-etcd-server-dev";
   const goVersion = spawnSync("go", ["version"], { encoding: "utf8" });
   if (goVersion.status !== 0)
     throw new UsageError(`etcd-library needs Go, but "go" is not on the PATH. ${install}`);
-  if (!existsSync(debianEtcdRaftFolder)) {
+  if (!existsSync(debianEtcdRaftDirectory)) {
     throw new UsageError(
-      `etcd-library needs the sources of etcd 3.4 in ${debianEtcdRaftFolder}. ${install}`,
+      `etcd-library needs the sources of etcd 3.4 in ${debianEtcdRaftDirectory}. ${install}`,
     );
   }
-  if (!existsSync(join(folder, "raft.go"))) {
+  if (!existsSync(join(directory, "raft.go"))) {
     throw new UsageError(
-      `${folder}: raft.go not found; expected a copy of ${debianEtcdRaftFolder}.`,
+      `${directory}: raft.go not found; expected a copy of ${debianEtcdRaftDirectory}.`,
     );
   }
 
-  const library = readSources(folder);
+  const library = readSources(directory);
   const driver = readSources(fileURLToPath(new URL("driver", import.meta.url)));
   const hash = hashSourceTexts(library.flat());
-  const packaged = readSources(debianEtcdRaftFolder);
+  const packaged = readSources(debianEtcdRaftDirectory);
   const unsupported = findUnsupportedLibraryChange(new Map(library), new Map(packaged));
-  if (unsupported !== null) throw new UsageError(`${folder}: ${unsupported}.`);
+  if (unsupported !== null) throw new UsageError(`${directory}: ${unsupported}.`);
   const patchedLines = difference(listLines(library), listLines(packaged)).join("\n");
   const cache = resolve(
     process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),
@@ -73,22 +73,22 @@ export function buildEtcdDriver(folder: string = debianEtcdRaftFolder): BuiltDri
   const binary = join(cache, hashSourceTexts([hash, goVersion.stdout, ...driver.flat()]));
   if (existsSync(binary)) return { binary, hash, patchedLines };
 
-  const buildFolder = createBuildFolder(cache);
+  const buildDirectory = createBuildDirectory(cache);
   try {
-    const libraryCopy = join(buildFolder, "raft");
-    const driverCopy = join(buildFolder, "main");
+    const libraryCopy = join(buildDirectory, "raft");
+    const driverCopy = join(buildDirectory, "main");
     writeSources(libraryCopy, library);
     writeSources(driverCopy, driver);
     // Replace the package with the copy through an overlay, so that Go's build cache stays valid.
     const replacements: Record<string, string> = {};
-    for (const [path] of packaged) replacements[join(debianEtcdRaftFolder, path)] = "";
+    for (const [path] of packaged) replacements[join(debianEtcdRaftDirectory, path)] = "";
     for (const [path] of library)
-      replacements[join(debianEtcdRaftFolder, path)] = join(libraryCopy, path);
-    replacements[join(debianEtcdRaftFolder, "quorate_probe.go")] = join(
+      replacements[join(debianEtcdRaftDirectory, path)] = join(libraryCopy, path);
+    replacements[join(debianEtcdRaftDirectory, "quorate_probe.go")] = join(
       driverCopy,
       "probe/probe.go",
     );
-    const overlay = join(buildFolder, "overlay.json");
+    const overlay = join(buildDirectory, "overlay.json");
     writeFileSync(overlay, JSON.stringify({ Replace: replacements }));
     const env = {
       ...process.env,
@@ -105,9 +105,9 @@ export function buildEtcdDriver(folder: string = debianEtcdRaftFolder): BuiltDri
       });
       if (status === 0) return;
       const lines = (error?.message ?? stderr).split("\n").filter((line) => /^[^#]/.test(line));
-      throw new UsageError(`${folder}: ${failure}: ${lines.slice(0, 5).join("; ")}`);
+      throw new UsageError(`${directory}: ${failure}: ${lines.slice(0, 5).join("; ")}`);
     };
-    const built = join(buildFolder, "driver");
+    const built = join(buildDirectory, "driver");
     run(
       "does not compile with the driver for etcd 3.4",
       "go",
@@ -123,36 +123,36 @@ export function buildEtcdDriver(folder: string = debianEtcdRaftFolder): BuiltDri
     renameSync(built, binary);
     return { binary, hash, patchedLines };
   } finally {
-    rmSync(buildFolder, { recursive: true, force: true });
+    rmSync(buildDirectory, { recursive: true, force: true });
   }
 }
 
-function createBuildFolder(cache: string): string {
+function createBuildDirectory(cache: string): string {
   try {
     mkdirSync(cache, { recursive: true });
     return mkdtempSync(join(cache, "build-"));
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     throw new UsageError(
-      `${cache}: cannot be written (${code}); set XDG_CACHE_HOME to a writable folder.`,
+      `${cache}: cannot be written (${code}); set XDG_CACHE_HOME to a writable directory.`,
     );
   }
 }
 
 type Sources = readonly (readonly [relativePath: string, text: string])[];
 
-function readSources(folder: string): Sources {
-  return readdirSync(folder, { recursive: true, encoding: "utf8" })
+function readSources(directory: string): Sources {
+  return readdirSync(directory, { recursive: true, encoding: "utf8" })
     .filter((path) => /(?<!_test)\.go$|^layout\.txt$/.test(path) && !path.startsWith("rafttest"))
     .sort()
-    .map((path) => [path, readFileSync(join(folder, path), "utf8")]);
+    .map((path) => [path, readFileSync(join(directory, path), "utf8")]);
 }
 
 const listLines = (sources: Sources): string[] => sources.flatMap(([, text]) => text.split("\n"));
 
-function writeSources(folder: string, sources: Sources): void {
+function writeSources(directory: string, sources: Sources): void {
   for (const [path, text] of sources) {
-    mkdirSync(dirname(join(folder, path)), { recursive: true });
-    writeFileSync(join(folder, path), text);
+    mkdirSync(dirname(join(directory, path)), { recursive: true });
+    writeFileSync(join(directory, path), text);
   }
 }

@@ -25,8 +25,8 @@ export interface EtcdDriverConnection {
  * calls.
  */
 export function connectToEtcdDriver(binary: string): EtcdDriverConnection {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-pipes-"));
-  const pipes = [join(folder, "requests"), join(folder, "responses")] as const;
+  const directory = mkdtempSync(join(tmpdir(), "quorate-pipes-"));
+  const pipes = [join(directory, "requests"), join(directory, "responses")] as const;
   execFileSync("mkfifo", pipes);
   // The shell opens the pipes even if the binary cannot start, so that nothing below blocks
   // forever. The driver is detached so that it survives Ctrl-C, because an interrupted search still
@@ -38,7 +38,7 @@ export function connectToEtcdDriver(binary: string): EtcdDriverConnection {
   }).unref();
   const requests = openSync(pipes[0], "w");
   const responses = openSync(pipes[1], "r");
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 
   const buffer = Buffer.alloc(1 << 16);
   const exited = { refused: "the driver has exited" };

@@ -13,7 +13,7 @@ import { runQuorate } from "./in-process.ts";
 import { spawnQuorate } from "../sweep/processes.ts";
 import { slowTest } from "../../support/suite.ts";
 
-function createTempFolder(context: TestContext): string {
+function createTempDirectory(context: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(path, { recursive: true }));
   return path;
@@ -146,7 +146,7 @@ test("a report is valid and deterministic apart from its timings", async () => {
 });
 
 test("a violation exits with 1 and saves a trace that replays only if it is unmodified", async (context) => {
-  const out = createTempFolder(context);
+  const out = createTempDirectory(context);
   const args = [
     "check",
     "etcd-3.1.4",
@@ -195,7 +195,7 @@ test("a violation exits with 1 and saves a trace that replays only if it is unmo
 });
 
 slowTest("reports worst cases and saves lassos as traces", async (context) => {
-  const out = createTempFolder(context);
+  const out = createTempDirectory(context);
   const properties = [
     "--property",
     "EventuallyStableLeader,StableLeaderReachable,StepDowns,NoDisruption,TimeToStableLeader:10",
@@ -275,7 +275,7 @@ export const property = { name: "SignalsStart", description: "Always holds.", ch
 `;
 
 test("Ctrl-C prints a partial report", async (context) => {
-  const path = join(createTempFolder(context), "signals-start.mjs");
+  const path = join(createTempDirectory(context), "signals-start.mjs");
   writeFileSync(path, signalingProperty);
   const args = [
     "check",
@@ -294,7 +294,7 @@ test("Ctrl-C prints a partial report", async (context) => {
 });
 
 test("checks a valid variant file and rejects an invalid one", async (context) => {
-  const path = join(createTempFolder(context), "mine.json");
+  const path = join(createTempDirectory(context), "mine.json");
   const document = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
   writeFileSync(path, JSON.stringify({ ...document, rules: { preVote: true } }));
   const { code, out } = await runQuorate(

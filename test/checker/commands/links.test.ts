@@ -206,8 +206,8 @@ test("marks an outcome as analytic when the state space is too large to confirm 
 });
 
 test("rejects unsupported rules and suggests the equivalent check", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-links-"));
-  const variantPath = join(folder, "once.json");
+  const directory = mkdtempSync(join(tmpdir(), "quorate-links-"));
+  const variantPath = join(directory, "once.json");
   const variant = { format: "quorate-variant", version: 2, name: "once", extends: "etcd-3.4" };
   writeFileSync(variantPath, JSON.stringify({ ...variant, rules: { timeoutDrawn: "once" } }));
   const { code, err } = await runQuorate(
@@ -223,7 +223,7 @@ test("rejects unsupported rules and suggests the equivalent check", async () => 
     err,
     /only etcd's value of the rule "timeoutDrawn".* check .*--election-tick 4 .*--broken mn-0--sn-2/,
   );
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 slowTest("five members elect the only member that reaches a majority", async () => {

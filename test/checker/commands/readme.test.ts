@@ -57,7 +57,7 @@ test("every file that a README links to or lists in a table exists", () => {
       "traces",
       "traces/examples",
       "test",
-    ].map((folder) => `${folder}/README.md`),
+    ].map((directory) => `${directory}/README.md`),
   ]) {
     const text = read(file);
     const links = [...text.matchAll(/\]\(([^)#:]+)\)/g)].map(([, to = ""]) => to);
@@ -67,15 +67,15 @@ test("every file that a README links to or lists in a table exists", () => {
     const tablePaths = rows
       .map(([, name = ""]) => name)
       .filter((name) => /\/$|\.(tsx?|m[jt]s|json)$/.test(name));
-    // A file name in a table may be relative to the folder of the previous one.
-    const folder = (relativePath: string): string =>
+    // A file name in a table may be relative to the directory of the previous one.
+    const directory = (relativePath: string): string =>
       join(repositoryRoot, dirname(file), relativePath);
-    for (const path of links) assert.ok(existsSync(folder(path)), `${file}: ${path}`);
-    let previousFolder = ".";
+    for (const path of links) assert.ok(existsSync(directory(path)), `${file}: ${path}`);
+    let previousDirectory = ".";
     for (const name of tablePaths) {
-      const exists = existsSync(folder(name));
-      assert.ok(exists || existsSync(folder(join(previousFolder, name))), `${file}: ${name}`);
-      if (exists) previousFolder = dirname(name);
+      const exists = existsSync(directory(name));
+      assert.ok(exists || existsSync(directory(join(previousDirectory, name))), `${file}: ${name}`);
+      if (exists) previousDirectory = dirname(name);
     }
   }
 });

@@ -181,14 +181,14 @@ test("attributes an exception to the user's property", async () => {
   }
 });
 
-function createTempFolder(context: TestContext): string {
+function createTempDirectory(context: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(path, { recursive: true }));
   return path;
 }
 
 test("imports TypeScript and JavaScript property modules, and rejects invalid ones", async (context) => {
-  const base = createTempFolder(context);
+  const base = createTempDirectory(context);
   const sources: readonly (readonly [string, string, RegExp | string])[] = [
     [
       "a.ts",

@@ -46,15 +46,15 @@ async function conform(
   }
 }
 
-/** Creates a folder that is removed after the test. */
-function createFolder(context: TestContext): string {
+/** Creates a directory that is removed after the test. */
+function createDirectory(context: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(path, { recursive: true }));
   return path;
 }
 
 function writeTempFile(context: TestContext, name: string, content: string | Buffer): string {
-  const path = join(createFolder(context), name);
+  const path = join(createDirectory(context), name);
   writeFileSync(path, content);
   return path;
 }
@@ -167,8 +167,8 @@ test("matches recordings of membership changes and snapshots", async () => {
   assert.equal(exit, 0, out.join("\n"));
 });
 
-test("finds recordings in nested folders and ignores .txt files", async (context) => {
-  const top = createFolder(context);
+test("finds recordings in nested directories and ignores .txt files", async (context) => {
+  const top = createDirectory(context);
   const below = join(top, "a", "b");
   mkdirSync(below, { recursive: true });
   writeFileSync(join(below, "one.jsonl"), sample);
@@ -276,8 +276,8 @@ for (const [description, name, content, expected] of invalidInputs) {
   });
 }
 
-test("rejects an empty folder and a missing path", async (context) => {
-  const empty = createFolder(context);
+test("rejects an empty directory and a missing path", async (context) => {
+  const empty = createDirectory(context);
   assert.match((await conform(empty)).error, /no recording found/);
   assert.match((await conform(join(empty, "none.jsonl"))).error, /none\.jsonl: cannot be read/);
 });

@@ -360,9 +360,9 @@ test("rejects invalid timing before starting a server", () => {
 
 /** Creates a fake executable with the given version output. */
 function createFakeEtcd(context: TestContext, text: string): string {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(folder, { recursive: true }));
-  const path = join(folder, "etcd");
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, "etcd");
   writeFileSync(path, `#!/bin/sh\necho '${text}'\n`);
   chmodSync(path, 0o755);
   return path;
@@ -439,20 +439,20 @@ async function startFakeMembers(
   context: TestContext,
   names: readonly string[],
 ): Promise<FakeCluster> {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   const proxies = createTcpProxies();
   const ports: Record<string, number> = {};
   const servers: Server[] = [];
   for (const name of names) {
     const server = createServer((_, response) => response.end(name));
     servers.push(server);
-    await new Promise<void>((resolve) => server.listen(join(folder, name), resolve));
-    ports[name] = await proxies.listen(name, join(folder, name));
+    await new Promise<void>((resolve) => server.listen(join(directory, name), resolve));
+    ports[name] = await proxies.listen(name, join(directory, name));
   }
   context.after(() => {
     proxies.close();
     for (const server of servers) server.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
   return { proxies, ports };
 }
@@ -518,11 +518,11 @@ test("closes an anonymous connection once it is used over a cut link", async (co
 /* Cleanup. */
 
 /** Starts a process that spawns a fake server, kills that process, and returns the server's PID. */
-async function killDrillWithServer(folder: string): Promise<number> {
+async function killDrillWithServer(directory: string): Promise<number> {
   const script = `
-    import { createSelfCleaningFolder, spawnServerWithWatchdog } from "./checker/drill/servers.ts";
-    createSelfCleaningFolder(${JSON.stringify(folder)});
-    spawnServerWithWatchdog(["/bin/sh", "-c", "echo $$; exec sleep 60"], ${JSON.stringify(folder)}, console.log);
+    import { createSelfCleaningDirectory, spawnServerWithWatchdog } from "./checker/drill/servers.ts";
+    createSelfCleaningDirectory(${JSON.stringify(directory)});
+    spawnServerWithWatchdog(["/bin/sh", "-c", "echo $$; exec sleep 60"], ${JSON.stringify(directory)}, console.log);
   `;
   const drill = await spawnTypeScriptSnippet(script);
   const [output] = (await once(drill.stdout, "data")) as [Buffer];
@@ -538,9 +538,9 @@ const isRunning = (pid: number): boolean => {
   }
 };
 
-test("stops the servers and removes the folder when the drill is killed", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-drill-"));
-  const pid = await killDrillWithServer(folder);
+test("stops the servers and removes the directory when the drill is killed", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-drill-"));
+  const pid = await killDrillWithServer(directory);
   await pollUntil("the server to exit", 10, () => !isRunning(pid));
-  await pollUntil("the folder to be removed", 10, () => !existsSync(folder));
+  await pollUntil("the directory to be removed", 10, () => !existsSync(directory));
 });

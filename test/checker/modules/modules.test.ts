@@ -25,13 +25,13 @@ import { slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+after(() => rmSync(directory, { recursive: true }));
 let fileCount = 0;
 
 function writeFile(text: string, name = `m${++fileCount}.variant.mjs`): string {
-  writeFileSync(join(folder, name), text);
-  return join(folder, name);
+  writeFileSync(join(directory, name), text);
+  return join(directory, name);
 }
 
 /**
@@ -197,7 +197,7 @@ test("rejects unsupported ways of specifying or configuring a module", () => {
 test("etcd-library lists the packages to install if Go is missing", (context) => {
   const path = process.env["PATH"];
   context.after(() => void (process.env["PATH"] = path));
-  process.env["PATH"] = folder;
+  process.env["PATH"] = directory;
   assert.throws(() => resolveVariant("etcd-library"), /needs Go.*apt-get install golang-go/);
 });
 
@@ -290,7 +290,7 @@ test("changes a job's ID when a file imported by its module changes", () => {
 
 /** Writes a module that creates a marker file when loaded, so that a test can detect loading. */
 function writeLoadDetectingModule(): { file: string; wasLoaded: () => boolean } {
-  const marker = join(folder, `loaded-${fileCount}`);
+  const marker = join(directory, `loaded-${fileCount}`);
   const file = writeModule(
     "",
     `import fs from "node:fs"; fs.writeFileSync(${JSON.stringify(marker)}, "");`,

@@ -221,7 +221,7 @@ test("a violated transition invariant reports the old and new values", () => {
   }
   for (const after of [{ term: 6 }, { up: false }])
     assert.equal(check(leaderAppendOnly, { ...withLog("4"), ...after }), "holds");
-  assert.match(check(voteOncePerTerm, { vote: 0 }), /forgot/);
+  assert.match(check(voteOncePerTerm, { vote: 0 }), /has lost that vote/);
   assert.match(check(voteOncePerTerm, { vote: 3 }), /member 3/);
   assert.match(check(termMonotonic, { term: 4 }), /term 5.*term 4/);
   assert.match(check(commitMonotonic, { commit: 4 }), /from 6 to 4/);

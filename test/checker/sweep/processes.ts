@@ -14,12 +14,12 @@ import { bundleEntryPoints } from "../../../.ci/build.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 
 /** The bundle is placed inside node_modules so that it can resolve external packages. */
-const folder = mkdtempSync(join(repositoryRoot, "node_modules", ".quorate-"));
-process.once("exit", () => rmSync(folder, { recursive: true }));
-await bundleEntryPoints(folder);
+const directory = mkdtempSync(join(repositoryRoot, "node_modules", ".quorate-"));
+process.once("exit", () => rmSync(directory, { recursive: true }));
+await bundleEntryPoints(directory);
 
 /** The command that runs the bundled CLI, which starts much faster than the sources. */
-export const bundledCliCommand = [process.execPath, join(folder, "cli.js")] as const;
+export const bundledCliCommand = [process.execPath, join(directory, "cli.js")] as const;
 
 export async function findFreePort(): Promise<number> {
   const server = createServer().listen(0, "127.0.0.1");
@@ -38,15 +38,24 @@ interface RedisServer {
   readonly start: () => Promise<void>;
 }
 
-/** Starts Redis with an append-only file in `folder` and any additional arguments. */
+/** Starts Redis with an append-only file in `directory` and any additional arguments. */
 export async function startRedisServer(
-  folder: string,
+  directory: string,
   extraArgs: readonly string[] = [],
 ): Promise<RedisServer> {
   const port = await findFreePort();
   let server: ChildProcess | null = null;
   const start = async (): Promise<void> => {
-    const baseArgs = ["--port", String(port), "--bind", "127.0.0.1", "--dir", folder, "--save", ""];
+    const baseArgs = [
+      "--port",
+      String(port),
+      "--bind",
+      "127.0.0.1",
+      "--dir",
+      directory,
+      "--save",
+      "",
+    ];
     server = spawn("redis-server", [...baseArgs, "--appendonly", "yes", ...extraArgs], {
       stdio: "ignore",
     });
@@ -108,7 +117,7 @@ export function spawnQuorate(
 export async function spawnTypeScriptSnippet(
   contents: string,
 ): Promise<ChildProcessWithoutNullStreams> {
-  const outfile = join(folder, "script.mjs");
+  const outfile = join(directory, "script.mjs");
   const stdin = { contents, resolveDir: repositoryRoot, loader: "ts" } as const;
   await build({
     stdin,

@@ -18,16 +18,16 @@ import { parseDocument } from "../../../traces/schema/read.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 import { runQuorate } from "../commands/in-process.ts";
 
-function createTempFolder(context: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(folder, { recursive: true }));
-  return folder;
+function createTempDirectory(context: TestContext): string {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  return directory;
 }
 
 test("returns the same results as the equivalent commands, and runs only new jobs", async (context) => {
-  const folder = createTempFolder(context);
+  const directory = createTempDirectory(context);
   const runSweep = async (matrix: object): Promise<SweepReport> => {
-    const path = join(folder, "plan.json");
+    const path = join(directory, "plan.json");
     const head = {
       format: "quorate-sweep-plan",
       version: 2,
@@ -42,7 +42,7 @@ test("returns the same results as the equivalent commands, and runs only new job
       "sweep",
       path,
       "--store",
-      join(folder, "store"),
+      join(directory, "store"),
       "--format",
       "json",
       "--quiet",
@@ -71,8 +71,8 @@ const plan = readSweepPlan(
 );
 
 test("does not reuse a corrupt or timed-out result", async (context) => {
-  const folder = createTempFolder(context);
-  const store = openResultCache(folder, "rules");
+  const directory = createTempDirectory(context);
+  const store = openResultCache(directory, "rules");
   const [cell, other] = plan.cells;
   assert.ok(cell !== undefined && other !== undefined);
   const result = await runAnalysisJob(
@@ -82,12 +82,12 @@ test("does not reuse a corrupt or timed-out result", async (context) => {
   store.put(cell.id, result);
   assert.deepEqual(store.get(cell.id), JSON.parse(JSON.stringify(result)));
   assert.equal(
-    openResultCache(folder, "others").get(cell.id),
+    openResultCache(directory, "others").get(cell.id),
     null,
     "another source version should not see the result",
   );
-  const [file = ""] = readdirSync(join(folder, "rules"));
-  writeFileSync(join(folder, "rules", file), JSON.stringify(result).slice(0, 300));
+  const [file = ""] = readdirSync(join(directory, "rules"));
+  writeFileSync(join(directory, "rules", file), JSON.stringify(result).slice(0, 300));
   assert.equal(store.get(cell.id), null);
   const explorations = [
     {
@@ -101,7 +101,11 @@ test("does not reuse a corrupt or timed-out result", async (context) => {
     },
   ];
   store.put(other.id, { format: "quorate-report", version: 2, results: [], explorations });
-  assert.deepEqual(readdirSync(join(folder, "rules")), [file], "the result should not be stored");
+  assert.deepEqual(
+    readdirSync(join(directory, "rules")),
+    [file],
+    "the result should not be stored",
+  );
   assert.throws(
     () => openResultCache("/dev/null/x", "rules").put(cell.id, result),
     /cannot be written .* Choose a writable directory/,
@@ -277,15 +281,15 @@ test("gives two cells the same ID only if they are equivalent", () => {
 });
 
 test("includes the contents of a variant file in the cell ID", (context) => {
-  const folder = createTempFolder(context);
-  const path = join(folder, "plan.json");
+  const directory = createTempDirectory(context);
+  const path = join(directory, "plan.json");
   writeFileSync(
     path,
     JSON.stringify(createPlan({ matrix: { variant: ["mine.json"], electionTick: [3] } })),
   );
   const idWith = (preVote: boolean): string | undefined => {
     const variant = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
-    writeFileSync(join(folder, "mine.json"), JSON.stringify({ ...variant, rules: { preVote } }));
+    writeFileSync(join(directory, "mine.json"), JSON.stringify({ ...variant, rules: { preVote } }));
     return readSweepPlan(path).cells[0]?.id;
   };
   assert.notEqual(idWith(true), idWith(false));

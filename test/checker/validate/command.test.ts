@@ -56,9 +56,9 @@ test("reports unknown and exits 3 at the time limit", async () => {
 });
 
 test("throws UsageError for unreadable logs and invalid options", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(folder, { recursive: true }));
-  const empty = join(folder, "empty.log");
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const empty = join(directory, "empty.log");
   writeFileSync(empty, "not a Raft log\n");
   const cases: readonly (readonly [readonly string[], Partial<ValidateCommandOptions>, RegExp])[] =
     [

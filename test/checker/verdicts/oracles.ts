@@ -192,8 +192,8 @@ export async function assertLinksCommandAgreesWithCheck({
   electionTick,
   broken,
 }: LinksCase): Promise<number> {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-verdicts-"));
-  const file = join(folder, "variant.json");
+  const directory = mkdtempSync(join(tmpdir(), "quorate-verdicts-"));
+  const file = join(directory, "variant.json");
   writeFileSync(file, JSON.stringify(variant));
   const options = [
     "--election-tick",
@@ -204,7 +204,7 @@ export async function assertLinksCommandAgreesWithCheck({
     "json",
   ];
   const { code, out } = await runQuorate("links", file, ...options);
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
   if (code === 2) return 0;
   const row = (JSON.parse(out) as BrokenLinksReport).rows[0] ?? assert.fail("no row");
   const searchConfig = withProgressReductions(

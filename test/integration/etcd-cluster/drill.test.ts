@@ -17,18 +17,18 @@ requireProgram("etcd", "etcd-server");
 
 const drillArguments = ["--import", "tsx", "checker/cli.ts", "drill", "--quiet"];
 
-function createFolder(context: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
+function createDirectory(context: TestContext): string {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true, force: true }));
+  return directory;
 }
 
-/** Counts the processes whose command line names a drill folder inside `folder`. */
-function countProcesses(folder: string): number {
+/** Counts the processes whose command line names a drill directory inside `directory`. */
+function countProcesses(directory: string): number {
   return readdirSync("/proc").filter((pid) => {
     try {
       return readFileSync(join("/proc", pid, "cmdline"), "utf8").includes(
-        join(folder, "quorate-drill-"),
+        join(directory, "quorate-drill-"),
       );
     } catch {
       // The entry is not a process, or the process has exited.
@@ -37,9 +37,9 @@ function countProcesses(folder: string): number {
   }).length;
 }
 
-const isCleanedUp = (folder: string): boolean =>
-  countProcesses(folder) === 0 &&
-  !readdirSync(folder).some((name) => name.startsWith("quorate-drill-"));
+const isCleanedUp = (directory: string): boolean =>
+  countProcesses(directory) === 0 &&
+  !readdirSync(directory).some((name) => name.startsWith("quorate-drill-"));
 
 async function waitFor(description: string, condition: () => boolean): Promise<void> {
   for (let attempt = 0; !condition(); attempt += 1) {
@@ -56,7 +56,7 @@ for (const options of ["--fault rejoin", "--logger capnslog --pre-vote off --tic
       "--runs",
       "1",
       "--out",
-      createFolder(context),
+      createDirectory(context),
     ];
     const { status, stdout, stderr } = spawnSync(process.execPath, args, {
       cwd: repositoryRoot,
@@ -67,9 +67,9 @@ for (const options of ["--fault rejoin", "--logger capnslog --pre-vote off --tic
 }
 
 for (const signal of ["SIGTERM", "SIGKILL"] as const) {
-  test(`leaves no server or folder behind after ${signal}`, async (context) => {
-    const folder = createFolder(context);
-    const env = { ...process.env, TMPDIR: folder };
+  test(`leaves no server or directory behind after ${signal}`, async (context) => {
+    const directory = createDirectory(context);
+    const env = { ...process.env, TMPDIR: directory };
     const drill = spawn(process.execPath, drillArguments, {
       cwd: repositoryRoot,
       env,
@@ -77,15 +77,15 @@ for (const signal of ["SIGTERM", "SIGKILL"] as const) {
     });
     context.after(() => drill.kill());
     const closed = once(drill, "close");
-    await waitFor("the servers", () => countProcesses(folder) >= 3);
+    await waitFor("the servers", () => countProcesses(directory) >= 3);
     drill.kill(signal);
     assert.deepEqual(await closed, signal === "SIGKILL" ? [null, signal] : [3, null]);
-    await waitFor("cleanup", () => isCleanedUp(folder));
+    await waitFor("cleanup", () => isCleanedUp(directory));
   });
 }
 
-test("leaves no folder behind when it is killed before the first server starts", async (context) => {
-  const folder = createFolder(context);
+test("leaves no directory behind when it is killed before the first server starts", async (context) => {
+  const directory = createDirectory(context);
   const script = `
     import { createDrillCluster } from "./checker/drill/servers.ts";
     await createDrillCluster({}, {}, false);
@@ -93,8 +93,8 @@ test("leaves no folder behind when it is killed before the first server starts",
   const args = ["--import", "tsx", "--input-type=module", "-e", script];
   const { signal } = spawnSync(process.execPath, args, {
     cwd: repositoryRoot,
-    env: { ...process.env, TMPDIR: folder },
+    env: { ...process.env, TMPDIR: directory },
   });
   assert.equal(signal, "SIGKILL");
-  await waitFor("cleanup", () => isCleanedUp(folder));
+  await waitFor("cleanup", () => isCleanedUp(directory));
 });

@@ -26,17 +26,17 @@ const knownUnsupported =
 const isVersion = (name = ""): name is keyof typeof versions => name in versions;
 
 for (const entry of [`3.4:${debianTestdata}`, ...extraTestdata]) {
-  const [version, folder = ""] = entry.split(":");
+  const [version, directory = ""] = entry.split(":");
   if (!isVersion(version))
     throw new Error(`QUORATE_RAFT_TESTDATA: ${entry} does not begin with 3.4:, 3.5: or 3.6:`);
   test(`the model passes the interaction tests of etcd ${version}`, (context) => {
-    assert.ok(existsSync(folder), `${folder} is missing: install golang-etcd-server-dev`);
-    const files = readdirSync(folder).filter((name) => name.endsWith(".txt"));
-    assert.ok(files.length > 0, `${folder} has no .txt files`);
+    assert.ok(existsSync(directory), `${directory} is missing: install golang-etcd-server-dev`);
+    const files = readdirSync(directory).filter((name) => name.endsWith(".txt"));
+    assert.ok(files.length > 0, `${directory} has no .txt files`);
     let completed = 0;
     for (const name of files) {
       const { unsupportedFeature, difference } = runInteractionTest(
-        readFileSync(join(folder, name), "utf8"),
+        readFileSync(join(directory, name), "utf8"),
         versions[version],
       );
       assert.equal(difference, null, name);

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-import { debianEtcdRaftFolder } from "../../../checker/modules/etcd-library/build.ts";
+import { debianEtcdRaftDirectory } from "../../../checker/modules/etcd-library/build.ts";
 import { runQuorate } from "../../checker/commands/in-process.ts";
 import {
   runCheckAndParseReport,
@@ -18,32 +18,32 @@ type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
 
 /** Returns the name of the variant that runs an edited copy of the library. */
 function patchLibrary(context: TestContext, ...edits: readonly Edit[]): string {
-  const folder = mkdtempSync(join(tmpdir(), "raft-"));
-  context.after(() => rmSync(folder, { recursive: true }));
-  cpSync(debianEtcdRaftFolder, folder, { recursive: true });
+  const directory = mkdtempSync(join(tmpdir(), "raft-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  cpSync(debianEtcdRaftDirectory, directory, { recursive: true });
   for (const [pattern, replacement, file = "raft.go"] of edits) {
-    const source = readFileSync(join(folder, file), "utf8");
+    const source = readFileSync(join(directory, file), "utf8");
     assert.ok(pattern.test(source), `${file} does not contain ${String(pattern)}`);
-    writeFileSync(join(folder, file), source.replace(pattern, replacement));
+    writeFileSync(join(directory, file), source.replace(pattern, replacement));
   }
-  return `etcd-library:${folder}`;
+  return `etcd-library:${directory}`;
 }
 
 // The unchanged library is compared with the model on every transition, and any difference causes
 // exit code 2.
 
 test("finds a replayable livelock in the library when a member rejoins without PreVote", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(folder, { recursive: true }));
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
   const { code, result } = await runCheckAndParseReport(
     "etcd-library",
     "--scenario rejoin --out",
-    folder,
+    directory,
   );
   assert.equal(code, 1);
   assert.equal(result("ElectionSafety").verdict, "holds");
   assert.equal(result("ElectionRounds").worst, "unbounded");
-  const trace = join(folder, result("EventuallyStableLeader").trace!);
+  const trace = join(directory, result("EventuallyStableLeader").trace!);
   assert.equal((await runQuorate("replay", trace, "--variant", "etcd-library")).code, 0);
 });
 

@@ -15,7 +15,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createNamespaceNetwork } from "../../../checker/drill/netns.ts";
 import type { NamespaceNetwork } from "../../../checker/drill/netns.ts";
 import {
-  createSelfCleaningFolder,
+  createSelfCleaningDirectory,
   spawnServerWithWatchdog,
 } from "../../../checker/drill/servers.ts";
 import type { ServerProcess } from "../../../checker/drill/servers.ts";
@@ -37,7 +37,7 @@ export interface RealServerCluster {
   readonly journal: readonly string[];
   /** Appends a timestamped entry to `journal`. */
   readonly note: (action: string) => void;
-  readonly dataFolderOf: (member: string) => string;
+  readonly dataDirectoryOf: (member: string) => string;
   readonly spawn: (member: string, args: readonly string[]) => void;
   readonly signal: (member: string, signal: NodeJS.Signals) => void;
   readonly waitForExit: (member: string) => Promise<void>;
@@ -53,7 +53,7 @@ export interface RealServerCluster {
     body?: object,
     headers?: Record<string, string>,
   ) => Promise<Reply>;
-  /** Returns the logs so far, with the temporary folder replaced by /var/lib/PRODUCT. */
+  /** Returns the logs so far, with the temporary directory replaced by /var/lib/PRODUCT. */
   readonly collectLogs: () => RecordedLogFile[];
   readonly close: () => void;
 }
@@ -105,7 +105,7 @@ function findProgram({ product, version }: IncidentSchedule): string {
   return path;
 }
 
-/** Creates the network and the data folders. It does not start any server. */
+/** Creates the network and the data directories. It does not start any server. */
 export async function createRealServerCluster(
   schedule: IncidentSchedule,
 ): Promise<RealServerCluster> {
@@ -117,9 +117,9 @@ export async function createRealServerCluster(
     (_, i) => `${product === "etcd" ? "kv" : "server-"}${i + 1}`,
   );
   const network = await createNamespaceNetwork(names);
-  const folder = join(tmpdir(), `quorate-incident-${randomUUID().slice(0, 8)}`);
-  const removeFolder = createSelfCleaningFolder(folder);
-  for (const name of names) mkdirSync(join(folder, name), { mode: 0o700 });
+  const directory = join(tmpdir(), `quorate-incident-${randomUUID().slice(0, 8)}`);
+  const removeDirectory = createSelfCleaningDirectory(directory);
+  for (const name of names) mkdirSync(join(directory, name), { mode: 0o700 });
   const forward = [
     process.execPath,
     "-e",
@@ -129,7 +129,7 @@ export async function createRealServerCluster(
   ];
   const forwarder = spawnServerWithWatchdog(
     network.commandOnBridge(forward),
-    folder,
+    directory,
     () => undefined,
   );
   const running = new Map<string, ServerProcess>();
@@ -143,7 +143,7 @@ export async function createRealServerCluster(
     founders: names.slice(0, size),
     spares: names.slice(size),
     note: (action) => journal.push(`${new Date().toISOString()} ${action}`),
-    dataFolderOf: (member) => join(folder, member),
+    dataDirectoryOf: (member) => join(directory, member),
     spawn(member, args) {
       cluster.note(`start ${member}`);
       const lines = logs.get(member) ?? [];
@@ -156,13 +156,13 @@ export async function createRealServerCluster(
         "TZ=UTC",
         "GOMAXPROCS=1",
         "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
-        `HOME=${folder}`,
+        `HOME=${directory}`,
         program,
         ...args,
       ];
       running.set(
         member,
-        spawnServerWithWatchdog(network.commandOn(member, command), folder, (line) =>
+        spawnServerWithWatchdog(network.commandOn(member, command), directory, (line) =>
           lines.push(line),
         ),
       );
@@ -191,7 +191,7 @@ export async function createRealServerCluster(
         const outgoing = request({
           method,
           path,
-          socketPath: join(folder, `${network.addressOf(member)}.sock`),
+          socketPath: join(directory, `${network.addressOf(member)}.sock`),
           headers: { "Content-Type": "application/json", ...headers },
           // Requests with a body include slow administrative ones, such as Vault's initialization.
           timeout: body === undefined ? 5000 : 30_000,
@@ -212,12 +212,12 @@ export async function createRealServerCluster(
     collectLogs: () =>
       [...logs].map(([member, lines]) => ({
         name: `${member}.log`,
-        text: `${lines.join("\n")}\n`.replaceAll(folder, `/var/lib/${product}`),
+        text: `${lines.join("\n")}\n`.replaceAll(directory, `/var/lib/${product}`),
       })),
     close() {
       for (const server of [forwarder, ...running.values()]) server.process.kill("SIGKILL");
       network.close();
-      removeFolder();
+      removeDirectory();
     },
   };
   return cluster;

@@ -1,4 +1,4 @@
-/** Adds incidents to the corpus that `npm test` scores: `tsx pack-corpus.ts FOLDER…`. */
+/** Adds incidents to the corpus that `npm test` scores: `tsx pack-corpus.ts DIRECTORY…`. */
 
 import { addToIncidentCorpus, readIncidentRecording } from "./recording.ts";
 

@@ -50,7 +50,7 @@ function createEtcdDriver(cluster: RealServerCluster): ProductDriver {
       const clientUrl = `http://${network.addressOf(member)}:2379`;
       const flags = [
         `--name=${member}`,
-        `--data-dir=${cluster.dataFolderOf(member)}`,
+        `--data-dir=${cluster.dataDirectoryOf(member)}`,
         `--listen-peer-urls=${peerUrl(member)}`,
         `--initial-advertise-peer-urls=${peerUrl(member)}`,
         `--listen-client-urls=${clientUrl}`,
@@ -90,7 +90,7 @@ function createEtcdDriver(cluster: RealServerCluster): ProductDriver {
 }
 
 function writeConfig(cluster: RealServerCluster, member: string, config: object): string {
-  const path = join(cluster.dataFolderOf(member), "config.json");
+  const path = join(cluster.dataDirectoryOf(member), "config.json");
   writeFileSync(path, JSON.stringify(config));
   return path;
 }
@@ -129,7 +129,7 @@ function createConsulDriver(cluster: RealServerCluster): ProductDriver {
       const config = writeConfig(cluster, member, {
         server: true,
         node_name: member,
-        data_dir: cluster.dataFolderOf(member),
+        data_dir: cluster.dataDirectoryOf(member),
         bind_addr: network.addressOf(member),
         client_addr: network.addressOf(member),
         bootstrap_expect: schedule.size,
@@ -154,7 +154,7 @@ function createNomadDriver(cluster: RealServerCluster): ProductDriver {
       const peers = founders.filter((name) => name !== member).map(network.addressOf);
       const config = writeConfig(cluster, member, {
         name: member,
-        data_dir: cluster.dataFolderOf(member),
+        data_dir: cluster.dataDirectoryOf(member),
         bind_addr: network.addressOf(member),
         server: {
           enabled: true,
@@ -186,7 +186,7 @@ function createVaultDriver(cluster: RealServerCluster): ProductDriver {
       const config = writeConfig(cluster, member, {
         storage: {
           raft: {
-            path: cluster.dataFolderOf(member),
+            path: cluster.dataDirectoryOf(member),
             node_id: member,
             performance_multiplier: String(schedule.electionMs / 1000),
             retry_join:

@@ -16,7 +16,7 @@ function parsePositiveInteger(text: string): number {
 }
 
 const command = new Command("incidents:record")
-  .argument("<folder>", "where to write the recordings")
+  .argument("<directory>", "where to write the recordings")
   .option("--seed <n>", "the first seed (default: random)", parsePositiveInteger)
   .option("--count <n>", "incidents to keep", parsePositiveInteger, 60)
   .option("--jobs <n>", "clusters that run at once", parsePositiveInteger, 4)

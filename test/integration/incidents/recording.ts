@@ -84,17 +84,17 @@ export function listMeasuredOutages({
   return leader === null ? outages : outages.slice(0, -1);
 }
 
-/** Writes truth.json and one log per member to a subfolder of `batch`. */
+/** Writes truth.json and one log per member to a subdirectory of `batch`. */
 export function writeIncidentRecording(batch: string, { truth, logs }: IncidentRecording): void {
-  const folder = join(batch, formatIncidentName(truth.schedule));
-  mkdirSync(folder, { recursive: true });
-  for (const { name, text } of logs) writeFileSync(join(folder, name), text);
-  writeFileSync(join(folder, "truth.json"), `${JSON.stringify(truth, null, 2)}\n`);
+  const directory = join(batch, formatIncidentName(truth.schedule));
+  mkdirSync(directory, { recursive: true });
+  for (const { name, text } of logs) writeFileSync(join(directory, name), text);
+  writeFileSync(join(directory, "truth.json"), `${JSON.stringify(truth, null, 2)}\n`);
 }
 
-export function readIncidentRecording(folder: string): IncidentRecording {
-  const read = (name: string): string => readFileSync(join(folder, name), "utf8");
-  const names = readdirSync(folder).filter((name) => name.endsWith(".log"));
+export function readIncidentRecording(directory: string): IncidentRecording {
+  const read = (name: string): string => readFileSync(join(directory, name), "utf8");
+  const names = readdirSync(directory).filter((name) => name.endsWith(".log"));
   return {
     truth: JSON.parse(read("truth.json")) as IncidentGroundTruth,
     logs: names.sort().map((name) => ({ name, text: read(name) })),

@@ -14,7 +14,7 @@ import { formatIncidentName, readIncidentRecording } from "./recording.ts";
 import { explainLogs, findFalseStatements, scoreExplanation, pickWorstGrade } from "./score.ts";
 
 const command = new Command("incidents:score")
-  .argument("<folders...>", "one folder per incident")
+  .argument("<directories...>", "one directory per incident")
   .option("--excerpts", "also score truncated logs")
   .option("--collections", "also score rotated, merged and clock-skewed versions of the logs")
   .option(
@@ -41,10 +41,12 @@ const table = {
   all: createRow(),
 };
 
-for (const folder of command.args) {
-  if (!existsSync(join(folder, "truth.json")))
-    command.error(`${folder}: no truth.json; expected the folder of one incident`, { exitCode: 2 });
-  const recording = readIncidentRecording(folder);
+for (const directory of command.args) {
+  if (!existsSync(join(directory, "truth.json")))
+    command.error(`${directory}: no truth.json; expected the directory of one incident`, {
+      exitCode: 2,
+    });
+  const recording = readIncidentRecording(directory);
   const { truth, logs } = recording;
   const name = formatIncidentName(truth.schedule);
   const count = (column: keyof typeof table.all): void => {

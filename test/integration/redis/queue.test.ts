@@ -18,11 +18,11 @@ import { requireProgram } from "../../support/programs.ts";
 requireProgram("redis-server", "redis-server");
 
 test("survives a Redis restart, and stops a disconnected worker on SIGTERM", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(folder, { recursive: true }));
-  const redis = await startRedisServer(folder, ["--requirepass", "sesame"]);
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const redis = await startRedisServer(directory, ["--requirepass", "sesame"]);
   context.after(redis.kill);
-  const plan = join(folder, "plan.json");
+  const plan = join(directory, "plan.json");
   const matrix = { variant: ["etcd-3.4"], electionTick: ["3..4"], analysis: ["odds"] };
   writeFileSync(
     plan,
@@ -31,7 +31,7 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
   const env = { QUORATE_QUEUE: redis.url.replace("//", "//:sesame@") };
 
   const sweep = spawnQuorate(
-    ["sweep", plan, "--store", join(folder, "store"), "--format", "csv"],
+    ["sweep", plan, "--store", join(directory, "store"), "--format", "csv"],
     env,
   );
   await pollUntil("the sweep to request a worker", 60, () =>
@@ -68,11 +68,11 @@ test("reports a connection failure without the password", async () => {
 });
 
 test("does not reuse a timed-out result in the next sweep", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(folder, { recursive: true }));
-  const redis = await startRedisServer(folder, []);
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const redis = await startRedisServer(directory, []);
   context.after(redis.kill);
-  const plan = join(folder, "plan.json");
+  const plan = join(directory, "plan.json");
   const matrix = {
     variant: ["etcd-3.4"],
     members: [5],
@@ -90,7 +90,7 @@ test("does not reuse a timed-out result in the next sweep", async (context) => {
     }),
   );
   const env = { QUORATE_QUEUE: redis.url };
-  const startSweep = () => spawnQuorate(["sweep", plan, "--store", join(folder, "store")], env);
+  const startSweep = () => spawnQuorate(["sweep", plan, "--store", join(directory, "store")], env);
 
   const worker = spawnQuorate(["worker", "--jobs", "1"], env);
   context.after(() => worker.child.kill("SIGKILL"));

@@ -42,16 +42,16 @@ async function runExplain(
 async function explainFiles(
   files: Readonly<Record<string, string>>,
 ): Promise<Explanation & { readonly code: number }> {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-explain-"));
+  const directory = mkdtempSync(join(tmpdir(), "quorate-explain-"));
   try {
     const paths = Object.entries(files).map(([name, text]) => {
-      writeFileSync(join(folder, name), text);
-      return join(folder, name);
+      writeFileSync(join(directory, name), text);
+      return join(directory, name);
     });
     const { code, text } = await runExplain(paths);
     return { ...(JSON.parse(text) as Explanation), code };
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 
@@ -262,8 +262,8 @@ test("estimates the effect of PreVote with the cluster's own timing, unless --no
   const slower = ["heartbeat = 500ms", "election = 2500ms"]
     .map((setting) => `sn-2 etcd[812]: ${setting}`)
     .join("\n");
-  const folder = mkdtempSync(join(tmpdir(), "quorate-explain-"));
-  writeFileSync(join(folder, "slower.log"), `${slower}\n${readFileSync(incident, "utf8")}`);
+  const directory = mkdtempSync(join(tmpdir(), "quorate-explain-"));
+  writeFileSync(join(directory, "slower.log"), `${slower}\n${readFileSync(incident, "utf8")}`);
   const findEstimate = async (
     path: string,
     ...options: readonly string[]
@@ -275,10 +275,10 @@ test("estimates the effect of PreVote with the cluster's own timing, unless --no
     `recovery takes ${mean} s (mean), ${worst} s (worst case`;
   try {
     assert.equal(await findEstimate(incident), message("2.4", "3.0"));
-    assert.equal(await findEstimate(join(folder, "slower.log")), message("4.0", "5.0"));
+    assert.equal(await findEstimate(join(directory, "slower.log")), message("4.0", "5.0"));
     assert.equal(await findEstimate(incident, "--no-model"), undefined);
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 });
 
@@ -289,19 +289,22 @@ test("does not describe a rejected campaign as unanswered", async () => {
 });
 
 test("mentions in the summary that Consul lines in an etcd log were ignored", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-journal-"));
-  context.after(() => rmSync(folder, { recursive: true }));
+  const directory = mkdtempSync(join(tmpdir(), "quorate-journal-"));
+  context.after(() => rmSync(directory, { recursive: true }));
   const lines = [
     "2021-03-04 10:00:01.000000 I | raft: raft.node: a1c74e5f60718293 elected leader b2d85f607182934e at term 4",
     '2021-03-04T10:00:03.000Z [ERROR] agent.server: failed to sync: error="No cluster leader"',
   ];
-  writeFileSync(join(folder, "journal.log"), lines.join("\n"));
-  assert.match((await runQuorate("explain", folder, "--quiet")).out, /^Scope: The logs of Consul/m);
+  writeFileSync(join(directory, "journal.log"), lines.join("\n"));
+  assert.match(
+    (await runQuorate("explain", directory, "--quiet")).out,
+    /^Scope: The logs of Consul/m,
+  );
 });
 
 test("given Nomad logs, explain omits the etcd-specific estimates and validate reports an error", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-nomad-"));
-  const log = join(folder, "mill-1.log");
+  const directory = mkdtempSync(join(tmpdir(), "quorate-nomad-"));
+  const log = join(directory, "mill-1.log");
   const lines = [
     "18:27:17 [WARN] raft: Failed to contact 192.0.2.12:4647 in 500.1ms",
     "18:27:26 [ERR] raft: peer 192.0.2.12:4647 has newer term, stopping replication",
@@ -314,6 +317,6 @@ test("given Nomad logs, explain omits the etcd-specific estimates and validate r
     assert.doesNotMatch(out, /etcd|odds/);
     assert.match((await runQuorate("validate", log)).err, /logs of Nomad/);
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 });

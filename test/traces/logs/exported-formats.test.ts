@@ -186,14 +186,14 @@ function createTar(name: string, text: Uint8Array): Uint8Array {
 }
 
 test("finds logs in nested archives, and names the member after its pod", async () => {
-  const podFolder = "pods/kube-system_etcd-m1_0f1e2d3c-0000-1111-2222-333344445555/etcd";
+  const podDirectory = "pods/kube-system_etcd-m1_0f1e2d3c-0000-1111-2222-333344445555/etcd";
   const [first = "", ...rest] = zap;
-  const inner = createTar(`${podFolder}/0.log`, strToU8(`${rest.join("\n")}\n`));
+  const inner = createTar(`${podDirectory}/0.log`, strToU8(`${rest.join("\n")}\n`));
   const older = gzipSync(strToU8(`${first}\n`));
   const bundle = zipSync({
     "a/readme.txt": strToU8("Nothing of etcd.\n"),
     "a/logs.tgz": gzipSync(inner),
-    [`a/${podFolder}/0.log.20240506-100000.gz`]: older,
+    [`a/${podDirectory}/0.log.20240506-100000.gz`]: older,
     "a/db": new Uint8Array(4000),
   });
   const history = await readChunks([bundle], "bundle.zip");

@@ -41,14 +41,14 @@ export async function tryReadHistoryFromTexts(
   files: Readonly<Record<string, string | Buffer>>,
   options: LogReadOptions = {},
 ) {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-logs-"));
+  const directory = mkdtempSync(join(tmpdir(), "quorate-logs-"));
   try {
     const paths = Object.entries(files).map(([name, text]) => {
-      writeFileSync(join(folder, name), text);
-      return join(folder, name);
+      writeFileSync(join(directory, name), text);
+      return join(directory, name);
     });
     return await readHistoryFromFiles(paths, options);
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }

@@ -133,26 +133,29 @@ test("gives a specific error for each kind of unsupported input", async () => {
 });
 
 test("reads each log in a directory tree once, even if symlinks also point to it", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-folder-"));
+  const directory = mkdtempSync(join(tmpdir(), "quorate-directory-"));
   try {
-    const deep = join(folder, "pods/kube-system_etcd-m1_0f1e2d3c-0000-1111-2222-333344445555/etcd");
+    const deep = join(
+      directory,
+      "pods/kube-system_etcd-m1_0f1e2d3c-0000-1111-2222-333344445555/etcd",
+    );
     mkdirSync(deep, { recursive: true });
-    mkdirSync(join(folder, "containers"));
+    mkdirSync(join(directory, "containers"));
     writeFileSync(join(deep, "0.log"), `2026-03-13T05:51:09Z stderr F ${becameFollowerLine}\n`);
     writeFileSync(
-      join(folder, "kubelet.log"),
+      join(directory, "kubelet.log"),
       "E0313 05:51:09.000000 1 kubelet.go:1] no space left on device\n",
     );
-    symlinkSync(join(deep, "0.log"), join(folder, "containers/etcd.log"));
-    symlinkSync(folder, join(folder, "containers/circle"));
-    const read = await readHistoryFromFiles([folder]);
+    symlinkSync(join(deep, "0.log"), join(directory, "containers/etcd.log"));
+    symlinkSync(directory, join(directory, "containers/circle"));
+    const read = await readHistoryFromFiles([directory]);
     assert.ok(read.ok);
     assert.deepEqual(
       read.value.members.map(({ id: memberId, raft }) => [memberId, raft.length]),
       [[sampleMemberId, 1]],
     );
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 });
 

@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 /** Runs `quorate incident` and returns the content of each file that it wrote, by file name. */
 export function runIncidentReportCommand(): Readonly<Record<string, string>> {
   const cli = fileURLToPath(new URL("../../../checker/cli.ts", import.meta.url));
-  const folder = mkdtempSync(join(tmpdir(), "quorate-report-"));
+  const directory = mkdtempSync(join(tmpdir(), "quorate-report-"));
   try {
     execFileSync(process.execPath, [
       "--import",
@@ -18,12 +18,12 @@ export function runIncidentReportCommand(): Readonly<Record<string, string>> {
       "incident",
       "--quiet",
       "--out",
-      folder,
+      directory,
     ]);
     return Object.fromEntries(
-      readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), "utf8")]),
+      readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), "utf8")]),
     );
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }

@@ -190,8 +190,8 @@ function createUntarSink(open: (name: string) => ByteSink): ByteSink {
     remainingBytes = Number.parseInt(field(124, 12).trim() || "0", 8) || 0;
     padding = (tarBlockBytes - (remainingBytes % tarBlockBytes)) % tarBlockBytes;
     const type = field(156, 1);
-    const folder = field(257, 5) === "ustar" && field(263, 2) === "00" ? field(345, 155) : "";
-    const name = longName ?? (folder === "" ? field(0, 100) : `${folder}/${field(0, 100)}`);
+    const directory = field(257, 5) === "ustar" && field(263, 2) === "00" ? field(345, 155) : "";
+    const name = longName ?? (directory === "" ? field(0, 100) : `${directory}/${field(0, 100)}`);
     longName = null;
     if (type === "L" || type === "x") file = createLongNameSink(type, (long) => (longName = long));
     else file = remainingBytes > 0 && (type === "" || type === "0") ? open(name) : null;

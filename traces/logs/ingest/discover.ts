@@ -1,4 +1,6 @@
-/** Finds etcd's logs on the local machine: in pod and container log folders, and in the journal. */
+/**
+ * Finds etcd's logs on the local machine: in pod and container log directories, and in the journal.
+ */
 
 import { spawn, spawnSync } from "node:child_process";
 import { readFileSync, readdirSync } from "node:fs";
@@ -20,11 +22,11 @@ const journalHours = 24;
  * client logs, so read them only if the earlier ones have no etcd lines.
  */
 export function* discoverLocalLogs(root = "/"): Generator<LogLocation> {
-  for (const folder of ["var/log/pods", "var/log/containers"].map((path) => join(root, path)))
+  for (const directory of ["var/log/pods", "var/log/containers"].map((path) => join(root, path)))
     yield* toLocations(
-      listFolder(folder)
+      listDirectory(directory)
         .filter(mentionsEtcd)
-        .map((name) => join(folder, name)),
+        .map((name) => join(directory, name)),
     );
   yield* toLocations(listDockerLogs(join(root, "var/lib/docker/containers")));
   const units = listJournalValues("_SYSTEMD_UNIT");
@@ -46,12 +48,13 @@ const toLocations = (paths: readonly string[]): readonly LogLocation[] =>
   paths.length === 0 ? [] : [{ place: paths.join(", "), sources: paths }];
 
 /** Lists the logs of Docker containers whose name or image in config.v2.json contains "etcd". */
-const listDockerLogs = (folder: string): readonly string[] =>
-  listFolder(folder).flatMap((id) => {
+const listDockerLogs = (directory: string): readonly string[] =>
+  listDirectory(directory).flatMap((id) => {
     const names =
-      readTextOrEmpty(join(folder, id, "config.v2.json")).match(/"(?:Name|Image)":"[^"]*"/g) ?? [];
-    const files = listFolder(join(folder, id)).filter((name) => name.includes("-json.log"));
-    return names.some(mentionsEtcd) ? files.map((name) => join(folder, id, name)) : [];
+      readTextOrEmpty(join(directory, id, "config.v2.json")).match(/"(?:Name|Image)":"[^"]*"/g) ??
+      [];
+    const files = listDirectory(join(directory, id)).filter((name) => name.includes("-json.log"));
+    return names.some(mentionsEtcd) ? files.map((name) => join(directory, id, name)) : [];
   });
 
 /** Returns the distinct values of a journal field. The list is empty if there is no journal. */
@@ -87,10 +90,10 @@ async function* streamOutput(program: string, args: readonly string[]): AsyncGen
     .stdout as AsyncIterable<Uint8Array>;
 }
 
-/** Lists a folder. The result is empty if it is missing or unreadable. */
-function listFolder(folder: string): readonly string[] {
+/** Lists a directory. The result is empty if it is missing or unreadable. */
+function listDirectory(directory: string): readonly string[] {
   try {
-    return readdirSync(folder).toSorted();
+    return readdirSync(directory).toSorted();
   } catch {
     return [];
   }

@@ -204,9 +204,9 @@ function inferNameFromFile(
 ): string | null {
   const file = records[0]?.location.file;
   if (file === undefined) return null;
-  // Folder names are meaningful only if there are several members, or in Kubernetes log paths.
-  const usesFolder = others.length > 0 || /\/(?:pods|containers)\//.test(file);
-  const name = inferMemberNameFromPath(usesFolder ? file : (file.split("/").at(-1) ?? ""));
+  // Directory names are meaningful only if there are several members, or in Kubernetes log paths.
+  const usesDirectory = others.length > 0 || /\/(?:pods|containers)\//.test(file);
+  const name = inferMemberNameFromPath(usesDirectory ? file : (file.split("/").at(-1) ?? ""));
   return others.some((other) => inferMemberNameFromPath(other.file) === name) ? null : name;
 }
 

@@ -140,10 +140,10 @@ const genericWordPattern = new RegExp(
 
 /** Returns the last distinctive component of a pod name, host or path, or null. */
 export function inferMemberNameFromPath(path: string): string | null {
-  const [file = "", ...folders] = path.split("/").toReversed();
+  const [file = "", ...directories] = path.split("/").toReversed();
   const parts = [
     file.replace(fileSuffixes, ""),
-    ...folders.map((folder) => folder.replace(archiveSuffixes, "")),
+    ...directories.map((directory) => directory.replace(archiveSuffixes, "")),
   ];
   return parts.map(extractPodName).find((part) => !genericWordPattern.test(part)) ?? null;
 }
@@ -154,7 +154,7 @@ const archiveSuffixes = /(?:\.(?:gz|tgz|tar|zip))+$/;
 
 /**
  * Extracts the pod or service name from a path component, or returns the component unchanged.
- * Kubernetes names folders NAMESPACE_POD_UID and files POD_NAMESPACE_CONTAINER-ID. Docker Swarm
+ * Kubernetes names directories NAMESPACE_POD_UID and files POD_NAMESPACE_CONTAINER-ID. Docker Swarm
  * uses SERVICE.NUMBER.TASK-ID@HOST.
  */
 const extractPodName = (part: string): string =>

@@ -20,7 +20,7 @@ export interface LogFileReadOptions extends LogReadOptions {
   readonly onRead?: (bytes: number, totalBytes: number) => void;
 }
 
-/** Reads a history from files, folders, strings or streams. The path "-" is standard input. */
+/** Reads a history from files, directories, strings or streams. The path "-" is standard input. */
 export async function readHistoryFromFiles(
   sources: readonly LogSource[],
   options: LogFileReadOptions = {},
@@ -54,7 +54,7 @@ export async function readHistoryFromFiles(
 
 /**
  * Lists the files under a path, sorted by name. Symlinks to files, as Kubernetes uses, are followed
- * and deduplicated. Symlinks to folders are skipped, because they can form cycles.
+ * and deduplicated. Symlinks to directories are skipped, because they can form cycles.
  */
 export function listFilesRecursively(path: string): readonly string[] {
   if (!statSync(path).isDirectory()) return [path];

@@ -7,8 +7,8 @@
 // the step. After each step the driver does what a server would do: it stores new entries, applies
 // committed ones, and puts outgoing messages in flight.
 //
-// In the library's folder, `driver verify` checks that all state of the library can be saved, and
-// `driver layout` prints the declarations that layout.txt lists.
+// In the library's directory, `driver verify` checks that all state of the library can be saved,
+// and `driver layout` prints the declarations that layout.txt lists.
 package main
 
 import (
