@@ -13,9 +13,11 @@ import type {
 } from "../../../traces/logs/history/history.ts";
 import { parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
 import { readHistoryFromTexts } from "../../traces/logs/fixtures.ts";
-import { validateAgainstVariant, loadHistory } from "./helpers.ts";
+import { validateAgainstVariant, readLogHistoryOrThrow } from "./helpers.ts";
 
-const incident = await loadHistory(join(dirname(fileURLToPath(import.meta.url)), "incident.txt"));
+const incident = await readLogHistoryOrThrow(
+  join(dirname(fileURLToPath(import.meta.url)), "incident.txt"),
+);
 
 const transformLogs = (
   transform: (member: MemberHistory) => readonly RaftLogLine[],
@@ -59,7 +61,9 @@ test("rejects a logged lease when CheckQuorum is disabled", () => {
   const result = validateAgainstVariant(incident, "etcd-3.1.4+no-check-quorum", 5);
   assert.match(result.firstImpossibleLine?.text ?? "", /ignored MsgVote .* lease is not expired/);
   assert.ok(
-    result.nearMisses.some(({ guard }) => guard.startsWith("checkQuorum is false, and only true")),
+    result.nearMisses.some(({ guard }) =>
+      guard.includes("checkQuorum to be true, but it is false"),
+    ),
   );
 });
 
