@@ -26,14 +26,14 @@ import {
   modelOptionSchemas,
   nameOrDocumentSchema,
 } from "../traces/schema/options.ts";
-import { parseDocument } from "../traces/schema/read.ts";
+import { parseQuorateDocument } from "../traces/schema/read.ts";
 import type { LogHistory, MemberAlias } from "../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../traces/logs/ingest/read-files.ts";
 import type { LogSource } from "../traces/logs/ingest/read-files.ts";
 import type { RecordableClusterState } from "../traces/trace/record.ts";
 import { planCheck, runCheck } from "./check/run-check.ts";
-import { assertTraceMatchesModule, verifyTrace } from "./check/replay.ts";
-import { computeOdds, resolveOddsModel } from "./check/odds.ts";
+import { assertTraceUsesVariantModule, verifyTrace } from "./check/replay.ts";
+import { computeRecoveryTimeOdds, resolveOddsModel } from "./check/odds.ts";
 import { validateUserProperty, loadProperties, parseVariantDocument } from "./check/user-files.ts";
 import {
   resolveSearchLimits,
@@ -51,7 +51,11 @@ import { traceExporters } from "./commands/exporters.ts";
 import { validateLogsAgainstVariants } from "./commands/validate.ts";
 import type { SearchProgress } from "./explore/explore.ts";
 import { propertyCatalog, findInvariant } from "./properties/properties.ts";
-import { adaptUserProperty, toEnvironmentView, toMemberView } from "./properties/user-property.ts";
+import {
+  adaptUserProperty,
+  toUserPropertyEnvironmentView,
+  toUserPropertyMemberView,
+} from "./properties/user-property.ts";
 import type { StateView, UserProperty } from "./properties/user-property.ts";
 import { unwrapOrThrowUsageError, UsageError } from "./usage-error.ts";
 
@@ -246,7 +250,7 @@ function toVariant(variant: ModelConfig["variant"]) {
 /** Validates a trace, and loads its variant module if one is given. */
 function prepareTrace(given: Trace, variant: string | VariantModule | undefined): Trace {
   const trace = parseTrace(JSON.stringify(given));
-  if (variant !== undefined) assertTraceMatchesModule(trace, toVariant(variant));
+  if (variant !== undefined) assertTraceUsesVariantModule(trace, toVariant(variant));
   return trace;
 }
 
@@ -301,7 +305,7 @@ const validateOddsConfig = createOptionsValidator(
  */
 export function odds(config: OddsConfig): RecoveryTimeOdds {
   const { variant, atLeastSeconds, maxStates, ...model } = validateOddsConfig(config);
-  return computeOdds(resolveOddsModel(toVariant(variant), model), {
+  return computeRecoveryTimeOdds(resolveOddsModel(toVariant(variant), model), {
     atLeast: atLeastSeconds,
     maxStates,
   });
@@ -458,7 +462,7 @@ export function validate(
  */
 export function parseTrace(text: string): Trace {
   if (typeof text !== "string") throw new UsageError("trace: expected JSON text.");
-  return unwrapOrThrowUsageError(parseDocument("quorate-trace", text));
+  return unwrapOrThrowUsageError(parseQuorateDocument("quorate-trace", text));
 }
 
 /**
@@ -528,6 +532,6 @@ const toStateView = (
   { localStates, shared }: RecordableClusterState,
   members: Trace["members"],
 ): StateView => ({
-  members: localStates.map((localState) => toMemberView(localState, members)),
-  environment: toEnvironmentView(shared),
+  members: localStates.map((localState) => toUserPropertyMemberView(localState, members)),
+  environment: toUserPropertyEnvironmentView(shared),
 });

@@ -20,13 +20,13 @@ import { addConformCommand } from "./commands/conform-options.ts";
 import { addDrillCommand } from "./commands/drill-options.ts";
 import { addExplainCommand } from "./commands/explain-options.ts";
 import { addExportCommand, addReplayCommand } from "./commands/export-options.ts";
-import { addIncidentCommand } from "./commands/incident-options.ts";
-import { addLinksCommand } from "./commands/links-options.ts";
+import { addIncidentCaseStudyCommand } from "./commands/incident-options.ts";
+import { addBrokenLinksCommand } from "./commands/links-options.ts";
 import { addListCommand } from "./commands/list-options.ts";
 import { addOddsCommand } from "./commands/odds-options.ts";
 import { addSimulateCommand } from "./commands/simulate-options.ts";
-import { addSweepCommand, addWorkerCommand } from "./commands/sweep-options.ts";
-import { addValidateCommand } from "./commands/validate-options.ts";
+import { addSweepCommand, addSweepWorkerCommand } from "./commands/sweep-options.ts";
+import { addValidateLogsCommand } from "./commands/validate-options.ts";
 import { describeSystemError } from "../traces/schema/write.ts";
 import { escapeControlCharacters } from "./report/terminal.ts";
 import { UsageError } from "./usage-error.ts";
@@ -70,16 +70,16 @@ function describeOption(option: Option): string {
 /** The commands, grouped by heading, in the order in which `--help` lists them. */
 const commandGroups = {
   "Main commands:": [
-    addIncidentCommand,
+    addIncidentCaseStudyCommand,
     addCheckCommand,
     addCompareCommand,
-    addValidateCommand,
+    addValidateLogsCommand,
     addExportCommand,
   ],
   "Logs and traces:": [addExplainCommand, addReplayCommand],
-  "Other analyses:": [addOddsCommand, addSimulateCommand, addLinksCommand, addBugsCommand],
+  "Other analyses:": [addOddsCommand, addSimulateCommand, addBrokenLinksCommand, addBugsCommand],
   "Testing the model against etcd:": [addDrillCommand, addConformCommand],
-  "Utilities:": [addListCommand, addSweepCommand, addWorkerCommand],
+  "Utilities:": [addListCommand, addSweepCommand, addSweepWorkerCommand],
 };
 
 const formatArgument = (argument: Argument): string => {

@@ -33,7 +33,7 @@ import {
   crashMember,
   createMemberTransition,
   noEnvironmentEffects,
-  summarizeStep,
+  extractRaftStepEffects,
 } from "../../model/cluster/member-transition.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { StepCache } from "../../model/cluster/step-cache.ts";
@@ -41,14 +41,14 @@ import { zeroFaultBudgets } from "../../model/cluster/config.ts";
 import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
-import { nextTerm, asNodeId } from "../../model/raft/ids.ts";
-import { searchBoundNames } from "../analysis/progress.ts";
+import { incrementTerm, asNodeId } from "../../model/raft/ids.ts";
+import { searchTruncatingBoundNames } from "../analysis/progress.ts";
 import type { ClusterSearchResult } from "../analysis/progress.ts";
-import { startSearchClock, remainingSearchLimits } from "../check/search-context.ts";
+import { startSearchClock, splitRemainingSearchTime } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { exploreStateSpace } from "../explore/explore.ts";
-import { VariantModuleError } from "../modules/step-call.ts";
+import { VariantModuleContractError } from "../modules/step-call.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { SearchLimitMonitor } from "./limit-monitor.ts";
 import { MemberTimingAutomaton, eraseLogAndFlowControl } from "./timing-automaton.ts";
@@ -118,7 +118,7 @@ export async function verifyAbsentMemberCannotDisrupt(
   } catch (error) {
     // The module may have failed on an input that only the over-approximation produces. If the
     // input can really occur, the exact search reports the error.
-    if (error instanceof VariantModuleError) return null;
+    if (error instanceof VariantModuleContractError) return null;
     throw error;
   }
 
@@ -126,13 +126,15 @@ export async function verifyAbsentMemberCannotDisrupt(
     properties: [noSuspiciousEdge],
     keepsGraph: false,
     exploresAll: false,
-    limits: remainingSearchLimits(run),
+    limits: splitRemainingSearchTime(run),
     nowMs: run.nowMs,
     isInterrupted: run.isInterrupted,
     onProgress: (progress) => run.progress.show(label, progress),
   });
   run.progress.done();
-  const hitsBound = searchBoundNames.some((bound) => (explored.boundHits[bound] ?? 0) > 0);
+  const hitsBound = searchTruncatingBoundNames.some(
+    (bound) => (explored.boundHits[bound] ?? 0) > 0,
+  );
   if (explored.violations[0] !== null || explored.stopReason !== null || hitsBound) return null;
   return { memberName: exact.members[absent - 1]!.name, automaton, explored };
 }
@@ -178,12 +180,15 @@ function buildTimedCluster(
   const { cluster: exact, absent } = automaton;
   const outcomes: StepCache["outcomes"] = (node, input) =>
     automaton.edgesFrom(node, input).map(({ target, sent }) => {
-      const step = { ...stepWithoutOutput(target ?? { ...node, term: nextTerm(node.term) }), sent };
+      const step = {
+        ...stepWithoutOutput(target ?? { ...node, term: incrementTerm(node.term) }),
+        sent,
+      };
       return {
         draws: "open",
         probability: 1,
         step,
-        result: { ...summarizeStep(node, step), node: step.node },
+        result: { ...extractRaftStepEffects(node, step), node: step.node },
       };
     });
   const faultless = { ...scenario, budgets: zeroFaultBudgets, targets: [] };

@@ -16,15 +16,15 @@ import {
 } from "../../model/raft/log.ts";
 import type { Message } from "../../model/raft/message.ts";
 import { quorumSize } from "../../model/raft/node.ts";
-import { asIndex, nextIndex, nextTerm, noNode } from "../../model/raft/ids.ts";
+import { asIndex, incrementIndex, incrementTerm, noNode } from "../../model/raft/ids.ts";
 import type { NodeState, PeerProgress } from "../../model/raft/node.ts";
 import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
 import {
   eraseTimersAndFlowControl,
   createAbstractFollower,
-  abstractCurrentTerm,
+  currentTermPlaceholder,
   createDeliveryInput,
-  abstractEarlierTerm,
+  earlierTermsPlaceholder,
   createIncomingMessage,
   isAssumedInFlight,
   isPlainDataEqual,
@@ -35,7 +35,7 @@ import {
 import type { ProtocolUnderTest } from "./term-model.ts";
 
 /** Describes each assumption as a clause, for the report. */
-export const termSearchAssumptions = {
+export const termByTermAssumptions = {
   termOrder: "terms never decrease, and a message carries its sender's term",
   termEntry: "a member that enters a term keeps only its log and commit index",
   inertMessages: "stale messages, pre-votes and rejected votes can at most make a member step down",
@@ -45,7 +45,7 @@ export const termSearchAssumptions = {
 } as const;
 
 /** The name of an assumption on which the soundness of the term-by-term search depends. */
-export type TermSearchAssumption = keyof typeof termSearchAssumptions;
+export type TermByTermAssumptionName = keyof typeof termByTermAssumptions;
 
 /** Returns the assumption that a transition of an abstract node breaks, or null. */
 export function findAssumptionBrokenByTransition(
@@ -53,18 +53,18 @@ export function findAssumptionBrokenByTransition(
   before: NodeState,
   input: NodeInput,
   step: RaftStepResult,
-): TermSearchAssumption | null {
+): TermByTermAssumptionName | null {
   const { node, sent } = step;
-  if (node.term < before.term || node.term > abstractCurrentTerm) return "termOrder";
+  if (node.term < before.term || node.term > currentTermPlaceholder) return "termOrder";
   if (sent.some((message) => !isAssumedInFlight(message) && message.term !== node.term))
     return "termOrder";
-  if (node.term < abstractCurrentTerm)
+  if (node.term < currentTermPlaceholder)
     return isInert(protocol, before, step) ? null : "inertMessages";
   if (hasIrregularAppend(step)) return "appends";
   // Ticks depend on timers, so `auditTicks` checks them instead.
   if (input.kind === "tick") return null;
 
-  const opposite = protocol.step(withTimerResetAndLogInFlight(before), input);
+  const opposite = protocol.step(resetTimerAndMarkEntriesInflight(before), input);
   if (hasIrregularAppend(opposite)) return "appends";
   return isSameOutcome(protocol, opposite, step) ? null : "erasedState";
 }
@@ -74,7 +74,7 @@ export function findAssumptionBrokenByTransition(
  * expired timer and nothing in flight, so comparing the two shows whether the erased fields affect
  * a step.
  */
-export function withTimerResetAndLogInFlight(node: NodeState): NodeState {
+export function resetTimerAndMarkEntriesInflight(node: NodeState): NodeState {
   const last = lastIndex(node.log);
   return {
     ...node,
@@ -82,7 +82,7 @@ export function withTimerResetAndLogInFlight(node: NodeState): NodeState {
     progress: node.progress.map((peer) => ({
       ...peer,
       state: "replicate",
-      next: nextIndex(last),
+      next: incrementIndex(last),
       inflights: peer.match < last ? [last] : [],
       recentActive: true,
     })),
@@ -104,7 +104,7 @@ function listFlowControlStates(leader: NodeState): NodeState[] {
       progress: leader.progress.map((peer) => ({
         ...peer,
         ...mode,
-        next: nextIndex(sent),
+        next: incrementIndex(sent),
         recentActive: true,
       })),
     }));
@@ -119,7 +119,7 @@ function auditTicks(
   protocol: ProtocolUnderTest,
   node: NodeState,
   concrete: NodeState,
-): TermSearchAssumption | null {
+): TermByTermAssumptionName | null {
   const expected = protocol.step(node, expiringTickInput);
   for (const electionElapsed of [0, protocol.rules.electionTick - 1]) {
     for (const fires of node.role === "leader" ? [false] : [false, true]) {
@@ -136,7 +136,10 @@ function auditTicks(
 }
 
 /** Checks that flow control affects neither a leader's ticks nor its handling of any response. */
-function auditLeader(protocol: ProtocolUnderTest, leader: NodeState): TermSearchAssumption | null {
+function auditLeader(
+  protocol: ProtocolUnderTest,
+  leader: NodeState,
+): TermByTermAssumptionName | null {
   const { rules, step } = protocol;
   const sender = listPeerIds(leader, rules)[0]!;
   const unchanged = stepWithoutOutput(leader);
@@ -186,17 +189,17 @@ function hasIrregularAppend({ node: { role, log, commit }, sent }: RaftStepResul
 export function findAssumptionBrokenByNode(
   protocol: ProtocolUnderTest,
   node: NodeState,
-): TermSearchAssumption | null {
+): TermByTermAssumptionName | null {
   const { rules, step } = protocol;
   const peers = listPeerIds(node, rules);
   // Prefer a sender that has not voted yet, because only a new vote could be miscounted.
   const sender = peers.find((peer) => node.votes.every(({ from }) => from !== peer)) ?? peers[0]!;
 
-  const preVotes = listProbes(node, sender, abstractCurrentTerm).filter(
+  const preVotes = listProbes(node, sender, currentTermPlaceholder).filter(
     ({ type }) => type === "MsgPreVote",
   );
-  const extremes = [node, withTimerResetAndLogInFlight(node)];
-  for (const message of [...listProbes(node, sender, abstractEarlierTerm), ...preVotes]) {
+  const extremes = [node, resetTimerAndMarkEntriesInflight(node)];
+  for (const message of [...listProbes(node, sender, earlierTermsPlaceholder), ...preVotes]) {
     for (const concrete of extremes) {
       if (!isInert(protocol, node, step(concrete, createDeliveryInput(message))))
         return "inertMessages";
@@ -220,12 +223,17 @@ export function findAssumptionBrokenByNode(
   }
 
   // The search of the next term starts this member as `blank`, or as `entered`.
-  const blank = createAbstractFollower(node.id, node, abstractCurrentTerm, rules);
-  const entered = createAbstractFollower(node.id, node, nextTerm(abstractCurrentTerm), rules);
-  for (const message of listProbes(node, sender, nextTerm(abstractCurrentTerm))) {
+  const blank = createAbstractFollower(node.id, node, currentTermPlaceholder, rules);
+  const entered = createAbstractFollower(
+    node.id,
+    node,
+    incrementTerm(currentTermPlaceholder),
+    rules,
+  );
+  for (const message of listProbes(node, sender, incrementTerm(currentTermPlaceholder))) {
     for (const concrete of extremes) {
       const actual = step(concrete, createDeliveryInput(message));
-      if (actual.node.term === abstractCurrentTerm) {
+      if (actual.node.term === currentTermPlaceholder) {
         if (!isInert(protocol, node, actual)) return "inertMessages";
       } else if (!isInert(protocol, entered, actual)) {
         const expected = step(blank, createDeliveryInput(message));
@@ -245,7 +253,7 @@ export function findAssumptionBrokenByNode(
 function listProbes(node: NodeState, from: NodeId, term: Term): Message[] {
   const last = lastIndex(node.log);
   const end = { term, index: last, logTerm: lastTerm(node.log) };
-  const entries = [{ term, last: nextIndex(last) }];
+  const entries = [{ term, last: incrementIndex(last) }];
   return [
     createIncomingMessage(node, from, "MsgApp", { ...end, entries, commit: last }),
     createIncomingMessage(node, from, "MsgAppResp", { term, index: last }),
@@ -273,7 +281,7 @@ export function forceNodeToCampaign(
   for (const peer of listPeerIds(node, rules)) {
     if (last.node.term !== node.term) break;
     const grant = createIncomingMessage(node, peer, "MsgPreVoteResp", {
-      term: nextTerm(node.term),
+      term: incrementTerm(node.term),
     });
     last = step(last.node, createDeliveryInput(grant));
   }

@@ -10,16 +10,16 @@ import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { SearchContext } from "../check/search-context.ts";
-import { createModelCluster } from "../check/setup.ts";
+import { createTransitionSystemForSetup } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import type { SearchStopReason } from "../explore/explore.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { safetyProperties } from "../properties/properties.ts";
-import type { TermSearchAssumption } from "./assumptions.ts";
-import { ConcreteCounterexampleSearch, planCounterexampleTerms } from "./counterexample.ts";
+import type { TermByTermAssumptionName } from "./assumptions.ts";
+import { CounterexampleConcretizer, planCounterexampleGoalPerTerm } from "./counterexample.ts";
 import { SearchLimitMonitor } from "./limit-monitor.ts";
-import { MemberClosureCache } from "./local-closure.ts";
-import { recordScheduleAsTrace } from "./schedule-trace.ts";
+import { MemberReachableStatesCache } from "./local-closure.ts";
+import { replayScheduleInExactModel } from "./schedule-trace.ts";
 import type { ProtocolUnderTest } from "./term-model.ts";
 import { TermByTermSearch } from "./term-search.ts";
 import type { TermBoundaryState } from "./term-search.ts";
@@ -46,7 +46,7 @@ export interface AsyncSafetyOutcome {
    * The invariants that no abstract state exercises, for example because no leader is ever elected.
    */
   readonly vacuous: readonly ClusterInvariant[];
-  readonly brokenAssumption: TermSearchAssumption | null;
+  readonly brokenAssumption: TermByTermAssumptionName | null;
   readonly stopReason: SearchStopReason | null;
   /** The largest number of terms on the path to a state. */
   readonly depth: number;
@@ -81,7 +81,11 @@ export async function checkAsyncSafety(
   isSingleLeader = true,
 ): Promise<AsyncSafetyOutcome> {
   const { setup, properties, maxEntries } = request;
-  const local = new MemberClosureCache(createProtocol(request, setup), maxEntries, isSingleLeader);
+  const local = new MemberReachableStatesCache(
+    createProtocol(request, setup),
+    maxEntries,
+    isSingleLeader,
+  );
   const search = new TermByTermSearch(local);
   const counterexamples = new Map<ClusterInvariant, Trace>();
   const attempts = new Map<ClusterInvariant, Set<TermBoundaryState>>();
@@ -155,23 +159,25 @@ function createProtocol(
  */
 function findTrace(
   request: AsyncSafetyRequest,
-  local: MemberClosureCache,
+  local: MemberReachableStatesCache,
   boundary: TermBoundaryState,
   property: ClusterInvariant,
   maxStates: number,
 ): Trace | null {
-  const goals = planCounterexampleTerms(local, boundary, property);
+  const goals = planCounterexampleGoalPerTerm(local, boundary, property);
   for (const oneEntryPerAppend of [false, true]) {
     const setup = { ...request.setup, scenario: { ...request.setup.scenario, oneEntryPerAppend } };
-    const nodes = createModelCluster(setup).initial[0].localStates.map(({ node }) => node);
-    const schedule = new ConcreteCounterexampleSearch(
+    const nodes = createTransitionSystemForSetup(setup).initial[0].localStates.map(
+      ({ node }) => node,
+    );
+    const schedule = new CounterexampleConcretizer(
       local,
       createProtocol(request, setup),
       property,
       nodes,
       maxStates,
     ).findSchedule(goals);
-    const trace = schedule === null ? null : recordScheduleAsTrace(setup, schedule, property);
+    const trace = schedule === null ? null : replayScheduleInExactModel(setup, schedule, property);
     if (trace !== null) return trace;
   }
   return null;

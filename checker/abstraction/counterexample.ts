@@ -7,12 +7,12 @@
 
 import { messageKey, createStateInterners } from "../../model/cluster/member.ts";
 import type { Message } from "../../model/raft/message.ts";
-import { noNode, asNodeId, previousIndex } from "../../model/raft/ids.ts";
+import { noNode, asNodeId, decrementIndex } from "../../model/raft/ids.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { LogIndex, NodeId } from "../../model/raft/ids.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { selectInvariantsAsBitmask, stepViolatesInvariant } from "./local-closure.ts";
-import type { MemberClosureCache } from "./local-closure.ts";
+import type { MemberReachableStatesCache } from "./local-closure.ts";
 import {
   createLogTermRanker,
   createDeliveryInput,
@@ -29,7 +29,7 @@ import type { TermBoundaryState, AbstractStateInTerm } from "./term-search.ts";
  * One step of a schedule. On "timeout" the member ticks until it sends a message or changes its
  * role. On "restart" it crashes, which drops the messages in flight to it, and starts again.
  */
-export type CounterexampleStep =
+export type CounterexampleScheduleAction =
   | { readonly kind: "timeout" | "restart" | "propose"; readonly member: NodeId }
   | { readonly kind: "deliver"; readonly member: NodeId; readonly message: Message };
 
@@ -59,8 +59,8 @@ interface TermEnd {
  * Returns the goal of each term, in order. The goals are computed backward from the term in which
  * the abstraction violates `property`.
  */
-export function planCounterexampleTerms(
-  local: MemberClosureCache,
+export function planCounterexampleGoalPerTerm(
+  local: MemberReachableStatesCache,
   last: TermBoundaryState,
   property: ClusterInvariant,
 ): CounterexampleTermGoal[] {
@@ -84,7 +84,7 @@ export function planCounterexampleTerms(
       while (replicas[i]!.commit > 0) {
         const lowered = replicas.with(i, {
           ...replica,
-          commit: previousIndex(replicas[i]!.commit),
+          commit: decrementIndex(replicas[i]!.commit),
         });
         if (findGoals(local, lowered, isGoal).size === 0) break;
         replicas = lowered;
@@ -106,7 +106,7 @@ export function planCounterexampleTerms(
 const statesAfterGoal = 200;
 
 function findGoals(
-  local: MemberClosureCache,
+  local: MemberReachableStatesCache,
   start: readonly LogAndCommitIndex[],
   isGoal: (state: AbstractStateInTerm) => boolean,
 ): Set<AbstractStateInTerm> {
@@ -124,7 +124,7 @@ function findGoals(
  * Returns the positions of the members that may campaign: the designated leader in a single-leader
  * search, and otherwise the members that received a vote in `goal`, padded to at least two.
  */
-function chooseCandidates(local: MemberClosureCache, goal: AbstractStateInTerm): number[] {
+function chooseCandidates(local: MemberReachableStatesCache, goal: AbstractStateInTerm): number[] {
   if (local.isSingleLeader) return [0];
   const votes = goal.nodes.map((set) => local.nodesIn(set)[0]!.vote);
   const candidates = new Set(votes.filter((vote) => vote !== noNode).map((vote) => vote - 1));
@@ -146,7 +146,7 @@ interface Execution {
   readonly nodes: readonly NodeState[];
   /** Messages stay in flight after delivery, because the network may duplicate them. */
   readonly inFlight: readonly Message[];
-  readonly schedule: readonly CounterexampleStep[];
+  readonly schedule: readonly CounterexampleScheduleAction[];
   readonly lastSent: readonly Message[];
   readonly isViolation: boolean;
 }
@@ -158,12 +158,12 @@ interface Execution {
 export const maxTimeoutsWithoutOutput = 4;
 
 /** Searches for a concrete execution that follows the goals of an abstract counterexample. */
-export class ConcreteCounterexampleSearch {
+export class CounterexampleConcretizer {
   readonly #initial: Execution;
   readonly #ids = createStateInterners();
 
   constructor(
-    readonly local: MemberClosureCache,
+    readonly local: MemberReachableStatesCache,
     readonly protocol: ProtocolUnderTest,
     readonly property: ClusterInvariant,
     nodes: readonly NodeState[],
@@ -176,7 +176,9 @@ export class ConcreteCounterexampleSearch {
    * Returns a schedule that violates the property and from which no step can be removed, or null if
    * none was found.
    */
-  findSchedule(goals: readonly CounterexampleTermGoal[]): readonly CounterexampleStep[] | null {
+  findSchedule(
+    goals: readonly CounterexampleTermGoal[],
+  ): readonly CounterexampleScheduleAction[] | null {
     let execution = this.#initial;
     let members = this.protocol.rules.members;
     for (const [i, goal] of goals.entries()) {
@@ -250,7 +252,7 @@ export class ConcreteCounterexampleSearch {
    * Brings every member into the term and restarts it, so that no lease blocks the next election.
    */
   #endTerm(execution: Execution, term: number): Execution {
-    const steps: CounterexampleStep[] = [];
+    const steps: CounterexampleScheduleAction[] = [];
     for (const { id: member } of execution.nodes) {
       const message = execution.inFlight.find(
         (sent) => sent.to === member && sent.type === "MsgVote" && sent.term === term,
@@ -261,7 +263,9 @@ export class ConcreteCounterexampleSearch {
     return this.#run(execution, steps);
   }
 
-  #shrink(schedule: readonly CounterexampleStep[]): readonly CounterexampleStep[] {
+  #shrink(
+    schedule: readonly CounterexampleScheduleAction[],
+  ): readonly CounterexampleScheduleAction[] {
     for (let i = schedule.length - 1; i >= 0; i -= 1) {
       const shorter = this.#run(this.#initial, schedule.toSpliced(i, 1));
       if (shorter.isViolation) return this.#shrink(shorter.schedule);
@@ -270,7 +274,7 @@ export class ConcreteCounterexampleSearch {
   }
 
   /** Applies steps up to the first violation, skipping those that are not enabled. */
-  #run(start: Execution, steps: readonly CounterexampleStep[]): Execution {
+  #run(start: Execution, steps: readonly CounterexampleScheduleAction[]): Execution {
     let execution = start;
     for (const step of steps) {
       if (execution.isViolation) break;
@@ -283,7 +287,10 @@ export class ConcreteCounterexampleSearch {
    * Applies one step. Returns null if the step is not enabled, or ends in a panic that does not
    * violate the property.
    */
-  #apply({ nodes, inFlight, schedule }: Execution, step: CounterexampleStep): Execution | null {
+  #apply(
+    { nodes, inFlight, schedule }: Execution,
+    step: CounterexampleScheduleAction,
+  ): Execution | null {
     const { protocol } = this;
     const i = step.member - 1;
     const before = nodes[i]!;
@@ -337,8 +344,8 @@ function listSteps(
   { nodes, inFlight }: Execution,
   term: number,
   candidates: readonly NodeId[],
-): CounterexampleStep[] {
-  const steps: CounterexampleStep[] = inFlight.map((message) => ({
+): CounterexampleScheduleAction[] {
+  const steps: CounterexampleScheduleAction[] = inFlight.map((message) => ({
     kind: "deliver",
     member: message.to,
     message,

@@ -3,7 +3,7 @@
  * `exploreStateSpace`.
  */
 
-import { remainingSearchLimits } from "../check/search-context.ts";
+import { splitRemainingSearchTime } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import type { SearchStopReason, SearchLimits } from "../explore/explore.ts";
 
@@ -19,7 +19,7 @@ export class SearchLimitMonitor {
     readonly run: SearchContext,
     readonly label: string,
   ) {
-    this.#limits = remainingSearchLimits(run);
+    this.#limits = splitRemainingSearchTime(run);
     this.#startMs = this.#yieldedMs = run.nowMs();
   }
 

@@ -25,19 +25,19 @@ import {
   findAssumptionBrokenByTransition,
   forceNodeToCampaign,
   obeysVotingRules,
-  withTimerResetAndLogInFlight,
+  resetTimerAndMarkEntriesInflight,
 } from "./assumptions.ts";
-import type { TermSearchAssumption } from "./assumptions.ts";
+import type { TermByTermAssumptionName } from "./assumptions.ts";
 import { IntegerSetInterner, memoizeByIds } from "./id-sets.ts";
 import type { InternedSetId } from "./id-sets.ts";
 import {
   eraseTimersAndFlowControl,
   createAbstractFollower,
   createLogTermRanker,
-  abstractCurrentTerm,
+  currentTermPlaceholder,
   createDeliveryInput,
-  designatedLeaderId,
-  abstractEarlierTerm,
+  onlyElectableNodeId,
+  earlierTermsPlaceholder,
   logEntriesKey,
   isAssumedInFlight,
   isPlainDataEqual,
@@ -72,7 +72,7 @@ interface NodeGroup {
 }
 
 /** The states that a member can reach with a given inbox while its core stays the same. */
-export interface MemberStateClosure extends NodeGroup {
+export interface MemberReachableStates extends NodeGroup {
   /** The results of the transitions that change the core. */
   readonly exits: readonly NodeGroup[];
   /** The log that the nodes share, and the highest of their commit indexes. */
@@ -120,11 +120,11 @@ export function stepViolatesInvariant(
 const observe = (node: NodeState): MemberObservation => observeMember(createMember(node));
 
 /** Computes and caches the closures of single members, and checks the invariants on them. */
-export class MemberClosureCache {
+export class MemberReachableStatesCache {
   readonly sets = new IntegerSetInterner();
   /** The number of distinct local transitions computed so far. */
   transitions = 0;
-  brokenAssumption: TermSearchAssumption | null = null;
+  brokenAssumption: TermByTermAssumptionName | null = null;
   /**
    * Whether some transition makes the single-leader search unsound, so that the search must be
    * repeated with every member allowed to lead.
@@ -175,7 +175,7 @@ export class MemberClosureCache {
       const node = createAbstractFollower(
         this.#localId(id),
         { log, commit: asIndex(lower) },
-        abstractEarlierTerm,
+        earlierTermsPlaceholder,
         this.protocol.rules,
       );
       nodes.push(this.#nodeIds.idOf(node));
@@ -189,7 +189,7 @@ export class MemberClosureCache {
 
   /** Computes the closure of a non-empty set of nodes with one core, given a set of messages. */
   readonly close = memoizeByIds(
-    (start: InternedSetId, inbox: InternedSetId): MemberStateClosure => {
+    (start: InternedSetId, inbox: InternedSetId): MemberReachableStates => {
       const { sets } = this;
       const first = sets.elements(start)[0]!;
       const sameCore = { nodes: new Set(sets.elements(start)), sent: new Set<number>() };
@@ -242,7 +242,7 @@ export class MemberClosureCache {
    * followers use ID 2, so that they share cached transitions.
    */
   #localId(member: NodeId): NodeId {
-    return this.isSingleLeader && member !== designatedLeaderId ? asNodeId(2) : member;
+    return this.isSingleLeader && member !== onlyElectableNodeId ? asNodeId(2) : member;
   }
 
   readonly #summarize = memoizeByIds((set: InternedSetId) => {
@@ -301,9 +301,9 @@ export class MemberClosureCache {
     if (this.isSingleLeader) messages.push(...listRivalCampaignMessages(node, rules));
     const transitions = messages.map((message) => this.#apply(id, createDeliveryInput(message)));
 
-    if (node.term === abstractEarlierTerm) {
+    if (node.term === earlierTermsPlaceholder) {
       const target = this.#nodeIds.idOf(
-        createAbstractFollower(node.id, node, abstractCurrentTerm, rules),
+        createAbstractFollower(node.id, node, currentTermPlaceholder, rules),
       );
       transitions.push({ target, sent: [], violated: 0 });
       transitions.push(this.#record(id, expiringTickInput, forceNodeToCampaign(protocol, node)));
@@ -313,7 +313,7 @@ export class MemberClosureCache {
         const step = protocol.step(member.node, expiringTickInput);
         // Skip campaigns, because they belong to the next term. `findAssumptionBrokenByNode` checks
         // that the search of that term covers them.
-        const isCampaign = node.role !== "leader" && step.node.term > abstractCurrentTerm;
+        const isCampaign = node.role !== "leader" && step.node.term > currentTermPlaceholder;
         if (!isCampaign) transitions.push(this.#record(id, expiringTickInput, step));
       }
       if (protocol.isBuiltIn) this.#audit(node);
@@ -327,7 +327,7 @@ export class MemberClosureCache {
     if (node.role === "leader" && protocol.isBuiltIn) {
       // Also tick with the whole log in flight. If heartbeats depend on flow control, the search
       // then finds a counterexample instead of only reporting a broken assumption.
-      const tick = protocol.step(withTimerResetAndLogInFlight(node), expiringTickInput);
+      const tick = protocol.step(resetTimerAndMarkEntriesInflight(node), expiringTickInput);
       transitions.push(this.#record(id, expiringTickInput, tick));
     }
     return transitions.filter((transition) => transition !== null);
@@ -344,7 +344,7 @@ export class MemberClosureCache {
     const { node, panic } = step;
     this.transitions += 1;
     if (lastIndex(node.log) > this.maxEntries) {
-      const mayLead = !isSingleLeader || node.id === designatedLeaderId;
+      const mayLead = !isSingleLeader || node.id === onlyElectableNodeId;
       if (!mayLead || node.role !== "leader" || before.role === "leader") return null;
       const overflow = this.#observe(this.#nodeIds.idOf(node));
       return { target: source, sent: [], violated: 0, overflow };
@@ -361,11 +361,11 @@ export class MemberClosureCache {
     const violated = isUnchanged
       ? 0
       : selectInvariantsAsBitmask((property) => stepViolatesInvariant(property, before, step));
-    if (isSingleLeader && node.id !== designatedLeaderId) {
+    if (isSingleLeader && node.id !== onlyElectableNodeId) {
       if (node.role === "leader") return null;
-      this.needsAllLeaders ||= recorded.some(({ to }) => to !== designatedLeaderId);
+      this.needsAllLeaders ||= recorded.some(({ to }) => to !== onlyElectableNodeId);
     }
-    if (node.term !== abstractCurrentTerm) return { target: source, sent: [], violated };
+    if (node.term !== currentTermPlaceholder) return { target: source, sent: [], violated };
 
     const after = isUnchanged ? before : eraseTimersAndFlowControl(node, protocol.rules);
     const target = isPlainDataEqual(after, before) ? source : this.#nodeIds.idOf(after);
@@ -380,7 +380,7 @@ export class MemberClosureCache {
    * node only in the numbering of earlier terms.
    */
   #audit(node: NodeState): void {
-    const runs = node.log.runs.filter((run) => run.term < abstractCurrentTerm);
+    const runs = node.log.runs.filter((run) => run.term < currentTermPlaceholder);
     const rank = createLogTermRanker([{ ...node, log: { ...node.log, runs } }]);
     const key = nodeStateKey({ ...node, log: rank(node.log) });
     if (this.#audited.has(key)) return;

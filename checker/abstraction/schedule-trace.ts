@@ -5,29 +5,29 @@ import { messageKey } from "../../model/cluster/member.ts";
 import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import type { RecordableClusterModel, RecordableClusterStep } from "../../traces/trace/record.ts";
+import type { RecordableClusterModel, ClusterStepWithOutputs } from "../../traces/trace/record.ts";
 import {
   substituteMemberNames,
   createUnreducedStateMachine,
   describeStepViolation,
 } from "../check/concretize.ts";
-import { createModelCluster } from "../check/setup.ts";
+import { createTransitionSystemForSetup } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { maxTimeoutsWithoutOutput } from "./counterexample.ts";
-import type { CounterexampleStep } from "./counterexample.ts";
+import type { CounterexampleScheduleAction } from "./counterexample.ts";
 
 /**
  * Runs a schedule in the exact model, with the fault budgets that it needs.
  *
  * @returns The trace up to the first violation, or null if the model does not reach one.
  */
-export function recordScheduleAsTrace(
+export function replayScheduleInExactModel(
   base: ModelSetup,
-  schedule: readonly CounterexampleStep[],
+  schedule: readonly CounterexampleScheduleAction[],
   property: ClusterInvariant,
 ): Trace | null {
-  const count = (kind: CounterexampleStep["kind"]): number =>
+  const count = (kind: CounterexampleScheduleAction["kind"]): number =>
     schedule.filter((step) => step.kind === kind).length;
   const budgets = {
     ...zeroFaultBudgets,
@@ -43,7 +43,7 @@ export function recordScheduleAsTrace(
       capacity: base.searchConfig.bounds.capacity + schedule.length,
     }),
   };
-  const cluster = createModelCluster(setup);
+  const cluster = createTransitionSystemForSetup(setup);
   const machine = createUnreducedStateMachine(cluster);
   const path = expandSchedule(
     machine,
@@ -69,7 +69,10 @@ export function recordScheduleAsTrace(
 }
 
 /** Tests whether a later step delivers the same message, so that the network must duplicate it. */
-function isDeliveredAgain(schedule: readonly CounterexampleStep[], position: number): boolean {
+function isDeliveredAgain(
+  schedule: readonly CounterexampleScheduleAction[],
+  position: number,
+): boolean {
   const [key, ...later] = schedule
     .slice(position)
     .map((step) => (step.kind === "deliver" ? messageKey(step.message) : null));
@@ -79,15 +82,15 @@ function isDeliveredAgain(schedule: readonly CounterexampleStep[], position: num
 /** Translates a schedule into steps of the model. A step that is not enabled is skipped. */
 function expandSchedule(
   machine: RecordableClusterModel,
-  schedule: readonly CounterexampleStep[],
+  schedule: readonly CounterexampleScheduleAction[],
   maxTicks: number,
-): RecordableClusterStep[] {
-  const path: RecordableClusterStep[] = [];
+): ClusterStepWithOutputs[] {
+  const path: ClusterStepWithOutputs[] = [];
   let state = machine.initial;
   for (const [i, step] of schedule.entries()) {
     const take = (
       matches: (action: ClusterAction) => boolean,
-    ): RecordableClusterStep | undefined => {
+    ): ClusterStepWithOutputs | undefined => {
       const taken = machine
         .successors(state)
         .find(({ action }) => action.member === step.member && matches(action));

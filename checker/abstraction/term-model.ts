@@ -29,13 +29,13 @@ export interface ProtocolUnderTest {
 export type LogAndCommitIndex = Pick<NodeState, "log" | "commit">;
 
 /** The number of the term being searched. Entries of earlier terms are numbered 1, 2, … by rank. */
-export const abstractCurrentTerm = asTerm(1000);
+export const currentTermPlaceholder = asTerm(1000);
 
 /** The term number that represents every term before the current one. */
-export const abstractEarlierTerm = asTerm(abstractCurrentTerm - 1);
+export const earlierTermsPlaceholder = asTerm(currentTermPlaceholder - 1);
 
 /** The only member that becomes leader in a single-leader search (step 4 in `term-search.ts`). */
-export const designatedLeaderId = asNodeId(1);
+export const onlyElectableNodeId = asNodeId(1);
 
 export const expiringTickInput: NodeInput = { kind: "tick", fires: true, draws: "open" };
 export const nodeRestartInput: NodeInput = { kind: "restart", advance: 0, draws: "open" };
@@ -135,41 +135,41 @@ export function isAssumedInFlight(message: Message): boolean {
  * term. Pre-vote requests are omitted, because `assumptions.ts` checks them separately.
  */
 export function listMessagesAssumedInFlight(node: NodeState, rules: RaftRules): Message[] {
-  const rejection = { term: abstractCurrentTerm, reject: true };
+  const rejection = { term: currentTermPlaceholder, reject: true };
   const peers = listPeerIds(node, rules);
   const sender = peers[0]!;
   return [
     // Try every peer as the sender, because in etcd 3.1 a member that learns of a new term from a
     // message records its sender as the leader.
     ...peers.map((peer) =>
-      createIncomingMessage(node, peer, "MsgAppResp", { term: abstractCurrentTerm }),
+      createIncomingMessage(node, peer, "MsgAppResp", { term: currentTermPlaceholder }),
     ),
     createIncomingMessage(node, sender, "MsgProp", { term: noTerm }),
-    createIncomingMessage(node, sender, "MsgHeartbeatResp", { term: abstractCurrentTerm }),
+    createIncomingMessage(node, sender, "MsgHeartbeatResp", { term: currentTermPlaceholder }),
     createIncomingMessage(node, sender, "MsgAppResp", { ...rejection, index: lastIndex(node.log) }),
     createIncomingMessage(node, sender, "MsgVoteResp", rejection),
     createIncomingMessage(node, sender, "MsgPreVoteResp", rejection),
     // A granted pre-vote may arrive after its receiver has entered the term.
-    createIncomingMessage(node, sender, "MsgPreVoteResp", { term: abstractCurrentTerm }),
+    createIncomingMessage(node, sender, "MsgPreVoteResp", { term: currentTermPlaceholder }),
   ];
 }
 
 /** Tests whether a message belongs to the campaign of a member other than the designated leader. */
 export const isRivalCampaignMessage = ({ type, from, to }: Message): boolean =>
-  (type === "MsgVote" && from !== designatedLeaderId) ||
-  (type === "MsgVoteResp" && to !== designatedLeaderId);
+  (type === "MsgVote" && from !== onlyElectableNodeId) ||
+  (type === "MsgVoteResp" && to !== onlyElectableNodeId);
 
 /**
  * Lists the messages that a node can receive from campaigns of members other than the designated
  * leader: vote requests with the oldest and the newest possible log, and granted votes.
  */
 export function listRivalCampaignMessages(node: NodeState, rules: RaftRules): Message[] {
-  const newestLog = { logTerm: abstractCurrentTerm, index: lastIndex(node.log) };
+  const newestLog = { logTerm: currentTermPlaceholder, index: lastIndex(node.log) };
   return listPeerIds(node, rules)
     .flatMap((peer) => [
-      createIncomingMessage(node, peer, "MsgVote", { term: abstractCurrentTerm }),
-      createIncomingMessage(node, peer, "MsgVote", { term: abstractCurrentTerm, ...newestLog }),
-      createIncomingMessage(node, peer, "MsgVoteResp", { term: abstractCurrentTerm }),
+      createIncomingMessage(node, peer, "MsgVote", { term: currentTermPlaceholder }),
+      createIncomingMessage(node, peer, "MsgVote", { term: currentTermPlaceholder, ...newestLog }),
+      createIncomingMessage(node, peer, "MsgVoteResp", { term: currentTermPlaceholder }),
     ])
     .filter(isRivalCampaignMessage);
 }
@@ -185,7 +185,10 @@ export function createLogTermRanker(
   const ranks = new Map(terms.sort((a, b) => a - b).map((value, i) => [value, asTerm(i + 1)]));
   return ({ base, runs }) => ({
     base,
-    runs: runs.map((run) => ({ term: ranks.get(run.term) ?? abstractCurrentTerm, last: run.last })),
+    runs: runs.map((run) => ({
+      term: ranks.get(run.term) ?? currentTermPlaceholder,
+      last: run.last,
+    })),
   });
 }
 

@@ -52,7 +52,11 @@
 
 import { noIndex, noNode, noTerm } from "../../model/raft/ids.ts";
 import type { InternedSetId } from "./id-sets.ts";
-import type { MemberStateClosure, InvariantBitmask, MemberClosureCache } from "./local-closure.ts";
+import type {
+  MemberReachableStates,
+  InvariantBitmask,
+  MemberReachableStatesCache,
+} from "./local-closure.ts";
 import { createLogTermRanker, logEntriesKey } from "./term-model.ts";
 import type { LogAndCommitIndex } from "./term-model.ts";
 
@@ -63,7 +67,7 @@ export interface AbstractStateInTerm {
   readonly cores: readonly number[];
   readonly nodes: InternedSetId[];
   readonly inboxes: InternedSetId[];
-  readonly closures: MemberStateClosure[];
+  readonly closures: MemberReachableStates[];
   readonly predecessors: AbstractStateInTerm[];
   /** The invariants that this abstract state violates. The violations may be spurious. */
   suspected: InvariantBitmask;
@@ -87,7 +91,7 @@ export interface TermBoundaryState {
  * Explores one term. A state is yielded again, as the same object, whenever its sets have grown.
  */
 export function* exploreSingleTerm(
-  local: MemberClosureCache,
+  local: MemberReachableStatesCache,
   replicas: readonly LogAndCommitIndex[],
 ): Generator<AbstractStateInTerm> {
   const { sets } = local;
@@ -164,7 +168,7 @@ export class TermByTermSearch {
   /** For each combination of logs, the boundaries with maximal commit indexes. */
   readonly #boundaries = new Map<string, readonly TermBoundaryState[]>();
 
-  constructor(readonly local: MemberClosureCache) {
+  constructor(readonly local: MemberReachableStatesCache) {
     const empty = { log: { base: { term: noTerm, last: noIndex }, runs: [] }, commit: noIndex };
     this.#add(
       local.protocol.rules.members.map(() => empty),

@@ -64,8 +64,8 @@ interface LivenessFinding {
 /** The worst cases and liveness verdicts that were computed from one state graph. */
 export interface ProgressFindings {
   /**
-   * The number of times that each bound in {@link searchBoundNames} was hit. Bounds without hits
-   * are omitted.
+   * The number of times that each bound in {@link searchTruncatingBoundNames} was hit. Bounds
+   * without hits are omitted.
    */
   readonly limitingBounds: Readonly<Record<string, number>>;
   readonly worst: readonly WorstCaseFinding[];
@@ -77,11 +77,11 @@ export interface ProgressFindings {
  * The bounds that truncate a search, and can therefore exclude real executions. Any other bound
  * defines the scenario or the network, so hitting it does not weaken a verdict.
  */
-export const searchBoundNames = ["capacity", "campaigns", "farGap"] as const;
-export type SearchBoundName = (typeof searchBoundNames)[number];
+export const searchTruncatingBoundNames = ["capacity", "campaigns", "farGap"] as const;
+export type SearchTruncatingBoundName = (typeof searchTruncatingBoundNames)[number];
 
 /** The violation message of each liveness property. Trace replay rejects any other text. */
-export const livenessViolationMessages: Readonly<Record<LivenessPropertyName, string>> = {
+export const livenessViolationTexts: Readonly<Record<LivenessPropertyName, string>> = {
   EventuallyStableLeader: "livelock: no leader becomes stable",
   StableLeaderReachable: "a stable leader is no longer reachable",
   EventuallyFollowed: "a member never follows the leader",
@@ -92,11 +92,12 @@ export const livenessViolationMessages: Readonly<Record<LivenessPropertyName, st
  * The message for a cycle in which the leader never steps down but is never stable either, for
  * example because a partitioned member can rejoin at any time.
  */
-export const unstableLeaderMessage =
+export const leaderNeverStableViolationText =
   "the leader never becomes stable: it can always be forced to step down later";
 
 /** The message for a state from which time cannot advance. */
-export const timeDeadlockMessage = "time cannot pass, because no member can tick within the bounds";
+export const timeDeadlockViolationText =
+  "time cannot pass, because no member can tick within the bounds";
 
 export type ProgressPropertyName = WorstCaseMetric | LivenessPropertyName;
 
@@ -121,7 +122,7 @@ export function analyzeProgressProperties(
 ): ProgressFindings {
   const { graph } = explored;
   if (graph === null) throw new Error("the search did not record the state graph");
-  const limitingBounds = searchBoundNames.flatMap((name): [string, number][] => {
+  const limitingBounds = searchTruncatingBoundNames.flatMap((name): [string, number][] => {
     const hits = explored.boundHits[name] ?? 0;
     return hits > 0 ? [[name, hits]] : [];
   });
@@ -233,7 +234,10 @@ function findWorstCaseForMetric(
         endsWith: edgeLabelBits.election,
         finalWeight: (edge, source) =>
           stable[0] === 0
-            ? countUnfinishedTick(explored.stateAt(source).shared, graph.edgeLabels[edge] as number)
+            ? countExtraTickIfMidRound(
+                explored.stateAt(source).shared,
+                graph.edgeLabels[edge] as number,
+              )
             : 0,
         isPreferred: isLeaderless,
       });
@@ -252,8 +256,10 @@ function findWorstCaseForMetric(
  *
  * @param environment - The shared state before the step.
  */
-export const countUnfinishedTick = ({ clocks }: ClusterEnvironment, edgeLabels: number): number =>
-  Number((edgeLabels & edgeLabelBits.time) === 0 && clocks.some((ticks) => ticks > 0));
+export const countExtraTickIfMidRound = (
+  { clocks }: ClusterEnvironment,
+  edgeLabels: number,
+): number => Number((edgeLabels & edgeLabelBits.time) === 0 && clocks.some((ticks) => ticks > 0));
 
 /**
  * Returns weights that count disruptions: step-downs of a leader that has a quorum, forced by a
@@ -340,14 +346,14 @@ function checkEventually(
         lasso.cycle.edges.every(
           (edge) => ((graph.edgeLabels[edge] as number) & destabilizing) === 0,
         );
-      const reason = keepsLeader ? unstableLeaderMessage : livenessViolationMessages[name];
+      const reason = keepsLeader ? leaderNeverStableViolationText : livenessViolationTexts[name];
       return { name, verdict: "violated", reason, evidence: { kind: "lasso", lasso, keepsLeader } };
     }
     case "stuck": {
       return {
         name,
         verdict: "unknown",
-        reason: timeDeadlockMessage,
+        reason: timeDeadlockViolationText,
         evidence: { kind: "witness", path: result.path },
       };
     }
@@ -365,7 +371,7 @@ function checkStableLeaderReachable(
   if (result.kind === "holds") {
     return { name, verdict: isComplete ? "holds" : "unknown", reason: null, evidence: null };
   }
-  const reason = livenessViolationMessages[name];
+  const reason = livenessViolationTexts[name];
   // Frontier states already count as stable, but a step that a bound prevented might also have led
   // to a stable state.
   const verdict = isBoundHit ? "unknown" : "violated";

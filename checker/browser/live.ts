@@ -4,10 +4,10 @@ import { createUniformBudgets, overrideSearchConfig } from "../../model/cluster/
 import type { Trace, TraceStep } from "../../traces/schema/documents.ts";
 import { recordStep } from "../../traces/trace/record.ts";
 import { replayTraceSteps } from "../../traces/trace/replay.ts";
-import type { RecordableClusterState, RecordableClusterStep } from "../../traces/trace/record.ts";
+import type { RecordableClusterState, ClusterStepWithOutputs } from "../../traces/trace/record.ts";
 import type {
   EnabledStepsRequest,
-  NextStepsResponse,
+  EnabledStepsResponse,
 } from "../../traces/viewer/exploration-panel.tsx";
 import { createClusterForTrace, createUnreducedStateMachine } from "../check/concretize.ts";
 import type { TraceSetup } from "../check/concretize.ts";
@@ -17,18 +17,18 @@ import type { TraceSetup } from "../check/concretize.ts";
  *
  * @throws If the prefix does not replay or a chosen step is not enabled.
  */
-export function listNextTraceSteps({
+export function listEnabledStepsAfterTracePrefix({
   trace,
   after,
   allowFaults,
   chosen,
-}: EnabledStepsRequest): NextStepsResponse {
+}: EnabledStepsRequest): EnabledStepsResponse {
   const machine = createUnreducedStateMachine(
     createClusterForTrace(allowFaults ? withFaults(trace) : trace),
   );
   const start = replayPrefix(trace, after);
   let state = allowFaults ? refillFaultBudgets(start, trace) : start;
-  const record = (step: RecordableClusterStep): TraceStep =>
+  const record = (step: ClusterStepWithOutputs): TraceStep =>
     recordStep(state, step, machine, trace.rules.wording);
   const taken: TraceStep[] = [];
   for (const choice of chosen) {

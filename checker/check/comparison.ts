@@ -26,9 +26,9 @@ import type {
 import { EndlessDeliveryError } from "../analysis/markov/schedule.ts";
 import { describeAssumptions } from "../report/assumptions.ts";
 import { combineVerdicts, isInconclusiveVerdict } from "../report/expectations.ts";
-import { omitsRealExecutions, omittedExecutionsNote } from "./omitted-executions.ts";
+import { omitsRealExecutions, modelOmitsExecutionsMessage } from "./omitted-executions.ts";
 import { syncNetworkOverrides } from "./describe-network.ts";
-import { areOddsExact, computeOdds, listFaultsWithoutProbability } from "./odds.ts";
+import { areOddsExact, computeRecoveryTimeOdds, listFaultsWithoutProbability } from "./odds.ts";
 import { evaluateProperties } from "./evaluate.ts";
 import { exploreAndAnalyzeProgress, selectAnalysisForProperty } from "./progress-search.ts";
 import type { ProgressSearchResult } from "./progress-search.ts";
@@ -38,7 +38,7 @@ import { startSearchClock, allocateTimeShare } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
 import { listAppliedReductions, withProgressReductions } from "./plan.ts";
 import type { ModelSetup } from "./setup.ts";
-import { withModuleSafeguards } from "./module-safeguards.ts";
+import { runSearchWithModuleSafeguards } from "./module-safeguards.ts";
 
 /**
  * Computes the comparison row of a model. If `write` is given, it is called with each
@@ -49,13 +49,17 @@ export async function computeComparisonRow(
   context: SearchContext,
   write: TraceWriter | null = null,
 ): Promise<VariantComparisonRow> {
-  return await withModuleSafeguards(setup, startSearchClock(context), async (model, rowContext) => {
-    const row = await computeProgressRow(model, allocateTimeShare(2, rowContext), write);
-    return addSafetyVerdictToRow(
-      row,
-      await evaluateProperties(model, safetyRequest, rowContext, write),
-    );
-  });
+  return await runSearchWithModuleSafeguards(
+    setup,
+    startSearchClock(context),
+    async (model, rowContext) => {
+      const row = await computeProgressRow(model, allocateTimeShare(2, rowContext), write);
+      return addSafetyVerdictToRow(
+        row,
+        await evaluateProperties(model, safetyRequest, rowContext, write),
+      );
+    },
+  );
 }
 
 const safetyRequest: RequestedProperties = { properties: safetyProperties, progress: [] };
@@ -91,7 +95,7 @@ export async function computeProgressRow(
     ticks === null ? null : (ticks * scenario.tickMs) / 1000;
   const withheld = worstCaseMetrics.flatMap((name) => worstFinding(name)?.withheld ?? []);
   const notes = uniq(withheld.map(({ verdict, reason }) => `${verdict}: ${reason}`));
-  if (omitsRealExecutions(setup)) notes.push(omittedExecutionsNote);
+  if (omitsRealExecutions(setup)) notes.push(modelOmitsExecutionsMessage);
   const row: VariantComparisonRow = {
     variant: variant.name,
     safety: "unknown",
@@ -184,7 +188,7 @@ function computeExactOdds(setup: ModelSetup): RecoveryTimeOdds | null {
   if (!isJsonEqual(setup.searchConfig.network, network)) return null;
   if (listFaultsWithoutProbability(setup.scenario).length > 0) return null;
   try {
-    const odds = computeOdds(setup);
+    const odds = computeRecoveryTimeOdds(setup);
     return areOddsExact(odds) ? odds : null;
   } catch (error) {
     if (error instanceof EndlessDeliveryError) return null;

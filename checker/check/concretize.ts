@@ -15,7 +15,7 @@ import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import type {
   RecordableClusterModel,
   RecordableClusterState,
-  RecordableClusterStep,
+  ClusterStepWithOutputs,
 } from "../../traces/trace/record.ts";
 import {
   canonicalizeState,
@@ -72,7 +72,7 @@ function normalizeCrashedMembers(
 }
 
 interface LabeledStep {
-  readonly step: RecordableClusterStep;
+  readonly step: ClusterStepWithOutputs;
   readonly edgeLabels: number;
 }
 
@@ -133,8 +133,8 @@ export function concretizePath(
   cluster: ClusterTransitionSystem,
   states: readonly RecordableClusterState[],
   isLast: StepPredicate = () => true,
-): readonly RecordableClusterStep[] | null {
-  const taken: RecordableClusterStep[] = [];
+): readonly ClusterStepWithOutputs[] | null {
+  const taken: ClusterStepWithOutputs[] = [];
   let state: RecordableClusterState = cluster.initial[0];
   for (const [i, to] of states.entries()) {
     const from = state;
@@ -165,16 +165,16 @@ export interface StatePathEdge {
 export function concretizeGraphPath(
   cluster: ClusterTransitionSystem,
   edges: readonly StatePathEdge[],
-): readonly (readonly RecordableClusterStep[])[] | null {
+): readonly (readonly ClusterStepWithOutputs[])[] | null {
   const unreduced = cluster.unreduced ?? cluster;
   let state: RecordableClusterState = cluster.initial[0];
   let representative = canonicalizeState(cluster, state);
-  const stepsByEdge: RecordableClusterStep[][] = [];
+  const stepsByEdge: ClusterStepWithOutputs[][] = [];
   for (const { to, edgeLabels } of edges) {
     const target = globalStateKey(cluster, to);
-    const reachesTarget = ({ after }: RecordableClusterStep): boolean =>
+    const reachesTarget = ({ after }: ClusterStepWithOutputs): boolean =>
       globalStateKey(cluster, canonicalizeState(cluster, after)) === target;
-    const taken: RecordableClusterStep[] = [];
+    const taken: ClusterStepWithOutputs[] = [];
     let position = listEnabledSteps(cluster, representative).findIndex(
       (step) => step.edgeLabels === edgeLabels && reachesTarget(step.step),
     );

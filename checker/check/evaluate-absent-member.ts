@@ -8,7 +8,7 @@ import type { PropertyResult } from "../../traces/schema/documents.ts";
 import { verifyAbsentMemberCannotDisrupt } from "../abstraction/absent-member.ts";
 import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";
 import { buildCheckConfigurationSummary, describeAssumptions } from "../report/assumptions.ts";
-import type { CheckReportSection } from "../report/check.ts";
+import type { CheckResultsForConfiguration } from "../report/check.ts";
 import { omitsRealExecutions } from "./omitted-executions.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { withoutStateSpaceReductions } from "./plan.ts";
@@ -37,7 +37,7 @@ export async function evaluateWithAbsentMemberProof(
   requestedSetup: ModelSetup,
   requested: RequestedProperties,
   context: SearchContext,
-): Promise<CheckReportSection | null> {
+): Promise<CheckResultsForConfiguration | null> {
   const consequences = listConsequences(requested);
   const isDisabled =
     requestedSetup.searchConfig.reductions.abstraction === "none" ||

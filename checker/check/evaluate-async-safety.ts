@@ -11,13 +11,13 @@ import type {
   PropertyResult,
   SearchStatistics,
 } from "../../traces/schema/documents.ts";
-import { termSearchAssumptions } from "../abstraction/assumptions.ts";
+import { termByTermAssumptions } from "../abstraction/assumptions.ts";
 import { checkAsyncSafety } from "../abstraction/async-safety.ts";
 import type { AsyncSafetyOutcome, AsyncSafetyRequest } from "../abstraction/async-safety.ts";
 import { ensureVariantModuleLoaded } from "../modules/load.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { buildCheckConfigurationSummary } from "../report/assumptions.ts";
-import type { CheckReportSection } from "../report/check.ts";
+import type { CheckResultsForConfiguration } from "../report/check.ts";
 import { omitsRealExecutions, withholdIfModelOmitsExecutions } from "./omitted-executions.ts";
 import { withoutStateSpaceReductions } from "./plan.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
@@ -53,7 +53,7 @@ export async function evaluateAsyncSafety(
   request: Omit<AsyncSafetyRequest, "step">,
   context: SearchContext,
   write: TraceWriter,
-): Promise<{ section: CheckReportSection; isApplicable: boolean }> {
+): Promise<{ section: CheckResultsForConfiguration; isApplicable: boolean }> {
   const { setup, properties, maxEntries } = request;
   const outcome = await checkAsyncSafety({ ...request, step: selectStep(setup.variant) }, context);
   const { states, transitions, depth, frontier, stopReason, counterexamples } = outcome;
@@ -87,7 +87,7 @@ export async function evaluateAsyncSafety(
   const summary = buildCheckConfigurationSummary(setup, { properties, progress: [] }, [
     exploration,
   ]);
-  const section: CheckReportSection = {
+  const section: CheckResultsForConfiguration = {
     summary: {
       ...summary,
       method,
@@ -134,7 +134,7 @@ function describeObstacle(variant: RaftVariant, outcome: AsyncSafetyOutcome): st
   const { suspected, brokenAssumption, stopReason, states } = outcome;
   if (suspected.length > 0) return null;
   if (brokenAssumption !== null)
-    return `Its rules violate the assumption that ${termSearchAssumptions[brokenAssumption]}.`;
+    return `Its rules violate the assumption that ${termByTermAssumptions[brokenAssumption]}.`;
   if (variant.rules.module === undefined || stopReason !== null) return null;
   return (
     `No violation was found in ${states.toLocaleString("en")} abstract states, but the abstraction is ` +

@@ -14,8 +14,8 @@ import type {
   Verdict,
 } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import { searchBoundNames } from "../analysis/progress.ts";
-import type { ClusterSearchResult, SearchBoundName } from "../analysis/progress.ts";
+import { searchTruncatingBoundNames } from "../analysis/progress.ts";
+import type { ClusterSearchResult, SearchTruncatingBoundName } from "../analysis/progress.ts";
 import { exploreStateSpace } from "../explore/explore.ts";
 import type { InvariantViolation } from "../explore/explore.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
@@ -30,7 +30,7 @@ import { withholdIfModelOmitsExecutions } from "./omitted-executions.ts";
 import { evaluateProgressProperty } from "./progress.ts";
 import type { ResultWithTrace, FinishedSearch } from "./progress.ts";
 import { selectAnalysisForProperty, exploreAndAnalyzeProgress } from "./progress-search.ts";
-import { mapWithTimeShares, remainingSearchLimits } from "./search-context.ts";
+import { mapWithSharedTimeBudget, splitRemainingSearchTime } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
 import {
   planSearches,
@@ -41,10 +41,10 @@ import {
   withoutPartialOrder,
 } from "./plan.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
-import { createModelCluster } from "./setup.ts";
+import { createTransitionSystemForSetup } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 import { listTimeoutBudgetCaveats, findInvariantVacuity } from "./vacuity.ts";
-import { withModuleSafeguards } from "./module-safeguards.ts";
+import { runSearchWithModuleSafeguards } from "./module-safeguards.ts";
 
 /** A finished invariant search, with one result for each requested property, in order. */
 export interface InvariantSearchResult extends FinishedSearch {
@@ -53,7 +53,7 @@ export interface InvariantSearchResult extends FinishedSearch {
 }
 
 /** The results of one planned search. They are plain data, so a worker thread can return them. */
-export interface PlannedSearchResult {
+export interface SearchJobResult {
   readonly evaluated: readonly ResultWithTrace[];
   readonly explorations: readonly SearchStatistics[];
 }
@@ -78,7 +78,7 @@ export async function evaluateProperties(
     return await runPlan(setup, requested, parentContext, write, pool);
   // Run a variant module's searches on this thread, so that they share the transitions that have
   // already been computed and audited.
-  return await withModuleSafeguards(setup, parentContext, async (model, context, note) => {
+  return await runSearchWithModuleSafeguards(setup, parentContext, async (model, context, note) => {
     const found = await runPlan(model, requested, context, write);
     const [first, ...others] = found.results;
     if (note === undefined || first === undefined) return found;
@@ -95,7 +95,7 @@ async function runPlan(
 ): Promise<Pick<CheckReport, "results" | "explorations">> {
   const searches = planSearches(requested, setup.searchConfig);
   const runSearch = pool ?? runPlannedSearch;
-  const reports = await mapWithTimeShares(
+  const reports = await mapWithSharedTimeBudget(
     searches,
     pool ? searches.length : 1,
     parentContext,
@@ -127,7 +127,7 @@ export async function runPlannedSearch(
   setup: ModelSetup,
   { properties, progress }: RequestedProperties,
   context: SearchContext,
-): Promise<PlannedSearchResult> {
+): Promise<SearchJobResult> {
   if (progress.length === 0) {
     const { evaluated, exploration } = await evaluateInvariants(setup, properties, false, context);
     return { evaluated, explorations: [exploration] };
@@ -165,7 +165,7 @@ export async function evaluateInvariants(
     properties,
     keepsGraph,
     exploresAll: keepsGraph,
-    limits: remainingSearchLimits(context),
+    limits: splitRemainingSearchTime(context),
     nowMs: context.nowMs,
     isInterrupted: () => isUnconfirmed || context.isInterrupted(),
     onProgress: (progress) => context.progress.show(label, progress),
@@ -213,8 +213,8 @@ const createClusterForProperties = (
   properties: readonly ClusterInvariant[],
 ): ClusterTransitionSystem =>
   properties.some(isUserProperty)
-    ? withFullStateObservation(createModelCluster(setup))
-    : createModelCluster(setup);
+    ? withFullStateObservation(createTransitionSystemForSetup(setup))
+    : createTransitionSystemForSetup(setup);
 
 const notShortestNote =
   "the counterexample may not be the shortest; --no-por finds the shortest, but takes longer";
@@ -262,7 +262,7 @@ async function findShortestViolations(
     nowMs: context.nowMs,
     isInterrupted: context.isInterrupted,
     limits: {
-      ...remainingSearchLimits(context),
+      ...splitRemainingSearchTime(context),
       maxStates: Math.max(minUnreducedStates, unreducedStateFactor * explored.states),
     },
   });
@@ -337,11 +337,11 @@ function buildInvariantResult(
 }
 
 /** Lists the search bounds that were hit and could have hidden a violation. */
-const findLimitingBounds = (explored: ClusterSearchResult): readonly SearchBoundName[] =>
-  searchBoundNames.filter((bound) => (explored.boundHits[bound] ?? 0) > 0);
+const findLimitingBounds = (explored: ClusterSearchResult): readonly SearchTruncatingBoundName[] =>
+  searchTruncatingBoundNames.filter((bound) => (explored.boundHits[bound] ?? 0) > 0);
 
 function describeLimitingBound(
-  bound: SearchBoundName,
+  bound: SearchTruncatingBoundName,
   hits: number,
   { bounds: { maxCampaigns: campaigns, capacity } }: SearchConfig,
 ): string {

@@ -21,7 +21,7 @@ const defaultMaxStates = 3_000_000;
  * @throws TermNormalizationError if the module violates such an assumption and the user explicitly
  *   passed `--term-normalization`.
  */
-export async function withModuleSafeguards<T>(
+export async function runSearchWithModuleSafeguards<T>(
   setup: ModelSetup,
   parentContext: SearchContext,
   search: (setup: ModelSetup, context: SearchContext, note?: string) => Promise<T>,

@@ -14,10 +14,10 @@ import type { ModelOptions } from "../../traces/schema/options.ts";
 import {
   computeTailProbability,
   probabilityTolerance,
-  toTickDistribution,
+  toSparseRecoveryDistribution,
   isCompleteDistribution,
   computeLastElectionDistribution,
-  computeRelativeErrorOfMean,
+  computeRelativeDifferenceOfMeans,
   computeMeanTicks,
   mixDistributions,
   computeQuantileTicks,
@@ -32,13 +32,13 @@ import { omitsRealExecutions } from "./omitted-executions.ts";
 import { toFlagName } from "./flags.ts";
 import { withMarkovChainReductions } from "./plan.ts";
 import { pickDefined, resolveModelOptions } from "./resolve.ts";
-import { createModelCluster } from "./setup.ts";
+import { createTransitionSystemForSetup } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 
 export interface OddsOptions {
   /**
    * The durations, in seconds, for which to report the probability that recovery takes at least
-   * that long. Defaults to {@link incidentDurationSeconds}.
+   * that long. Defaults to {@link rejoinIncidentOutageSeconds}.
    */
   readonly atLeast?: readonly number[] | undefined;
   /**
@@ -52,7 +52,7 @@ export interface OddsOptions {
  * How long the cluster had no stable leader during the etcd 3.1.4 outage that is logged in
  * test/traces/logs/samples/incident.txt.
  */
-export const incidentDurationSeconds = 13;
+export const rejoinIncidentOutageSeconds = 13;
 
 /** Tests whether all probabilities and statistics in the result are exact, up to rounding. */
 export const areOddsExact = ({
@@ -121,13 +121,16 @@ function assertOddsApply({ scenario }: ModelSetup): void {
  * analysis/progress.ts) instead counts the ticks of the slowest clock before the election, which
  * gives n - 1 unless the last tick of the round causes the election.
  */
-export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): RecoveryTimeOdds {
+export function computeRecoveryTimeOdds(
+  setup: ModelSetup,
+  options: OddsOptions = {},
+): RecoveryTimeOdds {
   const { variant, scenario } = setup;
   const { electionTick, tickMs, members, term } = scenario;
-  const { atLeast: seconds = [incidentDurationSeconds] } = options;
+  const { atLeast: seconds = [rejoinIncidentOutageSeconds] } = options;
   assertOddsApply(setup);
   const { found, states, assumptions, approximations } = solveOrScale(setup, options);
-  const distribution = toTickDistribution(found);
+  const distribution = toSparseRecoveryDistribution(found);
   const isComplete = isCompleteDistribution(found);
   return {
     format: "quorate-odds",
@@ -194,7 +197,7 @@ const maxSingleEntries = 50;
 
 function sendsSingleEntries(setup: ModelSetup): boolean {
   if (!setup.scenario.oneEntryPerAppend) return false;
-  const lastIndexes = createModelCluster(setup).initial[0].localStates.map(({ node }) =>
+  const lastIndexes = createTransitionSystemForSetup(setup).initial[0].localStates.map(({ node }) =>
     lastIndex(node.log),
   );
   return Math.max(...lastIndexes) - Math.min(...lastIndexes) <= maxSingleEntries;
@@ -245,7 +248,7 @@ function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
     return solveAllOrders(builder, orders);
   const half = solveAllOrders(createBuilder(scalingBaseTicks / 2), orders);
   const base = solveAllOrders(createBuilder(scalingBaseTicks), orders);
-  const error = computeRelativeErrorOfMean(
+  const error = computeRelativeDifferenceOfMeans(
     scaleDistributionToTimeout(half.found, scalingBaseTicks / 2, scalingBaseTicks),
     base.found,
   );
@@ -310,7 +313,7 @@ const listOddsAssumptions = (orders: number): readonly string[] => [
  */
 function createChainCluster(setup: ModelSetup): ClusterTransitionSystem {
   const oneEntryPerAppend = sendsSingleEntries(setup);
-  return createModelCluster({
+  return createTransitionSystemForSetup({
     variant: setup.variant,
     scenario: { ...setup.scenario, budgets: zeroFaultBudgets, oneEntryPerAppend },
     searchConfig: withMarkovChainReductions(

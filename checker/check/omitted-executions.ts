@@ -7,7 +7,7 @@ import type { PropertyResult } from "../../traces/schema/documents.ts";
 import type { ProgressFindings } from "../analysis/progress.ts";
 import type { ModelSetup } from "./setup.ts";
 
-export const omittedExecutionsNote =
+export const modelOmitsExecutionsMessage =
   "the model omits some executions of hashicorp/raft, so it cannot verify properties or upper bounds for that library";
 
 const withheldVerdict = { verdict: "unknown", reason: "no violation in the model" } as const;
@@ -30,7 +30,11 @@ export function withholdIfModelOmitsExecutions(
   result: PropertyResult,
 ): PropertyResult {
   if (result.verdict !== "holds" || !omitsRealExecutions(setup)) return result;
-  return { ...result, ...withheldVerdict, notes: [omittedExecutionsNote, ...(result.notes ?? [])] };
+  return {
+    ...result,
+    ...withheldVerdict,
+    notes: [modelOmitsExecutionsMessage, ...(result.notes ?? [])],
+  };
 }
 
 /** Changes finite worst cases to lower bounds, and liveness verdicts from "holds" to "unknown". */

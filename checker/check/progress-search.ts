@@ -1,6 +1,6 @@
 /** Explores the state graph for liveness properties and worst cases, analyzing it as it grows. */
 
-import { maxDelayTicks, overrideSearchConfig } from "../../model/cluster/config.ts";
+import { getMaxMessageDelayTicks, overrideSearchConfig } from "../../model/cluster/config.ts";
 import { analyzeProgressProperties, defaultProgressPropertyNames } from "../analysis/progress.ts";
 import type {
   ClusterSearchResult,
@@ -8,11 +8,11 @@ import type {
   ProgressFindings,
 } from "../analysis/progress.ts";
 import { exploreStateSpace } from "../explore/explore.ts";
-import { withholdUnsupportedFindings } from "./progress.ts";
+import { downgradeUnprovenProgressResults } from "./progress.ts";
 import type { FinishedSearch } from "./progress.ts";
-import { allocateTimeShare, remainingSearchLimits, startSearchClock } from "./search-context.ts";
+import { allocateTimeShare, splitRemainingSearchTime, startSearchClock } from "./search-context.ts";
 import type { SearchContext } from "./search-context.ts";
-import { createModelCluster } from "./setup.ts";
+import { createTransitionSystemForSetup } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 
 export interface ProgressSearchResult extends FinishedSearch {
@@ -59,7 +59,7 @@ export async function exploreAndAnalyzeProgress(
   const { network } = setup.searchConfig;
   const isUnreliable = network.order === "any" || network.loss > 0 || network.dup > 0;
   const hasStricter =
-    network.delay !== "lockstep" && (isUnreliable || (maxDelayTicks(network) ?? 0) > 0);
+    network.delay !== "lockstep" && (isUnreliable || (getMaxMessageDelayTicks(network) ?? 0) > 0);
   if (!hasStricter) return [await searchAndAnalyze(setup, context, findings)];
 
   const primary = await searchAndAnalyze(
@@ -105,7 +105,7 @@ async function searchAndAnalyze(
   context: SearchContext,
   findings: readonly ProgressPropertyName[],
 ): Promise<ProgressSearchResult> {
-  const cluster = createModelCluster(setup);
+  const cluster = createTransitionSystemForSetup(setup);
   const label = `${setup.variant.name}, ${setup.scenario.name}`;
   let latest: ProgressFindings | undefined;
   let checkpoint = firstCheckpointStates;
@@ -113,7 +113,7 @@ async function searchAndAnalyze(
   const throwIfAborted = (): void => {
     // Never abort the first analysis. It is small, and the report needs at least one result.
     if (latest === undefined) return;
-    if (context.isInterrupted() || remainingSearchLimits(context).maxSeconds === 0)
+    if (context.isInterrupted() || splitRemainingSearchTime(context).maxSeconds === 0)
       throw new AnalysisAborted();
   };
   const analyze = (explored: ClusterSearchResult): ProgressFindings => {
@@ -121,7 +121,7 @@ async function searchAndAnalyze(
       throwIfAborted();
       context.progress.note(`${label}: analyzing ${explored.states.toLocaleString("en")} states`);
       const graph = explored.graph && { ...explored.graph, throwIfAborted };
-      return withholdUnsupportedFindings(
+      return downgradeUnprovenProgressResults(
         analyzeProgressProperties({ ...explored, graph }, findings),
         {
           setup,
@@ -139,7 +139,7 @@ async function searchAndAnalyze(
     properties: [],
     keepsGraph: true,
     exploresAll: true,
-    limits: remainingSearchLimits(context),
+    limits: splitRemainingSearchTime(context),
     nowMs: context.nowMs,
     isInterrupted: context.isInterrupted,
     onProgress: (progress) => context.progress.show(label, progress),

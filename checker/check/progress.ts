@@ -15,11 +15,11 @@ import { createUnreducedStateMachine, concretizeGraphPath } from "./concretize.t
 import type { StatePathEdge } from "./concretize.ts";
 import {
   omitsRealExecutions,
-  omittedExecutionsNote,
+  modelOmitsExecutionsMessage,
   withholdProgressGuarantees,
 } from "./omitted-executions.ts";
 import { resolveEffectiveReductions, withoutAbstraction } from "./plan.ts";
-import { createModelCluster } from "./setup.ts";
+import { createTransitionSystemForSetup } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 import { withholdVacuousProgress } from "./vacuity.ts";
 
@@ -58,7 +58,7 @@ export function evaluateProgressProperty(
       : []),
   ];
   if (verdict !== "violated" && omitsRealExecutions(search.setup))
-    notes.push(omittedExecutionsNote);
+    notes.push(modelOmitsExecutionsMessage);
   const trace =
     evidence === null
       ? null
@@ -124,7 +124,7 @@ function decideProperty(
  * that could be contradicted by an execution missing from the model, or whose path has no concrete
  * execution.
  */
-export function withholdUnsupportedFindings(
+export function downgradeUnprovenProgressResults(
   findings: ProgressFindings,
   search: FinishedSearch,
 ): ProgressFindings {
@@ -183,7 +183,7 @@ function recordFindingTrace(
     searchConfig: withoutAbstraction(setup.searchConfig),
   };
   const header = { ...concreteSetup, kind: evidence.kind, property, reason };
-  const machine = createUnreducedStateMachine(createModelCluster(concreteSetup));
+  const machine = createUnreducedStateMachine(createTransitionSystemForSetup(concreteSetup));
   if (evidence.kind === "witness") {
     const steps = concretizeGraphPath(cluster, edgesOf(evidence.path));
     return steps === null

@@ -7,7 +7,7 @@ import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type {
   RecordableClusterModel,
   RecordableClusterState,
-  RecordableClusterStep,
+  ClusterStepWithOutputs,
 } from "../../traces/trace/record.ts";
 
 /** Describes how a step violates a property. Returns null if the step does not violate it. */
@@ -30,7 +30,7 @@ export interface RandomWalkResults {
 export interface ViolatingWalk {
   /** The seed that reproduces this walk. */
   readonly seed: number;
-  readonly path: readonly RecordableClusterStep[];
+  readonly path: readonly ClusterStepWithOutputs[];
 }
 
 export interface RandomWalkOptions {
@@ -61,7 +61,7 @@ export async function runRandomWalks(
   while (walksStarted < walks && stopReason === null && !isDone(found)) {
     const walkSeed = seed + walksStarted;
     const machine = createMachine();
-    const path: RecordableClusterStep[] = [];
+    const path: ClusterStepWithOutputs[] = [];
     for (const step of generateRandomWalk(machine, walkSeed)) {
       const before = path.at(-1)?.after ?? machine.initial;
       path.push(step);
@@ -117,7 +117,7 @@ const biasFactors = [0.05, 0.3, 1, 1, 3] as const;
 export function* generateRandomWalk(
   machine: RecordableClusterModel,
   seed: number,
-): Generator<RecordableClusterStep, void> {
+): Generator<ClusterStepWithOutputs, void> {
   const random = createSeededRandom(seed);
   const biasedWeights = Object.fromEntries(
     Object.entries(actionWeights).map(([kind, weight]) => [
@@ -174,9 +174,9 @@ export function createSeededRandom(seed: number): SeededRandom {
  */
 export function shrinkCounterexample(
   machine: RecordableClusterModel,
-  path: readonly RecordableClusterStep[],
+  path: readonly ClusterStepWithOutputs[],
   violation: StepViolationCheck,
-): readonly RecordableClusterStep[] {
+): readonly ClusterStepWithOutputs[] {
   let best = path;
   /** Tests whether omitting some actions leaves a shorter counterexample. */
   const tryOmitting = (isOmitted: (position: number) => boolean): boolean => {
@@ -219,8 +219,8 @@ function replayActions(
   machine: RecordableClusterModel,
   actions: readonly ClusterAction[],
   violation: StepViolationCheck,
-): readonly RecordableClusterStep[] | null {
-  const takenSteps: RecordableClusterStep[] = [];
+): readonly ClusterStepWithOutputs[] | null {
+  const takenSteps: ClusterStepWithOutputs[] = [];
   let state = machine.initial;
   for (const action of actions) {
     const similar = machine

@@ -30,7 +30,7 @@ const renamedFlags = new Map([
 ]);
 
 /** Returns the current spelling of a property name, keeping a bound such as ":3". */
-export function upgradePropertyName(name: string): string {
+export function upgradeLegacyPropertyName(name: string): string {
   return name.replace(/^[^:]+/, (family) => renamedProperties.get(family) ?? family);
 }
 

@@ -11,11 +11,11 @@ import { replayTraceSteps } from "../../traces/trace/replay.ts";
 import type { RecordableClusterState } from "../../traces/trace/record.ts";
 import type { TraceReplayResult } from "../../traces/trace/replay.ts";
 import {
-  countUnfinishedTick,
+  countExtraTickIfMidRound,
   allMemberLivenessGoals,
-  timeDeadlockMessage,
-  unstableLeaderMessage,
-  livenessViolationMessages,
+  timeDeadlockViolationText,
+  leaderNeverStableViolationText,
+  livenessViolationTexts,
 } from "../analysis/progress.ts";
 import { canonicalizeState, globalStateKey } from "../explore/successors.ts";
 import { hasLeaderWithQuorum, isDisruptiveServer } from "../properties/invariants.ts";
@@ -123,12 +123,12 @@ function findUnsupportedClaim(
   if (trace.violatedAt !== undefined) return `a ${kind} has no single violating step (violatedAt)`;
   const { analysis } = property;
   const claim = isLiveness(analysis)
-    ? livenessViolationMessages[analysis]
+    ? livenessViolationTexts[analysis]
     : describeUnboundedMetric(analysis);
   if (kind === "witness" && isLiveness(analysis)) {
     if (keepsTicking(cluster, states.at(-1) ?? cluster.initial[0]))
       return `a counterexample for ${name} must end in a cycle or a deadlock`;
-    const expected = analysis === "StableLeaderReachable" ? claim : timeDeadlockMessage;
+    const expected = analysis === "StableLeaderReachable" ? claim : timeDeadlockViolationText;
     return reason === expected ? null : `the recorded reason should be "${expected}"`;
   }
   if (kind === "witness") {
@@ -160,12 +160,12 @@ function findUnsupportedClaim(
   if (!isRefuted) return `the cycle does not violate ${name}`;
   const keepsLeader =
     analysis === "EventuallyStableLeader" && !hasUnstableLeadership(cycle, cycleStates);
-  const expected = keepsLeader ? unstableLeaderMessage : claim;
+  const expected = keepsLeader ? leaderNeverStableViolationText : claim;
   return reason === expected ? null : `the recorded reason should be "${expected}"`;
 }
 
 const isLiveness = (analysis: ProgressProperty["analysis"]): analysis is LivenessPropertyName =>
-  Object.hasOwn(livenessViolationMessages, analysis);
+  Object.hasOwn(livenessViolationTexts, analysis);
 
 /**
  * Tests whether time keeps advancing from a state. It follows a single fault-free execution in
@@ -323,7 +323,7 @@ function computeMetric(
       if (last === -1) return 0;
       const ticks = count(edgeLabelBits.time, stepLabels.slice(0, 1 + last));
       if (isStableState(cluster, states[0]!)) return ticks;
-      return ticks + countUnfinishedTick(states[last]!.shared, stepLabels[last]!);
+      return ticks + countExtraTickIfMidRound(states[last]!.shared, stepLabels[last]!);
     }
     default:
       return null;
@@ -350,7 +350,7 @@ function findCountMismatch(
 }
 
 /** Throws `UsageError` unless `variant` is the module with which the trace was recorded. */
-export function assertTraceMatchesModule(trace: Trace, { name, rules }: RaftVariant): void {
+export function assertTraceUsesVariantModule(trace: Trace, { name, rules }: RaftVariant): void {
   const expected = trace.rules.module;
   if (expected === undefined) {
     throw new UsageError(`--variant ${name}: the trace contains its rules and needs no module.`);

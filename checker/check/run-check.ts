@@ -19,7 +19,7 @@ import { resolveCheckRequests } from "./resolve.ts";
 import type { CheckRequest } from "./resolve.ts";
 import { allocateTimeShare, startSearchClock } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
-import type { CheckReportSection } from "../report/check.ts";
+import type { CheckResultsForConfiguration } from "../report/check.ts";
 import type { ModelSetup } from "./setup.ts";
 
 /** A check request, together with the searches that were selected for it. */
@@ -102,11 +102,11 @@ export async function runCheck(
   parentContext: SearchContext,
   write: TraceWriter,
   pool?: SearchRunner,
-): Promise<CheckReportSection[]> {
+): Promise<CheckResultsForConfiguration[]> {
   const context = startSearchClock(parentContext);
-  const sections: CheckReportSection[] = [];
+  const sections: CheckResultsForConfiguration[] = [];
   let remaining = requested;
-  const removeDecided = ({ results }: CheckReportSection): void => {
+  const removeDecided = ({ results }: CheckResultsForConfiguration): void => {
     const decided = new Set(results.map(({ property }) => property));
     remaining = {
       properties: remaining.properties.filter(({ name }) => !decided.has(name)),

@@ -10,7 +10,7 @@ import { resourceLimits } from "node:worker_threads";
 import type { ResourceLimits } from "node:worker_threads";
 
 import type { Trace, Verdict } from "../../traces/schema/documents.ts";
-import { formatTraceFileName, writeDocument } from "../../traces/schema/write.ts";
+import { formatTraceFileName, writeQuorateDocument } from "../../traces/schema/write.ts";
 import type { SearchLimits, SearchProgress } from "../explore/explore.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 
@@ -59,7 +59,7 @@ export const resolveSearchLimits = ({
  * Returns the resource limits of a worker thread, which replace Node's default heap limit of at
  * most 4 GB. The young generation is enlarged because a search creates many short-lived objects.
  */
-export const workerResourceLimits = (): ResourceLimits => ({
+export const computeWorkerResourceLimits = (): ResourceLimits => ({
   maxOldGenerationSizeMb: Math.floor((availableMemoryBytes() * memoryShare) / 2 ** 20),
   maxYoungGenerationSizeMb: 192,
 });
@@ -107,7 +107,7 @@ export const startSearchClock = (context: SearchContext): SearchContext => ({
 });
 
 /** Returns the limits for one of `count` searches that share the remaining time. */
-export function remainingSearchLimits(
+export function splitRemainingSearchTime(
   { limits, startMs, nowMs }: SearchContext,
   count = 1,
 ): SearchLimits {
@@ -119,14 +119,14 @@ export function remainingSearchLimits(
 export const allocateTimeShare = (count: number, context: SearchContext): SearchContext => ({
   ...context,
   startMs: context.nowMs(),
-  limits: remainingSearchLimits(context, count),
+  limits: splitRemainingSearchTime(context, count),
 });
 
 /**
  * Runs `task` on each item, with at most `concurrency` tasks running concurrently, and returns the
  * results in order. Each task is given an equal share of the time that remains when it starts.
  */
-export async function mapWithTimeShares<Item, Result>(
+export async function mapWithSharedTimeBudget<Item, Result>(
   items: readonly Item[],
   concurrency: number,
   parentContext: SearchContext,
@@ -251,7 +251,7 @@ export const createTraceWriter =
   (directory: string, subdirectory = ""): TraceWriter =>
   (trace) => {
     unwrapOrThrowUsageError(
-      writeDocument(join(directory, subdirectory), formatTraceFileName(trace), trace),
+      writeQuorateDocument(join(directory, subdirectory), formatTraceFileName(trace), trace),
     );
     return join(subdirectory, formatTraceFileName(trace));
   };

@@ -11,11 +11,11 @@ import { Semaphore } from "es-toolkit";
 import { resolveWorkerUrl } from "../sweep/worker-entry.ts";
 import { UsageError } from "../usage-error.ts";
 import { runPlannedSearch } from "./evaluate.ts";
-import type { PlannedSearchResult, SearchRunner } from "./evaluate.ts";
+import type { SearchJobResult, SearchRunner } from "./evaluate.ts";
 import {
   allocateTimeShare,
-  remainingSearchLimits,
-  workerResourceLimits,
+  splitRemainingSearchTime,
+  computeWorkerResourceLimits,
 } from "./search-context.ts";
 import type { SearchContext } from "./search-context.ts";
 import type { ModelSetup } from "./setup.ts";
@@ -37,7 +37,7 @@ export interface SearchWorkerInput {
 export type SearchWorkerMessage =
   | { readonly kind: "progress" | "notice" | "usageError"; readonly text: string }
   | { readonly kind: "violation"; readonly property: string; readonly depth: number }
-  | { readonly kind: "done"; readonly outcome: PlannedSearchResult };
+  | { readonly kind: "done"; readonly outcome: SearchJobResult };
 
 /**
  * Creates a runner that executes up to `size` searches concurrently. All searches stop when
@@ -58,7 +58,7 @@ export function createSearchPool(size: number, signal: AbortSignal): SearchRunne
         ...allocateTimeShare(Math.ceil(unfinished / size), given),
         isInterrupted: () => Atomics.load(interrupted, 0) === 1,
       };
-      const { maxStates, maxSeconds } = remainingSearchLimits(context);
+      const { maxStates, maxSeconds } = splitRemainingSearchTime(context);
       // A user's property is a function, which cannot be sent to a worker.
       const hasUserCode = requested.properties.some(({ kind }) => kind === "user");
       if (hasUserCode || maxSeconds === 0 || context.isInterrupted())
@@ -88,10 +88,10 @@ export function createSearchPool(size: number, signal: AbortSignal): SearchRunne
 async function runInWorker(
   workerData: SearchWorkerInput,
   { progress, onViolation }: SearchContext,
-): Promise<PlannedSearchResult> {
+): Promise<SearchJobResult> {
   const worker = new Worker(resolveWorkerUrl("check/search-worker"), {
     workerData,
-    resourceLimits: workerResourceLimits(),
+    resourceLimits: computeWorkerResourceLimits(),
   });
   try {
     return await new Promise((resolve, reject) => {

@@ -24,7 +24,7 @@ import {
   scenarioNames,
   builtInScenarios,
   getScenarioClusterSettings,
-  initialStateDefinitions,
+  initialStatesByScenario,
 } from "../../model/cluster/scenarios.ts";
 import type {
   LinkAndPauseFaultConfig,
@@ -37,11 +37,11 @@ import type { InitialStateOptions, ModelOptions } from "../../traces/schema/opti
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { UsageError } from "../usage-error.ts";
-import { upgradeVariantName } from "../../traces/schema/upgrade.ts";
+import { upgradeLegacyVariantName } from "../../traces/schema/upgrade.ts";
 import {
   isJsonFile,
   parseNetworkLink,
-  parseMemberNumber,
+  parseMemberNameOrNumber,
   readScenarioFile,
   parseScenarioDocument,
   readVariantFile,
@@ -119,7 +119,8 @@ export function buildModelSetup(
   const searchConfig = buildSearchConfig({ delay, ...options.searchConfig }, budgets);
   const names = defaultMemberIdentities(members).map(({ name }) => name);
   const targets =
-    options.targets?.map((name) => parseMemberNumber(name, names, "--targets")) ?? scenario.targets;
+    options.targets?.map((name) => parseMemberNameOrNumber(name, names, "--targets")) ??
+    scenario.targets;
   if (variant.rules.module !== undefined && searchConfig.network.timers === "free") {
     throw new UsageError(
       `${variant.name}: reads on the async network use a timer abstraction that is not verified for variant modules; use --network sync or --delay N.`,
@@ -172,7 +173,7 @@ function parseFaultOptions(
 }
 
 /** Creates the transition system of a setup, loading its variant module if necessary. */
-export function createModelCluster({
+export function createTransitionSystemForSetup({
   variant,
   scenario,
   searchConfig,
@@ -207,7 +208,7 @@ export function resolveVariant(name: string): RaftVariant {
     throw new UsageError(
       `${name}: unknown suffix for a module; use --pre-vote, --no-pre-vote or variant.extends.`,
     );
-  const current = upgradeVariantName(name);
+  const current = upgradeLegacyVariantName(name);
   if (current !== name) {
     throw new UsageError(
       `variant "${name}" was renamed: use "${current}" (the feature is disabled)`,
@@ -254,7 +255,7 @@ function validateScenarioOptions(
   const reject = (message: string): never => {
     throw new UsageError(message);
   };
-  const { sizes, minTerm } = initialStateDefinitions[scenario.start];
+  const { sizes, minTerm } = initialStatesByScenario[scenario.start];
   if (scenario.cluster !== undefined) {
     for (const name of ["members", "term"] as const) {
       if (given[name] !== undefined && given[name] !== scenario[name])
@@ -307,7 +308,7 @@ function buildSearchConfig(given: SearchConfigOverrides, { expiries }: FaultBudg
 }
 
 /** Returns a short label for a network, such as "sync, fifo, loss 1". */
-export function formatNetworkLabel({
+export function formatNetworkModelLabel({
   network: { delay, order, loss, dup, skew },
 }: SearchConfig): string {
   return [

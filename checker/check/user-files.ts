@@ -16,7 +16,7 @@ import {
 import {
   defaultMemberIdentities,
   builtInScenarios,
-  initialStateDefinitions,
+  initialStatesByScenario,
 } from "../../model/cluster/scenarios.ts";
 import type {
   FaultyLinkWithBothEnds,
@@ -32,8 +32,8 @@ import type {
   VariantFile,
 } from "../../traces/schema/documents.ts";
 import {
-  findInconsistentInitialState,
-  parseDocument,
+  findInitialClusterStateError,
+  parseQuorateDocument,
   formatValueForError,
 } from "../../traces/schema/read.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
@@ -49,7 +49,7 @@ import {
 } from "../properties/properties.ts";
 import { adaptUserProperty } from "../properties/user-property.ts";
 import type { AdaptedUserProperty, UserProperty } from "../properties/user-property.ts";
-import { upgradePropertyName } from "./renamed-arguments.ts";
+import { upgradeLegacyPropertyName } from "./renamed-arguments.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
@@ -114,7 +114,7 @@ function buildVariant(text: string, where: string): RaftVariant {
     description,
     extends: extended,
     rules,
-  } = unwrapOrThrowUsageError(parseDocument("quorate-variant", text), where);
+  } = unwrapOrThrowUsageError(parseQuorateDocument("quorate-variant", text), where);
   const builtIn = [...etcdVariants, ...nonEtcdVariants];
   const known = findBuiltInVariant(extended) ?? findBase(extended, builtIn, "variant", where);
   rejectBuiltInName(name, findBuiltInVariant(name) === null ? [] : [{ name }], "variant", where);
@@ -127,7 +127,7 @@ function buildVariant(text: string, where: string): RaftVariant {
 }
 
 function buildScenario(text: string, where: string): Scenario {
-  const file = unwrapOrThrowUsageError(parseDocument("quorate-scenario", text), where);
+  const file = unwrapOrThrowUsageError(parseQuorateDocument("quorate-scenario", text), where);
   const base = findBase(file.extends, builtInScenarios, "scenario", where);
   rejectBuiltInName(file.name, builtInScenarios, "scenario", where);
   const size = file.members ?? file.cluster?.length ?? base.members;
@@ -140,7 +140,7 @@ function buildScenario(text: string, where: string): Scenario {
     );
   }
   if (
-    initialStateDefinitions[base.start].minTerm === null &&
+    initialStatesByScenario[base.start].minTerm === null &&
     (file.term ?? base.term) !== base.term
   ) {
     throw new UsageError(
@@ -211,7 +211,11 @@ function parseFaultFields(
 }
 
 /** Returns the number of the member that `text` identifies by name or by number. */
-export function parseMemberNumber(text: string, names: readonly string[], where: string): number {
+export function parseMemberNameOrNumber(
+  text: string,
+  names: readonly string[],
+  where: string,
+): number {
   return /^[1-9]$/.test(text) && Number(text) <= names.length
     ? Number(text)
     : findMemberNumber(text, names, where);
@@ -230,7 +234,9 @@ export function parseNetworkLink(
       `${where}: "${text}" is not a link; expected a form such as ${example}, or -> for one direction.`,
     );
   }
-  const [fromNumber, toNumber] = [from, to].map((name) => parseMemberNumber(name, names, where));
+  const [fromNumber, toNumber] = [from, to].map((name) =>
+    parseMemberNameOrNumber(name, names, where),
+  );
   if (fromNumber === toNumber)
     throw new UsageError(
       `${where}: "${text}" links a member with itself; expected a form such as ${example}.`,
@@ -288,7 +294,7 @@ function parseInitialMembers(
         };
       },
     );
-  const invalid = findInconsistentInitialState(
+  const invalid = findInitialClusterStateError(
     cluster,
     names.map((name) => ({ name })),
     "cluster",
@@ -381,7 +387,7 @@ export function resolveProperties(
       name !== "safety" && findInvariant(name) === null && findProgressProperty(name) === null,
   );
   if (unknown !== undefined) {
-    const current = upgradePropertyName(unknown);
+    const current = upgradeLegacyPropertyName(unknown);
     if (current !== unknown)
       throw new UsageError(`property "${unknown}" was renamed: use "${current}"`);
     const text = formatUnknownNameError("property", unknown, [

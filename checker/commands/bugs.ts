@@ -11,8 +11,12 @@ import type {
   CheckConfigurationSummary,
 } from "../../traces/schema/documents.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
-import { formatTraceFileName, writeDocument, writeFileAtomic } from "../../traces/schema/write.ts";
-import type { KnownBugEntry } from "../../traces/viewer/page.tsx";
+import {
+  formatTraceFileName,
+  writeQuorateDocument,
+  writeFileAtomic,
+} from "../../traces/schema/write.ts";
+import type { KnownBugPageSection } from "../../traces/viewer/page.tsx";
 import type { ReportPageOptions } from "../../traces/viewer/page-data.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { knownBugs } from "../known-bugs/catalog.ts";
@@ -212,7 +216,7 @@ async function writeReports(
       const page = entry === null ? null : reportFileName(entry);
       if (entry === null || entry.trace === null || page === null) continue;
       unwrapOrThrowUsageError(
-        writeDocument(directory, formatTraceFileName(entry.trace), entry.trace),
+        writeQuorateDocument(directory, formatTraceFileName(entry.trace), entry.trace),
       );
       unwrapOrThrowUsageError(
         writeFileAtomic(
@@ -248,7 +252,10 @@ function buildPageFrame(result: KnownBugResult, { bug, fix }: BugAndFix): Report
   return { title, description, links: [back, { text: "The fix", href: fixHref }] };
 }
 
-function toIndexEntry({ bug, fix }: BugAndFix, customVariant: RaftVariant | null): KnownBugEntry {
+function toIndexEntry(
+  { bug, fix }: BugAndFix,
+  customVariant: RaftVariant | null,
+): KnownBugPageSection {
   const { name, title, description, source, fixDescription } = bug.knownBug;
   return {
     name,

@@ -10,12 +10,12 @@ import type { SearchRunner } from "../check/evaluate.ts";
 import { createSearchPool, isSmallModel } from "../check/search-pool.ts";
 import { pickModelOptions } from "../check/resolve.ts";
 import { loadProperties } from "../check/user-files.ts";
-import { mapWithTimeShares, runInterruptibleSearch } from "../check/search-context.ts";
+import { mapWithSharedTimeBudget, runInterruptibleSearch } from "../check/search-context.ts";
 import type { SearchLimitOptions, SearchContext, TraceWriter } from "../check/search-context.ts";
 import { assertDistinctModuleNames } from "../modules/load.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { formatCheckReport } from "../report/check.ts";
-import type { CheckReportSection } from "../report/check.ts";
+import type { CheckResultsForConfiguration } from "../report/check.ts";
 import {
   attachExpectedVerdicts,
   computeCheckExitCode,
@@ -68,7 +68,7 @@ export async function runCheckCommand(
   const checked = await runInterruptibleSearch(options, (context, signal) => {
     const workers = countWorkers(checks, options);
     const pool = workers === 0 ? undefined : createSearchPool(workers, signal);
-    return mapWithTimeShares(checks, Math.max(1, workers), context, (check, share) =>
+    return mapWithSharedTimeBudget(checks, Math.max(1, workers), context, (check, share) =>
       checkVariant(check, options, share, files, pool),
     );
   });
@@ -113,11 +113,11 @@ async function checkVariant(
   context: SearchContext,
   files: TraceFileSaver,
   pool: SearchRunner | undefined,
-): Promise<CheckReportSection[]> {
+): Promise<CheckResultsForConfiguration[]> {
   const save: TraceWriter = (trace, verdict) =>
     verdict === "violated" || options.out !== undefined ? files.saveJson(trace) : null;
   const onViolation = createViolationReporter(check.setup.variant.name, check.requested, context);
-  const sections: CheckReportSection[] = [];
+  const sections: CheckResultsForConfiguration[] = [];
   for (const section of await runCheck(check, { ...context, onViolation }, save, pool)) {
     const results: PropertyResult[] = [];
     for (const result of section.results) {
@@ -131,7 +131,7 @@ async function checkVariant(
 }
 
 function buildReport(
-  sections: readonly CheckReportSection[],
+  sections: readonly CheckResultsForConfiguration[],
   directory: string | null,
   elapsedMs: number,
 ): CheckReport {

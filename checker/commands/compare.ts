@@ -1,6 +1,6 @@
 /** `quorate compare`: checks several variants and prints their results side by side. */
 
-import { maxDelayTicks, overrideSearchConfig } from "../../model/cluster/config.ts";
+import { getMaxMessageDelayTicks, overrideSearchConfig } from "../../model/cluster/config.ts";
 import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import type {
   VariantComparison,
@@ -256,7 +256,8 @@ function isStricter({ setup: strict }: AnalysisJob, { setup: permissive }: Analy
   const [a, b] = [strict.searchConfig.network, permissive.searchConfig.network];
   const { delay, order, loss, dup } = b;
   const hasLessDelay =
-    delay !== "sync" && (maxDelayTicks(a) ?? Infinity) <= (maxDelayTicks(b) ?? Infinity);
+    delay !== "sync" &&
+    (getMaxMessageDelayTicks(a) ?? Infinity) <= (getMaxMessageDelayTicks(b) ?? Infinity);
   const hasNoMore = (a.delay === delay || hasLessDelay) && a.loss <= loss && a.dup <= dup;
   const relaxed = {
     ...strict,

@@ -5,7 +5,10 @@
 import { resolveVariant } from "../check/setup.ts";
 import { countClientOperationOutcomes, countStaleReads } from "../drill/clients.ts";
 import type { ClientHistoryEntry } from "../drill/clients.ts";
-import { attemptStaleReadOnCluster, createMessageDelayer } from "../drill/late-acknowledgements.ts";
+import {
+  attemptStaleReadOnCluster,
+  createDrillMessageDelayer,
+} from "../drill/late-acknowledgements.ts";
 import { drillMemberNames } from "../drill/network.ts";
 import { createDrillCluster } from "../drill/servers.ts";
 import type { DrillCluster, EtcdBinary, EtcdServerSettings } from "../drill/servers.ts";
@@ -43,7 +46,7 @@ export async function runStaleReadDrill(
   const { runs, onProgress, started } = options;
   const histories: (readonly ClientHistoryEntry[])[] = [];
   while (histories.length < runs) {
-    const delayer = createMessageDelayer();
+    const delayer = createDrillMessageDelayer();
     const cluster = await createDrillCluster(program, setting, false, delayer.intercept);
     started.add(cluster);
     for (const name of drillMemberNames) cluster.start(name);

@@ -25,7 +25,7 @@ import {
   countStaleReads,
   isStaleReadCheckInconclusive,
 } from "../drill/clients.ts";
-import { runDrillTasks } from "../drill/clusters.ts";
+import { runFaultDrillsOnClusters } from "../drill/clusters.ts";
 import type { DrillFaultAndSettings, DrillClusterRunResults } from "../drill/clusters.ts";
 import { drillFaultNames, drillFaults } from "../drill/faults.ts";
 import type { DrillFault, DrillFaultName } from "../drill/faults.ts";
@@ -221,7 +221,7 @@ async function runDrillRows(
 ): Promise<readonly DrillConfigurationResult[]> {
   const rows: DrillConfigurationResult[] = [];
   return withClusterCleanup(async (started) => {
-    const all = await runDrillTasks(tasks, {
+    const all = await runFaultDrillsOnClusters(tasks, {
       program,
       runs: count,
       usesNamespaces,

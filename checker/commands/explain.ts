@@ -18,7 +18,7 @@ import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
 import { discoverLocalLogs } from "../../traces/logs/ingest/discover.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import type { LogFileReadOptions } from "../../traces/logs/ingest/read-files.ts";
-import { computeOdds } from "../check/odds.ts";
+import { computeRecoveryTimeOdds } from "../check/odds.ts";
 import { createProgressReporter, runInterruptibleSearch } from "../check/search-context.ts";
 import type { ProgressReporter } from "../check/search-context.ts";
 import { buildModelSetup } from "../check/setup.ts";
@@ -249,7 +249,7 @@ function estimateRecoveryTime(
   if (electionTick < 2 || electionTick > maxElectionTick) return null;
   const setup = buildModelSetup(variant, { scenario, members, electionTick, tickMs });
   const atLeast = outageMs === null ? [] : [outageMs / 1000];
-  const odds = computeOdds(setup, { atLeast, maxStates });
+  const odds = computeRecoveryTimeOdds(setup, { atLeast, maxStates });
   const isBounded = odds.truncatedProbability === 0 && odds.neverStableProbability === 0;
   const ms = (ticks: number | null): number | null => (ticks === null ? null : ticks * tickMs);
   return {

@@ -5,8 +5,8 @@
 
 import type { Trace } from "../../traces/schema/documents.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
-import { parseDocument } from "../../traces/schema/read.ts";
-import { assertTraceMatchesModule, verifyTrace } from "../check/replay.ts";
+import { parseQuorateDocument } from "../../traces/schema/read.ts";
+import { assertTraceUsesVariantModule, verifyTrace } from "../check/replay.ts";
 import { importUserProperties, readTextFile } from "../check/user-files.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { findInvariant } from "../properties/properties.ts";
@@ -100,7 +100,10 @@ async function loadUserProperty(
 
 /** Reads a trace, and loads its variant module if the user has named one. */
 export function readTraceFile(path: string, variant?: string): Trace {
-  const trace = unwrapOrThrowUsageError(parseDocument("quorate-trace", readTextFile(path)), path);
-  if (variant !== undefined) assertTraceMatchesModule(trace, resolveVariant(variant));
+  const trace = unwrapOrThrowUsageError(
+    parseQuorateDocument("quorate-trace", readTextFile(path)),
+    path,
+  );
+  if (variant !== undefined) assertTraceUsesVariantModule(trace, resolveVariant(variant));
   return trace;
 }

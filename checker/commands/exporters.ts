@@ -33,6 +33,7 @@ export const traceExporters: readonly TraceExporter[] = [
   {
     name: "json",
     description: "the trace in JSON",
-    write: async (trace) => (await import("../../traces/schema/write.ts")).serializeDocument(trace),
+    write: async (trace) =>
+      (await import("../../traces/schema/write.ts")).serializeQuorateDocument(trace),
   },
 ];

@@ -4,16 +4,19 @@ import { join } from "node:path";
 
 import type { Command } from "commander";
 
-import type { IncidentCommandOptions } from "./incident.ts";
+import type { IncidentCaseStudyCommandOptions } from "./incident.ts";
 import { addQuietOption } from "./options.ts";
 import type { CommandContext } from "./options.ts";
 
-export function addIncidentCommand(program: Command, { out, setExitCode }: CommandContext): void {
+export function addIncidentCaseStudyCommand(
+  program: Command,
+  { out, setExitCode }: CommandContext,
+): void {
   addQuietOption(program.command("incident"))
     .description("reproduce the etcd 3.1.4 incident, verify the fix")
     .option("--out <dir>", "directory for traces and HTML reports", join("traces-out", "incident"))
-    .action(async (options: IncidentCommandOptions) => {
-      const { runIncidentCommand } = await import("./incident.ts");
-      setExitCode(await runIncidentCommand(options, out));
+    .action(async (options: IncidentCaseStudyCommandOptions) => {
+      const { runIncidentCaseStudyCommand } = await import("./incident.ts");
+      setExitCode(await runIncidentCaseStudyCommand(options, out));
     });
 }

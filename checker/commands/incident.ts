@@ -16,7 +16,7 @@ import type { Etcd314IncidentSummary } from "../incident/summarize.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 import { terminalColors } from "../report/terminal.ts";
 
-export interface IncidentCommandOptions {
+export interface IncidentCaseStudyCommandOptions {
   /** The directory for the HTML report and the traces. */
   readonly out: string;
   readonly quiet: boolean;
@@ -40,8 +40,8 @@ const incidentLogPath = fileURLToPath(
  *   violated with the fix, and 3
  * if a search was incomplete.
  */
-export async function runIncidentCommand(
-  options: IncidentCommandOptions,
+export async function runIncidentCaseStudyCommand(
+  options: IncidentCaseStudyCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles([incidentLogPath]));

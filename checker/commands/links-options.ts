@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 
-import type { LinksCommandOptions } from "./links.ts";
+import type { BrokenLinksCommandOptions } from "./links.ts";
 import {
   createFormatOption,
   createListParser,
@@ -11,7 +11,10 @@ import {
 } from "./options.ts";
 import type { CommandContext } from "./options.ts";
 
-export function addLinksCommand(program: Command, { out, setExitCode }: CommandContext): void {
+export function addBrokenLinksCommand(
+  program: Command,
+  { out, setExitCode }: CommandContext,
+): void {
   addQuietOption(program.command("links"))
     .description("analyze every pattern of broken links")
     .argument("[variant...]", "names or .json files; default: etcd-3.5 with and without PreVote")
@@ -43,8 +46,8 @@ export function addLinksCommand(program: Command, { out, setExitCode }: CommandC
       200_000,
     )
     .addOption(createFormatOption("text", "json", "md"))
-    .action(async (names: string[], options: LinksCommandOptions) => {
-      const { runLinksCommand } = await import("./links.ts");
-      setExitCode(await runLinksCommand(names, options, out));
+    .action(async (names: string[], options: BrokenLinksCommandOptions) => {
+      const { runBrokenLinksCommand } = await import("./links.ts");
+      setExitCode(await runBrokenLinksCommand(names, options, out));
     });
 }

@@ -13,7 +13,7 @@ import { findRuleUnsupportedByReduction } from "../../model/reductions/applicabi
 import type { BrokenLinksRow, BrokenLinksReport } from "../../traces/schema/documents.ts";
 import {
   findQuorumConnectedMembers,
-  computeStabilizationTimes,
+  computeLinkFailureRecoveryTimes,
 } from "../analysis/markov/link-failures.ts";
 import {
   syncNetworkOverrides,
@@ -23,7 +23,7 @@ import {
 import { listPermutations } from "../check/odds.ts";
 import { withMarkovChainReductions } from "../check/plan.ts";
 import { runInterruptibleSearch } from "../check/search-context.ts";
-import { createModelCluster, buildModelSetup, resolveVariant } from "../check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup, resolveVariant } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { parseNetworkLink } from "../check/user-files.ts";
 import { UsageError, formatCommandHint } from "../usage-error.ts";
@@ -31,7 +31,7 @@ import { formatTerminalTable } from "../report/table.ts";
 import { formatMarkdownTable } from "../../traces/util/format.ts";
 import { assertNotVariantModule } from "../modules/load.ts";
 
-export interface LinksCommandOptions {
+export interface BrokenLinksCommandOptions {
   readonly members: number;
   /**
    * The election timeout in ticks. Defaults to 10 (as in etcd) for three members, and to 5 for five
@@ -66,9 +66,9 @@ const leader = 3;
 /**
  * Prints the table, and returns exit code 3 if a search was incomplete or interrupted, otherwise 0.
  */
-export async function runLinksCommand(
+export async function runBrokenLinksCommand(
   names: readonly string[],
-  options: LinksCommandOptions,
+  options: BrokenLinksCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
   const { members, oneWay, format } = options;
@@ -199,7 +199,11 @@ const faultFreeOptions = {
 function analyzePattern(
   variant: RaftVariant,
   broken: Pattern,
-  { members, electionTick, maxStates }: LinksCommandOptions & { readonly electionTick: number },
+  {
+    members,
+    electionTick,
+    maxStates,
+  }: BrokenLinksCommandOptions & { readonly electionTick: number },
 ): BrokenLinksRow {
   const createSetup = (ticks: number, symmetry: "none" | "members"): ModelSetup => ({
     ...buildModelSetup(variant, { ...faultFreeOptions, members, electionTick: ticks, broken }),
@@ -209,7 +213,7 @@ function analyzePattern(
     ),
   });
   const setup = createSetup(electionTick, "none");
-  const { localStates } = createModelCluster(setup).initial[0];
+  const { localStates } = createTransitionSystemForSetup(setup).initial[0];
   const nameOf = (processIndex: number): string =>
     defaultMemberIdentities(members)[processIndex]?.name ?? "";
   const quorumConnected = findQuorumConnectedMembers(localStates);
@@ -224,8 +228,8 @@ function analyzePattern(
           states: 0,
           isComplete: true,
         }
-      : computeStabilizationTimes(
-          (...sizes) => createModelCluster(createSetup(...sizes)),
+      : computeLinkFailureRecoveryTimes(
+          (...sizes) => createTransitionSystemForSetup(createSetup(...sizes)),
           electionTick,
           maxStates,
         );

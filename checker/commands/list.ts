@@ -4,7 +4,7 @@ import { mutantVariants, nonEtcdVariants, etcdVariants } from "../../model/clust
 import { searchOptionDescriptions } from "../../model/cluster/config.ts";
 import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
-import type { RuleDefinition } from "../../model/raft/rules.ts";
+import type { RaftRuleDefinition } from "../../model/raft/rules.ts";
 import { reductionRegistry } from "../../model/reductions/registry.ts";
 import { toFlagName } from "../check/flags.ts";
 import { propertyCatalog, livenessGroupPropertyNames } from "../properties/properties.ts";
@@ -30,7 +30,7 @@ const topics = {
     name,
     description: `${description} Violates ${caughtBy}, for example with --scenario ${scenario} --delay 0.`,
   })),
-  rules: Object.entries<RuleDefinition>({
+  rules: Object.entries<RaftRuleDefinition>({
     ...requiredRuleDefinitions,
     ...optionalRuleDefinitions,
   }).map(([name, { description, values }]) => ({

@@ -13,7 +13,7 @@ import {
   describeNetworkModel,
   describeTimerSettings,
 } from "../check/describe-network.ts";
-import { areOddsExact, computeOdds, resolveOddsModel } from "../check/odds.ts";
+import { areOddsExact, computeRecoveryTimeOdds, resolveOddsModel } from "../check/odds.ts";
 import { pickModelOptions } from "../check/resolve.ts";
 
 import type { ModelSetup } from "../check/setup.ts";
@@ -41,7 +41,10 @@ export function runOddsCommand(
 ): number {
   const { maxStates, atLeast: seconds, format } = options;
   const setup = resolveOddsModel(variant, pickModelOptions(options));
-  const odds = computeOdds(setup, { maxStates, atLeast: seconds.length > 0 ? seconds : undefined });
+  const odds = computeRecoveryTimeOdds(setup, {
+    maxStates,
+    atLeast: seconds.length > 0 ? seconds : undefined,
+  });
   out(format === "json" ? JSON.stringify(odds, null, 1) : formatOdds(odds, setup).join("\n"));
   return areOddsExact(odds) ? 0 : 3;
 }

@@ -8,7 +8,7 @@ import type { Command } from "commander";
 import {
   faultBudgetDescriptions,
   memberReplacementSteps,
-  readBudgetDescriptions,
+  readAndExpiryBudgetDescriptions,
   searchOptionDescriptions,
 } from "../../model/cluster/config.ts";
 import type { MemberReplacementStep } from "../../model/cluster/config.ts";
@@ -227,7 +227,7 @@ const addFaultOptions = (command: Command): Command => {
     .option("--max-campaigns <n>", "campaigns", parseCount);
   for (const [name, description] of Object.entries({
     ...faultBudgetDescriptions,
-    ...readBudgetDescriptions,
+    ...readAndExpiryBudgetDescriptions,
   })) {
     command.option(`--${toFlagName(name)} <n>`, description, parseCount);
   }

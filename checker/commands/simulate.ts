@@ -19,10 +19,10 @@ import { withoutStateSpaceReductions } from "../check/plan.ts";
 import { resolveProperties } from "../check/user-files.ts";
 import { pickDefined, pickModelOptions, resolveModelOptions } from "../check/resolve.ts";
 import { runInterruptibleSearch } from "../check/search-context.ts";
-import { createModelCluster } from "../check/setup.ts";
+import { createTransitionSystemForSetup } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import { linearizableReads } from "../properties/invariants.ts";
+import { linearizableReadsInvariant } from "../properties/invariants.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { shrinkCounterexample, runRandomWalks } from "../check/random-walks.ts";
 import type { ViolatingWalk, StepViolationCheck } from "../check/random-walks.ts";
@@ -81,7 +81,7 @@ export async function runSimulateCommand(
   }
   const { seed, walks, steps, maxSeconds = Infinity } = options;
   const startMs = performance.now();
-  const cluster = createModelCluster(setup);
+  const cluster = createTransitionSystemForSetup(setup);
   const violations = properties.map(
     (property): StepViolationCheck =>
       (before, after) =>
@@ -95,7 +95,7 @@ export async function runSimulateCommand(
     { quiet: options.quiet },
     async ({ progress, isInterrupted }) => {
       const outcome = await runRandomWalks(
-        () => createUnreducedStateMachine(createModelCluster(setup)),
+        () => createUnreducedStateMachine(createTransitionSystemForSetup(setup)),
         violations,
         {
           seed,
@@ -212,7 +212,7 @@ function resolveSimulatedProperties(
 ): readonly ClusterInvariant[] {
   const hasReads = (setup.scenario.budgets.reads ?? 0) > 0;
   if (names.length === 0)
-    return hasReads ? [...safetyProperties, linearizableReads] : safetyProperties;
+    return hasReads ? [...safetyProperties, linearizableReadsInvariant] : safetyProperties;
   const requested = resolveProperties(names);
   const [unsupported] = [
     ...requested.properties.filter(({ kind }) => kind === "counter"),
@@ -220,7 +220,7 @@ function resolveSimulatedProperties(
   ];
   if (unsupported !== undefined) {
     throw new UsageError(
-      `--property ${unsupported.name}: progress is not guaranteed under unlimited faults; expected a safety invariant or ${linearizableReads.name}.`,
+      `--property ${unsupported.name}: progress is not guaranteed under unlimited faults; expected a safety invariant or ${linearizableReadsInvariant.name}.`,
     );
   }
   rejectUndecidableProperties(setup, requested);
@@ -228,7 +228,7 @@ function resolveSimulatedProperties(
 }
 
 function shrinkToTrace(setup: ModelSetup, property: ClusterInvariant, found: ViolatingWalk): Trace {
-  const cluster = createModelCluster(setup);
+  const cluster = createTransitionSystemForSetup(setup);
   const machine = createUnreducedStateMachine(cluster);
   const violation: StepViolationCheck = (before, after) =>
     describeStepViolation(cluster, property, before, after);

@@ -5,7 +5,7 @@ import { Option } from "commander";
 
 import { createFormatOption, createJobsOption, addQuietOption } from "./options.ts";
 import type { CommandContext } from "./options.ts";
-import type { SweepCommandOptions, WorkerCommandOptions } from "./sweep.ts";
+import type { SweepCommandOptions, SweepWorkerCommandOptions } from "./sweep.ts";
 
 const createQueueOption = (): Option =>
   new Option("--queue <url>", "Redis job queue: redis://HOST:PORT/DB").env("QUORATE_QUEUE");
@@ -24,7 +24,7 @@ export function addSweepCommand(program: Command, { out, setExitCode }: CommandC
     });
 }
 
-export function addWorkerCommand(program: Command): void {
+export function addSweepWorkerCommand(program: Command): void {
   program
     .command("worker")
     .description("run sweep jobs from a Redis queue")
@@ -34,8 +34,8 @@ export function addWorkerCommand(program: Command): void {
       "--variant <file...>",
       "variant modules that jobs may use (code is never loaded from the queue)",
     )
-    .action(async (options: WorkerCommandOptions) => {
-      const { runWorkerCommand } = await import("./sweep.ts");
-      await runWorkerCommand(options);
+    .action(async (options: SweepWorkerCommandOptions) => {
+      const { runSweepWorkerCommand } = await import("./sweep.ts");
+      await runSweepWorkerCommand(options);
     });
 }

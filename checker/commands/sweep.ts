@@ -11,7 +11,7 @@ import { describeBoundsAndFaults, formatTableAssumptions } from "../report/assum
 import { combineVerdicts, computeCheckExitCode, isSafetyResult } from "../report/expectations.ts";
 import { readSweepPlan } from "../sweep/jobs.ts";
 import { createRedisQueueExecutor, runRedisQueueWorker } from "../sweep/queue.ts";
-import { jobStopReasonOf, getSourceVersion, openResultCache } from "../sweep/store.ts";
+import { jobStopReasonOf, getQuorateSourceHash, openResultCache } from "../sweep/store.ts";
 import { createThreadPoolExecutor } from "../sweep/threads.ts";
 import type { JobOutcome } from "../sweep/threads.ts";
 import {
@@ -37,7 +37,7 @@ export interface SweepCommandOptions {
 
 const logToStderr = (text: string): void => void process.stderr.write(`quorate: ${text}\n`);
 
-export interface WorkerCommandOptions {
+export interface SweepWorkerCommandOptions {
   readonly queue: string;
   readonly jobs: number;
   /** The variant modules to load. A job that needs any other module fails. */
@@ -45,11 +45,11 @@ export interface WorkerCommandOptions {
 }
 
 /** `quorate worker`: runs the jobs of sweeps until it is stopped. */
-export async function runWorkerCommand({
+export async function runSweepWorkerCommand({
   queue: url,
   jobs,
   variant = [],
-}: WorkerCommandOptions): Promise<void> {
+}: SweepWorkerCommandOptions): Promise<void> {
   for (const name of variant) {
     if (resolveVariant(name).rules.module === undefined) {
       throw new UsageError(
@@ -58,7 +58,7 @@ export async function runWorkerCommand({
     }
   }
   await runRedisQueueWorker(
-    { url, sourceVersion: getSourceVersion(), log: logToStderr },
+    { url, sourceVersion: getQuorateSourceHash(), log: logToStderr },
     jobs,
     createShutdownSignal(),
   );
@@ -112,7 +112,7 @@ async function runSweepJobs(
   { jobs, queue, store: directory, quiet }: SweepCommandOptions,
 ): Promise<{ found: SweepReport; hasUsageError: boolean }> {
   const { plan, cells } = readSweepPlan(path);
-  const sourceVersion = getSourceVersion();
+  const sourceVersion = getQuorateSourceHash();
   const store = openResultCache(directory, sourceVersion);
   const startMs = performance.now();
   const outcomes = new Map<string, JobOutcome>();

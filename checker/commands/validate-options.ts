@@ -11,9 +11,12 @@ import {
   addQuietOption,
 } from "./options.ts";
 import type { CommandContext } from "./options.ts";
-import type { ValidateCommandOptions } from "./validate.ts";
+import type { ValidateLogsCommandOptions } from "./validate.ts";
 
-export function addValidateCommand(program: Command, { out, setExitCode }: CommandContext): void {
+export function addValidateLogsCommand(
+  program: Command,
+  { out, setExitCode }: CommandContext,
+): void {
   addQuietOption(program.command("validate"))
     .description("check that logs conform to the model")
     .argument("<log...>", "files or directories; - is standard input")
@@ -54,8 +57,8 @@ export function addValidateCommand(program: Command, { out, setExitCode }: Comma
       60,
     )
     .addOption(createFormatOption("text", "json"))
-    .action(async (paths: string[], options: ValidateCommandOptions) => {
-      const { runValidateCommand } = await import("./validate.ts");
-      setExitCode(await runValidateCommand(paths, options, out));
+    .action(async (paths: string[], options: ValidateLogsCommandOptions) => {
+      const { runValidateLogsCommand } = await import("./validate.ts");
+      setExitCode(await runValidateLogsCommand(paths, options, out));
     });
 }

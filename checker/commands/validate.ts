@@ -10,7 +10,11 @@ import { etcdVariants } from "../../model/cluster/variants.ts";
 import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
 import { maxClusterSize } from "../../traces/schema/model-schema.ts";
 import type { EpisodeMatchSummary, LogValidationReport } from "../../traces/schema/documents.ts";
-import { serializeDocument, writeDocument, writeFileAtomic } from "../../traces/schema/write.ts";
+import {
+  serializeQuorateDocument,
+  writeQuorateDocument,
+  writeFileAtomic,
+} from "../../traces/schema/write.ts";
 import type { LogHistory } from "../../traces/logs/history/history.ts";
 import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
@@ -28,7 +32,7 @@ import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../validate/reprod
 import type { TimerSettings } from "../validate/reproduce.ts";
 import { assertNotVariantModule } from "../modules/load.ts";
 
-export interface ValidateCommandOptions {
+export interface ValidateLogsCommandOptions {
   readonly variant: string;
   readonly member: readonly string[];
   readonly electionTick?: number;
@@ -53,9 +57,9 @@ const exitCodes = { conforming: 0, nonconforming: 1, unknown: 3 } as const;
  * @returns The exit code: 0 if the logs conform, 1 if they do not, and 3 if that is unknown or a
  * requested trace was not found.
  */
-export async function runValidateCommand(
+export async function runValidateLogsCommand(
   paths: readonly string[],
-  options: ValidateCommandOptions,
+  options: ValidateLogsCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
   if (options.out === undefined && (options.heartbeatInterval ?? options.maxStates) !== undefined) {
@@ -95,7 +99,7 @@ export async function runValidateCommand(
   }
   if (options.format === "json") {
     out(
-      serializeDocument({
+      serializeQuorateDocument({
         ...validation,
         run: { seconds: (Date.now() - startMs) / 1000 },
       }).trimEnd(),
@@ -111,7 +115,7 @@ export async function runValidateCommand(
 async function writeMatchingTraces(
   history: LogHistory,
   episodes: readonly LogEpisode[],
-  options: ValidateCommandOptions,
+  options: ValidateLogsCommandOptions,
   directory: string,
   isTimeUp: () => boolean,
   print: (text: string) => void,
@@ -136,7 +140,9 @@ async function writeMatchingTraces(
     const reproduction = reproduceEpisode(episode, variant, timers, limits);
     const { match, trace } = reproduction;
     const stem = `episode-${i + 1}${match.stopReason === null ? "" : ".prefix"}`;
-    const jsonPath = unwrapOrThrowUsageError(writeDocument(directory, `${stem}.trace.json`, trace));
+    const jsonPath = unwrapOrThrowUsageError(
+      writeQuorateDocument(directory, `${stem}.trace.json`, trace),
+    );
     const htmlPath = unwrapOrThrowUsageError(
       writeFileAtomic(directory, `${stem}.html`, await renderTracePage(trace, { jsonPath })),
     );
@@ -191,7 +197,7 @@ function describeStaleTraces(
  */
 function resolveTimers(
   history: LogHistory,
-  options: ValidateCommandOptions,
+  options: ValidateLogsCommandOptions,
 ): TimerSettings & { source: string } {
   const { heartbeatMs, electionTick, estimated } = explainHistory(history, {
     remedyModel: null,
@@ -221,7 +227,7 @@ function resolveTimers(
  */
 export function validateLogsAgainstVariants(
   history: LogHistory,
-  { variant, electionTick }: Pick<ValidateCommandOptions, "variant" | "electionTick">,
+  { variant, electionTick }: Pick<ValidateLogsCommandOptions, "variant" | "electionTick">,
   isTimeUp: () => boolean,
 ): LogValidationReport {
   if (history.product !== "etcd") {

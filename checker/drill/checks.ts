@@ -19,7 +19,7 @@ import { validateHistory, rankLikelyVariants } from "../validate/validate.ts";
 import { canStabilizeWithoutElection, analyzeProgressProperties } from "../analysis/progress.ts";
 import type { ClusterSearchResult } from "../analysis/progress.ts";
 import { evaluateInvariants } from "../check/evaluate.ts";
-import { computeOdds } from "../check/odds.ts";
+import { computeRecoveryTimeOdds } from "../check/odds.ts";
 import { resolveSearchLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import { withProgressReductions } from "../check/plan.ts";
@@ -92,7 +92,9 @@ export async function predictDrillOutcome(
   return {
     scenario: typeof scenario === "string" ? scenario : scenario.name,
     odds:
-      preVote || fault.recovery !== "restarts" ? null : computeOdds(createSetup({ delay: "sync" })),
+      preVote || fault.recovery !== "restarts"
+        ? null
+        : computeRecoveryTimeOdds(createSetup({ delay: "sync" })),
     maxCampaigns: worstCaseOf("ElectionRounds"),
     maxStepDowns: worstCaseOf("StepDowns"),
     maxTicks: worstCaseOf("TimeToStableLeader"),

@@ -50,7 +50,7 @@ const clientTimeouts = 4;
 const runsPerCluster = 20;
 
 /** Runs each task `options.runs` times. Returns one result per cluster, in order of completion. */
-export async function runDrillTasks(
+export async function runFaultDrillsOnClusters(
   tasks: readonly DrillFaultAndSettings[],
   options: DrillClusterOptions,
 ): Promise<readonly DrillClusterRunResults[]> {

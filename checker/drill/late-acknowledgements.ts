@@ -46,7 +46,7 @@ interface MessageDelayer {
   readonly end: () => void;
 }
 
-export function createMessageDelayer(): MessageDelayer {
+export function createDrillMessageDelayer(): MessageDelayer {
   let held: readonly HeldMessage[] = [];
   let isDelaying = false;
   let shouldHold: (from: string, toId: string | null, bytes: Buffer) => boolean = () => false;

@@ -121,7 +121,7 @@ export class BreadthFirstSearch<T extends SystemTypes> {
    */
   advance(): void {
     const batchSize =
-      this.#hostCallsInBatch > smallBatchSize ? smallBatchSize : layout.maxStatesPerExpansion;
+      this.#hostCallsInBatch > smallBatchSize ? smallBatchSize : layout.maxStatesExpandedPerBatch;
     this.#hostCallsInBatch = 0;
     const sourceCount = this.#loadStates(
       this.expanded,
@@ -249,7 +249,7 @@ export class BreadthFirstSearch<T extends SystemTypes> {
     const { statesToExpandAddress, workingStateAddress } = layout;
     const stateBytes = 8 * this.#bitLayout.words;
     for (let first = 0; first < this.stateCount;) {
-      const loaded = this.#loadStates(first, layout.maxStatesPerExpansion);
+      const loaded = this.#loadStates(first, layout.maxStatesExpandedPerBatch);
       for (let i = 0; i < loaded; i += 1) {
         unpackState(statesToExpandAddress + i * stateBytes, workingStateAddress);
         visit(first + i);

@@ -167,26 +167,26 @@ export class WasmKernelHost<T extends SystemTypes> {
    */
   answerQuery(queryCode: number, a: number, b: number): number {
     switch (queryCode) {
-      case layout.listTransitionsQueryCode:
+      case layout.listTransitionsHostQueryCode:
         return this.#writeTransitionList(a);
-      case layout.applyGuardQueryCode:
+      case layout.applyGuardHostQueryCode:
         return this.#applyGuard(a, b);
-      case layout.receiveMessageQueryCode:
+      case layout.receiveMessageHostQueryCode:
         return this.#writeReceiveOutcomes(a, this.#messages.valueOf(b >>> 8), b & 255);
-      case layout.appendSignatureQueryCode:
-      case layout.appendObservationQueryCode:
+      case layout.appendSignatureHostQueryCode:
+      case layout.appendObservationHostQueryCode:
         return this.#tuples.extend(a, b);
-      case layout.findRelabellingQueryCode:
+      case layout.findRelabellingHostQueryCode:
         return this.#findRelabelling(this.#tuples.read(a, this.#signatures));
-      case layout.relabelLocalStateQueryCode:
+      case layout.relabelLocalStateHostQueryCode:
         return this.#relabelLocalState(a, this.#relabellings.valueOf(b));
-      case layout.relabelSharedStateQueryCode: {
+      case layout.relabelSharedStateHostQueryCode: {
         const { applyShared } = this.#relabellings.valueOf(b);
         return applyShared === undefined
           ? a
           : this.sharedStates.idOf(applyShared(this.sharedStates.valueOf(a)));
       }
-      case layout.checkInvariantsQueryCode:
+      case layout.checkInvariantsHostQueryCode:
         return this.#checkState(
           this.#tuples.read(a, this.#observations),
           this.#sharedObservations.valueOf(b),

@@ -2,7 +2,7 @@
 
 import { inflateSync, strFromU8 } from "fflate";
 
-import { compressedModules } from "./kernel/wasm.generated.ts";
+import { compressedWasmKernelsBase64 } from "./kernel/wasm.generated.ts";
 
 /** The functions and globals that an instance of the kernel exports. */
 export interface WasmKernelExports {
@@ -54,7 +54,7 @@ function compileModules(): readonly WebAssembly.Module[] {
   const toBytes = (text: string): Uint8Array<ArrayBuffer> =>
     Uint8Array.from(text, (character) => character.charCodeAt(0));
   // The modules are concatenated, and each begins with the WebAssembly magic number.
-  const binaries = strFromU8(inflateSync(toBytes(atob(compressedModules))), true).split(
+  const binaries = strFromU8(inflateSync(toBytes(atob(compressedWasmKernelsBase64))), true).split(
     /(?=\0asm)/,
   );
   return binaries.map((binary) => new WebAssembly.Module(toBytes(binary)));

@@ -9,7 +9,7 @@ import type { RecoveryTimeOdds, CheckReport, Trace } from "../../traces/schema/d
 import type { LogHistory } from "../../traces/logs/history/history.ts";
 import { evaluateWithAbsentMemberProof } from "../check/evaluate-absent-member.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
-import { computeOdds } from "../check/odds.ts";
+import { computeRecoveryTimeOdds } from "../check/odds.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import { buildModelSetup } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
@@ -131,7 +131,7 @@ async function checkRejoin(
   context: SearchContext,
 ): Promise<CheckResultWithRecoveryOdds> {
   const checked = await checkSetup(setup, properties, context);
-  return { ...checked, odds: context.isInterrupted() ? null : computeOdds(setup) };
+  return { ...checked, odds: context.isInterrupted() ? null : computeRecoveryTimeOdds(setup) };
 }
 
 async function checkSetup(

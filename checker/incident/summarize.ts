@@ -10,7 +10,7 @@ import type {
   VerdictCellData,
   VerdictTableData,
 } from "../../traces/viewer/incident-report.tsx";
-import { incidentDurationSeconds } from "../check/odds.ts";
+import { rejoinIncidentOutageSeconds } from "../check/odds.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { formatCommandHint } from "../usage-error.ts";
 import { listEpisodeLines, findMemberRestartedInEpisode } from "../validate/episodes.ts";
@@ -176,7 +176,7 @@ function tabulateVerdicts(columns: readonly CheckResultWithRecoveryOdds[]): Verd
           ? unknown
           : { text: inSeconds(column, column.odds.meanTicks) },
       ),
-      row(`Chance of ${incidentDurationSeconds} s or more`, ({ odds }) =>
+      row(`Chance of ${rejoinIncidentOutageSeconds} s or more`, ({ odds }) =>
         odds?.atLeast?.[0] === undefined
           ? unknown
           : { text: formatChance(odds.atLeast[0].probability) },

@@ -6,7 +6,10 @@
 import { createHash } from "node:crypto";
 
 import { nodeStateKey } from "../../model/cluster/member.ts";
-import type { ModuleTransitions, TimeoutDrawOutcome } from "../../model/cluster/variant-modules.ts";
+import type {
+  VariantModuleTransitions,
+  TimeoutDrawOutcome,
+} from "../../model/cluster/variant-modules.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
@@ -14,13 +17,13 @@ import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
 import { auditTermNormalization } from "./normalization-audit.ts";
 import { hasAllLogLineFields } from "./result-schema.ts";
-import type { ConstantsToProbe } from "./source-constants.ts";
+import type { TermAndIndexConstants } from "./source-constants.ts";
 import {
   callStepForAllTimeouts,
-  groupCallsIgnoringTimeout,
-  mergeIntoTimeoutRanges,
+  groupStepResultsIgnoringTimeout,
+  mergeOutcomesByTimeoutRange,
 } from "./timeouts.ts";
-import { VariantModuleError, describeFirstDifference, stepResultKey } from "./step-call.ts";
+import { VariantModuleContractError, describeFirstDifference, stepResultKey } from "./step-call.ts";
 import type {
   InputWithChosenTimeouts,
   ConcreteTimeoutStepFunction,
@@ -39,11 +42,11 @@ const maxCachedTransitions = 50_000;
  *
  * @param file - The module's file name, for error messages.
  */
-export function createAuditedModuleTransitions(
+export function createCheckedVariantTransitions(
   file: string,
   moduleStep: ConcreteTimeoutStepFunction,
-  constants: ConstantsToProbe,
-): ModuleTransitions {
+  constants: TermAndIndexConstants,
+): VariantModuleTransitions {
   const step: ConcreteTimeoutStepFunction = (node, input, rules) =>
     reconcileEvents(node, input, moduleStep(node, input, rules));
   const cache = new Map<string, readonly TimeoutDrawOutcome[]>();
@@ -54,7 +57,7 @@ export function createAuditedModuleTransitions(
     const repeated = step(call.node, call.input, call.rules);
     if (stepResultKey(repeated) === stepResultKey(call.result)) return;
     const difference = describeFirstDifference(repeated, call.result);
-    throw new VariantModuleError(
+    throw new VariantModuleContractError(
       file,
       `step() is nondeterministic: on a second call with the same arguments, ${difference}`,
       call,
@@ -66,7 +69,7 @@ export function createAuditedModuleTransitions(
       (candidate) => !hasAllLogLineFields(candidate, call.rules),
     );
     if (event !== undefined) {
-      throw new VariantModuleError(
+      throw new VariantModuleContractError(
         file,
         `step() returned a malformed result: its ${event.kind} event lacks a field`,
         call,
@@ -88,7 +91,7 @@ export function createAuditedModuleTransitions(
     }
   }
 
-  const branches: ModuleTransitions["branches"] = (node, rawInput, rules, options) => {
+  const branches: VariantModuleTransitions["branches"] = (node, rawInput, rules, options) => {
     const input = rawInput.kind === "tick" ? { ...rawInput, fires: false } : rawInput;
     const context = JSON.stringify([rules, options]);
     if (!contextIds.has(context)) contextIds.set(context, contextIds.size);
@@ -105,16 +108,16 @@ export function createAuditedModuleTransitions(
     const overdrawn = calls.find(({ input: { draws }, result }) => result.drawn > draws.length);
     if (overdrawn !== undefined) {
       const problem = `the step draws ${overdrawn.result.drawn} random numbers; expected at most ${overdrawn.input.draws.length}`;
-      throw new VariantModuleError(file, problem, overdrawn);
+      throw new VariantModuleContractError(file, problem, overdrawn);
     }
-    const groups = groupCallsIgnoringTimeout(calls);
+    const groups = groupStepResultsIgnoringTimeout(calls);
     // Derive the seed from the transition, so that the audit does not depend on the search order.
     const seed = createHash("sha256").update(transition).digest().readUInt32BE();
     for (const group of groups)
       audit(group[seed % group.length]!, options.normalizedFromTerm, seed >>> 8);
     const computed =
       options.timeouts === "lazy"
-        ? groups.flatMap(mergeIntoTimeoutRanges)
+        ? groups.flatMap(mergeOutcomesByTimeoutRange)
         : calls.map(({ input: { draws }, result, probability }) => ({
             step: result,
             draws: draws.slice(0, result.drawn),

@@ -13,7 +13,7 @@ import type * as Esbuild from "esbuild";
 
 import { UsageError } from "../usage-error.ts";
 import { runWithoutClocksOrRandomness } from "./purity.ts";
-import type { ModuleVariables } from "./purity.ts";
+import type { ModuleTopLevelVariables } from "./purity.ts";
 
 /** Returns 96 bits of the SHA-256 of source texts, in hex. Line endings are normalized first. */
 export function hashSourceTexts(texts: readonly string[]): string {
@@ -76,7 +76,7 @@ export interface EvaluatedVariantModule {
   /** The compiled JavaScript code. */
   readonly code: string;
   /** Returns the current values of the module's top-level variables. */
-  readonly readVariables: () => ModuleVariables;
+  readonly readVariables: () => ModuleTopLevelVariables;
   /**
    * Returns " at FILE:LINE" for an error that the module threw, or "" if the location is unknown.
    */
@@ -129,7 +129,7 @@ export function evaluateVariantModule(file: string, script: string): EvaluatedVa
           module,
           module.exports,
           requireExternal,
-        ]) as () => ModuleVariables,
+        ]) as () => ModuleTopLevelVariables,
     );
     return { exported: module.exports.variant, code, readVariables, locateError };
   } catch (error) {

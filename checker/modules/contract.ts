@@ -14,7 +14,7 @@ import { formatThrownValue } from "./compile.ts";
 import type { EvaluatedVariantModule } from "./compile.ts";
 import { runWithoutClocksOrRandomness, watchModuleVariables } from "./purity.ts";
 import { findStepResultProblem } from "./result-schema.ts";
-import { VariantModuleError } from "./step-call.ts";
+import { VariantModuleContractError } from "./step-call.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
 import type { VariantModule } from "./types.ts";
 
@@ -25,8 +25,8 @@ const frozenWrite = /read only property|not extensible|Cannot (delete|redefine) 
  * Wraps a module's step function. Its arguments are frozen, its result is validated, and `drawn`
  * is the number of random timeouts that it read.
  *
- * The returned function throws a `VariantModuleError` if the module throws, reads a clock or a
- * random number, writes to an argument or a top-level variable, or returns a malformed result.
+ * The returned function throws a `VariantModuleContractError` if the module throws, reads a clock
+ * or a random number, writes to an argument or a top-level variable, or returns a malformed result.
  */
 export function createContractCheckedStep(
   file: string,
@@ -81,18 +81,26 @@ export function createContractCheckedStep(
         moduleStep(node, Object.freeze({ ...input, draws }), freeze(rules, true), base),
       );
     } catch (error) {
-      throw new VariantModuleError(file, describeStepFailure(error, locateError(error)), call);
+      throw new VariantModuleContractError(
+        file,
+        describeStepFailure(error, locateError(error)),
+        call,
+      );
     }
     const variable = findChangedVariable();
     if (variable !== null) {
       const problem = `step() changes the top-level variable "${variable}"; keep state in node.own instead`;
-      throw new VariantModuleError(file, problem, call);
+      throw new VariantModuleContractError(file, problem, call);
     }
     // An unhandled rejection would terminate the process before the error below is reported.
     if (returned instanceof Promise) returned.catch(() => undefined);
     const problem = findStepResultProblem(returned, before, rules);
     if (problem !== null) {
-      throw new VariantModuleError(file, `step() returned a malformed result: ${problem}`, call);
+      throw new VariantModuleContractError(
+        file,
+        `step() returned a malformed result: ${problem}`,
+        call,
+      );
     }
     const result = freeze(returned as RaftStepResult, true);
     const { error = null, panic = null } = result;

@@ -10,22 +10,22 @@
 import { basename } from "node:path";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 
-import { registerModuleTransitions } from "../../model/cluster/variant-modules.ts";
+import { registerVariantModuleTransitions } from "../../model/cluster/variant-modules.ts";
 import { etcd34Rules } from "../../model/cluster/variants.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { UsageError } from "../usage-error.ts";
-import { createAuditedModuleTransitions } from "./audited-transitions.ts";
+import { createCheckedVariantTransitions } from "./audited-transitions.ts";
 import { compileVariantModule, evaluateVariantModule, hashSourceTexts } from "./compile.ts";
 import type { EvaluatedVariantModule } from "./compile.ts";
 import { createContractCheckedStep } from "./contract.ts";
 import { buildEtcdDriver } from "./etcd-library/build.ts";
 import { connectToEtcdDriver } from "./etcd-library/connection.ts";
 import { withModelConformanceCheck, createEtcdLibraryStep } from "./etcd-library/step.ts";
-import { listReachableValues } from "./purity.ts";
-import { findOwnStateProblem } from "./result-schema.ts";
-import { findConstantsToProbe } from "./source-constants.ts";
-import type { ConstantsToProbe } from "./source-constants.ts";
+import { listNestedObjectValues } from "./purity.ts";
+import { findModuleCustomStateProblem } from "./result-schema.ts";
+import { findTermAndIndexConstants } from "./source-constants.ts";
+import type { TermAndIndexConstants } from "./source-constants.ts";
 import type { ConcreteTimeoutStepFunction } from "./step-call.ts";
 import type { VariantModule } from "./types.ts";
 
@@ -130,7 +130,7 @@ export function ensureVariantModuleLoaded({
     return registerEvaluated(file, hash, evaluateVariantModule(file, source.script));
   const { binary, patchedLines } = source;
   const step = createEtcdLibraryStep(file, connectToEtcdDriver(binary));
-  const constants = findConstantsToProbe(patchedLines ?? "");
+  const constants = findTermAndIndexConstants(patchedLines ?? "");
   return registerStep(
     file,
     hash,
@@ -168,10 +168,10 @@ function registerStep(
   file: string,
   hash: string,
   step: ConcreteTimeoutStepFunction,
-  constants: ConstantsToProbe,
+  constants: TermAndIndexConstants,
 ): ConcreteTimeoutStepFunction {
   loadedSteps.set(hash, step);
-  registerModuleTransitions(hash, createAuditedModuleTransitions(file, step, constants));
+  registerVariantModuleTransitions(hash, createCheckedVariantTransitions(file, step, constants));
   return step;
 }
 
@@ -181,8 +181,8 @@ function registerEvaluated(
   evaluated: EvaluatedVariantModule,
 ): ConcreteTimeoutStepFunction {
   const step = createContractCheckedStep(file, parseModule(file, evaluated.exported), evaluated);
-  const values = listReachableValues(evaluated.readVariables());
-  return registerStep(file, hash, step, findConstantsToProbe(evaluated.code, values));
+  const values = listNestedObjectValues(evaluated.readVariables());
+  return registerStep(file, hash, step, findTermAndIndexConstants(evaluated.code, values));
 }
 
 function loadLibrary(file: string, directory: string | undefined, preVote: boolean): RaftVariant {
@@ -272,5 +272,5 @@ function findModuleProblem(module: Partial<Record<keyof VariantModule, unknown>>
     return "name: expected up to 60 letters, digits and the characters _ . + -";
   }
   if (typeof description !== "string") return "description: expected a string";
-  return findOwnStateProblem(own);
+  return findModuleCustomStateProblem(own);
 }

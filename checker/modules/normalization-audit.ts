@@ -18,23 +18,23 @@ import type { Message } from "../../model/raft/message.ts";
 import { asIndex, asTerm } from "../../model/raft/ids.ts";
 import type { LogEntryRun, NodeState } from "../../model/raft/node.ts";
 import type { Term } from "../../model/raft/ids.ts";
-import { chooseNormalizationProbes } from "./probes.ts";
+import { sampleDenormalizedTermsAndIndexes } from "./probes.ts";
 import {
-  collectNumericFieldValues,
+  listDistinctNumbersInFields,
   logIndexFieldNames,
-  createNearestPointMapping,
+  createOffsetPreservingRenumbering,
   mapNumericFields,
   termFieldNames,
 } from "./renumber.ts";
-import type { ConstantsToProbe } from "./source-constants.ts";
-import { VariantModuleError, describeFirstDifference, stepResultKey } from "./step-call.ts";
+import type { TermAndIndexConstants } from "./source-constants.ts";
+import { VariantModuleContractError, describeFirstDifference, stepResultKey } from "./step-call.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
 
 /**
  * Thrown when a module violates an assumption of term normalization. The caller may repeat the
  * search without that reduction.
  */
-export class TermNormalizationError extends VariantModuleError {
+export class TermNormalizationError extends VariantModuleContractError {
   /** A description of the violation, such as "the module goes back to an earlier term". */
   readonly reason: string;
 
@@ -55,7 +55,7 @@ export function auditTermNormalization(
   step: ConcreteTimeoutStepFunction,
   call: StepFunctionCall,
   initialTerm: number,
-  constants: ConstantsToProbe,
+  constants: TermAndIndexConstants,
   seed: number,
 ): void {
   const { node, input, rules, result } = call;
@@ -76,16 +76,21 @@ export function auditTermNormalization(
     );
   }
 
-  const indexes = collectNumericFieldValues([node, input], logIndexFieldNames);
-  const terms = collectNumericFieldValues([node, input], termFieldNames);
+  const indexes = listDistinctNumbersInFields([node, input], logIndexFieldNames);
+  const terms = listDistinctNumbersInFields([node, input], termFieldNames);
   const oldTerms = terms.filter((value) => value < minLiveTerm);
   const liveTerms = terms.filter((value) => value >= minLiveTerm);
   // Old terms get even numbers, which leaves room to split each of them in two.
   const minTerm = Math.max(initialTerm, 2 * oldTerms.length - 1);
-  const probes = chooseNormalizationProbes({ terms: liveTerms, indexes }, minTerm, constants, seed);
+  const probes = sampleDenormalizedTermsAndIndexes(
+    { terms: liveTerms, indexes },
+    minTerm,
+    constants,
+    seed,
+  );
   for (const [i, values] of probes.entries()) {
-    const mapIndex = createNearestPointMapping(indexes, values.indexes);
-    const mapLiveTerm = createNearestPointMapping(liveTerms, values.terms);
+    const mapIndex = createOffsetPreservingRenumbering(indexes, values.indexes);
+    const mapLiveTerm = createOffsetPreservingRenumbering(liveTerms, values.terms);
     const mapTerm = (value: number) =>
       value < minLiveTerm ? 2 * oldTerms.indexOf(value) : mapLiveTerm(value);
     const renumber = <T>(value: T) =>

@@ -6,8 +6,8 @@
 
 import { uniqBy } from "es-toolkit";
 
-import { resizeGapsBetweenPoints } from "./renumber.ts";
-import type { ConstantsToProbe } from "./source-constants.ts";
+import { respaceSortedNumbers } from "./renumber.ts";
+import type { TermAndIndexConstants } from "./source-constants.ts";
 
 /**
  * The distinct live terms and log indexes of a transition, each in ascending order. A term is live
@@ -38,10 +38,10 @@ const maxConstantProbes = 32;
  * @param minTerm - The minimum value of the first term. If that term is 0, it is never shifted.
  * @param seed - Selects the probes, so that they vary between transitions.
  */
-export function chooseNormalizationProbes(
+export function sampleDenormalizedTermsAndIndexes(
   normalized: TermsAndIndexes,
   minTerm: number,
-  constants: ConstantsToProbe,
+  constants: TermAndIndexConstants,
   seed: number,
 ): TermsAndIndexes[] {
   const isShiftable = normalized.terms[0] !== 0;
@@ -49,12 +49,12 @@ export function chooseNormalizationProbes(
     const resizeGap = (length: number) => (length < minLongGap ? length : gap);
     let longGaps = 0;
     return {
-      terms: resizeGapsBetweenPoints(
+      terms: respaceSortedNumbers(
         normalized.terms,
         isShiftable ? minTerm + termOffset : 0,
         resizeGap,
       ),
-      indexes: resizeGapsBetweenPoints(normalized.indexes, 0, (length) =>
+      indexes: respaceSortedNumbers(normalized.indexes, 0, (length) =>
         length >= minLongGap && longGaps++ === 0 ? firstIndexGap : resizeGap(length),
       ),
     };

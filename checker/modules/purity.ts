@@ -7,7 +7,7 @@
 import nodeCrypto from "node:crypto";
 
 /** The top-level variables of a module, by name. */
-export type ModuleVariables = Readonly<Record<string, unknown>>;
+export type ModuleTopLevelVariables = Readonly<Record<string, unknown>>;
 
 type Replacement = readonly [owner: object, key: string, substitute: unknown];
 
@@ -54,7 +54,7 @@ export function runWithoutClocksOrRandomness<T>(run: () => T): T {
 }
 
 /** Lists a value and everything reachable from it through enumerable fields, maps and sets. */
-export function listReachableValues(root: unknown): unknown[] {
+export function listNestedObjectValues(root: unknown): unknown[] {
   const values = [root];
   const visited = new Set<unknown>([globalThis, process]);
   // The loop also visits the values that it appends.
@@ -73,14 +73,16 @@ export function listReachableValues(root: unknown): unknown[] {
  *
  * @returns A function that returns the name of a variable that has changed since, or null.
  */
-export function watchModuleVariables(readVariables: () => ModuleVariables): () => string | null {
+export function watchModuleVariables(
+  readVariables: () => ModuleTopLevelVariables,
+): () => string | null {
   const snapshots = Object.entries(readVariables()).map(
-    ([name, value]) => [name, listReachableValues(value)] as const,
+    ([name, value]) => [name, listNestedObjectValues(value)] as const,
   );
   return () => {
     const variables = readVariables();
     for (const [name, before] of snapshots) {
-      const now = listReachableValues(variables[name]);
+      const now = listNestedObjectValues(variables[name]);
       if (now.length !== before.length || now.some((value, i) => !Object.is(value, before[i])))
         return name;
     }

@@ -43,7 +43,7 @@ export function mapNumericFields<T>(
 }
 
 /** Returns 0 and the distinct numbers in `fields` of `value`, in ascending order. */
-export function collectNumericFieldValues(value: unknown, fields: ReadonlySet<string>): number[] {
+export function listDistinctNumbersInFields(value: unknown, fields: ReadonlySet<string>): number[] {
   const numbers = new Set([0]);
   mapNumericFields(value, fields, (n) => {
     numbers.add(n);
@@ -53,7 +53,7 @@ export function collectNumericFieldValues(value: unknown, fields: ReadonlySet<st
 }
 
 /** Moves ascending points so that the first is at `start` and each gap has a new length. */
-export function resizeGapsBetweenPoints(
+export function respaceSortedNumbers(
   points: readonly number[],
   start: number,
   resize: (gap: number) => number,
@@ -68,7 +68,7 @@ export function resizeGapsBetweenPoints(
  * Returns a function that maps `from[i]` to `to[i]`. Any other number keeps its offset from the
  * nearest point in `from`.
  */
-export function createNearestPointMapping(
+export function createOffsetPreservingRenumbering(
   from: readonly number[],
   to: readonly number[],
 ): (n: number) => number {

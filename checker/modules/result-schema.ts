@@ -199,7 +199,7 @@ export function findStepResultProblem(
     if (!hasAscendingIndexes(index, entries))
       return `sent[${i}].entries: expected ascending indexes after ${index}`;
   }
-  const ownProblem = findOwnStateProblem(node.own);
+  const ownProblem = findModuleCustomStateProblem(node.own);
   return ownProblem === null ? null : `node.${ownProblem}`;
 }
 
@@ -221,7 +221,7 @@ function hasAscendingIndexes(start: number, runs: readonly LogEntryRun[]): boole
  * valid. Values that JSON cannot represent, such as a Set, are rejected because different states
  * would get the same key.
  */
-export function findOwnStateProblem(own: unknown): string | null {
+export function findModuleCustomStateProblem(own: unknown): string | null {
   if (own === undefined) return null;
   if (
     own === null ||

@@ -4,7 +4,7 @@
  */
 
 /** The values that the audit assigns to terms, to indexes and to the distances between them. */
-export interface ConstantsToProbe {
+export interface TermAndIndexConstants {
   readonly terms: readonly number[];
   readonly indexes: readonly number[];
   /**
@@ -29,10 +29,10 @@ const maxConstant = 2 ** 45;
  *
  * @param values - Values that the code has computed while loading. Only numbers are used.
  */
-export function findConstantsToProbe(
+export function findTermAndIndexConstants(
   source: string,
   values: readonly unknown[] = [],
-): ConstantsToProbe {
+): TermAndIndexConstants {
   const code = source.replaceAll(commentOrString, "");
   const literals = (code.match(numericLiteral) ?? []).map((text) =>
     Number(text.replaceAll("_", "")),

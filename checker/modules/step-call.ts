@@ -34,7 +34,7 @@ export interface StepFunctionCall {
  * Thrown when a module violates its contract. The message includes the module's file, the input and
  * the member's state.
  */
-export class VariantModuleError extends UsageError {
+export class VariantModuleContractError extends UsageError {
   constructor(
     file: string,
     problem: string,

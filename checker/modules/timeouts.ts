@@ -67,7 +67,7 @@ export function callStepForAllTimeouts(
 }
 
 /** Groups the calls whose results differ at most in the election timeout. No group is empty. */
-export function groupCallsIgnoringTimeout(
+export function groupStepResultsIgnoringTimeout(
   calls: readonly StepCallWithProbability[],
 ): StepCallWithProbability[][] {
   const groups = groupBy(calls, ({ result }) =>
@@ -77,7 +77,7 @@ export function groupCallsIgnoringTimeout(
 }
 
 /** Merges a group into one branch for each range of consecutive, equally likely timeouts. */
-export function mergeIntoTimeoutRanges(
+export function mergeOutcomesByTimeoutRange(
   group: readonly StepCallWithProbability[],
 ): TimeoutDrawOutcome[] {
   const byTimeout = new Map<number, number>();

@@ -48,7 +48,7 @@ const hasPair = (
   isPair: (a: MemberObservation, b: MemberObservation) => boolean,
 ): boolean => findPairViolation(members, (a, b) => (isPair(a, b) ? "" : null)) !== null;
 
-export const electionSafety: ClusterInvariant = {
+export const electionSafetyInvariant: ClusterInvariant = {
   kind: "safety",
   name: "ElectionSafety",
   description: "At most one leader is elected in a given term.",
@@ -63,7 +63,7 @@ export const electionSafety: ClusterInvariant = {
   relevant: ({ localStates }) => localStates.some(isLeader),
 };
 
-export const leaderAppendOnly: ClusterInvariant = {
+export const leaderAppendOnlyInvariant: ClusterInvariant = {
   kind: "safety",
   name: "LeaderAppendOnly",
   description: "A leader never overwrites or deletes entries in its log; it only appends.",
@@ -72,7 +72,7 @@ export const leaderAppendOnly: ClusterInvariant = {
   checkTransition: (before, after) => {
     const staysLeader = isLeader(before) && isLeader(after) && before.term === after.term;
     const lost = staysLeader
-      ? describeLostEntries(before, after, lastEntryIndexOf(before.log))
+      ? describeLostEntries(before, after, lastEntryIndexOfLog(before.log))
       : null;
     return lost === null
       ? null
@@ -80,7 +80,7 @@ export const leaderAppendOnly: ClusterInvariant = {
   },
   relevant: ({ localStates }) =>
     localStates.some(
-      (member) => isLeader(member) && lastEntryIndexOf(member.log) > baseIndexOf(member.log),
+      (member) => isLeader(member) && lastEntryIndexOfLog(member.log) > baseIndexOf(member.log),
     ),
 };
 
@@ -95,8 +95,8 @@ function describeLostEntries(
     const [oldTerm, newTerm] = changed.terms;
     return `its entry at index ${changed.first} changed from term ${oldTerm} to term ${newTerm}`;
   }
-  const oldEnd = Math.min(to, lastEntryIndexOf(before.log));
-  const newEnd = lastEntryIndexOf(after.log);
+  const oldEnd = Math.min(to, lastEntryIndexOfLog(before.log));
+  const newEnd = lastEntryIndexOfLog(after.log);
   return newEnd < oldEnd ? `its last index decreased from ${oldEnd} to ${newEnd}` : null;
 }
 
@@ -105,7 +105,7 @@ function describeLostEntries(
  * entries that both contain. It is therefore a violation if they agree at one index and differ at a
  * lower one.
  */
-export const logMatching: ClusterInvariant = {
+export const logMatchingInvariant: ClusterInvariant = {
   kind: "safety",
   name: "LogMatching",
   description:
@@ -139,7 +139,7 @@ export const logMatching: ClusterInvariant = {
  * never decreases. Its committed entries were therefore committed in its current term or earlier,
  * and every leader of an equal or higher term must have them.
  */
-export const leaderCompleteness: ClusterInvariant = {
+export const leaderCompletenessInvariant: ClusterInvariant = {
   kind: "safety",
   name: "LeaderCompleteness",
   description: "An entry committed in one term is in the logs of the leaders of all later terms.",
@@ -170,8 +170,8 @@ function describeMissingEntry(leader: MemberObservation, member: MemberObservati
     const [leaderTerm, committedTerm] = conflict.terms;
     return `at index ${conflict.first} the leader has term ${leaderTerm} instead of term ${committedTerm}`;
   }
-  const needed = Math.min(member.commit, lastEntryIndexOf(member.log));
-  const leaderEnd = lastEntryIndexOf(leader.log);
+  const needed = Math.min(member.commit, lastEntryIndexOfLog(member.log));
+  const leaderEnd = lastEntryIndexOfLog(leader.log);
   return leaderEnd < needed ? `the leader's log ends at index ${leaderEnd}` : null;
 }
 
@@ -179,7 +179,7 @@ function describeMissingEntry(leader: MemberObservation, member: MemberObservati
  * A member applies its committed entries in order, so the committed prefixes of all logs must
  * agree.
  */
-export const stateMachineSafety: ClusterInvariant = {
+export const stateMachineSafetyInvariant: ClusterInvariant = {
   kind: "safety",
   name: "StateMachineSafety",
   description: "No two members apply different entries at the same index.",
@@ -203,7 +203,7 @@ export const stateMachineSafety: ClusterInvariant = {
 
 const noVote = 0;
 
-export const voteOncePerTerm: ClusterInvariant = {
+export const voteOncePerTermInvariant: ClusterInvariant = {
   kind: "safety",
   name: "VoteOncePerTerm",
   description: "A member never changes or loses its vote within a term.",
@@ -218,7 +218,7 @@ export const voteOncePerTerm: ClusterInvariant = {
   relevant: ({ localStates }) => localStates.some(({ vote }) => vote !== noVote),
 };
 
-export const termMonotonic: ClusterInvariant = {
+export const termMonotonicInvariant: ClusterInvariant = {
   kind: "safety",
   name: "TermMonotonic",
   description: "A member's term never decreases.",
@@ -231,7 +231,7 @@ export const termMonotonic: ClusterInvariant = {
   relevant: ({ localStates }) => localStates.some(({ term }) => term > 0),
 };
 
-export const commitMonotonic: ClusterInvariant = {
+export const commitMonotonicInvariant: ClusterInvariant = {
   kind: "safety",
   name: "CommitMonotonic",
   description: "A member's commit index never decreases.",
@@ -244,7 +244,7 @@ export const commitMonotonic: ClusterInvariant = {
   relevant: ({ localStates }) => localStates.some(({ commit }) => commit > 0),
 };
 
-export const committedEntriesSurvive: ClusterInvariant = {
+export const committedEntriesSurviveInvariant: ClusterInvariant = {
   kind: "safety",
   name: "CommittedEntriesSurvive",
   description: "A member never removes or changes an entry that it knows to be committed.",
@@ -258,7 +258,7 @@ export const committedEntriesSurvive: ClusterInvariant = {
   relevant: ({ localStates }) => localStates.some(({ commit, log }) => commit > baseIndexOf(log)),
 };
 
-export const noPanic: ClusterInvariant = {
+export const noPanicInvariant: ClusterInvariant = {
   kind: "safety",
   name: "NoPanic",
   description: "The library never panics.",
@@ -275,7 +275,7 @@ export const noPanic: ClusterInvariant = {
  * The log orders all writes, so this invariant and those above imply that a client history is
  * linearizable. It is not in the `safety` group, because only scenarios with reads exercise it.
  */
-export const linearizableReads: ClusterInvariant = {
+export const linearizableReadsInvariant: ClusterInvariant = {
   kind: "reads",
   name: "LinearizableReads",
   description: "A linearizable read sees every entry that was committed before it was invoked.",
@@ -317,7 +317,7 @@ interface LogOverlap {
 }
 
 /** Returns the index of a log's last entry, or its compaction point if it has no entries. */
-export const lastEntryIndexOf = (log: RaftLog): number => log.runs.at(-1)?.last ?? log.base.last;
+export const lastEntryIndexOfLog = (log: RaftLog): number => log.runs.at(-1)?.last ?? log.base.last;
 
 /** Returns the index up to which the log is compacted. The terms of earlier entries are unknown. */
 const baseIndexOf = (log: RaftLog): number => log.base.last;

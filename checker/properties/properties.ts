@@ -6,16 +6,16 @@ import type { ClusterInvariant } from "./invariants.ts";
 
 /** The invariants that must hold on any network. */
 export const safetyProperties: readonly ClusterInvariant[] = [
-  invariants.electionSafety,
-  invariants.leaderAppendOnly,
-  invariants.logMatching,
-  invariants.leaderCompleteness,
-  invariants.stateMachineSafety,
-  invariants.voteOncePerTerm,
-  invariants.termMonotonic,
-  invariants.commitMonotonic,
-  invariants.committedEntriesSurvive,
-  invariants.noPanic,
+  invariants.electionSafetyInvariant,
+  invariants.leaderAppendOnlyInvariant,
+  invariants.logMatchingInvariant,
+  invariants.leaderCompletenessInvariant,
+  invariants.stateMachineSafetyInvariant,
+  invariants.voteOncePerTermInvariant,
+  invariants.termMonotonicInvariant,
+  invariants.commitMonotonicInvariant,
+  invariants.committedEntriesSurviveInvariant,
+  invariants.noPanicInvariant,
 ];
 
 /** A family of invariants that limit one of the environment's counters to k. */
@@ -76,7 +76,7 @@ export function findInvariant(name: string): ClusterInvariant | null {
   const bound = counterFamilies.find((bound) => bound.name === family);
   if (bound !== undefined) return createCountInvariant(bound, max);
   return (
-    [...safetyProperties, invariants.linearizableReads].find(
+    [...safetyProperties, invariants.linearizableReadsInvariant].find(
       (property) => property.name === name,
     ) ?? null
   );
@@ -211,7 +211,7 @@ export function findProgressProperty(name: string): ProgressProperty | null {
  */
 export const propertyCatalog: readonly { readonly name: string; readonly description: string }[] = [
   ...safetyProperties,
-  invariants.linearizableReads,
+  invariants.linearizableReadsInvariant,
   ...counterFamilies.map(({ name, description }) => ({ name: `${name}:k`, description })),
   ...progressProperties,
   { name: "TimeToStableLeader:t", description: timeLimitDescription },

@@ -19,7 +19,7 @@ import {
   toTraceMessage,
 } from "../../traces/trace/record.ts";
 import type { TraceMemberState, TraceMessage } from "../../traces/schema/model-schema.ts";
-import type { ObservedState } from "../explore/system.ts";
+import type { StateVisibleToProperties } from "../explore/system.ts";
 import { UsageError } from "../usage-error.ts";
 import type { ClusterInvariant } from "./invariants.ts";
 
@@ -81,7 +81,10 @@ export interface EnvironmentView {
 }
 
 /** Converts a member's state to the frozen form that user properties receive. */
-export function toMemberView(member: Member, members: readonly MemberIdentity[]): MemberView {
+export function toUserPropertyMemberView(
+  member: Member,
+  members: readonly MemberIdentity[],
+): MemberView {
   const nameOf = createNameLookupByNodeNumber(members);
   const fields = Object.entries(toTraceMemberState(member, nameOf)).filter(
     ([name]) => !hiddenFields.includes(name),
@@ -100,8 +103,9 @@ export function toMemberView(member: Member, members: readonly MemberIdentity[])
 }
 
 /** Converts the shared state to the frozen form that user properties receive. */
-export const toEnvironmentView = ({ remainingBudget }: ClusterEnvironment): EnvironmentView =>
-  deepFreeze({ remainingBudget: { ...remainingBudget } });
+export const toUserPropertyEnvironmentView = ({
+  remainingBudget,
+}: ClusterEnvironment): EnvironmentView => deepFreeze({ remainingBudget: { ...remainingBudget } });
 
 /** Freezes a value deeply, so that a property cannot mutate its argument. */
 function deepFreeze<Value>(value: Value): Value {
@@ -201,11 +205,11 @@ export const withFullStateObservation = (
   ...cluster,
   observe: (processIndex, member): MemberObservation & WithView<MemberView> => ({
     ...cluster.observe(processIndex, member),
-    view: toMemberView(member, members),
+    view: toUserPropertyMemberView(member, members),
   }),
   observeShared: (environment): EnvironmentObservation & WithView<EnvironmentView> => ({
     ...cluster.observeShared(environment),
-    view: toEnvironmentView(environment),
+    view: toUserPropertyEnvironmentView(environment),
   }),
 });
 
@@ -219,7 +223,7 @@ function getView<View>(observation: object): View {
 const toStateView = ({
   localStates,
   shared,
-}: ObservedState<MemberObservation, EnvironmentObservation>): StateView => ({
+}: StateVisibleToProperties<MemberObservation, EnvironmentObservation>): StateView => ({
   members: localStates.map((localState) => getView<MemberView>(localState)),
   environment: getView<EnvironmentView>(shared),
 });

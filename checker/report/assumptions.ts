@@ -12,11 +12,11 @@ import type {
   CheckConfigurationSummary,
   SearchStatistics,
 } from "../../traces/schema/documents.ts";
-import { searchBoundNames } from "../analysis/progress.ts";
+import { searchTruncatingBoundNames } from "../analysis/progress.ts";
 import { findUnusableBudgets } from "../check/ineffective-options.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { createUnreducedStateMachine } from "../check/concretize.ts";
-import { createModelCluster } from "../check/setup.ts";
+import { createTransitionSystemForSetup } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 
 /** A fault budget so large that no simulation exhausts it. Reports print it as unlimited. */
@@ -52,7 +52,7 @@ export function buildCheckConfigurationSummary(
   const isComplete = ({ stopReason, endedEarly, boundHits }: SearchStatistics): boolean =>
     stopReason === null &&
     endedEarly !== true &&
-    searchBoundNames.every((bound) => !boundHits[bound]);
+    searchTruncatingBoundNames.every((bound) => !boundHits[bound]);
   const complete = explorations.every(isComplete);
   const unspent = complete ? listUnspentBudgets(setup, explorations) : [];
   return {
@@ -102,7 +102,7 @@ function listUnspentBudgets(
  */
 export function describeAssumptions(setup: ModelSetup, checksProgress: boolean): CheckAssumptions {
   const { scenario } = setup;
-  const names = createUnreducedStateMachine(createModelCluster(setup)).members.map(
+  const names = createUnreducedStateMachine(createTransitionSystemForSetup(setup)).members.map(
     ({ name }) => name,
   );
   return {

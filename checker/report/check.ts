@@ -24,7 +24,7 @@ import {
 } from "./expectations.ts";
 
 /** Results that share one variant, scenario and network model. */
-export interface CheckReportSection {
+export interface CheckResultsForConfiguration {
   readonly summary: CheckConfigurationSummary;
   readonly results: readonly PropertyResult[];
   readonly explorations: readonly SearchStatistics[];
@@ -46,7 +46,7 @@ const pageWidth = 80;
 
 /** Returns the lines of the report. */
 export function formatCheckReport(
-  sections: readonly CheckReportSection[],
+  sections: readonly CheckResultsForConfiguration[],
   options: CheckReportTextOptions,
 ): string[] {
   const results = sections.flatMap((section) => section.results);
@@ -61,7 +61,10 @@ export function formatCheckReport(
   return paragraphs.flatMap((lines) => ["", ...lines]).slice(1);
 }
 
-function formatSection(section: CheckReportSection, verbose: boolean): (readonly string[])[] {
+function formatSection(
+  section: CheckResultsForConfiguration,
+  verbose: boolean,
+): (readonly string[])[] {
   const { summary, results, counterexamples } = section;
   const notes = (summary.notes ?? []).flatMap((note) => wrapText(note, "", "  ", pageWidth));
   if (results.length === 0) return [notes];
@@ -145,7 +148,7 @@ const stopReasons: Readonly<Record<string, string>> = {
 /** Turns a `stopReason` into a phrase such as "reached --max-states" or "interrupted". */
 export const describeStopReason = (reason: string): string => stopReasons[reason] ?? reason;
 
-function formatSearch({ summary, explorations }: CheckReportSection): readonly string[] {
+function formatSearch({ summary, explorations }: CheckResultsForConfiguration): readonly string[] {
   const sum = (field: "states" | "transitions" | "frontier"): string =>
     formatWithThousandsSeparators(
       explorations.reduce((total, exploration) => total + (exploration[field] ?? 0), 0),
@@ -171,7 +174,7 @@ function formatSearch({ summary, explorations }: CheckReportSection): readonly s
   return wrapText(text, "", "  ", pageWidth);
 }
 
-function formatReductions({ explorations }: CheckReportSection): readonly string[] {
+function formatReductions({ explorations }: CheckResultsForConfiguration): readonly string[] {
   if (explorations.every(({ reductions }) => reductions === undefined)) return [];
   const names = new Set(explorations.flatMap(({ reductions = [] }) => reductions));
   return wrapText(`Reductions: ${[...names].join(", ") || "none"}.`, "", "  ", pageWidth);
@@ -211,7 +214,7 @@ function formatNetworkNote({
   summary,
   results,
   counterexamples,
-}: CheckReportSection): readonly string[] {
+}: CheckResultsForConfiguration): readonly string[] {
   if (summary.assumptions.fairness === null) return [];
   const adversary =
     "Raft relies on random timeouts, so a scheduler that controls both timeouts and delays can prevent an " +
@@ -242,7 +245,7 @@ function formatNetworkNote({
  * Returns a warning for each variant whose safety could not be verified on any network. The
  * warnings are printed next to the overall result.
  */
-function formatUnverified(sections: readonly CheckReportSection[]): string[] {
+function formatUnverified(sections: readonly CheckResultsForConfiguration[]): string[] {
   return sections
     .filter(({ summary, results }) => summary.method === "term-by-term" && results.length === 0)
     .map(({ summary }) => `Not verified: safety of ${summary.variant} on any network (see above).`);

@@ -3,7 +3,7 @@
 import { wrapText, formatCountWithNoun } from "../../traces/util/format.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { PartialMemberState } from "../../traces/logs/history/raft-events.ts";
-import { summarizeEvents, summarizeTimeline } from "../../traces/timeline/summarize.ts";
+import { summarizeTimelineEvents, summarizeStepRanges } from "../../traces/timeline/summarize.ts";
 import type {
   TimelineEvent,
   MemberStatesByName,
@@ -68,7 +68,7 @@ function listEvents(timeline: ExecutionTimeline, isTimed: boolean, includesLogs:
       isTimed && first.timeMs !== null ? (first.timeMs / 1000).toFixed(1) : `${first.index + 1}`;
     rows.push({ step: first.index, time, text, members: last.after });
   };
-  for (const segment of summarizeTimeline({ ...timeline, loop: null })) {
+  for (const segment of summarizeStepRanges({ ...timeline, loop: null })) {
     const steps = timeline.steps.slice(segment.firstStep, segment.lastStep + 1);
     const [first, last] = [steps[0], steps.at(-1)];
     if (first === undefined || last === undefined) continue;
@@ -138,7 +138,7 @@ function abbreviateEvent(
     return `${member} steps down (${event.by.type} from ${event.by.from})`;
   if (event.kind === "falseLead") return `${member} wrongly treats ${event.lead} as leader`;
   if (event.kind === "follows" || event.kind === "violated") return null;
-  return withoutPeriod(summarizeEvents([event]));
+  return withoutPeriod(summarizeTimelineEvents([event]));
 }
 
 /** Describes the effects of a step that etcd does not log, such as a lost message or a commit. */

@@ -83,7 +83,7 @@ export const formatCsvTable = ({ head, rows }: TextTable): string =>
 
 // Tables for `quorate compare`, which prints one table for each scenario and network.
 
-export interface ComparisonColumn {
+export interface ComparisonMetricColumn {
   readonly title: string;
   readonly cell: (row: VariantComparisonRow) => string;
 }
@@ -121,7 +121,7 @@ export function formatProbability(value: number | null): string {
   return percent >= 0.001 ? `${Number(percent.toPrecision(2))} %` : `${percent.toExponential(0)} %`;
 }
 
-export const comparisonColumns: readonly ComparisonColumn[] = [
+export const comparisonColumns: readonly ComparisonMetricColumn[] = [
   { title: "variant", cell: ({ variant }) => variant },
   { title: "safety", cell: ({ safety }) => safety },
   { title: "election rounds", cell: worstCell("ElectionRounds", ({ rounds }) => rounds) },
@@ -141,7 +141,7 @@ export const comparisonColumns: readonly ComparisonColumn[] = [
 /**
  * The columns for the recovery time distribution, which is computed only for a synchronous network.
  */
-export const oddsColumns: readonly ComparisonColumn[] = [
+export const oddsColumns: readonly ComparisonMetricColumn[] = [
   { title: "recovery, mean (s)", cell: ({ meanSeconds }) => formatDecimal(meanSeconds) },
   { title: "recovery, p99 (s)", cell: ({ p99Seconds }) => formatDecimal(p99Seconds) },
   {
@@ -151,7 +151,7 @@ export const oddsColumns: readonly ComparisonColumn[] = [
 ];
 
 /** The additional columns for scenarios that replace a member. */
-const replacementColumns: readonly ComparisonColumn[] = [
+const replacementColumns: readonly ComparisonMetricColumn[] = [
   { title: "steps", cell: ({ steps = "" }) => steps },
   { title: "the cluster's leader", cell: leaderCell },
 ];

@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 import type { Trace } from "../../traces/schema/documents.ts";
 import {
-  serializeDocument,
+  serializeQuorateDocument,
   formatTraceFileName,
   writeFileAtomic,
 } from "../../traces/schema/write.ts";
@@ -28,7 +28,7 @@ export class TraceFileSaver {
 
   /** Saves a trace as JSON. Returns the file name, or null if it was not saved. */
   saveJson(trace: Trace): string | null {
-    return this.#save(formatTraceFileName(trace), serializeDocument(trace));
+    return this.#save(formatTraceFileName(trace), serializeQuorateDocument(trace));
   }
 
   /** Saves a trace as an HTML report. Returns the file name, or null if it was not saved. */

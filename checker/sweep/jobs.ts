@@ -16,18 +16,18 @@ import type {
   SweepJobResult,
   SweepPlan,
 } from "../../traces/schema/sweep.ts";
-import { parseDocument } from "../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../traces/schema/read.ts";
 import { sanitizeFileName } from "../../traces/schema/write.ts";
 import { planCheck, runCheck } from "../check/run-check.ts";
 import type { PlannedCheck } from "../check/run-check.ts";
-import { computeOdds, resolveOddsModel } from "../check/odds.ts";
+import { computeRecoveryTimeOdds, resolveOddsModel } from "../check/odds.ts";
 import { pickDefined, pickModelOptions, resolveModelOptions } from "../check/resolve.ts";
 import { resolveProperties, readTextFile } from "../check/user-files.ts";
 import { computeProgressRow, computeComparisonRow } from "../check/comparison.ts";
 import { resolveSearchLimits, createTraceWriter } from "../check/search-context.ts";
 import type { SearchLimitOptions, SearchContext } from "../check/search-context.ts";
 import { toCliArguments } from "../check/flags.ts";
-import { formatNetworkLabel } from "../check/setup.ts";
+import { formatNetworkModelLabel } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import { toCanonicalJson, computeContentHash } from "./store.ts";
@@ -134,7 +134,7 @@ export async function runAnalysisJob(
   { out, memoryFraction = 1 }: AnalysisJobOptions = {},
 ): Promise<SweepJobResult> {
   ensureVariantModuleLoaded(setup.variant);
-  if (analysis === "odds") return computeOdds(setup, { maxStates: limits.maxStates });
+  if (analysis === "odds") return computeRecoveryTimeOdds(setup, { maxStates: limits.maxStates });
   const { maxBytes, ...others } = resolveSearchLimits(limits);
   const limitedContext = { ...context, limits: { ...others, maxBytes: maxBytes * memoryFraction } };
   const writeTrace = out === undefined ? null : createTraceWriter(out, traceDirectoryName(setup));
@@ -167,7 +167,7 @@ export async function runAnalysisJob(
  */
 const traceDirectoryName = ({ searchConfig, scenario }: ModelSetup): string =>
   sanitizeFileName(
-    `${formatNetworkLabel(searchConfig)}, election tick ${scenario.electionTick}`.replaceAll(
+    `${formatNetworkModelLabel(searchConfig)}, election tick ${scenario.electionTick}`.replaceAll(
       ", ",
       "-",
     ),
@@ -208,7 +208,7 @@ export function readSweepPlan(path: string): {
   readonly cells: readonly SweepJob[];
 } {
   const plan = unwrapOrThrowUsageError(
-    parseDocument("quorate-sweep-plan", readTextFile(path)),
+    parseQuorateDocument("quorate-sweep-plan", readTextFile(path)),
     path,
   );
   try {

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import type { SweepJobResult } from "../../traces/schema/sweep.ts";
-import { parseDocument } from "../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../traces/schema/read.ts";
 import { writeFileAtomic } from "../../traces/schema/write.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 
@@ -51,7 +51,7 @@ export function openResultCache(
 /** Parses an untrusted job result. Returns null if it matches no result schema. */
 export function parseJobResult(text: string): SweepJobResult | null {
   for (const format of ["quorate-comparison", "quorate-report", "quorate-odds"] as const) {
-    const parsed = parseDocument(format, text);
+    const parsed = parseQuorateDocument(format, text);
     if (parsed.ok) return parsed.value;
   }
   return null;
@@ -104,7 +104,7 @@ declare const QUORATE_RULES_VERSION: string | undefined;
  * Returns the hash of the sources. The build embeds the same hash in the package, so installed
  * copies and checkouts can share a sweep.
  */
-export const getSourceVersion = (): string =>
+export const getQuorateSourceHash = (): string =>
   typeof QUORATE_RULES_VERSION === "string" ? QUORATE_RULES_VERSION : hashSourceFiles();
 
 /** Hashes the sources of the model and the checker, ignoring line endings. */

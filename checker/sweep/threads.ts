@@ -4,7 +4,7 @@ import { Worker } from "node:worker_threads";
 
 import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { resolveWorkerUrl } from "./worker-entry.ts";
-import { workerResourceLimits } from "../check/search-context.ts";
+import { computeWorkerResourceLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import { runAnalysisJob } from "./jobs.ts";
 import type { AnalysisJobOptions, AnalysisJob } from "./jobs.ts";
@@ -102,7 +102,7 @@ export function createJobThread({ note, ...options }: ThreadOptions): JobThread 
       new Promise((resolve) => {
         const current = (worker ??= new Worker(resolveWorkerUrl("sweep/sweep-worker"), {
           workerData,
-          resourceLimits: workerResourceLimits(),
+          resourceLimits: computeWorkerResourceLimits(),
         }));
         const settle = (outcome: JobOutcome): void => {
           for (const event of ["message", "error", "exit"]) current.removeAllListeners(event);

@@ -4,7 +4,7 @@
  * always kept in canonical form (as tight as possible), so emptiness and inclusion can be tested by
  * comparing entries.
  */
-export class ClockZone {
+export class DifferenceBoundMatrix {
   private readonly size: number;
   /** Entry `a * size + b` is the maximum of variable `a` minus variable `b`. */
   private readonly bounds: number[];
@@ -15,14 +15,14 @@ export class ClockZone {
   }
 
   /** Creates a zone of `size` variables that may take any values. */
-  static unconstrained(size: number): ClockZone {
+  static unconstrained(size: number): DifferenceBoundMatrix {
     const bounds = new Array<number>(size * size).fill(Infinity);
     for (let i = 0; i < size; i += 1) bounds[i * size + i] = 0;
-    return new ClockZone(size, bounds);
+    return new DifferenceBoundMatrix(size, bounds);
   }
 
-  clone(): ClockZone {
-    return new ClockZone(this.size, this.bounds.slice());
+  clone(): DifferenceBoundMatrix {
+    return new DifferenceBoundMatrix(this.size, this.bounds.slice());
   }
 
   /** Returns the largest possible value of variable `a` minus variable `b`. */
@@ -57,7 +57,7 @@ export class ClockZone {
   }
 
   /** Tests whether every assignment in `other` is also in this zone. */
-  includes(other: ClockZone): boolean {
+  includes(other: DifferenceBoundMatrix): boolean {
     return this.bounds.every((bound, i) => bound >= other.bounds[i]!);
   }
 

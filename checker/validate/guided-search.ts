@@ -34,14 +34,14 @@ import { electionLineKinds, listEpisodeLines, findMemberRestartedInEpisode } fro
 import type { LogEpisode } from "./episodes.ts";
 import { listLoggedLastEntries, rewindBeforeLatestClientWrites } from "./initial-state.ts";
 import type { EpisodeTimingConstraints, EpisodeMatchProgress } from "./timing.ts";
-import type { ClockZone } from "./clock-zone.ts";
+import type { DifferenceBoundMatrix } from "./clock-zone.ts";
 
 /** The last state of an execution that prints a prefix of each member's lines. */
 export interface GuidedSearchNode extends EpisodeMatchProgress {
   /** The scenario whose initial state the execution starts from. */
   readonly scenario: Scenario;
   readonly state: RecordableClusterState;
-  readonly zone: ClockZone;
+  readonly zone: DifferenceBoundMatrix;
   readonly matchedLines: number;
   /** The total number of ticks of all members since the last matched line. */
   readonly silentTicks: number;
@@ -118,7 +118,7 @@ export class LogGuidedSearch {
   private readonly lastIndexByTerm = new Map<number, number>();
   /** Stacks of pending nodes, by number of deviations and then by number of matched lines. */
   private readonly queue: PendingNode[][][] = [];
-  private readonly visited = new Map<string, ClockZone[]>();
+  private readonly visited = new Map<string, DifferenceBoundMatrix[]>();
   private readonly memberKey = memoizeByObject((member: Member) =>
     this.cluster.compactLocalStateKey(member),
   );

@@ -20,7 +20,7 @@ import { isLeaderMessageType } from "../../traces/logs/history/message-edges.ts"
 import { getNumericLogField, getStringLogField } from "./expected-lines.ts";
 
 /** A step of the model that almost prints a log line. */
-export interface LogLineNearMatch {
+export interface NearMissModelStep {
   /** A description of the step. */
   readonly action: string;
   /** A description of the rule or state that prevents the step from printing the line. */
@@ -34,8 +34,8 @@ export function describeNearMissSteps(
   rejected: readonly RejectedCandidateStep[],
   lines: readonly ExpectedLogLine[],
   context: LogMatchContext,
-): readonly LogLineNearMatch[] {
-  const misses = new Map<string, LogLineNearMatch>();
+): readonly NearMissModelStep[] {
+  const misses = new Map<string, NearMissModelStep>();
   const withOutput = rejected.filter(({ mismatchedEvent }) => mismatchedEvent !== null);
   for (const step of [...withOutput, ...rejected]) {
     const action = describeInput(context.members, step.input);

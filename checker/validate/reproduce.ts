@@ -11,10 +11,10 @@ import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { EpisodeMatchSummary, Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import type { RecordableClusterModel, RecordableClusterStep } from "../../traces/trace/record.ts";
+import type { RecordableClusterModel, ClusterStepWithOutputs } from "../../traces/trace/record.ts";
 import type { ExpectedLogLine } from "./expected-lines.ts";
 import { createUnreducedStateMachine, describeStepViolation } from "../check/concretize.ts";
-import { createModelCluster } from "../check/setup.ts";
+import { createTransitionSystemForSetup } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { findInvariant } from "../properties/properties.ts";
 import { listEpisodeLines, findMemberRestartedInEpisode } from "./episodes.ts";
@@ -75,7 +75,7 @@ export function reproduceEpisode(
       ? recordRoundsCounterexample(setup, actions, electionRounds)
       : recordTrace(
           { ...setup, kind: "walk", property: "MatchesLogs", reason: summary },
-          createUnreducedStateMachine(createModelCluster(setup)),
+          createUnreducedStateMachine(createTransitionSystemForSetup(setup)),
           path,
         );
 
@@ -157,7 +157,7 @@ function findStrictestSetup(
   variant: RaftVariant,
   searchScenario: Scenario,
   actions: readonly ClusterAction[],
-): { setup: ModelSetup; path: RecordableClusterStep[] } {
+): { setup: ModelSetup; path: ClusterStepWithOutputs[] } {
   const count = (kind: ClusterAction["kind"]): number =>
     actions.filter((action) => action.kind === kind).length;
   const faulty = actions
@@ -185,7 +185,10 @@ function findStrictestSetup(
           loss: count("lose"),
         });
         const setup = { variant, scenario, searchConfig };
-        const path = takeActions(createUnreducedStateMachine(createModelCluster(setup)), actions);
+        const path = takeActions(
+          createUnreducedStateMachine(createTransitionSystemForSetup(setup)),
+          actions,
+        );
         if (path !== null) return { setup, path };
       }
     }
@@ -200,8 +203,8 @@ function findStrictestSetup(
 function takeActions(
   machine: RecordableClusterModel,
   actions: readonly ClusterAction[],
-): RecordableClusterStep[] | null {
-  const path: RecordableClusterStep[] = [];
+): ClusterStepWithOutputs[] | null {
+  const path: ClusterStepWithOutputs[] = [];
   for (const action of actions) {
     const state = path.at(-1)?.after ?? machine.initial;
     const step = machine
@@ -227,7 +230,7 @@ function recordRoundsCounterexample(
     searchConfig: overrideSearchConfig(baseSetup.searchConfig, { maxCampaigns: rounds }),
   };
   const property = findInvariant(`ElectionRounds:${rounds - 1}`)!;
-  const cluster = createModelCluster(setup);
+  const cluster = createTransitionSystemForSetup(setup);
   const machine = createUnreducedStateMachine(cluster);
   const path = takeActions(machine, actions) ?? [];
   for (const [violatedAt, { after }] of path.entries()) {

@@ -3,13 +3,13 @@
  *
  * Each member ticks periodically with an unknown phase, and writes timestamps from a clock with an
  * unknown constant offset. Every tick and every matched line bounds the difference between the
- * current time and one of these unknowns. A {@link ClockZone} represents all solutions of these
- * constraints symbolically. All times are integer milliseconds.
+ * current time and one of these unknowns. A {@link DifferenceBoundMatrix} represents all solutions
+ * of these constraints symbolically. All times are integer milliseconds.
  */
 
 import type { ExpectedLogLine } from "./expected-lines.ts";
 import type { LogEpisode } from "./episodes.ts";
-import { ClockZone } from "./clock-zone.ts";
+import { DifferenceBoundMatrix } from "./clock-zone.ts";
 
 /** The variable for the time at which the episode (see episodes.ts) starts. */
 const start = 0;
@@ -45,8 +45,8 @@ export class EpisodeTimingConstraints {
    * Returns the zone before the first step. If a restart begins the episode, the execution starts
    * at most `startupMs` after it.
    */
-  initialZone(startupMs: number): ClockZone {
-    const zone = ClockZone.unconstrained(2 + 2 * this.members.length);
+  initialZone(startupMs: number): DifferenceBoundMatrix {
+    const zone = DifferenceBoundMatrix.unconstrained(2 + 2 * this.members.length);
     zone.constrain(now, start, 0, 0);
     for (const [i, { clockOffset, restartLines }] of this.members.entries()) {
       zone.constrain(firstTick(i), start, 0, this.tickMs);
@@ -70,11 +70,11 @@ export class EpisodeTimingConstraints {
    * @param isRunning - Whether a member, given by index, was running before the step.
    */
   step(
-    zone: ClockZone,
+    zone: DifferenceBoundMatrix,
     before: EpisodeMatchProgress,
     after: EpisodeMatchProgress,
     isRunning: (member: number) => boolean,
-  ): ClockZone | null {
+  ): DifferenceBoundMatrix | null {
     const next = zone.clone();
     next.advance(now);
     for (const [i, { lines }] of this.members.entries()) {
@@ -101,7 +101,7 @@ export class EpisodeTimingConstraints {
    *   member whose log has timestamps.
    */
   solve(
-    finalZone: ClockZone,
+    finalZone: DifferenceBoundMatrix,
     positions: readonly EpisodeMatchProgress[],
   ): { stepTimesMs: number[]; clockStartMs: Record<string, number> } {
     const zone = finalZone.clone();

@@ -15,7 +15,7 @@ import { listMembersSeenInLogs } from "./expected-lines.ts";
 import type { MemberSeenInLogs } from "./expected-lines.ts";
 import { matchMemberLogAgainstModel } from "./match-member.ts";
 import type { MemberLogMatchResult, LogMatchContext } from "./match-member.ts";
-import type { LogLineNearMatch } from "./near-misses.ts";
+import type { NearMissModelStep } from "./near-misses.ts";
 import {
   listLoggedRemainingLeaseTicks,
   selectVariantForEtcdVersion,
@@ -37,7 +37,7 @@ interface MemberResult {
 
 interface Mismatch {
   readonly lineIndex: number;
-  readonly nearMisses: readonly LogLineNearMatch[];
+  readonly nearMisses: readonly NearMissModelStep[];
   readonly refutedBy: "ownLog" | "otherLog";
 }
 

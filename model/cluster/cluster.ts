@@ -36,7 +36,7 @@ import { attachClientReadEffects } from "./reads.ts";
 import type { SearchConfig } from "./config.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import {
-  planMembershipChanges,
+  listScenarioConfChanges,
   createInitialState,
   resolveMemberRules,
   listScenarioMembers,
@@ -76,7 +76,7 @@ export function createUnreducedCluster(
       (initial.shared.remainingBudget[budget] ?? 0) > 0 || isUnlimited(budget, scenario),
     limitsSoloCampaigns: scenario.budgets.soloCampaigns !== undefined,
     faultConfig: scenario,
-    changes: planMembershipChanges(scenario, rules),
+    changes: listScenarioConfChanges(scenario, rules),
   };
   const hasClients = initial.shared.clients !== undefined;
   const transitions = createTransitionLister(context, hasClients);

@@ -124,7 +124,7 @@ export function overrideSearchConfig(
 /**
  * Returns how many times a receiver may tick while a message is in flight, or null for no limit.
  */
-export function maxDelayTicks({ delay }: NetworkModel): number | null {
+export function getMaxMessageDelayTicks({ delay }: NetworkModel): number | null {
   if (delay === "sync") return 0;
   if (delay === "lockstep") return 1;
   return delay === "async" ? null : delay;
@@ -158,7 +158,7 @@ export const faultBudgetDescriptions = {
 };
 
 /** Help texts for the budgets of client reads and of timer expiries (see `NetworkModel.timers`). */
-export const readBudgetDescriptions = {
+export const readAndExpiryBudgetDescriptions = {
   reads: "client reads",
   readRetries: "retries of a ReadIndex request",
   expiries: "with --network async: election timeouts",

@@ -1,6 +1,6 @@
 /** The state that members share: clocks, remaining budgets and counters. */
 
-import { faultBudgetDescriptions, readBudgetDescriptions } from "./config.ts";
+import { faultBudgetDescriptions, readAndExpiryBudgetDescriptions } from "./config.ts";
 import type { FaultBudgets, SearchConfig } from "./config.ts";
 import { maxIndex, noIndex } from "../raft/ids.ts";
 import type { LogIndex } from "../raft/ids.ts";
@@ -58,7 +58,7 @@ const budgetKinds = [
 ] as readonly BudgetKind[];
 
 /** The optional budgets, which limit client reads and timer expiries (see free-timers.ts). */
-const readBudgetKinds = Object.keys(readBudgetDescriptions) as readonly BudgetKind[];
+const readBudgetKinds = Object.keys(readAndExpiryBudgetDescriptions) as readonly BudgetKind[];
 
 /** The budgets whose transitions are labeled as faults. */
 const faultBudgetKinds: readonly BudgetKind[] = [

@@ -56,7 +56,7 @@ const beforeFailedQuorumCheck = memoizeByObject(({ electionTick }: RaftRules) =>
 );
 
 /** Returns a function that replaces a node's timers with fixed representative values. */
-export function createFreeTimerNormalizer(
+export function createTimerValueCanonicalizer(
   memberRules: readonly RaftRules[],
 ): (node: NodeState) => NodeState {
   return memoizeByObject((node) => {

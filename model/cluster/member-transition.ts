@@ -46,7 +46,7 @@ export const noEnvironmentEffects: StepEnvironmentEffects = {
 };
 
 /** The aspects of a Raft step that matter to the cluster. */
-export interface StepSummary {
+export interface RaftStepEffects {
   /** The node after the step, or null after a panic. */
   readonly node: NodeState | null;
   readonly messages: MemberTransition["messages"];
@@ -62,11 +62,11 @@ export interface StepSummary {
  * Extracts the effects of a Raft step on the cluster. `isModule` is true if a variant module (see
  * variant-modules.ts) computed the step.
  */
-export function summarizeStep(
+export function extractRaftStepEffects(
   before: NodeState,
   { node, sent, events, panic }: RaftStepResult,
   isModule = false,
-): StepSummary {
+): RaftStepEffects {
   const hasEvent = (eventKind: RaftEvent["kind"]): boolean =>
     events.some(({ kind }) => kind === eventKind);
   return {
@@ -103,7 +103,7 @@ export function createMemberTransition(
   {
     step: { events, sent, panic, readStates },
     result,
-  }: { readonly step: RaftStepResult; readonly result: StepSummary },
+  }: { readonly step: RaftStepResult; readonly result: RaftStepEffects },
   { clock, spends, sender, removedMessages }: StepEnvironmentEffects,
 ): MemberTransition {
   const { kind } = action;

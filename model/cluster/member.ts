@@ -1,6 +1,6 @@
 /** One member of a cluster: its Raft state, its server state and its inbound channels. */
 
-import { maxDelayTicks } from "./config.ts";
+import { getMaxMessageDelayTicks } from "./config.ts";
 import type { Message } from "../raft/message.ts";
 import type {
   ReceivedVote,
@@ -347,7 +347,7 @@ export function ageInboxMessages(member: Member, searchConfig: SearchConfig): Me
 
 /** Tests whether the member can tick without exceeding the delay bound. */
 export function canTickWithinDelayBound(member: Member, { network }: SearchConfig): boolean {
-  const delay = maxDelayTicks(network);
+  const delay = getMaxMessageDelayTicks(network);
   if (delay === null) return true;
   const isOverdue =
     member.pendingAdvanceTicks > 0 && !member.isolated && member.peerWaitTicks >= delay;

@@ -33,7 +33,7 @@ const noServerReads: ServerReadState = { count: 0, waiting: [] };
  * Returns the next ReadIndex request that the server can send, or null if it cannot send one. At
  * most one read is pending at a time.
  */
-export function createNextServerReadRequest(
+export function createNextReadIndexRequest(
   member: Member,
   { repeatedRead, module }: RaftRules,
 ): ServerReadRequest | null {

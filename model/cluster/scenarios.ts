@@ -16,7 +16,7 @@ import * as peers from "../raft/progress.ts";
 import type { PersistentState } from "../raft/restart.ts";
 import { lastIndex } from "../raft/log.ts";
 import { compactLog, membershipOf } from "../raft/membership.ts";
-import { findModuleTransitions } from "./variant-modules.ts";
+import { findVariantModuleTransitions } from "./variant-modules.ts";
 
 /** A member's number in the model, its name, and its ID in etcd's logs. */
 export interface MemberIdentity {
@@ -253,7 +253,7 @@ export const getScenarioClusterSettings = (scenario: Scenario): ClusterSettings 
 });
 
 /** Tests whether an operator changes the membership, or an initial log contains such a change. */
-export const mayMembershipChange = ({ steps, cluster = [] }: Scenario): boolean =>
+export const scenarioHasMembershipChanges = ({ steps, cluster = [] }: Scenario): boolean =>
   steps !== undefined || cluster.some(({ log }) => log.some(({ change }) => change !== undefined));
 
 interface InitialClusterState {
@@ -303,12 +303,12 @@ function initialMembers(
   const { cluster, steps } = scenario;
   const { members } = rules;
   // If the membership can change, each member derives it from its Raft log, starting from `voters`.
-  const voters = scenario.voters ?? (mayMembershipChange(scenario) ? members : undefined);
+  const voters = scenario.voters ?? (scenarioHasMembershipChanges(scenario) ? members : undefined);
   if (cluster !== undefined) {
     const learners = members.filter((id) => voters?.includes(id) === false);
     return createMembers(cluster, memberRules, voters && { voters, learners });
   }
-  const { member, hasNewLeader = false } = initialStateDefinitions[scenario.start];
+  const { member, hasNewLeader = false } = initialStatesByScenario[scenario.start];
   const specs = members.map((id) => member(id, scenario.term, rules));
   const others = members.filter((id) => id !== assignReplacementRoles(rules).fresh);
   const started = createMembers(specs, memberRules, steps && { voters: others, learners: [] });
@@ -339,7 +339,7 @@ interface InitialStateDefinition {
 
 const defaultLimits = { sizes: [3, 5], minTerm: 1 };
 
-export const initialStateDefinitions: Readonly<Record<ScenarioName, InitialStateDefinition>> = {
+export const initialStatesByScenario: Readonly<Record<ScenarioName, InitialStateDefinition>> = {
   rejoin: { ...defaultLimits, member: (id, term) => rejoinMember(id, term, staleIndex) },
   "rejoin-far-behind": {
     ...defaultLimits,
@@ -470,7 +470,7 @@ function assignReplacementRoles({
 }
 
 /** Converts the scenario's member replacement steps into membership changes. */
-export function planMembershipChanges(
+export function listScenarioConfChanges(
   { steps = [] }: Scenario,
   settings: ClusterSettings,
 ): readonly ConfChange[] {
@@ -603,7 +603,7 @@ function createRestartedMember(id: NodeId, disk: PersistentState, rules: RaftRul
     electionElapsed: advancesAtOnce ? electionTick - 1 : 0,
   };
   const restarted =
-    findModuleTransitions(rules)?.restart(node, node.electionElapsed, rules) ?? node;
+    findVariantModuleTransitions(rules)?.restart(node, node.electionElapsed, rules) ?? node;
   return { ...createMember(restarted), pendingAdvanceTicks: advancesLater ? electionTick - 2 : 0 };
 }
 

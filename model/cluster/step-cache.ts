@@ -1,7 +1,7 @@
 /** Memoizes a member's steps by node state and input. */
 
-import { summarizeStep } from "./member-transition.ts";
-import type { StepSummary } from "./member-transition.ts";
+import { extractRaftStepEffects } from "./member-transition.ts";
+import type { RaftStepEffects } from "./member-transition.ts";
 import type { StateInterners } from "./member.ts";
 import type { TimeoutDraws, InputWithoutTimeoutDraws, RaftStepResult } from "../raft/inputs.ts";
 import { createHashConsTables } from "./hash-consing.ts";
@@ -9,9 +9,9 @@ import type { RaftRules } from "../raft/rules.ts";
 import type { NodeState } from "../raft/node.ts";
 import { stepNode } from "../raft/step.ts";
 import {
-  findModuleTransitions,
-  selectTickBranches,
-  sumExpiryProbability,
+  findVariantModuleTransitions,
+  filterTickOutcomesByTimeoutExpiry,
+  computeElectionStartProbability,
 } from "./variant-modules.ts";
 import type { TimeoutDrawOutcome } from "./variant-modules.ts";
 
@@ -19,7 +19,7 @@ import type { TimeoutDrawOutcome } from "./variant-modules.ts";
 export interface StepOutcomeWithProbability {
   readonly draws: TimeoutDraws;
   readonly step: RaftStepResult;
-  readonly result: StepSummary;
+  readonly result: RaftStepEffects;
   /** The probability of this outcome. The probabilities of all outcomes of an input sum to 1. */
   readonly probability: number;
 }
@@ -55,7 +55,7 @@ export function createStepCache(
     runs += 1;
     return stepNode(node, { ...input, draws }, rulesOf(node));
   };
-  const module = findModuleTransitions(rulesForMember(memberRules, 0));
+  const module = findVariantModuleTransitions(rulesForMember(memberRules, 0));
   const options = { timeouts, normalizedFromTerm };
   const expiryByNode: number[] = [];
   function branchesOf(
@@ -73,12 +73,14 @@ export function createStepCache(
     }
     runs += 1;
     const branches = module.branches(node, input, rulesOf(node), options);
-    return input.kind === "tick" ? selectTickBranches(branches, input.fires) : branches;
+    return input.kind === "tick"
+      ? filterTickOutcomesByTimeoutExpiry(branches, input.fires)
+      : branches;
   }
   return {
     expiryProbability: (node) => {
       if (module === null) return null;
-      return (expiryByNode[interners.node(node)] ??= sumExpiryProbability(
+      return (expiryByNode[interners.node(node)] ??= computeElectionStartProbability(
         module.branches(node, { kind: "tick", fires: false }, rulesOf(node), options),
       ));
     },
@@ -93,7 +95,7 @@ export function createStepCache(
           node: hashCons.node(branch.step.node),
           sent: branch.step.sent.map(hashCons.message),
         };
-        return { ...branch, step, result: summarizeStep(node, step, module !== null) };
+        return { ...branch, step, result: extractRaftStepEffects(node, step, module !== null) };
       });
       outcomesByInput.set(key, computed);
       return computed;

@@ -24,11 +24,11 @@ import {
 import type { Member } from "./member.ts";
 import type { InputWithoutTimeoutDraws, WithoutTimeoutDraws } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
-import { createNextServerReadRequest } from "./reads.ts";
+import { createNextReadIndexRequest } from "./reads.ts";
 import type { SearchConfig } from "./config.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import type { LinkAndPauseFaultConfig } from "./scenarios.ts";
-import { hasHeardLeaderOrCandidate, maxElectionTimeout } from "../raft/election.ts";
+import { hasHeardLeaderOrCandidate, computeMaxElectionTimeout } from "../raft/election.ts";
 import { lastIndex } from "../raft/log.ts";
 import { canProposeConfChange } from "../raft/leader.ts";
 import { membershipOf } from "../raft/membership.ts";
@@ -206,7 +206,7 @@ function listExpiryChoices(
 ): readonly boolean[] {
   const probability = steps.expiryProbability(node);
   if (probability !== null) return probability > 0 ? [false, true] : [false];
-  const longest = maxElectionTimeout(
+  const longest = computeMaxElectionTimeout(
     rulesForMember(memberRules, node.id - 1),
     hasHeardLeaderOrCandidate(node),
   );
@@ -322,7 +322,7 @@ function listReadRequests(
   context: TransitionContext,
 ): readonly MemberTransition[] {
   if (!context.hasBudget("reads")) return [];
-  const request = createNextServerReadRequest(
+  const request = createNextReadIndexRequest(
     member,
     rulesForMember(context.memberRules, processIndex),
   );

@@ -33,7 +33,7 @@ interface BranchOptions {
 }
 
 /** The functions through which the model runs a variant module. */
-export interface ModuleTransitions {
+export interface VariantModuleTransitions {
   /** Returns every result of an input. For a tick, `input.fires` is ignored. */
   readonly branches: (
     node: NodeState,
@@ -45,9 +45,12 @@ export interface ModuleTransitions {
   readonly restart: (node: NodeState, advance: number, rules: RaftRules) => NodeState;
 }
 
-const modulesByHash = new Map<string, ModuleTransitions>();
+const modulesByHash = new Map<string, VariantModuleTransitions>();
 
-export function registerModuleTransitions(hash: string, transitions: ModuleTransitions): void {
+export function registerVariantModuleTransitions(
+  hash: string,
+  transitions: VariantModuleTransitions,
+): void {
   modulesByHash.set(hash, transitions);
 }
 
@@ -56,7 +59,7 @@ export function registerModuleTransitions(hash: string, transitions: ModuleTrans
  *
  * @throws If the module has not been loaded.
  */
-export function findModuleTransitions(rules: VersionRules): ModuleTransitions | null {
+export function findVariantModuleTransitions(rules: VersionRules): VariantModuleTransitions | null {
   if (rules.module === undefined) return null;
   const transitions = modulesByHash.get(rules.module);
   if (transitions === undefined) throw new Error(`variant module ${rules.module} is not loaded`);
@@ -71,7 +74,7 @@ function startsElection({ step }: TimeoutDrawOutcome): boolean {
  * Returns the probability that a tick starts an election, or 0 if it does so in every branch,
  * because there is then no choice to explore.
  */
-export function sumExpiryProbability(branches: readonly TimeoutDrawOutcome[]): number {
+export function computeElectionStartProbability(branches: readonly TimeoutDrawOutcome[]): number {
   if (branches.every(startsElection)) return 0;
   return branches.filter(startsElection).reduce((sum, { probability }) => sum + probability, 0);
 }
@@ -80,11 +83,11 @@ export function sumExpiryProbability(branches: readonly TimeoutDrawOutcome[]): n
  * Returns the branches of a tick in which the timeout expires, or those in which it does not, with
  * conditional probabilities. As in the built-in rules, `fires` matters only if both are possible.
  */
-export function selectTickBranches(
+export function filterTickOutcomesByTimeoutExpiry(
   branches: readonly TimeoutDrawOutcome[],
   fires: boolean,
 ): readonly TimeoutDrawOutcome[] {
-  const expiry = sumExpiryProbability(branches);
+  const expiry = computeElectionStartProbability(branches);
   if (expiry === 0) return branches;
   const total = fires ? expiry : 1 - expiry;
   return branches

@@ -56,11 +56,11 @@ type VoteRequest = OfType<"MsgVote" | "MsgPreVote">;
 type VoteResponse = OfType<"MsgVoteResp" | "MsgPreVoteResp">;
 
 /** The fields that a voter logs when it handles a vote request. */
-export type VoteLogFields = VoteRequest &
+export type LoggedVoteFields = VoteRequest &
   WithFields<"logTerm" | "index" | "vote" | "from" | "messageLogTerm" | "messageIndex" | "term">;
 
 /** A peer's progress, as the leader logs it. */
-export interface ProgressLogFields extends WithFields<"peer"> {
+export interface LoggedPeerProgressFields extends WithFields<"peer"> {
   readonly match: LogIndex;
   readonly next: LogIndex;
   readonly state: PeerProgress["state"];
@@ -101,8 +101,8 @@ type Events = Record<
     "higherTerm" | "lowerTerm",
     OfType<MessageType> & WithFields<"term" | "from" | "messageTerm">
   > &
-  Record<"castVote" | "rejectedVote", VoteLogFields> &
-  Record<"leaseNotExpired", VoteLogFields & WithFields<"remaining">> &
+  Record<"castVote" | "rejectedVote", LoggedVoteFields> &
+  Record<"leaseNotExpired", LoggedVoteFields & WithFields<"remaining">> &
   Record<"startedElectionForTransfer", WithFields<"term" | "from">> &
   Record<"ignoredTimeoutNow", WithFields<"term" | "role" | "from">> &
   Record<"foundConflict", WithFields<"index" | "existingTerm" | "conflictingTerm">> &
@@ -110,9 +110,12 @@ type Events = Record<
   Record<"rejectedAppend", WithFields<"logTerm" | "messageLogTerm" | "index" | "from">> &
   /** The rejection hint is an index and, from 3.5 on, its term. */
   Record<"receivedAppendRejection", WithFields<"lastIndex" | "logTerm" | "from" | "index">> &
-  Record<"decreasedProgress" | "pausedForSnapshot" | "recoveredFromSnapshot", ProgressLogFields> &
-  Record<"snapshotFailed" | "snapshotSucceeded", ProgressLogFields> &
-  Record<"sentSnapshot", ProgressLogFields & SnapshotLine & WithFields<"firstIndex">> &
+  Record<
+    "decreasedProgress" | "pausedForSnapshot" | "recoveredFromSnapshot",
+    LoggedPeerProgressFields
+  > &
+  Record<"snapshotFailed" | "snapshotSucceeded", LoggedPeerProgressFields> &
+  Record<"sentSnapshot", LoggedPeerProgressFields & SnapshotLine & WithFields<"firstIndex">> &
   Record<"heldBackSnapshot" | "sentTimeoutNowAtOnce" | "sentTimeoutNow", WithFields<"to">> &
   Record<"ignoredSnapshot" | "tookSnapshot", SnapshotLine> &
   Record<"restoredSnapshot" | "fastForwarded" | "restoringSnapshot", RestoringLine> &

@@ -14,9 +14,9 @@ export const noNode = asNodeId(0);
 export const noTerm = asTerm(0);
 export const noIndex = asIndex(0);
 
-export const nextTerm = (value: Term): Term => asTerm(value + 1);
-export const nextIndex = (value: LogIndex): LogIndex => asIndex(value + 1);
-export const previousIndex = (value: LogIndex): LogIndex => asIndex(value - 1);
+export const incrementTerm = (value: Term): Term => asTerm(value + 1);
+export const incrementIndex = (value: LogIndex): LogIndex => asIndex(value + 1);
+export const decrementIndex = (value: LogIndex): LogIndex => asIndex(value - 1);
 export const addToIndex = (value: LogIndex, count: number): LogIndex => asIndex(value + count);
 /** Returns the number of entries after index `before`, up to and including `last`. */
 export const countEntriesBetween = (before: LogIndex, last: LogIndex): number => last - before;

@@ -4,9 +4,9 @@ import {
   countEntriesBetween,
   addToIndex,
   minIndex,
-  nextIndex,
+  incrementIndex,
   noTerm,
-  previousIndex,
+  decrementIndex,
 } from "./ids.ts";
 import type { CompactionPoint, ConfChange, RaftLog, LogEntryRun } from "./node.ts";
 import type { LogIndex, Term } from "./ids.ts";
@@ -42,10 +42,11 @@ export const entriesAfter = (log: RaftLog, after: LogIndex): readonly LogEntryRu
   log.runs.filter(({ last }) => last > after);
 
 /** Returns only the first of `entries`, which begin after index `after`. */
-export const takeFirstEntry = (
+export const limitToFirstLogEntry = (
   entries: readonly LogEntryRun[],
   after: LogIndex,
-): readonly LogEntryRun[] => entries.slice(0, 1).map((run) => truncateRun(run, nextIndex(after)));
+): readonly LogEntryRun[] =>
+  entries.slice(0, 1).map((run) => truncateRun(run, incrementIndex(after)));
 
 /** Truncates a run so that it ends at index `to` at the latest. */
 const truncateRun = (run: LogEntryRun, to: LogIndex): LogEntryRun =>
@@ -82,7 +83,7 @@ export function mergeEntryRuns(
 
 /** Returns the log with one more entry. */
 export function appendSingleEntry(log: RaftLog, term: Term, change?: ConfChange): RaftLog {
-  const entry = { term, last: nextIndex(lastIndex(log)) };
+  const entry = { term, last: incrementIndex(lastIndex(log)) };
   return appendEntryRuns(log, [change === undefined ? entry : { ...entry, change }]);
 }
 
@@ -96,11 +97,11 @@ export function findFirstConflictIndex(
   after: LogIndex,
   entries: readonly LogEntryRun[],
 ): LogIndex | null {
-  let index = nextIndex(after);
+  let index = incrementIndex(after);
   for (const { term, last } of entries) {
     while (index <= last) {
       if (!hasEntryWithTerm(log, index, term)) return index;
-      index = nextIndex(minIndex(last, runEnd(log, index)));
+      index = incrementIndex(minIndex(last, runEnd(log, index)));
     }
   }
   return null;
@@ -119,7 +120,7 @@ export function findConflictByTerm(log: RaftLog, index: LogIndex, term: Term): L
 
 /** Returns the index just before the run that contains `index`. */
 function runStart({ base, runs }: RaftLog, index: LogIndex): LogIndex {
-  if (index <= base.last) return previousIndex(index);
+  if (index <= base.last) return decrementIndex(index);
   return runs.findLast(({ last }) => last < index)?.last ?? base.last;
 }
 

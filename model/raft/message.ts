@@ -51,7 +51,7 @@ export interface Message {
 }
 
 /** Returns the fields of a MsgSnap whose snapshot ends at this compaction point. */
-export const snapshotMessageFields = ({
+export const buildSnapshotMessageFields = ({
   term,
   last,
   membership,

@@ -7,7 +7,7 @@
 import type { NodeId } from "./ids.ts";
 
 /** The description and the allowed values of one rule. */
-export interface RuleDefinition<Value extends string | boolean = string | boolean> {
+export interface RaftRuleDefinition<Value extends string | boolean = string | boolean> {
   readonly description: string;
   readonly values: readonly Value[];
 }
@@ -15,7 +15,7 @@ export interface RuleDefinition<Value extends string | boolean = string | boolea
 const rule = <const Value extends string | boolean>(
   description: string,
   ...values: Value[]
-): RuleDefinition<Value> => ({
+): RaftRuleDefinition<Value> => ({
   description,
   values,
 });
@@ -287,7 +287,7 @@ export const optionalRuleDefinitions = {
   ...nonEtcdRuleDefinitions,
 };
 
-type ValuesOf<Rules extends Readonly<Record<string, RuleDefinition>>> = {
+type ValuesOf<Rules extends Readonly<Record<string, RaftRuleDefinition>>> = {
   readonly [Name in keyof Rules]: Rules[Name]["values"][number];
 };
 
@@ -352,5 +352,5 @@ export type RaftRules = VersionRules & ClusterSettings;
 export type MemberRuleOverrides = Partial<VersionRules & Pick<ClusterSettings, "electionTick">>;
 
 /** Returns the error for a dropped proposal, or null in 3.1, which only logs it. */
-export const proposalDroppedError = ({ wording }: RaftRules): string | null =>
+export const getProposalDroppedErrorText = ({ wording }: RaftRules): string | null =>
   wording === "3.1" ? null : "raft proposal dropped";

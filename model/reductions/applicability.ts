@@ -4,7 +4,7 @@
  */
 
 import type { FaultBudgets, SearchConfig } from "../cluster/config.ts";
-import { mayMembershipChange } from "../cluster/scenarios.ts";
+import { scenarioHasMembershipChanges } from "../cluster/scenarios.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { RaftRules, VersionRules } from "../raft/rules.ts";
 
@@ -205,7 +205,7 @@ export function isReductionApplicable(
   return (
     supportsRules &&
     // A membership change in an initial log has the same effect as one that an operator makes.
-    supports({ ...scenario, steps: mayMembershipChange(scenario) }, scenarioSupport) &&
+    supports({ ...scenario, steps: scenarioHasMembershipChanges(scenario) }, scenarioSupport) &&
     supports(budgets, budgetSupport) &&
     supports(
       { ...searchConfig.network, lockStep: searchConfig.network.delay === "lockstep" },

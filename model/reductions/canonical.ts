@@ -43,10 +43,10 @@ import { sortInbox } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";
 import type { Message } from "../raft/message.ts";
 import {
-  emptyNumberingSignature,
+  emptyTermIndexSignature,
   computeTermIndexRenumbering,
   committedEntryInCurrentTerm,
-  createNumberingSignatureFunction,
+  createTermIndexSignatureFunction,
 } from "./renumbering.ts";
 import type { TermIndexRenumbering } from "./renumbering.ts";
 import type { SearchConfig } from "../cluster/config.ts";
@@ -67,11 +67,11 @@ import {
   deliversBeforeNextTick,
   findStaleMembers,
   rejectsPreVotesForShorterLogs,
-  summarizeLogStaleness,
+  extractStaleMemberCheckFields,
   dropPreVotesOfStaleMembers,
 } from "./idle-members.ts";
-import type { LogStalenessSummary } from "./idle-members.ts";
-import type { StableStateAbstraction } from "./stable-leader.ts";
+import type { StaleMemberCheckFields } from "./idle-members.ts";
+import type { StableLeaderReduction } from "./stable-leader.ts";
 
 /** Selects the reductions that the canonicalizer applies. */
 export interface CanonicalizerOptions {
@@ -80,7 +80,7 @@ export interface CanonicalizerOptions {
   readonly classes: SymmetryClasses;
   readonly searchConfig: SearchConfig;
   /** The stable-leader reduction (see stable-leader.ts), or null to disable it. */
-  readonly stableLeader: StableStateAbstraction | null;
+  readonly stableLeader: StableLeaderReduction | null;
   /** Whether the members' terms can diverge without bound. */
   readonly termsMayDiverge: boolean;
   /** Whether crashed members never restart. A progress search then ignores their state. */
@@ -106,7 +106,7 @@ export function createCanonicalizer(
   const abstractsTerms = normalizesTerms && stableLeader !== null;
   if (abstractsTerms && searchConfig.reductions.abstraction === "progress")
     return createProgressCanonicalizer(stableLeader, reductions);
-  const signatureOf = createNumberingSignatureFunction(
+  const signatureOf = createTermIndexSignatureFunction(
     abstractsTerms ? "terms" : "nothing",
     true,
     termsMayDiverge,
@@ -122,7 +122,7 @@ export function createCanonicalizer(
     ignoresDown && !up && node.applied !== noIndex;
   return {
     signature: (_processIndex, member) =>
-      isIgnored(member) ? emptyNumberingSignature : signatureOf(member),
+      isIgnored(member) ? emptyTermIndexSignature : signatureOf(member),
     relabelling: (signatures) => {
       const relabelling = createRelabelling(
         computeTermIndexRenumbering(signatures, abstractsTerms, termsMayDiverge, false, hasClients),
@@ -146,14 +146,14 @@ export function createCanonicalizer(
  * affect elections.
  */
 function createProgressCanonicalizer(
-  stableLeader: StableStateAbstraction,
+  stableLeader: StableLeaderReduction,
   { searchConfig, rules }: CanonicalizerOptions,
 ): ClusterCanonicalizer {
   // In 3.6, what a leader sends depends on its followers' commit indexes, so those must be kept.
   const commitsAreRead = rules.commitUpdate === "ifCommitAdvances";
   const abstractsCommits =
     !commitsAreRead && searchConfig.network.order === "fifo" && searchConfig.network.loss === 0;
-  const signatureOf = createNumberingSignatureFunction(
+  const signatureOf = createTermIndexSignatureFunction(
     abstractsCommits ? "termsAndCommits" : "terms",
   );
   const parse = memoizeByString((signature) => JSON.parse(signature) as readonly [string, string]);
@@ -190,7 +190,8 @@ function parseSignature(signature: string, internText: (text: string) => number)
   const [text = "", sortKey = "", localView = "", stable = "", staleness = ""] =
     signature.split(separator);
   const numbered = { number: internText(text), stable: internText(stable) };
-  const stalenessSummaries = staleness === "" ? [] : [JSON.parse(staleness) as LogStalenessSummary];
+  const stalenessSummaries =
+    staleness === "" ? [] : [JSON.parse(staleness) as StaleMemberCheckFields];
   return {
     ...numbered,
     localView,
@@ -227,7 +228,7 @@ function createSymmetricCanonicalizer(
   // entries.
   const stableSignature =
     normalizesTerms && stableLeader !== null
-      ? createNumberingSignatureFunction("terms", false)
+      ? createTermIndexSignatureFunction("terms", false)
       : () => "";
   const cache = new Map<string, CanonicalStateRelabelling | null>();
   return {
@@ -237,7 +238,9 @@ function createSymmetricCanonicalizer(
       );
       const localView = stableLeader?.localView(member) ?? "";
       const stable = localView === "" ? "" : stableSignature(member);
-      const staleness = findsStaleMembers ? JSON.stringify(summarizeLogStaleness(member)) : "";
+      const staleness = findsStaleMembers
+        ? JSON.stringify(extractStaleMemberCheckFields(member))
+        : "";
       return [numbered(processIndex, member), sortKey, localView, stable, staleness].join(
         separator,
       );

@@ -1,7 +1,7 @@
 /** Combines the reductions that are both requested and applicable. */
 
 import { createUnreducedCluster } from "../cluster/cluster.ts";
-import { createFreeTimerNormalizer } from "../cluster/free-timers.ts";
+import { createTimerValueCanonicalizer } from "../cluster/free-timers.ts";
 import type { Member } from "../cluster/member.ts";
 import type { SearchConfig } from "../cluster/config.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
@@ -10,7 +10,7 @@ import type { RaftRules } from "../raft/rules.ts";
 import { createDeadMessageFilter } from "./dead-messages.ts";
 import { findAmpleTransition } from "./partial-order.ts";
 import {
-  prioritizeFirstDelivery,
+  markFirstDeliveryAmpleIfStable,
   isLosslessFifo,
   deliversBeforeNextTick,
   createAmpleDeliveryRunner,
@@ -78,7 +78,7 @@ function withFreeTimers(
   searchConfig: SearchConfig,
   dropsMessages: boolean,
 ): ClusterTransitionSystem {
-  const normalizeTimers = createFreeTimerNormalizer(cluster.memberRules);
+  const normalizeTimers = createTimerValueCanonicalizer(cluster.memberRules);
   const dropDeadMessages = createDeadMessageFilter(
     cluster,
     scenario,
@@ -120,7 +120,11 @@ function withSafetyAbstraction(
   const withOrderedDeliveries: ClusterTransitionSystem = {
     ...cluster,
     transitions: (processIndex, member) =>
-      prioritizeFirstDelivery(cluster.transitions(processIndex, member), member, cluster.rules),
+      markFirstDeliveryAmpleIfStable(
+        cluster.transitions(processIndex, member),
+        member,
+        cluster.rules,
+      ),
   };
   return withNormalizedMembers(
     isLosslessFifo(searchConfig) ? withOrderedDeliveries : cluster,

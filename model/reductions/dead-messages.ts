@@ -17,7 +17,7 @@
 import type { SearchConfig } from "../cluster/config.ts";
 import { nodeStateKey } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";
-import { mayMembershipChange } from "../cluster/scenarios.ts";
+import { scenarioHasMembershipChanges } from "../cluster/scenarios.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "../cluster/system.ts";
 import type { Message } from "../raft/message.ts";
@@ -37,7 +37,7 @@ export function createDeadMessageFilter(
   normalizeTimers: (node: NodeState) => NodeState,
 ): (member: Member) => Member {
   const keepsAllResponses =
-    scenario.budgets.proposals > 0 || network.dup > 0 || mayMembershipChange(scenario);
+    scenario.budgets.proposals > 0 || network.dup > 0 || scenarioHasMembershipChanges(scenario);
   const reusesReadIds = memberRules.some(({ repeatedRead }) => repeatedRead === "sameId");
 
   function isDead({ node, serverReads }: Member, message: Message): boolean {

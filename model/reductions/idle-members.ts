@@ -34,7 +34,7 @@
  * faults.
  */
 
-import { maxDelayTicks } from "../cluster/config.ts";
+import { getMaxMessageDelayTicks } from "../cluster/config.ts";
 import { createTimeoutWithLowerBound } from "../raft/election.ts";
 import { createMessage } from "../raft/message.ts";
 import type { Message } from "../raft/message.ts";
@@ -84,7 +84,7 @@ export function createAmpleDeliveryRunner(
 
 /** Tests whether every message arrives before its receiver's next tick. */
 export const deliversBeforeNextTick = ({ network }: SearchConfig): boolean =>
-  maxDelayTicks(network) === 0 && network.loss === 0;
+  getMaxMessageDelayTicks(network) === 0 && network.loss === 0;
 
 /** Discards the drawn timeout, and resets a timer that a message in flight is certain to reset. */
 export function abstractTimerForSafetySearch(
@@ -167,7 +167,7 @@ export const isLosslessFifo = ({ network: { loss, order } }: SearchConfig): bool
 /**
  * In a stable cluster, marks the first delivery as ample, so only one delivery order is explored.
  */
-export function prioritizeFirstDelivery(
+export function markFirstDeliveryAmpleIfStable(
   enabled: EnabledMemberTransitions,
   member: Member,
   rules: RaftRules,
@@ -203,7 +203,7 @@ export function rejectsPreVotesForShorterLogs(rules: RaftRules): boolean {
 }
 
 /** The fields that determine whether a member is stale. */
-export interface LogStalenessSummary {
+export interface StaleMemberCheckFields {
   readonly log: RaftLog;
   readonly term: number;
   /** Whether the member knows no leader and has been granted no pre-vote but its own. */
@@ -215,13 +215,13 @@ export interface LogStalenessSummary {
 }
 
 /** Extracts the fields of a member that {@link findStaleMembers} needs. */
-export function summarizeLogStaleness({
+export function extractStaleMemberCheckFields({
   node,
   up,
   isolated,
   pendingAdvanceTicks,
   inbox,
-}: Member): LogStalenessSummary {
+}: Member): StaleMemberCheckFields {
   const isGranted =
     node.votes.some(({ from, granted }) => granted && from !== node.id) ||
     inbox.some(({ message }) => message.type === "MsgPreVoteResp" && !message.reject);
@@ -239,7 +239,7 @@ export function summarizeLogStaleness({
 }
 
 /** Returns the process indexes of all stale members, as defined in item 4 above. */
-export const findStaleMembers = (summaries: readonly LogStalenessSummary[]): readonly number[] =>
+export const findStaleMembers = (summaries: readonly StaleMemberCheckFields[]): readonly number[] =>
   summaries.flatMap((summary, processIndex) => {
     // Members in equal states can share one summary object, so they are compared by index.
     const others = summaries.toSpliced(processIndex, 1);
@@ -248,7 +248,7 @@ export const findStaleMembers = (summaries: readonly LogStalenessSummary[]): rea
       : [];
   });
 
-function isBehind({ log, term }: LogStalenessSummary, other: LogStalenessSummary): boolean {
+function isBehind({ log, term }: StaleMemberCheckFields, other: StaleMemberCheckFields): boolean {
   const last = lastIndex(log);
   const isProperPrefix = lastIndex(other.log) > last && termAt(other.log, last) === lastTerm(log);
   const staysPrefix = other.minAppendIndex === null || other.minAppendIndex >= last;

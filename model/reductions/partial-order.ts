@@ -30,7 +30,7 @@
 
 import { produce } from "immer";
 
-import { maxDelayTicks } from "../cluster/config.ts";
+import { getMaxMessageDelayTicks } from "../cluster/config.ts";
 import type { RaftStepResult } from "../raft/inputs.ts";
 import type { Message, MessageType } from "../raft/message.ts";
 import type { MemberTransition } from "../cluster/member-transition.ts";
@@ -76,7 +76,7 @@ export function findAmpleTransition(
   const mayReceiveRequests =
     hasBudget("proposals") || hasBudget("transfers") || hasBudget("reads") || mayChangeMembers;
   const deliversBeforeTick =
-    maxDelayTicks(searchConfig.network) === 0 && member.pendingAdvanceTicks === 0;
+    getMaxMessageDelayTicks(searchConfig.network) === 0 && member.pendingAdvanceTicks === 0;
   const mayLose = hasBudget("losses") || (isTarget(processIndex) && hasBudget("partitions"));
   const areResponsesIndependent =
     searchConfig.network.order === "fifo" && deliversBeforeTick && !mayReceiveRequests;

@@ -18,7 +18,7 @@ interface TermIndexRange {
 }
 
 /** The terms and indexes of one member and its inbox that determine the numbering. */
-export interface NumberingSignature {
+export interface TermIndexSignature {
   /** The live terms. Serialization keeps only the lowest one, unless terms may diverge. */
   readonly liveTerms: readonly number[];
   /** The range of indexes that the entries of each term occupy. */
@@ -45,7 +45,7 @@ export interface NumberingSignature {
 }
 
 /** The signature of a member that does not affect the numbering. */
-export const emptyNumberingSignature = JSON.stringify([[], [], [], [], [], [], []]);
+export const emptyTermIndexSignature = JSON.stringify([[], [], [], [], [], [], []]);
 
 /** A mapping from the terms and log indexes of a state to their canonical numbers. */
 export interface TermIndexRenumbering {
@@ -75,8 +75,8 @@ const maxShrink = 2 ** 10;
 const nearTerms = 3;
 
 /** Serializes a signature. Members with the same effect on the numbering get equal strings. */
-export function serializeNumberingSignature(
-  signature: NumberingSignature,
+export function serializeTermIndexSignature(
+  signature: TermIndexSignature,
   termsMayDiverge = false,
 ): string {
   const { liveTerms, extents, boundaries, positions, commits, appends, appending } = signature;
@@ -100,7 +100,7 @@ export function serializeNumberingSignature(
 const minAsList = (numbers: readonly number[]): readonly number[] =>
   numbers.length === 0 ? [] : [Math.min(...numbers)];
 
-function parseSignature(text: string): NumberingSignature {
+function parseSignature(text: string): TermIndexSignature {
   const [liveTerms, extents, boundaries, positions, commits, appends, appending] = JSON.parse(
     text,
   ) as [
@@ -267,17 +267,17 @@ const sortedDistinct = (values: readonly number[]): readonly number[] =>
  * @param growsLogs - Whether elections or proposals can still add entries.
  * @param termsMayDiverge - Whether terms can diverge without bound.
  */
-export function createNumberingSignatureFunction(
+export function createTermIndexSignatureFunction(
   abstracted: AbstractedLogDetail = "nothing",
   growsLogs = true,
   termsMayDiverge = false,
 ): (member: Member) => string {
   const abstractsCommits = abstracted === "termsAndCommits";
-  const added: NumberingSignature[] = [];
+  const added: TermIndexSignature[] = [];
   const numberOfText = memoizeByString(
-    (text) => added.push(JSON.parse(text) as NumberingSignature) - 1,
+    (text) => added.push(JSON.parse(text) as TermIndexSignature) - 1,
   );
-  const numberOf = (signature: NumberingSignature): number =>
+  const numberOf = (signature: TermIndexSignature): number =>
     numberOfText(JSON.stringify(signature));
   const ofNode = memoizeByObject((node: NodeState) =>
     numberOf(signatureOfNode(node, abstractsCommits, growsLogs)),
@@ -287,7 +287,7 @@ export function createNumberingSignatureFunction(
   );
   const textOf = memoizeByString((all) => {
     const signatures = all.split(",").flatMap((number) => added[Number(number)] ?? []);
-    return serializeNumberingSignature(
+    return serializeTermIndexSignature(
       {
         liveTerms: signatures.flatMap(({ liveTerms }) => liveTerms),
         extents: signatures.flatMap(({ extents }) => extents),
@@ -310,7 +310,7 @@ function signatureOfNode(
   node: NodeState,
   abstractsCommits: boolean,
   growsLogs: boolean,
-): NumberingSignature {
+): TermIndexSignature {
   const isAbstracted = abstractsCommits && !committedEntryInCurrentTerm(node);
   const sendsNext = node.progress.filter(({ id }) => id !== node.id).map(({ next }) => next - 1);
   return {
@@ -324,7 +324,7 @@ function signatureOfNode(
   };
 }
 
-function signatureOfMessage(message: Message, abstractsCommits: boolean): NumberingSignature {
+function signatureOfMessage(message: Message, abstractsCommits: boolean): TermIndexSignature {
   const { term: sentAt, logTerm, index, entries } = message;
   const end = { term: logTerm, first: index, last: index };
   return {
@@ -353,7 +353,7 @@ function runsExtents(base: LogEntryRun, runs: readonly LogEntryRun[]): readonly 
   ];
 }
 
-const boundariesOf = (runs: readonly LogEntryRun[]): NumberingSignature["boundaries"] =>
+const boundariesOf = (runs: readonly LogEntryRun[]): TermIndexSignature["boundaries"] =>
   runs.slice(1).map((next, i) => {
     const before = runs[i] ?? next;
     return { index: before.last, before: before.term, after: next.term };

@@ -23,7 +23,7 @@
  * faults that the argument covers.
  */
 
-import { maxDelayTicks } from "../cluster/config.ts";
+import { getMaxMessageDelayTicks } from "../cluster/config.ts";
 import { quorumSize } from "../raft/node.ts";
 import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../raft/ids.ts";
 import { isLogAtLeastAsUpToDate } from "../raft/log.ts";
@@ -40,7 +40,7 @@ import {
 } from "../cluster/scenarios.ts";
 
 /** The operations with which the canonicalizer detects and merges stable states. */
-export interface StableStateAbstraction {
+export interface StableLeaderReduction {
   /**
    * Serializes the facts about one member that determine whether the cluster is stable. Returns ""
    * if the member's state rules out a stable cluster.
@@ -85,9 +85,9 @@ export function createStableLeaderReduction(
   rules: RaftRules,
   searchConfig: SearchConfig,
   budgets: FaultBudgets,
-): StableStateAbstraction | null {
+): StableLeaderReduction | null {
   const { skew, loss, dup } = searchConfig.network;
-  const delay = maxDelayTicks(searchConfig.network);
+  const delay = getMaxMessageDelayTicks(searchConfig.network);
   const isFaultFree = dup === 0 && Object.values(budgets).every((budget) => budget === 0);
   if (!isFaultFree || delay === null || skew === "async") return null;
   const silence = 2 * skew + delay + rules.heartbeatTick * (1 + loss) - 1;

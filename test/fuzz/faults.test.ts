@@ -17,7 +17,7 @@ import test from "node:test";
 import type { TestContext } from "node:test";
 
 import { ensureDirectory, writeFileAtomic } from "../../traces/schema/write.ts";
-import { parseDocument } from "../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../traces/schema/read.ts";
 import { repositoryRoot } from "../support/figures.ts";
 import { runQuorate } from "../checker/commands/in-process.ts";
 import {
@@ -181,7 +181,10 @@ function assertValidTraces(out: string): void {
   const names = listJsonFiles(out);
   assert.notEqual(names.length, 0);
   for (const name of names) {
-    assert.ok(parseDocument("quorate-trace", readFileSync(join(out, name), "utf8")).ok, name);
+    assert.ok(
+      parseQuorateDocument("quorate-trace", readFileSync(join(out, name), "utf8")).ok,
+      name,
+    );
   }
 }
 

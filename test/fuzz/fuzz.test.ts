@@ -9,7 +9,7 @@ import test from "node:test";
 import { formatGithubAnnotations } from "../../checker/report/github.ts";
 import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { UsageError } from "../../checker/usage-error.ts";
-import { findUnsafeJson } from "../../traces/schema/parse-json.ts";
+import { findJsonDepthOrProtoKeyError } from "../../traces/schema/parse-json.ts";
 import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
 import {
   becameFollowerLine,
@@ -78,8 +78,11 @@ test("escapes line breaks in an error", () => {
 test("rejects deeply nested JSON with its location", () => {
   const nested = (depth: number): unknown =>
     JSON.parse(`{"x":${"[".repeat(depth)}${"]".repeat(depth)}}`);
-  assert.equal(findUnsafeJson(nested(200)), null);
-  assert.match(findUnsafeJson(nested(10_000)) ?? "", /^\S+: nested more than 200 levels deep\.$/);
+  assert.equal(findJsonDepthOrProtoKeyError(nested(200)), null);
+  assert.match(
+    findJsonDepthOrProtoKeyError(nested(10_000)) ?? "",
+    /^\S+: nested more than 200 levels deep\.$/,
+  );
 });
 
 test("escapes workflow commands in GitHub annotations", () => {

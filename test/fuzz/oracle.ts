@@ -39,7 +39,7 @@ const prototypeKeyCounts = prototypes.map((prototype) => Reflect.ownKeys(prototy
  * Returns a description of the first problem with a command's outcome, or null if there is none.
  * `exits` lists the allowed exit codes besides 2, which is always allowed.
  */
-export function findOutputViolation(
+export function findCliOutcomeProblem(
   { exit, out, error }: CommandOutcome,
   exits: readonly number[],
   format: OutputFormat,

@@ -4,10 +4,10 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 import { createUnreducedStateMachine } from "../../checker/check/concretize.ts";
-import { createModelCluster, buildModelSetup } from "../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../checker/check/setup.ts";
 import { generateRandomWalk } from "../../checker/check/random-walks.ts";
 import { formatTraceAsLogLines } from "../../traces/timeline/text-export.ts";
-import { serializeDocument } from "../../traces/schema/write.ts";
+import { serializeQuorateDocument } from "../../traces/schema/write.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { toyLassoTrace } from "../traces/toy-traces.ts";
 
@@ -80,7 +80,7 @@ const setup = buildModelSetup("etcd-3.1.4", {
   budgets,
   searchConfig: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 });
-const machine = createUnreducedStateMachine(createModelCluster(setup));
+const machine = createUnreducedStateMachine(createTransitionSystemForSetup(setup));
 const steps = generateRandomWalk(machine, 5);
 const path = Array.from({ length: 40 }, () => steps.next().value ?? []).flat();
 const header = { ...setup, kind: "walk", property: "none", reason: "A random walk." } as const;
@@ -98,7 +98,9 @@ export const fuzzSeedLogs: readonly string[] = [
   formatTraceAsLogLines(walk),
 ].map((text) => text.slice(0, maxCharacters));
 
-export const fuzzSeedTraces: readonly string[] = [toyLassoTrace, walk].map(serializeDocument);
+export const fuzzSeedTraces: readonly string[] = [toyLassoTrace, walk].map(
+  serializeQuorateDocument,
+);
 
 export const fuzzSeedConformanceRecording: string = readFileSync(
   resolvePath("../checker/conformance/sample.jsonl"),

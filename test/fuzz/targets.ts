@@ -16,7 +16,7 @@ import {
   runReplayCommand,
   readTraceFile,
 } from "../../checker/commands/export.ts";
-import { runValidateCommand } from "../../checker/commands/validate.ts";
+import { runValidateLogsCommand } from "../../checker/commands/validate.ts";
 import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { readScenarioFile, readVariantFile } from "../../checker/check/user-files.ts";
 import type { SeededRandom } from "../../checker/check/random-walks.ts";
@@ -25,7 +25,7 @@ import { formatPropertyResult, formatSavedTracePaths } from "../../checker/repor
 import { formatGithubAnnotations } from "../../checker/report/github.ts";
 import { formatJunitReport } from "../../checker/report/junit.ts";
 import type { CheckReport } from "../../traces/schema/documents.ts";
-import { findOutputViolation, captureCommandOutcome } from "./oracle.ts";
+import { findCliOutcomeProblem, captureCommandOutcome } from "./oracle.ts";
 import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
 import * as seeds from "./seeds.ts";
 
@@ -178,7 +178,7 @@ async function fuzzExplain(path: string, random: SeededRandom): Promise<string |
   const format = pickRandomElement(random, ["text", "text", "json"] as const);
   const options = { format, member: [], model: false, quiet: true } as const;
   const outcome = await captureCommandOutcome((out) => runExplainCommand([path], options, out));
-  return findOutputViolation(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
+  return findCliOutcomeProblem(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
 
 async function fuzzValidate(path: string, random: SeededRandom): Promise<string | null> {
@@ -190,14 +190,16 @@ async function fuzzValidate(path: string, random: SeededRandom): Promise<string 
     quiet: true,
     maxSeconds: 0.05,
   };
-  const outcome = await captureCommandOutcome((out) => runValidateCommand([path], options, out));
-  return findOutputViolation(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
+  const outcome = await captureCommandOutcome((out) =>
+    runValidateLogsCommand([path], options, out),
+  );
+  return findCliOutcomeProblem(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
 
 async function fuzzTrace(path: string, random: SeededRandom): Promise<string | null> {
   const exporter = traceExporters[random.below(traceExporters.length + 1)];
   if (exporter === undefined) {
-    return findOutputViolation(
+    return findCliOutcomeProblem(
       await captureCommandOutcome((out) => runReplayCommand(path, out)),
       [0, 1],
       "terminal",
@@ -205,7 +207,7 @@ async function fuzzTrace(path: string, random: SeededRandom): Promise<string | n
   }
   const { name: to } = exporter;
   const format = to === "html" ? "html" : "file";
-  return findOutputViolation(
+  return findCliOutcomeProblem(
     await captureCommandOutcome(async (out) =>
       out(await verifyAndExportTrace(readTraceFile(path), to, path)),
     ),
@@ -215,7 +217,7 @@ async function fuzzTrace(path: string, random: SeededRandom): Promise<string | n
 }
 
 async function fuzzConform(path: string): Promise<string | null> {
-  return findOutputViolation(
+  return findCliOutcomeProblem(
     await captureCommandOutcome((out) => runConformCommand([path], out)),
     [0, 1],
     "terminal",
@@ -223,21 +225,21 @@ async function fuzzConform(path: string): Promise<string | null> {
 }
 
 const fuzzVariantFile = async (path: string): Promise<string | null> =>
-  findOutputViolation(
+  findCliOutcomeProblem(
     await captureCommandOutcome((out) => out(`read ${readVariantFile(path).name}`)),
     [0],
     "terminal",
   );
 
 const fuzzScenarioFile = async (path: string): Promise<string | null> =>
-  findOutputViolation(
+  findCliOutcomeProblem(
     await captureCommandOutcome((out) => out(`read ${readScenarioFile(path).name}`)),
     [0],
     "terminal",
   );
 
 const fuzzSweepPlan = async (path: string): Promise<string | null> =>
-  findOutputViolation(
+  findCliOutcomeProblem(
     await captureCommandOutcome((out) => out(`${readSweepPlan(path).cells.length} cells`)),
     [0],
     "terminal",
@@ -272,7 +274,7 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
   const commands = rows.filter((row) => !/^::(?:error|warning|notice) title=[^,:]*::/.test(row));
   if (commands.length > 0)
     return `the report contains an injected workflow command: ${JSON.stringify(commands)}`;
-  const xml = findOutputViolation(
+  const xml = findCliOutcomeProblem(
     { exit: 0, out: escapeControlCharacters(formatJunitReport(report)), error: "" },
     [0],
     "xml",
@@ -287,5 +289,5 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
     ),
     error: "",
   };
-  return xml ?? findOutputViolation(plain, [0], "terminal");
+  return xml ?? findCliOutcomeProblem(plain, [0], "terminal");
 }

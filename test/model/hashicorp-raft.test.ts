@@ -4,7 +4,7 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { check, odds } from "../../checker/api.ts";
-import { createModelCluster, buildModelSetup } from "../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../checker/check/setup.ts";
 import { createHigherTermRejoinScenario } from "../integration/hashicorp-raft/scenario.ts";
 import { slowTest } from "../support/suite.ts";
 
@@ -62,7 +62,7 @@ test("a member that autopilot removes and adds back may depose three leaders", a
 });
 
 test("a scenario's leader does not track a member that its log has removed", () => {
-  const [{ localStates }] = createModelCluster(
+  const [{ localStates }] = createTransitionSystemForSetup(
     buildModelSetup("hashicorp-raft-1.3", { scenario: autopilot }),
   ).initial;
   assert.deepEqual(

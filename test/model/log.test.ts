@@ -4,7 +4,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { asIndex, addToIndex, nextIndex, asTerm } from "../../model/raft/ids.ts";
+import { asIndex, addToIndex, incrementIndex, asTerm } from "../../model/raft/ids.ts";
 import type { RaftLog, LogEntryRun } from "../../model/raft/node.ts";
 import type { LogIndex, Term } from "../../model/raft/ids.ts";
 import * as logs from "../../model/raft/log.ts";
@@ -84,10 +84,10 @@ test("finds the first entry with a different term", () => {
 
 test("returns the first entry and the last index of a list of runs", () => {
   const entries = runsOf([1, 1, 2], 4);
-  assert.deepEqual(logs.takeFirstEntry(entries, asIndex(4)), [{ term: 1, last: 5 }]);
+  assert.deepEqual(logs.limitToFirstLogEntry(entries, asIndex(4)), [{ term: 1, last: 5 }]);
   assert.equal(logs.lastIndexOfEntries(entries, asIndex(4)), 7);
   assert.equal(logs.lastIndexOfEntries([], asIndex(4)), 4);
-  assert.equal(nextIndex(logs.lastIndexOfEntries([], asIndex(4))), 5);
+  assert.equal(incrementIndex(logs.lastIndexOfEntries([], asIndex(4))), 5);
 });
 
 test("compares logs by last term, then by length", () => {

@@ -8,7 +8,7 @@ import { canonicalizeState, globalStateKey } from "../../checker/explore/success
 import { computeReducedSuccessors } from "../checker/searches/naive-search.ts";
 import type { InvariantProperty } from "../../checker/explore/system.ts";
 import { findInvariant, safetyProperties } from "../../checker/properties/properties.ts";
-import { createModelCluster, buildModelSetup } from "../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../checker/check/setup.ts";
 import type { ModelSetup } from "../../checker/check/setup.ts";
 import { mutationNames } from "../../model/raft/rules.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
@@ -83,7 +83,7 @@ for (const mutant of mutantVariants) {
     async (context) => {
       const setup = resolveMutantSetup(mutant);
       const property = getInvariant(mutant.caughtBy);
-      const system = createModelCluster(setup);
+      const system = createTransitionSystemForSetup(setup);
       const limits = limitStates(1_000_000);
       const explored = await exploreWithTestDefaults(system, {
         properties: [property],
@@ -98,14 +98,17 @@ for (const mutant of mutantVariants) {
       assertCounterexample(system, property, path);
       context.diagnostic(`${violation.depth} steps, ${explored.states} states`);
 
-      const baseline = await exploreWithTestDefaults(createModelCluster(withoutBug(setup)), {
-        properties: [property],
-        limits: limitStates(
-          isSlowSuite
-            ? Math.max(20_000, 2 * explored.states)
-            : 3_000 + Math.ceil(1.2 * explored.states),
-        ),
-      });
+      const baseline = await exploreWithTestDefaults(
+        createTransitionSystemForSetup(withoutBug(setup)),
+        {
+          properties: [property],
+          limits: limitStates(
+            isSlowSuite
+              ? Math.max(20_000, 2 * explored.states)
+              : 3_000 + Math.ceil(1.2 * explored.states),
+          ),
+        },
+      );
       assert.deepEqual(baseline.violations, [null]);
       assert.ok(
         baseline.frontier === 0 || baseline.depth > violation.depth,
@@ -139,7 +142,7 @@ for (const variant of checkedVariants) {
   test(`${variant.name} satisfies every invariant, and exercises each in at least one scenario`, async () => {
     const unexercised = new Set(safetyProperties.map(({ name }) => name));
     for (const scenario of scenarioNames) {
-      const system = createModelCluster(
+      const system = createTransitionSystemForSetup(
         buildModelSetup(variant.name, { scenario, budgets: {}, searchConfig: {} }),
       );
       const limits = limitStates(isSlowSuite ? 8_000 : 1_500);

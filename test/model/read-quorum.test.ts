@@ -8,7 +8,7 @@ import test from "node:test";
 import { describeStepViolation, listEnabledSteps } from "../../checker/check/concretize.ts";
 import { planSearches } from "../../checker/check/plan.ts";
 import { resolveCheckRequests } from "../../checker/check/resolve.ts";
-import { createModelCluster, buildModelSetup } from "../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../checker/check/setup.ts";
 import { resolveProperties } from "../../checker/check/user-files.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
@@ -20,7 +20,7 @@ const [voter, learner, leader] = [1, 2, 3] as [NodeId, NodeId, NodeId];
 /** Creates a leader with one other voter and one learner. */
 function createLeader(overrides: Partial<RaftRules> = {}) {
   const setup = buildModelSetup("etcd-3.6", { scenario: "reads" });
-  const cluster = createModelCluster(setup);
+  const cluster = createTransitionSystemForSetup(setup);
   const rules = { ...cluster.rules, ...overrides };
   const initial = cluster.initial[0].localStates[leader - 1]!.node;
   const base = {
@@ -87,7 +87,7 @@ function reachesStaleRead(variant: string): boolean {
     resolveProperties(["LinearizableReads"]),
   )[0]!;
   const { searchConfig } = planSearches(requested, setup.searchConfig)[0]!;
-  const cluster = createModelCluster({ ...setup, searchConfig });
+  const cluster = createTransitionSystemForSetup({ ...setup, searchConfig });
   let states = [...cluster.initial];
   for (const expected of staleReadSteps) {
     states = states

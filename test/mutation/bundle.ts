@@ -15,7 +15,7 @@ const testModule = `
   export { test as default, test as it };`;
 
 /** Returns the path to which {@link bundleTestsWithMutants} writes the bundle of a source file. */
-export const testBundlePath = (directory: string, file: string) =>
+export const resolveMutationTestBundlePath = (directory: string, file: string) =>
   join(directory, file.replace(/\.ts$/, ".mjs"));
 
 /** Writes one bundle per file. Packages stay external, so a worker loads them only once. */

@@ -10,7 +10,7 @@ import { parseArgs } from "node:util";
 
 import { chunk, sortBy } from "es-toolkit";
 
-import { testBundlePath, bundleTestsWithMutants } from "./bundle.ts";
+import { resolveMutationTestBundlePath, bundleTestsWithMutants } from "./bundle.ts";
 import { readCpuSeconds, MutantTestRunner } from "./runner.ts";
 import { drawMutantSample, formatMutant, mutatedDirectories } from "./sample.ts";
 import type { MutantSample } from "./sample.ts";
@@ -72,7 +72,10 @@ const progress: Progress = options.resume
       unusableTests: [],
     };
 const { mutants, population } = progress.sample;
-const runner = new MutantTestRunner(testBundlePath(directory, workerFile), mutants.length);
+const runner = new MutantTestRunner(
+  resolveMutationTestBundlePath(directory, workerFile),
+  mutants.length,
+);
 const listSurvivors = () => [...mutants.keys()].filter((index) => !(index in progress.killedBy));
 const saveProgress = () => writeFileSync(progressPath, JSON.stringify(progress));
 
@@ -106,7 +109,7 @@ async function findKills(bundleUrl: string, index: number, label: string): Promi
  * therefore needs to run only once.
  */
 async function runFile(file: string): Promise<void> {
-  const bundleUrl = pathToFileURL(testBundlePath(directory, file)).href;
+  const bundleUrl = pathToFileURL(resolveMutationTestBundlePath(directory, file)).href;
   for (let from = 0; ;) {
     const active = listSurvivors();
     const { outcome, test } = await runner.run(
@@ -141,7 +144,7 @@ await bundleTestsWithMutants([workerFile, ...pendingFiles], progress.sample, dir
 saveProgress();
 const bundles = pendingFiles.map((file) => ({
   file,
-  code: readFileSync(testBundlePath(directory, file), "utf8"),
+  code: readFileSync(resolveMutationTestBundlePath(directory, file), "utf8"),
 }));
 // Unit tests kill mutants most cheaply, so they run first. Smaller bundles run before larger ones.
 const rankFile = (file: string) =>

@@ -5,7 +5,7 @@
 
 import { Worker } from "node:worker_threads";
 
-import type { TestRunRequest, TestWorkerMessage } from "./worker.ts";
+import type { MutantTestRunRequest, MutantTestWorkerMessage } from "./worker.ts";
 
 interface TestRunResult {
   readonly outcome: "passed" | "failed" | "timeout";
@@ -39,7 +39,7 @@ export class MutantTestRunner {
   }
 
   /** Runs the requested tests, allowing `maxCpuSeconds` for each. */
-  async run(request: TestRunRequest, maxCpuSeconds: number): Promise<TestRunResult> {
+  async run(request: MutantTestRunRequest, maxCpuSeconds: number): Promise<TestRunResult> {
     const worker = (this.worker ??= this.start());
     this.reached.fill(0);
     const startedAt = readCpuSeconds();
@@ -53,7 +53,7 @@ export class MutantTestRunner {
         if (readCpuSeconds() > deadline) resolve("timeout");
       }, pollMs);
       onExit = () => resolve("failed");
-      worker.on("exit", onExit).on("message", (message: TestWorkerMessage) => {
+      worker.on("exit", onExit).on("message", (message: MutantTestWorkerMessage) => {
         if (message.kind !== "started") return resolve(message.kind);
         test = message;
         deadline = readCpuSeconds() + maxCpuSeconds;

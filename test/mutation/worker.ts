@@ -4,7 +4,7 @@ import childProcess from "node:child_process";
 import { syncBuiltinESMExports } from "node:module";
 import workerThreads, { parentPort, workerData } from "node:worker_threads";
 
-export interface TestRunRequest {
+export interface MutantTestRunRequest {
   readonly bundleUrl: string;
   /** The indexes of the mutants to enable. */
   readonly active: readonly number[];
@@ -13,7 +13,7 @@ export interface TestRunRequest {
   readonly to: number;
 }
 
-export type TestWorkerMessage =
+export type MutantTestWorkerMessage =
   | { readonly kind: "started"; readonly index: number; readonly title: string }
   | { readonly kind: "passed" | "failed" };
 
@@ -26,7 +26,7 @@ type TestBody = (context: object) => unknown;
  */
 const reached = workerData as Uint8Array;
 const enabled = new Uint8Array(reached.length);
-const post = (message: TestWorkerMessage) => parentPort!.postMessage(message);
+const post = (message: MutantTestWorkerMessage) => parentPort!.postMessage(message);
 let runCount = 0;
 
 function isMutantActive(index: number): boolean {
@@ -34,7 +34,7 @@ function isMutantActive(index: number): boolean {
   return enabled[index] === 1;
 }
 
-async function runTests({ bundleUrl, active, from, to }: TestRunRequest): Promise<void> {
+async function runTests({ bundleUrl, active, from, to }: MutantTestRunRequest): Promise<void> {
   enabled.fill(0);
   for (const index of active) enabled[index] = 1;
   const tests: { title: string; body: TestBody }[] = [];
@@ -76,7 +76,7 @@ workerThreads.Worker = function () {
 } as never;
 syncBuiltinESMExports();
 
-parentPort!.on("message", (request: TestRunRequest) => {
+parentPort!.on("message", (request: MutantTestRunRequest) => {
   runTests(request).then(
     () => post({ kind: "passed" }),
     () => post({ kind: "failed" }),

@@ -20,9 +20,9 @@ import type { RaftRules } from "../../model/raft/rules.ts";
 /** A copy of type `T` that replaces branded terms, indexes and member IDs with plain numbers. */
 export type Unbranded<T> = T extends number ? number : { [Key in keyof T]: Unbranded<T[Key]> };
 /** The fields in which a built value differs from the default. */
-export type FieldOverrides<T> = Partial<Unbranded<T>>;
+export type FixtureOverrides<T> = Partial<Unbranded<T>>;
 
-export const buildRules = (fields: FieldOverrides<RaftRules> = {}) =>
+export const buildRules = (fields: FixtureOverrides<RaftRules> = {}) =>
   ({
     ...etcd34Rules,
     members: [1, 2, 3],
@@ -36,12 +36,12 @@ export const buildRules = (fields: FieldOverrides<RaftRules> = {}) =>
 export const buildSearchConfig = (overrides: SearchConfigOverrides = {}) =>
   overrideSearchConfig(defaultSearchConfig, overrides);
 
-export type ScenarioFieldOverrides = FieldOverrides<Omit<Scenario, "budgets">> & {
-  budgets?: FieldOverrides<Scenario["budgets"]>;
+export type ScenarioFixtureOverrides = FixtureOverrides<Omit<Scenario, "budgets">> & {
+  budgets?: FixtureOverrides<Scenario["budgets"]>;
 };
 
 /** Builds a variation of the rejoin scenario, which has no faults. */
-export function buildScenario(fields: ScenarioFieldOverrides = {}): Scenario {
+export function buildScenario(fields: ScenarioFixtureOverrides = {}): Scenario {
   const rejoin = builtInScenarios.find(({ name }) => name === "rejoin")!;
   return { ...rejoin, ...fields, budgets: { ...rejoin.budgets, ...fields.budgets } } as Scenario;
 }
@@ -65,7 +65,7 @@ export function buildLog(text: string): RaftLog {
  * Returns the fields of a node whose membership can change. If `change` is given, the last log
  * entry (index 6) carries that configuration change.
  */
-export function buildMembershipFields(
+export function buildNodeMembershipFields(
   voters: number[],
   learners: number[] = [],
   change?: Unbranded<RaftLog["runs"][number]["change"]>,
@@ -80,7 +80,7 @@ export function buildMembershipFields(
   };
 }
 
-export const buildProgress = (id: number, fields: FieldOverrides<PeerProgress> = {}) =>
+export const buildPeerProgress = (id: number, fields: FixtureOverrides<PeerProgress> = {}) =>
   ({
     id,
     match: 6,
@@ -92,7 +92,7 @@ export const buildProgress = (id: number, fields: FieldOverrides<PeerProgress> =
     ...fields,
   }) as PeerProgress;
 
-export const buildNode = (fields: FieldOverrides<NodeState> = {}) =>
+export const buildNode = (fields: FixtureOverrides<NodeState> = {}) =>
   ({
     id: 1,
     term: 5,
@@ -117,20 +117,20 @@ export const buildNode = (fields: FieldOverrides<NodeState> = {}) =>
  * both followers.
  */
 export const buildLeader = (
-  fields: FieldOverrides<NodeState> = {},
-  peer: FieldOverrides<PeerProgress> = {},
+  fields: FixtureOverrides<NodeState> = {},
+  peer: FixtureOverrides<PeerProgress> = {},
 ) =>
   buildNode({
     role: "leader",
     lead: 1,
     vote: 1,
     commit: 6,
-    progress: [buildProgress(1), buildProgress(2, peer), buildProgress(3, peer)],
+    progress: [buildPeerProgress(1), buildPeerProgress(2, peer), buildPeerProgress(3, peer)],
     ...fields,
   });
 
 /** Builds a message from member 2 to member 1 in term 5. */
-export const buildMessage = (type: MessageType, fields: FieldOverrides<Message> = {}) =>
+export const buildMessage = (type: MessageType, fields: FixtureOverrides<Message> = {}) =>
   ({
     type,
     from: 2,
@@ -149,7 +149,7 @@ export const buildMessage = (type: MessageType, fields: FieldOverrides<Message> 
 /** Builds a message in flight. `age` is in ticks. */
 export const buildInFlightMessage = (
   type: MessageType,
-  fields: FieldOverrides<Message> = {},
+  fields: FixtureOverrides<Message> = {},
   age = 0,
 ) => ({
   message: buildMessage(type, fields),
@@ -166,22 +166,22 @@ const serverFields = [
   "serverReads",
   "inbox",
 ] as const;
-export type MemberFieldOverrides = FieldOverrides<
+export type MemberFixtureOverrides = FixtureOverrides<
   NodeState & Pick<Member, (typeof serverFields)[number]>
 >;
 
 /** Builds a cluster member. `fields` may override fields of both the member and its Raft node. */
-export const buildMember = (fields: MemberFieldOverrides = {}) =>
+export const buildMember = (fields: MemberFixtureOverrides = {}) =>
   ({
     ...createMember(buildNode(omit(fields, serverFields))),
     ...pick(fields, serverFields),
   }) as Member;
 
 /** Builds members 1, 2 and so on, which by default follow member 1. */
-export const buildMembers = (list: readonly MemberFieldOverrides[]) =>
+export const buildMembers = (list: readonly MemberFixtureOverrides[]) =>
   list.map((fields, i) => buildMember({ lead: 1, ...fields, id: i + 1 }));
 
 /** Returns the fields of a member whose links to these peers are broken in both directions. */
-export const buildBrokenLinkFields = (...peers: number[]) => ({
+export const buildMemberBrokenLinkFields = (...peers: number[]) => ({
   broken: peers.map((to) => ({ to, oneWay: false })),
 });

@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 
 import { etcdVariants } from "../../model/cluster/variants.ts";
 import type { VariantComparison } from "../../traces/schema/documents.ts";
-import { parseDocument } from "../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../traces/schema/read.ts";
 import { runQuorate } from "../checker/commands/in-process.ts";
 import { writeGoldenReductionSavings } from "../checker/searches/reduction-savings.ts";
 
@@ -56,7 +56,7 @@ export const readGoldenVariantComparison = (name: string): VariantComparison =>
   parseComparison(readFileSync(goldenPath(name), "utf8"), name);
 
 function parseComparison(text: string, name: string): VariantComparison {
-  const parsed = parseDocument("quorate-comparison", text);
+  const parsed = parseQuorateDocument("quorate-comparison", text);
   if (!parsed.ok) throw new Error(`${name}: ${parsed.error}`);
   const { format, version, rows } = parsed.value;
   return { format, version, rows };

@@ -8,9 +8,9 @@ import { join } from "node:path";
 
 import { repositoryRoot } from "./figures.ts";
 import { closeBrowser, openHtmlInBrowser } from "../integration/viewer/browser.ts";
-import { runIncidentReportCommand } from "../traces/viewer/report.ts";
+import { generateIncidentCaseStudyFiles } from "../traces/viewer/report.ts";
 
-const report = runIncidentReportCommand();
+const report = generateIncidentCaseStudyFiles();
 const pictures = [
   { file: "incident.png", html: report["index.html"], selector: ".comparison", width: 1060 },
   { file: "livelock.png", html: report["livelock.html"], selector: ".shell", width: 1366 },

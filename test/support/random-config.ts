@@ -20,8 +20,8 @@ import {
   optionalRuleDefinitions,
   requiredRuleDefinitions,
 } from "../../model/raft/rules.ts";
-import type { RuleDefinition } from "../../model/raft/rules.ts";
-import { seededFastCheckOptions } from "./seeded.ts";
+import type { RaftRuleDefinition } from "../../model/raft/rules.ts";
+import { createSeededFastCheckOptions } from "./seeded.ts";
 
 /**
  * A generated configuration. It is plain data that the public API accepts, so a failing case can be
@@ -44,7 +44,9 @@ const withoutUndefined = <Result>(value: object): Result =>
 const merge = (parts: readonly (object | undefined)[]): object =>
   Object.assign({}, ...parts) as object;
 
-const ruleChange = (definitions: Readonly<Record<string, RuleDefinition>>): fc.Arbitrary<object> =>
+const ruleChange = (
+  definitions: Readonly<Record<string, RaftRuleDefinition>>,
+): fc.Arbitrary<object> =>
   fc.constantFrom(
     ...Object.entries(definitions).flatMap(([rule, { values }]) =>
       values.map((value) => ({ [rule]: value })),
@@ -246,7 +248,7 @@ export async function assertForRandomSetups(
 ): Promise<void> {
   const choices = fc.array(fc.nat(), { minLength: 30, maxLength: 30 });
   await fc.assert(fc.asyncProperty(arbitraryModelSetup, choices, assertion), {
-    ...seededFastCheckOptions(context, numRuns),
+    ...createSeededFastCheckOptions(context, numRuns),
     endOnFailure: true,
     includeErrorInReport: true,
   });
@@ -259,13 +261,16 @@ export async function assertForRandomSetups(
  * @param compare - Asserts agreement and returns the number of results compared; 0 discards the
  *   input.
  */
-export async function compareOnRandomInputs<Input>(
+export async function runComparisonOnGeneratedInputs<Input>(
   context: TestContext,
   inputs: fc.Arbitrary<Input>,
   numRuns: number,
   compare: (input: Input) => Promise<number>,
 ): Promise<void> {
-  const options = seededFastCheckOptions(context, Number(process.env["QUORATE_RUNS"] ?? numRuns));
+  const options = createSeededFastCheckOptions(
+    context,
+    Number(process.env["QUORATE_RUNS"] ?? numRuns),
+  );
   let cases = 0;
   let results = 0;
   const property = fc.asyncProperty(inputs, async (input) => {

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 
 /** The logs and the observed outcome of one run of a three-member cluster. */
-export interface RecordedCluster {
+export interface RecordedClusterRun {
   /** The version, timing and options, such as `3.1.4-300x1500-run1`. */
   readonly name: string;
   /**
@@ -34,7 +34,7 @@ export interface RecordedCluster {
 }
 
 /** Reads all recorded clusters, sorted by name. */
-export function readRecordedClusters(): readonly RecordedCluster[] {
+export function readRecordedClusterRuns(): readonly RecordedClusterRun[] {
   const archive = readFileSync(new URL("./recorded-clusters.json.gz", import.meta.url));
-  return JSON.parse(gunzipSync(archive).toString()) as RecordedCluster[];
+  return JSON.parse(gunzipSync(archive).toString()) as RecordedClusterRun[];
 }

@@ -6,7 +6,7 @@ import type { TestContext } from "node:test";
  * Returns fast-check's run options and prints the seed. The seed is fixed by default, so that
  * results are reproducible. Set QUORATE_SEED to try other cases.
  */
-export function seededFastCheckOptions(
+export function createSeededFastCheckOptions(
   context: TestContext,
   numRuns: number,
 ): { seed: number; numRuns: number } {

@@ -10,10 +10,10 @@ import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type {
   RecordableClusterModel,
   RecordableClusterState,
-  RecordableClusterStep,
+  ClusterStepWithOutputs,
 } from "../../traces/trace/record.ts";
 
-type Outcome = { readonly step: RecordableClusterStep } | { readonly refusedBy: string };
+type Outcome = { readonly step: ClusterStepWithOutputs } | { readonly refusedBy: string };
 type Transition = ReturnType<ClusterTransitionSystem["transitions"]>["transitions"][number];
 
 export function adaptClusterToStateMachine(

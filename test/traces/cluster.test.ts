@@ -10,11 +10,11 @@ import { builtInScenarios, getScenarioClusterSettings } from "../../model/cluste
 import { etcdVariants } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { formatTraceAsLogLines, formatTraceAsMarkdown } from "../../traces/timeline/text-export.ts";
-import type { RecordableClusterModel, RecordableClusterStep } from "../../traces/trace/record.ts";
+import type { RecordableClusterModel, ClusterStepWithOutputs } from "../../traces/trace/record.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { replayTraceSteps } from "../../traces/trace/replay.ts";
-import { parseDocument } from "../../traces/schema/read.ts";
-import { serializeDocument } from "../../traces/schema/write.ts";
+import { parseQuorateDocument } from "../../traces/schema/read.ts";
+import { serializeQuorateDocument } from "../../traces/schema/write.ts";
 import { adaptClusterToStateMachine } from "./cluster-machine.ts";
 import { assertMatchesGolden } from "./golden.ts";
 import { isSlowSuite } from "../support/suite.ts";
@@ -42,7 +42,7 @@ const createMachine = ({
  */
 function recordWalk(setup: Setup, choices: readonly number[], deliverFirst: boolean): Trace {
   const machine = createMachine(setup);
-  const path: RecordableClusterStep[] = [];
+  const path: ClusterStepWithOutputs[] = [];
   for (const choice of choices) {
     const enabled = machine.successors(path.at(-1)?.after ?? machine.initial);
     const deliveries = enabled.filter(({ action }) => deliverFirst && action.kind === "deliver");
@@ -94,7 +94,7 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
       const [variant, scenario, isSync, picks] = inputs;
       const setup = createSetup(variant, scenario, isSync ? defaultSearchConfig : faultyNetwork);
       const trace = recordWalk(setup, picks, isSync);
-      const parsed = parseDocument("quorate-trace", serializeDocument(trace));
+      const parsed = parseQuorateDocument("quorate-trace", serializeQuorateDocument(trace));
       assert.ok(parsed.ok, JSON.stringify(parsed));
       assert.deepEqual(parsed.value, JSON.parse(JSON.stringify(trace)));
       const replayed = replayTraceSteps(parsed.value, createMachine(parsed.value));

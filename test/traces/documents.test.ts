@@ -11,9 +11,9 @@ import type {
   CheckReport,
   VariantFile,
 } from "../../traces/schema/documents.ts";
-import { parseDocument } from "../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../traces/schema/read.ts";
 import type { QuorateDocument } from "../../traces/schema/read.ts";
-import { serializeDocument } from "../../traces/schema/write.ts";
+import { serializeQuorateDocument } from "../../traces/schema/write.ts";
 
 const count = fc.maxSafeNat();
 /** Generates names. It excludes "__proto__", which the parser rejects as a key. */
@@ -188,7 +188,7 @@ const variantFile: fc.Arbitrary<VariantFile> = fc.record({
 function assertRoundTrip(arbitrary: fc.Arbitrary<QuorateDocument>): void {
   const roundTrips = fc.property(arbitrary, (document) => {
     const value: unknown = JSON.parse(JSON.stringify(document));
-    assert.deepEqual(parseDocument(document.format, serializeDocument(document)), {
+    assert.deepEqual(parseQuorateDocument(document.format, serializeQuorateDocument(document)), {
       ok: true,
       value,
     });

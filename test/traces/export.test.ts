@@ -3,9 +3,9 @@ import test from "node:test";
 
 import type { Trace } from "../../traces/schema/documents.ts";
 import { formatTraceAsLogLines, formatTraceAsMarkdown } from "../../traces/timeline/text-export.ts";
-import { summarizeTimeline } from "../../traces/timeline/summarize.ts";
+import { summarizeStepRanges } from "../../traces/timeline/summarize.ts";
 import { buildTraceTimeline } from "../../traces/timeline/build.ts";
-import { parseDocument } from "../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../traces/schema/read.ts";
 import { assertMatchesGolden } from "./golden.ts";
 import { toyLassoTrace, walkToyMachine, recordToyWalk } from "./toy-traces.ts";
 
@@ -20,7 +20,7 @@ test("exports the prefix and the cycle of a lasso as separate Markdown sections"
 });
 
 test("summarizes steps without log lines in one sentence", () => {
-  const summaries = summarizeTimeline(
+  const summaries = summarizeStepRanges(
     buildTraceTimeline(recordToyWalk(walkToyMachine(6, () => 0))),
   );
   assert.deepEqual(summaries, [
@@ -44,7 +44,7 @@ test("describes a lost message", () => {
 
 test("includes every step in exactly one summary, and no log lines in routine summaries", () => {
   const { steps } = buildTraceTimeline(toyLassoTrace);
-  const summaries = summarizeTimeline(buildTraceTimeline(toyLassoTrace));
+  const summaries = summarizeStepRanges(buildTraceTimeline(toyLassoTrace));
   const covered = summaries.flatMap(({ firstStep, lastStep }) =>
     steps.slice(firstStep, lastStep + 1),
   );
@@ -61,7 +61,7 @@ const nameWithMarkup = "_a_*b*`c`<script>[x](y)#|\\ ${z}";
 /** Renames mn-0 and inserts a code fence into a log line. */
 function renameMember(trace: Trace, name: string): Trace {
   const text = JSON.stringify(trace).replaceAll('"mn-0"', JSON.stringify(name));
-  const parsed = parseDocument(
+  const parsed = parseQuorateDocument(
     "quorate-trace",
     text.replaceAll("became leader", "became ```` leader"),
   );

@@ -4,8 +4,8 @@ import test from "node:test";
 import fc from "fast-check";
 
 import type { Result } from "../../traces/util/result.ts";
-import { parseDocument } from "../../traces/schema/read.ts";
-import { serializeDocument } from "../../traces/schema/write.ts";
+import { parseQuorateDocument } from "../../traces/schema/read.ts";
+import { serializeQuorateDocument } from "../../traces/schema/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
 
 const formats = [
@@ -29,11 +29,11 @@ function errorOf(parsed: Result<unknown>): string {
 }
 
 const errorOfVariant = (changes: object): string =>
-  errorOf(parseDocument("quorate-variant", JSON.stringify({ ...variant, ...changes })));
+  errorOf(parseQuorateDocument("quorate-variant", JSON.stringify({ ...variant, ...changes })));
 
 test("parses a valid variant file", () => {
   const rules = { preVote: true };
-  const parsed = parseDocument(
+  const parsed = parseQuorateDocument(
     "quorate-variant",
     JSON.stringify({ ...variant, description: "…", rules }),
   );
@@ -67,39 +67,44 @@ test("an error in a step includes the step's index", () => {
     ...toyLassoTrace,
     steps: [{ ...toyLassoTrace.steps[0], action: { kind: "jump" } }],
   };
-  const error = errorOf(parseDocument("quorate-trace", JSON.stringify(broken)));
+  const error = errorOf(parseQuorateDocument("quorate-trace", JSON.stringify(broken)));
   assert.equal(error, 'steps[0].action: missing required field "member".');
 });
 
 test("reports truncated or empty input as invalid JSON", () => {
-  const text = serializeDocument(toyLassoTrace);
+  const text = serializeQuorateDocument(toyLassoTrace);
   for (const length of [1, 20, 500, text.length - 3]) {
     assert.match(
-      errorOf(parseDocument("quorate-trace", text.slice(0, length))),
+      errorOf(parseQuorateDocument("quorate-trace", text.slice(0, length))),
       /^invalid JSON( at position \d+)?: [a-z]/,
     );
   }
-  assert.equal(errorOf(parseDocument("quorate-trace", " \n")), "invalid JSON: the input is empty.");
   assert.equal(
-    errorOf(parseDocument("quorate-trace", "{ x")),
+    errorOf(parseQuorateDocument("quorate-trace", " \n")),
+    "invalid JSON: the input is empty.",
+  );
+  assert.equal(
+    errorOf(parseQuorateDocument("quorate-trace", "{ x")),
     "invalid JSON at position 2: expected property name or '}'.",
   );
 });
 
 test("ignores a leading byte order mark", () => {
-  assert.ok(parseDocument("quorate-trace", `\ufeff${serializeDocument(toyLassoTrace)}`).ok);
+  assert.ok(
+    parseQuorateDocument("quorate-trace", `\ufeff${serializeQuorateDocument(toyLassoTrace)}`).ok,
+  );
 });
 
 test("rejects a key named __proto__ at any depth", () => {
-  const text = serializeDocument(toyLassoTrace);
+  const text = serializeQuorateDocument(toyLassoTrace);
   const first = text.replace("{", '{"__proto__": {"format": "quorate-trace"},');
   assert.match(
-    errorOf(parseDocument("quorate-trace", first)),
+    errorOf(parseQuorateDocument("quorate-trace", first)),
     /^top level: the key "__proto__" is not allowed/,
   );
   const nested = text.replace('"changes": {', '"changes": {"__proto__": {"x": 1},');
   assert.match(
-    errorOf(parseDocument("quorate-trace", nested)),
+    errorOf(parseQuorateDocument("quorate-trace", nested)),
     /^steps\[0\]\.changes: the key "__proto__" is not allowed/,
   );
   const name = errorOfVariant({ rules: JSON.parse('{"constructor": 1}') as object });
@@ -108,22 +113,22 @@ test("rejects a key named __proto__ at any depth", () => {
 });
 
 test("returns an error instead of throwing for invalid numbers and deeply nested input", () => {
-  const text = serializeDocument(toyLassoTrace);
+  const text = serializeQuorateDocument(toyLassoTrace);
   for (const number of ["1e999", "-1", "1.5", "9007199254740993", "null", '"7"', "[]"]) {
     const error = errorOf(
-      parseDocument("quorate-trace", text.replace(/"tickMs": 300/, `"tickMs": ${number}`)),
+      parseQuorateDocument("quorate-trace", text.replace(/"tickMs": 300/, `"tickMs": ${number}`)),
     );
     assert.match(error, /^scenarioSettings\.tickMs: expected an integer from .+, got .+/);
   }
   const deep = '{"a":'.repeat(50_000) + "1" + "}".repeat(50_000);
-  for (const format of formats) errorOf(parseDocument(format, deep));
+  for (const format of formats) errorOf(parseQuorateDocument(format, deep));
 });
 
 test("returns a one-line error for arbitrary input", () => {
   const anyText = fc.oneof(fc.string(), fc.json());
   fc.assert(
     fc.property(anyText, fc.constantFrom(...formats), (text, format) => {
-      const error = errorOf(parseDocument(format, text));
+      const error = errorOf(parseQuorateDocument(format, text));
       assert.match(error, /^[^\n]+: [^\n]+[.?]$/);
     }),
   );

@@ -7,8 +7,8 @@ import type { Trace } from "../../traces/schema/documents.ts";
 import type { RecordableClusterModel } from "../../traces/trace/record.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { replayTraceSteps } from "../../traces/trace/replay.ts";
-import { parseDocument } from "../../traces/schema/read.ts";
-import { serializeDocument } from "../../traces/schema/write.ts";
+import { parseQuorateDocument } from "../../traces/schema/read.ts";
+import { serializeQuorateDocument } from "../../traces/schema/write.ts";
 import { toyMachine } from "./toy-machine.ts";
 import {
   toyLassoHeader,
@@ -22,11 +22,11 @@ import { isSlowSuite } from "../support/suite.ts";
 type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 type Path = readonly (string | number)[];
 
-const toJson = (trace: Trace): Json => JSON.parse(serializeDocument(trace)) as Json;
+const toJson = (trace: Trace): Json => JSON.parse(serializeQuorateDocument(trace)) as Json;
 
 /** Returns the error from parsing or replaying a trace, or null if both succeed. */
 function findReplayError(text: string): string | null {
-  const parsed = parseDocument("quorate-trace", text);
+  const parsed = parseQuorateDocument("quorate-trace", text);
   if (!parsed.ok) return parsed.error;
   const replayed = replayTraceSteps(parsed.value, toyMachine);
   return replayed.ok ? null : replayed.error;
@@ -73,7 +73,7 @@ const isRecomputed = ([first, position]: Path): boolean =>
   (first === "steps" && Number(position ?? 0) < (toyLassoTrace.loop ?? 0));
 
 test("parses and replays a recorded lasso", () => {
-  const parsed = parseDocument("quorate-trace", serializeDocument(toyLassoTrace));
+  const parsed = parseQuorateDocument("quorate-trace", serializeQuorateDocument(toyLassoTrace));
   assert.ok(parsed.ok, JSON.stringify(parsed));
   const replayed = replayTraceSteps(parsed.value, toyMachine);
   assert.ok(replayed.ok, JSON.stringify(replayed));
@@ -87,7 +87,7 @@ test("parses and replays random walks", () => {
       const trace = recordToyWalk(
         walkToyMachine(choices.length, (count, position) => (choices[position] ?? 0) % count),
       );
-      assert.equal(findReplayError(serializeDocument(trace)), null);
+      assert.equal(findReplayError(serializeQuorateDocument(trace)), null);
     }),
   );
 });

@@ -9,7 +9,7 @@ import { createHash } from "node:crypto";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import {
   asIndex,
-  nextTerm,
+  incrementTerm,
   noIndex,
   noNode,
   noTerm,
@@ -23,7 +23,7 @@ import type { Message, MessageType } from "../../model/raft/message.ts";
 import type {
   RecordableClusterModel,
   RecordableClusterState,
-  RecordableClusterStep,
+  ClusterStepWithOutputs,
 } from "../../traces/trace/record.ts";
 
 const toyMembers = [
@@ -121,7 +121,7 @@ interface NodeResult {
 function listTicks(
   state: RecordableClusterState,
   processIndex: number,
-): readonly RecordableClusterStep[] {
+): readonly ClusterStepWithOutputs[] {
   const localState = memberAt(state, processIndex);
   const clocks = state.shared.clocks.map((clock, other) =>
     other === processIndex ? clock + 1 : clock,
@@ -150,7 +150,7 @@ function tick(node: NodeState): NodeResult {
   if (node.role === "leader" || electionElapsed < node.timeout) {
     return { node: { ...node, electionElapsed }, events: [], sent: [] };
   }
-  const term = nextTerm(node.term);
+  const term = incrementTerm(node.term);
   const next: NodeState = {
     ...node,
     term,
@@ -170,7 +170,7 @@ function tick(node: NodeState): NodeResult {
 function listDeliveries(
   state: RecordableClusterState,
   processIndex: number,
-): readonly RecordableClusterStep[] {
+): readonly ClusterStepWithOutputs[] {
   const localState = memberAt(state, processIndex);
   const [head, ...inbox] = localState.inbox;
   if (head === undefined) return [];
@@ -234,8 +234,8 @@ function createStep(
   processIndex: number,
   localState: Member,
   { node, events, sent }: NodeResult,
-  action: RecordableClusterStep["action"],
-): RecordableClusterStep {
+  action: ClusterStepWithOutputs["action"],
+): ClusterStepWithOutputs {
   const localStates = state.localStates.map((other, i) => {
     const updated = i === processIndex ? { ...localState, node } : other;
     const incoming = sent.filter(({ to }) => to === i + 1);

@@ -11,7 +11,7 @@ import { etcd314Rules } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import type {
   RecordableClusterState,
-  RecordableClusterStep,
+  ClusterStepWithOutputs,
   TraceHeader,
 } from "../../traces/trace/record.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
@@ -41,8 +41,8 @@ const toyHeader: TraceHeader = {
 export function walkToyMachine(
   steps: number,
   choose: (count: number, stepIndex: number) => number,
-): readonly RecordableClusterStep[] {
-  const path: RecordableClusterStep[] = [];
+): readonly ClusterStepWithOutputs[] {
+  const path: ClusterStepWithOutputs[] = [];
   let state: RecordableClusterState = toyMachine.initial;
   for (let i = 0; i < steps; i += 1) {
     const successors = toyMachine.successors(state);
@@ -54,7 +54,7 @@ export function walkToyMachine(
   return path;
 }
 
-export const recordToyWalk = (path: readonly RecordableClusterStep[]): Trace =>
+export const recordToyWalk = (path: readonly ClusterStepWithOutputs[]): Trace =>
   recordTrace(toyHeader, toyMachine, path);
 
 /**

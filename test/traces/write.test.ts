@@ -7,10 +7,10 @@ import test from "node:test";
 import fc from "fast-check";
 
 import {
-  serializeDocument,
+  serializeQuorateDocument,
   sanitizeFileName,
   formatTraceFileName,
-  writeDocument,
+  writeQuorateDocument,
 } from "../../traces/schema/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
 
@@ -27,9 +27,9 @@ test("writes and overwrites a document without leaving temporary files", () => {
   withTempDirectory((directory) => {
     const out = join(directory, "new", "out");
     for (const name of [formatTraceFileName(toyLassoTrace), formatTraceFileName(toyLassoTrace)]) {
-      const written = writeDocument(out, name, toyLassoTrace);
+      const written = writeQuorateDocument(out, name, toyLassoTrace);
       assert.ok(written.ok, JSON.stringify(written));
-      assert.equal(readFileSync(written.value, "utf8"), serializeDocument(toyLassoTrace));
+      assert.equal(readFileSync(written.value, "utf8"), serializeQuorateDocument(toyLassoTrace));
       assert.deepEqual(readdirSync(out), [name]);
     }
   });
@@ -38,12 +38,12 @@ test("writes and overwrites a document without leaving temporary files", () => {
 test("a failed write returns an error and leaves existing files intact", () => {
   withTempDirectory((directory) => {
     mkdirSync(join(directory, "taken", "inner"), { recursive: true });
-    const failed = writeDocument(directory, "taken", toyLassoTrace);
+    const failed = writeQuorateDocument(directory, "taken", toyLassoTrace);
     assert.ok(!failed.ok);
     assert.match(failed.error, /taken: cannot be written \(.+\)\. Choose a writable directory/);
     assert.deepEqual(readdirSync(directory), ["taken"]);
     writeFileSync(join(directory, "file"), "kept");
-    const belowFile = writeDocument(join(directory, "file"), "x.json", toyLassoTrace);
+    const belowFile = writeQuorateDocument(join(directory, "file"), "x.json", toyLassoTrace);
     assert.ok(!belowFile.ok);
     assert.equal(readFileSync(join(directory, "file"), "utf8"), "kept");
   });

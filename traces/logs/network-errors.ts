@@ -34,14 +34,14 @@ const tlsPatterns = [
   ["wrongName", /match any|valid for|doesn't contain/],
 ] as const;
 
-export type NetworkReason = (typeof reasonPatterns)[number][0];
+export type NetworkErrorReason = (typeof reasonPatterns)[number][0];
 export type TlsProblem = (typeof tlsPatterns)[number][0] | "untrusted";
 
 /** A classified error. `text` is for display only. */
-export type NetworkError = { readonly text: string } & (
+export type LoggedNetworkError = { readonly text: string } & (
   | { readonly reason: "certificate"; readonly problem: TlsProblem }
   | {
-      readonly reason: Exclude<NetworkReason, "certificate"> | null;
+      readonly reason: Exclude<NetworkErrorReason, "certificate"> | null;
       /**
        * True if the host that logged the error has no route at all, which means that the fault is
        * on that host.
@@ -51,7 +51,7 @@ export type NetworkError = { readonly text: string } & (
 );
 
 /** Classifies an error message. The reason is null if the message is not recognized. */
-export function classifyNetworkError(text: string): NetworkError {
+export function classifyNetworkError(text: string): LoggedNetworkError {
   const reason = reasonPatterns.find(([, pattern]) => pattern.test(text))?.[0] ?? null;
   if (reason !== "certificate")
     return { reason, text, isLocal: text.includes("network is unreachable") };
@@ -64,9 +64,9 @@ export function classifyNetworkError(text: string): NetworkError {
 }
 
 /** Returns the latest error with the most specific reason, or null if there is none. */
-export function pickMostSpecificError(
-  errors: readonly (NetworkError | null)[],
-): NetworkError | null {
+export function pickMostSpecificNetworkError(
+  errors: readonly (LoggedNetworkError | null)[],
+): LoggedNetworkError | null {
   // Prefer the error from the side that rejected the certificate, which includes the reason. The
   // other side only logs "bad certificate".
   const rejection = errors.findLast(

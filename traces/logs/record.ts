@@ -33,7 +33,7 @@ export interface LogRecord {
   readonly stage: number | null;
   /** The etcd release that the line's format implies, such as "3.5", or null. */
   readonly family: string | null;
-  /** See `HistoryLine.inferred`. */
+  /** See `CommonLogLineFields.inferred`. */
   readonly inferred?: boolean;
 }
 

@@ -36,7 +36,7 @@ import {
   nullableNameSchema,
   probabilitySchema,
   runTimingsSchema,
-  textSchema,
+  singleLineTextSchema,
   nullableTextSchema,
   verdictSchema,
   strictObject,
@@ -72,7 +72,7 @@ const traceStepSchema = strictObject({
   /** The name of the member that takes the step. */
   member: nameSchema,
   /** The lines that etcd prints at level "info" and above. */
-  log: Type.Array(textSchema),
+  log: Type.Array(singleLineTextSchema),
   changes: Type.Unsafe<TraceStateChanges>(anyObject),
   /** All messages sent, including those dropped by a broken link. */
   sent: Type.Unsafe<readonly TraceMessage[]>(Type.Array(anyObject)),
@@ -107,7 +107,7 @@ export const traceSchema = createDocumentSchema(
     /** The file that defines the property, if it is user-defined. A replay needs this file. */
     propertyFile: optional(nameSchema),
     /** A description of the violation, or of the behavior that the trace demonstrates. */
-    reason: textSchema,
+    reason: singleLineTextSchema,
     members: Type.Array(memberIdentitySchema, { minItems: 1, maxItems: 7 }),
     initial: Type.Unsafe<TraceInitialState>(anyObject),
     steps: Type.Array(traceStepSchema),
@@ -136,7 +136,9 @@ export const traceSchema = createDocumentSchema(
          */
         clockStartMs: Type.Record(Type.String(), Type.Number()),
         /** The location of each matched line, and the index of the step that prints it. */
-        lines: Type.Array(strictObject({ step: countSchema, file: textSchema, line: countSchema })),
+        lines: Type.Array(
+          strictObject({ step: countSchema, file: singleLineTextSchema, line: countSchema }),
+        ),
       }),
     ),
   },
@@ -169,7 +171,7 @@ const resultFields = {
   method: methodSchema,
   property: nameSchema,
   verdict: verdictSchema,
-  reason: optional(textSchema),
+  reason: optional(singleLineTextSchema),
   worst: optional(
     Type.Union([countSchema, Type.Literal("unbounded")], {
       description: 'a non-negative integer, or "unbounded"',
@@ -183,7 +185,7 @@ const resultFields = {
   /** The verdict given with `--expect`. */
   expected: optional(verdictSchema),
   /** Caveats, such as a bound that was hit or a property that no execution exercised. */
-  notes: optional(Type.Array(textSchema)),
+  notes: optional(Type.Array(singleLineTextSchema)),
 };
 const propertyResultSchema = strictObject(resultFields);
 export type PropertyResult = InferReadonly<typeof propertyResultSchema>;
@@ -213,14 +215,14 @@ export type SearchStatistics = InferReadonly<typeof searchStatisticsSchema>;
 
 /** The assumptions of a check, worded as in the header of the text report. */
 const assumptionsSchema = strictObject({
-  model: textSchema,
-  scenario: textSchema,
-  network: textSchema,
-  clocks: textSchema,
-  bounds: Type.Array(textSchema),
+  model: singleLineTextSchema,
+  scenario: singleLineTextSchema,
+  network: singleLineTextSchema,
+  clocks: singleLineTextSchema,
+  bounds: Type.Array(singleLineTextSchema),
   /** The faults and client requests that may occur. */
-  faults: Type.Array(textSchema),
-  excludedFaults: Type.Array(textSchema),
+  faults: Type.Array(singleLineTextSchema),
+  excludedFaults: Type.Array(singleLineTextSchema),
   /** The fairness assumption, or null if no checked property depends on one. */
   fairness: nullableTextSchema,
 });
@@ -244,7 +246,7 @@ const checkSummarySchema = strictObject({
    */
   maxEntries: optional(countSchema),
   /** Explanations of anything that was skipped or could not be verified. */
-  notes: optional(Type.Array(textSchema)),
+  notes: optional(Type.Array(singleLineTextSchema)),
   assumptions: assumptionsSchema,
   /** Whether every search visited every state within the bounds. */
   complete: Type.Boolean(),
@@ -261,7 +263,7 @@ export const checkReportSchema = createDocumentSchema(
      */
     checks: optional(Type.Array(checkSummarySchema)),
     /** The directory that contains the files named by the results. */
-    traceDirectory: optional(textSchema),
+    traceDirectory: optional(singleLineTextSchema),
     results: Type.Array(propertyResultSchema),
     explorations: Type.Array(searchStatisticsSchema),
     run: optional(runTimingsSchema),
@@ -275,7 +277,7 @@ export const variantFileSchema = createDocumentSchema(
   "A user-defined variant that overrides rules of a built-in variant.",
   {
     name: nameSchema,
-    description: optional(textSchema),
+    description: optional(singleLineTextSchema),
     /** The name of the built-in variant on which this one is based. */
     extends: nameSchema,
     rules: Type.Partial(Type.Object(ruleFieldSchemas), noAdditionalProperties),
@@ -312,7 +314,7 @@ const comparisonRowSchema = strictObject({
   electionTick: countSchema,
   tickMs: countSchema,
   /** The membership changes that replace a member, separated by commas. */
-  steps: optional(textSchema),
+  steps: optional(singleLineTextSchema),
   /** The number of times that a member with a stale log deposes a leader that has a quorum. */
   disruptions: worstCaseSchema,
   /**
@@ -332,7 +334,7 @@ const comparisonRowSchema = strictObject({
    * Caveats about the results, such as the reason why a verdict is unknown although the search
    * completed.
    */
-  notes: Type.Array(textSchema),
+  notes: Type.Array(singleLineTextSchema),
   /** The largest value that was found for each metric whose exact worst case is unknown. */
   lowerBounds: countsByNameSchema,
   /**
@@ -479,12 +481,12 @@ export const recoveryTimeOddsSchema = createDocumentSchema(
     ),
     /** The total number of states in all Markov chains. */
     states: optional(countSchema),
-    assumptions: optional(Type.Array(textSchema)),
+    assumptions: optional(Type.Array(singleLineTextSchema)),
     /**
      * The approximations that the analysis made. If there are none, the results are exact to within
      * `truncatedProbability`.
      */
-    approximations: optional(Type.Array(textSchema)),
+    approximations: optional(Type.Array(singleLineTextSchema)),
     run: optional(runTimingsSchema),
   },
 );
@@ -493,9 +495,9 @@ export type RecoveryTimeOdds = InferReadonly<typeof recoveryTimeOddsSchema>;
 
 const citedLineSchema = strictObject({
   member: nameSchema,
-  file: textSchema,
+  file: singleLineTextSchema,
   line: countSchema,
-  text: textSchema,
+  text: singleLineTextSchema,
 });
 
 /**
@@ -568,7 +570,9 @@ export const logValidationReportSchema = createDocumentSchema(
     ),
     /** The first log line that the model cannot produce, or null if none was found. */
     firstImpossibleLine: Type.Union([citedLineSchema, Type.Null()]),
-    nearMisses: Type.Array(strictObject({ action: textSchema, guard: textSchema })),
+    nearMisses: Type.Array(
+      strictObject({ action: singleLineTextSchema, guard: singleLineTextSchema }),
+    ),
     /**
      * The log that contradicts `firstImpossibleLine`: "ownLog" for the log of the same member, or
      * "otherLog" for the log of another member. It is null if there is no such line.
@@ -580,7 +584,7 @@ export const logValidationReportSchema = createDocumentSchema(
     episodes: optional(Type.Array(episodeMatchSchema)),
     /** The number of candidate steps tried for this variant. */
     steps: countSchema,
-    notes: optional(Type.Array(textSchema)),
+    notes: optional(Type.Array(singleLineTextSchema)),
     run: optional(runTimingsSchema),
   },
 );
@@ -617,7 +621,7 @@ export const scenarioFileSchema = createDocumentSchema(
   "A user-defined scenario that overrides settings of a built-in scenario.",
   {
     name: nameSchema,
-    description: optional(textSchema),
+    description: optional(singleLineTextSchema),
     extends: nameSchema,
     members: optional(clusterSizeSchema),
     term: optional(countSchema),

@@ -12,7 +12,7 @@ import {
   nameSchema,
   nullableNameSchema,
   runTimingsSchema,
-  textSchema,
+  singleLineTextSchema,
   nullableTextSchema,
   stringEnum,
 } from "./shared-types.ts";
@@ -90,7 +90,7 @@ const drillPrediction = Type.Object({
 });
 export type DrillPrediction = InferReadonly<typeof drillPrediction>;
 
-const drillCheck = Type.Object({ description: textSchema, holds: Type.Boolean() });
+const drillCheck = Type.Object({ description: singleLineTextSchema, holds: Type.Boolean() });
 export type DrillCheckResult = InferReadonly<typeof drillCheck>;
 
 /** Statistics on either linearizable or serializable reads. */
@@ -146,7 +146,7 @@ export const drillReportSchema = createDocumentSchema(
     relayReason: nullableTextSchema,
     rows: Type.Array(configurationResult),
     /** The assumptions under which measured times were compared with the model. */
-    assumptions: Type.Array(textSchema),
+    assumptions: Type.Array(singleLineTextSchema),
     run: Type.Optional(runTimingsSchema),
   },
 );

@@ -8,7 +8,7 @@ import type { Static } from "typebox";
 
 import { createDocumentSchema, strictObject } from "./shared-types.ts";
 import type { InferReadonly } from "./shared-types.ts";
-import type { HistoryInvariantName } from "../logs/history/invariants.ts";
+import type { ServerLogInvariantName } from "../logs/history/invariants.ts";
 
 // Text from logs is stored verbatim. Code that displays it must escape it.
 const text = Type.String();
@@ -157,7 +157,7 @@ const clusterSettings = strictObject({
    */
   estimated: Type.Union([estimate, Type.Null()]),
 });
-export type ExplainedSettings = InferReadonly<typeof clusterSettings>;
+export type ServerSettingsFromLogs = InferReadonly<typeof clusterSettings>;
 
 const member = strictObject({
   name: text,
@@ -227,7 +227,7 @@ const leadershipPeriod = strictObject({
 export type LeadershipPeriod = InferReadonly<typeof leadershipPeriod>;
 
 const expectedEffect = strictObject({ message: text, model: odds });
-export type ExpectedEffect = InferReadonly<typeof expectedEffect>;
+export type PredictedRemedyEffect = InferReadonly<typeof expectedEffect>;
 
 const staleReads = strictObject({ message: text, evidence: list(evidence) });
 export type StaleReadEvidence = InferReadonly<typeof staleReads>;
@@ -305,7 +305,7 @@ export type ExplainedClockOffset = InferReadonly<typeof clockDifference>;
 
 /** The result of checking one invariant on the history. */
 const check = strictObject({
-  name: Type.Unsafe<HistoryInvariantName>(text),
+  name: Type.Unsafe<ServerLogInvariantName>(text),
   description: text,
   holds: flag,
   violations: list(strictObject({ message: text, evidence: list(evidence) })),

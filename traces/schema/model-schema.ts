@@ -10,7 +10,10 @@ import type { TSchema } from "typebox";
 import type { ClusterEnvironment, RemainingBudget } from "../../model/cluster/environment.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { faultBudgetDescriptions, readBudgetDescriptions } from "../../model/cluster/config.ts";
+import {
+  faultBudgetDescriptions,
+  readAndExpiryBudgetDescriptions,
+} from "../../model/cluster/config.ts";
 import type {
   FaultBudgets,
   MemberReplacementStep,
@@ -29,14 +32,18 @@ import {
   optionalRuleDefinitions,
   requiredRuleDefinitions,
 } from "../../model/raft/rules.ts";
-import type { MemberRuleOverrides, RuleDefinition, VersionRules } from "../../model/raft/rules.ts";
+import type {
+  MemberRuleOverrides,
+  RaftRuleDefinition,
+  VersionRules,
+} from "../../model/raft/rules.ts";
 import {
   noAdditionalProperties,
   countSchema,
   nullableCountSchema,
   createIntegerSchema,
   nameSchema,
-  textSchema,
+  singleLineTextSchema,
 } from "./shared-types.ts";
 
 type Fields<T> = { readonly [Key in keyof Required<T>]: TSchema };
@@ -85,7 +92,7 @@ export const searchConfigFieldSchemas = {
   }),
 };
 
-const toRuleSchema = ({ description, values }: RuleDefinition): TSchema =>
+const toRuleSchema = ({ description, values }: RaftRuleDefinition): TSchema =>
   typeof values[0] === "boolean" ? boolean : Type.Unsafe({ title: description, enum: [...values] });
 
 export const electionTickSchema = createIntegerSchema("an integer from 2 to 100000", 2, 100_000);
@@ -121,7 +128,7 @@ export const memberOverridesSchema = Type.Unsafe<MemberRuleOverrides>(
 export const budgetFieldSchemas: Fields<FaultBudgets> = {
   ...mapValues(faultBudgetDescriptions, () => countSchema),
   soloCampaigns: optional(countSchema),
-  ...mapValues(readBudgetDescriptions, () => optional(countSchema)),
+  ...mapValues(readAndExpiryBudgetDescriptions, () => optional(countSchema)),
 };
 
 const confChange = exactObject<ConfChange>({
@@ -206,7 +213,7 @@ export const scenarioSchema = exactObject<Scenario>({
     "replace-dead-member": true,
     reads: true,
   }),
-  description: textSchema,
+  description: singleLineTextSchema,
   members: clusterSizeSchema,
   term: countSchema,
   electionTick: electionTickSchema,

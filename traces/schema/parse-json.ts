@@ -8,14 +8,14 @@ import { stripLeadingDot, formatJsonPathSegment } from "../util/json-diff.ts";
 
 /**
  * Parses JSON text, ignoring a leading byte order mark. Returns a one-line error if the text is
- * invalid or if {@link findUnsafeJson} rejects it.
+ * invalid or if {@link findJsonDepthOrProtoKeyError} rejects it.
  */
 export function parseJson(text: string): Result<unknown> {
   const json = text.startsWith("\ufeff") ? text.slice(1) : text;
   if (json.trim() === "") return err("invalid JSON: the input is empty.");
   try {
     const value: unknown = JSON.parse(json);
-    const problem = findUnsafeJson(value);
+    const problem = findJsonDepthOrProtoKeyError(value);
     return problem === null ? { ok: true, value } : err(problem);
   } catch (error) {
     return err(describeSyntaxError(error));
@@ -42,7 +42,7 @@ const maxDepth = 200;
  *
  * @returns An error message, or null if the value is safe.
  */
-export function findUnsafeJson(value: unknown): string | null {
+export function findJsonDepthOrProtoKeyError(value: unknown): string | null {
   const stack = [{ value, path: "", depth: 0 }];
   for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     if (typeof next.value !== "object" || next.value === null) continue;

@@ -35,7 +35,7 @@ import { parseJson } from "./parse-json.ts";
 import { formatJsonPathSegment, stripLeadingDot } from "../util/json-diff.ts";
 import { suggestSimilarNames } from "../util/suggest.ts";
 import { err } from "../util/result.ts";
-import { upgradeFieldName, upgradeVersion1File } from "./upgrade.ts";
+import { upgradeLegacyFieldName, upgradeVersion1File } from "./upgrade.ts";
 import type { Result } from "../util/result.ts";
 import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
 
@@ -82,7 +82,7 @@ const version = 2;
  * Parses and validates a document, or returns a one-line error. The caller must check that the
  * variants, scenarios and members named in the document exist.
  */
-export function parseDocument<Name extends Format>(
+export function parseQuorateDocument<Name extends Format>(
   format: Name,
   text: string,
 ): Result<DocumentOf<Name>> {
@@ -153,7 +153,7 @@ function getValidator(format: Format): ValidateFunction {
 const findTraceClusterError = ({ scenarioSettings: { cluster }, members }: Trace): string | null =>
   cluster === undefined
     ? null
-    : findInconsistentInitialState(cluster, members, "scenarioSettings.cluster");
+    : findInitialClusterStateError(cluster, members, "scenarioSettings.cluster");
 
 /**
  * Checks that the logs, votes and roles of an initial cluster are consistent, which a schema cannot
@@ -162,7 +162,7 @@ const findTraceClusterError = ({ scenarioSettings: { cluster }, members }: Trace
  * @param location - The prefix of the error message.
  * @returns The first error, or null if there is none.
  */
-export function findInconsistentInitialState(
+export function findInitialClusterStateError(
   cluster: readonly InitialMemberSpec[],
   members: readonly { readonly name: string }[],
   location: string,
@@ -245,7 +245,10 @@ function describeUnknownField(
   { parentSchema }: ErrorObject,
 ): string {
   const known = Object.keys((parentSchema?.["properties"] as object | undefined) ?? {});
-  const suggestions = suggestSimilarNames(upgradeFieldName(String(field)) ?? String(field), known);
+  const suggestions = suggestSimilarNames(
+    upgradeLegacyFieldName(String(field)) ?? String(field),
+    known,
+  );
   const names = (suggestions.length > 0 ? suggestions : known).map(quote).join(", ");
   const hint = suggestions.length > 0 ? `did you mean ${names}?` : `expected one of ${names}.`;
   return `${location}: unknown field ${quote(field)}; ${hint}`;

@@ -56,7 +56,7 @@ const nameDescription = "a name of 1 to 200 characters without control character
 /** The schema of a non-negative safe integer. */
 export const countSchema = createIntegerSchema(countDescription, 0);
 /** The schema of a single line of text without control characters. */
-export const textSchema = Type.String({ description: textDescription, ...textLimits });
+export const singleLineTextSchema = Type.String({ description: textDescription, ...textLimits });
 /** The schema of a non-empty name of up to 200 characters. */
 export const nameSchema = Type.String({ description: nameDescription, ...nameLimits });
 

@@ -14,7 +14,7 @@ import {
   createDocumentSchema,
   nameSchema,
   runTimingsSchema,
-  textSchema,
+  singleLineTextSchema,
   strictObject,
 } from "./shared-types.ts";
 import type { InferReadonly } from "./shared-types.ts";
@@ -88,7 +88,7 @@ export const sweepPlanSchema = createDocumentSchema(
   "The matrix of configurations that quorate sweep checks.",
   {
     name: nameSchema,
-    description: Type.Optional(textSchema),
+    description: Type.Optional(singleLineTextSchema),
     /**
      * The values of each parameter. Every combination of these values becomes a cell, unless
      * `exclude` matches it.
@@ -122,9 +122,9 @@ export const sweepReportSchema = createDocumentSchema(
   "The results of a sweep.",
   {
     name: nameSchema,
-    description: Type.Optional(textSchema),
+    description: Type.Optional(singleLineTextSchema),
     /** Identifies the version of the source code that computed the results. */
-    sourceVersion: textSchema,
+    sourceVersion: singleLineTextSchema,
     cells: Type.Array(
       strictObject({
         /** A hash that identifies the analysis and configuration of this cell. */

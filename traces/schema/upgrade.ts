@@ -30,12 +30,12 @@ const renamedRuleValues = new Map<unknown, string>([
 ]);
 
 /** Converts a version 1 variant name, such as "etcd-3.5-prevote" to "etcd-3.5+no-prevote". */
-export function upgradeVariantName(name: string): string {
+export function upgradeLegacyVariantName(name: string): string {
   return name.replace(/(?<=\d)-(prevote|check-quorum)/, "+no-$1");
 }
 
 /** Returns the version 2 name of a version 1 field, or undefined if it was not renamed. */
-export function upgradeFieldName(name: string): string | undefined {
+export function upgradeLegacyFieldName(name: string): string | undefined {
   return renamedFields.get(name);
 }
 
@@ -45,7 +45,7 @@ export function upgradeVersion1File(value: unknown): unknown {
   if (value["format"] !== "quorate-variant" && value["format"] !== "quorate-scenario") return value;
   const file: JsonObject = { ...renameFields(value), version: 2 };
   const { extends: base, budgets, cluster, rules, memberOverrides } = file;
-  if (typeof base === "string") file["extends"] = upgradeVariantName(base);
+  if (typeof base === "string") file["extends"] = upgradeLegacyVariantName(base);
   if (isObject(budgets)) file["budgets"] = renameFields(budgets);
   if (rules !== undefined) file["rules"] = upgradeRules(rules);
   if (isObject(memberOverrides)) file["memberOverrides"] = mapValues(memberOverrides, upgradeRules);
@@ -71,7 +71,7 @@ function upgradeRules(rules: unknown): unknown {
 function renameFields(object: JsonObject): JsonObject {
   return Object.fromEntries(
     Object.entries(object).map(([name, value]) => {
-      const current = upgradeFieldName(name) ?? name;
+      const current = upgradeLegacyFieldName(name) ?? name;
       return [current in object ? name : current, value];
     }),
   );

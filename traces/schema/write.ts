@@ -9,15 +9,15 @@ import type { Result } from "../util/result.ts";
 import type { QuorateDocument } from "./read.ts";
 
 /** Serializes a document as indented JSON with a final newline. */
-export const serializeDocument = (document: QuorateDocument): string =>
+export const serializeQuorateDocument = (document: QuorateDocument): string =>
   `${JSON.stringify(document, null, 1)}\n`;
 
 /** Writes a document atomically and returns its path. */
-export const writeDocument = (
+export const writeQuorateDocument = (
   directory: string,
   name: string,
   document: QuorateDocument,
-): Result<string> => writeFileAtomic(directory, name, serializeDocument(document));
+): Result<string> => writeFileAtomic(directory, name, serializeQuorateDocument(document));
 
 /**
  * Writes a temporary file and renames it, so that readers never see partial content. Creates the

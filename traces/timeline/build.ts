@@ -5,13 +5,13 @@ import type { Trace, TraceStep } from "../schema/documents.ts";
 import type { TraceMessage } from "../schema/model-schema.ts";
 import { replaceMemberIdsDeeply, interpretRaftLine } from "../logs/history/raft-events.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
-import type { ExecutionFromLogs } from "./from-logs.ts";
-import { describeTraceAction, summarizeEvents } from "./summarize.ts";
+import type { LogEventsGroupedIntoSteps } from "./from-logs.ts";
+import { describeTraceAction, summarizeTimelineEvents } from "./summarize.ts";
 import { formatCountWithNoun } from "../util/format.ts";
 import { deriveClientReadEvent, labelReadRequests } from "./reads.ts";
 import { toTraceMessage } from "../trace/record.ts";
 import type {
-  MessageArrow,
+  SequenceDiagramMessage,
   TimelineEvent,
   MemberStatesByName,
   ExecutionTimeline,
@@ -26,7 +26,7 @@ export function buildLogTimeline({
   members,
   initial,
   steps,
-}: ExecutionFromLogs): ExecutionTimeline {
+}: LogEventsGroupedIntoSteps): ExecutionTimeline {
   let before: MemberStatesByName = new Map(members.map(({ name }) => [name, initial[name] ?? {}]));
   const start = before;
   const timelineSteps = steps.map((step, i): TimelineStep => {
@@ -37,7 +37,7 @@ export function buildLogTimeline({
     }
     const description =
       events.length > 0
-        ? summarizeEvents(events)
+        ? summarizeTimelineEvents(events)
         : `${replaceIdsWithNames(lines[0]?.text ?? member, members)}.`;
     const timelineStep = {
       index: i,
@@ -54,7 +54,7 @@ export function buildLogTimeline({
     before = after;
     return timelineStep;
   });
-  const arrows = steps.flatMap(({ member, received }, i): readonly MessageArrow[] => {
+  const arrows = steps.flatMap(({ member, received }, i): readonly SequenceDiagramMessage[] => {
     if (received === null) return [];
     const { from, type, term, isIgnored, sendStep, isSendInferred } = received;
     const outcome = isIgnored ? "ignored" : "delivered";
@@ -114,7 +114,7 @@ export function buildTraceTimeline(
     ];
     const description =
       events.length > 0
-        ? summarizeEvents(events)
+        ? summarizeTimelineEvents(events)
         : `${describeTraceAction(step, current, nameOf)}.`;
     const lines = log.map((text) => ({ text, location: null }));
     // If timers are "free", they can expire at any step, so the tick count cannot be converted to a
@@ -238,13 +238,15 @@ function deriveEvents(
   }
 }
 
-type MutableArrow = { -readonly [Field in keyof MessageArrow]: MessageArrow[Field] };
+type MutableArrow = {
+  -readonly [Field in keyof SequenceDiagramMessage]: SequenceDiagramMessage[Field];
+};
 
 /** Pairs each send with its delivery or loss. Identical messages are paired in FIFO order. */
 function buildArrows(
   timelineSteps: readonly TimelineStep[],
   nameOf: (node: number) => string,
-): readonly MessageArrow[] {
+): readonly SequenceDiagramMessage[] {
   const arrows: MutableArrow[] = [];
   let inFlight: readonly { readonly text: string; readonly arrow: MutableArrow }[] = [];
   const send = (message: TraceMessage, sendStep: number): (typeof inFlight)[number] => {
@@ -300,10 +302,10 @@ function buildArrows(
 
 /** Returns the fields of an arrow that depend on the step that delivers or loses its message. */
 function classifyDelivery(
-  { from, to, type, term, isRoutine }: MessageArrow,
+  { from, to, type, term, isRoutine }: SequenceDiagramMessage,
   { index, before, after, traceStep }: TimelineStep,
   isLost: boolean,
-): Partial<MessageArrow> {
+): Partial<SequenceDiagramMessage> {
   if (isLost) return { endStep: index, outcome: "lost" };
   const [previous, current] = [before.get(to), after.get(to)];
   const isStale = term !== 0 && term < (previous?.term ?? 0);

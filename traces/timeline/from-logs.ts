@@ -14,7 +14,7 @@ import { formatDuration } from "../util/format.ts";
 import type { TimelineEvent, LogLineLocation, TimelineLogLine } from "./timeline.ts";
 
 /** An execution reconstructed from logs. It is plain data, so an HTML report can embed it. */
-export interface ExecutionFromLogs {
+export interface LogEventsGroupedIntoSteps {
   readonly members: readonly { readonly name: string; readonly id: string }[];
   /**
    * The state of each member before its first log line, keyed by name. It contains only the fields
@@ -43,10 +43,10 @@ type HistoryLine = HistoryEvent["line"];
 type NameOf = (id: string) => string;
 
 /** Groups causally ordered history events into steps, and replaces member IDs with names. */
-export function reconstructExecutionFromLogs(
+export function groupLogEventsIntoSteps(
   analysis: LogAnalysis,
   historyEvents: readonly HistoryEvent[],
-): ExecutionFromLogs {
+): LogEventsGroupedIntoSteps {
   const members = [...analysis.history.members, ...analysis.history.absent].map(({ id, name }) => ({
     name: name ?? id,
     id,

@@ -29,7 +29,7 @@ export interface StepRangeSummary {
  * Splits a timeline into ranges of related steps and summarizes each. Every step belongs to exactly
  * one range, and no range crosses the start of a cycle iteration.
  */
-export function summarizeTimeline(timeline: ExecutionTimeline): readonly StepRangeSummary[] {
+export function summarizeStepRanges(timeline: ExecutionTimeline): readonly StepRangeSummary[] {
   const { steps, loop } = timeline;
   const iterationStarts = loop === null ? [] : [loop.from, loop.from + loop.length];
   const starts = [...new Set([0, ...iterationStarts])];
@@ -56,7 +56,7 @@ export function summarizeTimeline(timeline: ExecutionTimeline): readonly StepRan
     )) {
       addRoutineSummary(firstStep - 1);
       const description =
-        events.length > 0 ? summarizeEvents(events) : (steps[firstStep]?.description ?? "");
+        events.length > 0 ? summarizeTimelineEvents(events) : (steps[firstStep]?.description ?? "");
       summaries.push({ kind: "event", firstStep, lastStep, description });
     }
     addRoutineSummary(end - 1);
@@ -139,7 +139,7 @@ function startsNewGroup(
  * Summarizes related events in one sentence. The first event is taken to be the cause of the
  * others.
  */
-export function summarizeEvents(events: readonly TimelineEvent[]): string {
+export function summarizeTimelineEvents(events: readonly TimelineEvent[]): string {
   const [cause, ...rest] = events.filter((event) => !isSuperseded(event, events));
   if (cause === undefined) return "";
   const isCampaign = cause.kind === "campaign" || cause.kind === "preCampaign";

@@ -1,7 +1,7 @@
 /** Exports a trace as a Markdown report or as etcd log lines. */
 
 import type { Trace, TraceKind } from "../schema/documents.ts";
-import { summarizeTimeline, summarizeRoutineSteps } from "./summarize.ts";
+import { summarizeStepRanges, summarizeRoutineSteps } from "./summarize.ts";
 import type { StepRangeSummary } from "./summarize.ts";
 import { describeTraceConfiguration, buildTraceTimeline, formatTraceTitle } from "./build.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
@@ -13,7 +13,7 @@ export function formatTraceAsMarkdown(trace: Trace): string {
   const { initial, steps, loop } = timeline;
   let number = 0;
   let lastShown = initial;
-  const paragraphs = summarizeTimeline(timeline).flatMap((summary): readonly string[] => {
+  const paragraphs = summarizeStepRanges(timeline).flatMap((summary): readonly string[] => {
     const { kind, firstStep, lastStep, description } = summary;
     const heading = formatCycleHeadings(timeline, firstStep);
     if (kind === "routine") return [...heading, escapeMarkdown(description)];

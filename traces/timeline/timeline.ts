@@ -17,7 +17,7 @@ export interface ExecutionTimeline {
   readonly hasLeases: boolean;
   readonly initial: MemberStatesByName;
   readonly steps: readonly TimelineStep[];
-  readonly arrows: readonly MessageArrow[];
+  readonly arrows: readonly SequenceDiagramMessage[];
   /**
    * The members that are known to have been elected, as "TERM NAME" strings such as "152 mn-0". The
    * set is used to detect a follower that treats a member as its leader although that member was
@@ -73,7 +73,7 @@ export interface LogLineLocation {
 }
 
 /** A message in the sequence diagram. */
-export interface MessageArrow {
+export interface SequenceDiagramMessage {
   readonly from: string;
   readonly to: string;
   readonly type: string;

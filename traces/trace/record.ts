@@ -35,7 +35,7 @@ export interface RecordableClusterModel {
   /** The members, in the same order as their local states. */
   readonly members: readonly MemberIdentity[];
   readonly initial: RecordableClusterState;
-  readonly successors: (state: RecordableClusterState) => readonly RecordableClusterStep[];
+  readonly successors: (state: RecordableClusterState) => readonly ClusterStepWithOutputs[];
   /** Hashes the entire state to 12 hexadecimal digits. */
   readonly hashOf: (state: RecordableClusterState) => string;
   /**
@@ -53,7 +53,7 @@ export interface RecordableClusterState {
 }
 
 /** A transition of the cluster, with the events and messages that it produces. */
-export interface RecordableClusterStep {
+export interface ClusterStepWithOutputs {
   readonly action: ClusterAction;
   readonly events: readonly RaftEvent[];
   readonly sent: readonly Message[];
@@ -82,7 +82,7 @@ export interface TraceHeader {
 export function recordTrace(
   header: TraceHeader,
   machine: RecordableClusterModel,
-  path: readonly RecordableClusterStep[],
+  path: readonly ClusterStepWithOutputs[],
   loop: number | null = null,
 ): Trace {
   const { variant, scenario, searchConfig, kind, property, reason } = header;
@@ -128,7 +128,7 @@ export function recordInitialState({
 /** Converts a step to the trace format. `wording` selects the etcd version of the log lines. */
 export function recordStep(
   before: RecordableClusterState,
-  { action, events, sent, after }: RecordableClusterStep,
+  { action, events, sent, after }: ClusterStepWithOutputs,
   { members, hashOf }: RecordableClusterModel,
   wording: VersionRules["wording"],
 ): TraceStep {

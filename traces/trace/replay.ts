@@ -9,7 +9,7 @@ import { findJsonDifference, isJsonEqual } from "../util/json-diff.ts";
 import type {
   RecordableClusterModel,
   RecordableClusterState,
-  RecordableClusterStep,
+  ClusterStepWithOutputs,
 } from "./record.ts";
 import { recordInitialState, recordStep } from "./record.ts";
 
@@ -201,7 +201,7 @@ function formatJson(value: unknown): string {
  */
 function describeDisabledAction(
   { action, member }: TraceStep,
-  successors: readonly RecordableClusterStep[],
+  successors: readonly ClusterStepWithOutputs[],
   limitingBounds: readonly string[],
 ): string {
   const enabled = successors.map((step) => step.action);

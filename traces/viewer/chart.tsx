@@ -7,7 +7,7 @@ import { formatDuration } from "../util/format.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../timeline/timeline.ts";
 import { splitIntoConstantSpans } from "./sequence-diagram.tsx";
 import { findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
-import { EventIcon, eventKindsWithIcons, termCssClassOf, iconLabelOf } from "./icons.tsx";
+import { EventIcon, eventKindsWithIcons, termCssClassOf, getEventIconLabel } from "./icons.tsx";
 import { createTimeScale } from "./time-scale.ts";
 import type { TimeAxisBreak, TimeAxisLabel, TimeScale } from "./time-scale.ts";
 
@@ -61,7 +61,7 @@ export function OverviewChart({
       <div class="chart-lanes" aria-hidden="true" onClick={selectNearest}>
         {strips}
         {scale.breaks.map(({ from, to, durationMs }) => (
-          <IntervalBar
+          <IntervalBarView
             key={from}
             className="axis-break"
             from={from}
@@ -106,7 +106,7 @@ interface BarProps {
  * Draws an interval and centers its label in the widest part that is free of obstacles. A rule in
  * page.css hides the label if it does not fit.
  */
-export function IntervalBar({ className, from, to, label, obstacles = [] }: BarProps) {
+export function IntervalBarView({ className, from, to, label, obstacles = [] }: BarProps) {
   let widest = { from, to: from };
   let start = from;
   for (const obstacle of [...obstacles, { from: to, to }]) {
@@ -147,7 +147,7 @@ function LeaderStrip({
         const extent = { from: starts[i] ?? 0, to: starts[i + 1] ?? 1, obstacles: scale.breaks };
         if (leader !== null)
           return (
-            <IntervalBar
+            <IntervalBarView
               key={i}
               className={`leader ${termCssClassOf(term)}`}
               label={leader}
@@ -157,7 +157,7 @@ function LeaderStrip({
         if (durationMs === null) return null;
         const className = durationMs === longestMs ? "outage longest" : "outage";
         return (
-          <IntervalBar
+          <IntervalBarView
             key={i}
             className={className}
             label={formatDuration(durationMs)}
@@ -177,8 +177,8 @@ function CycleStrip({ timeline: { loop }, scale: { positions } }: StripProps) {
     positions[Math.max(0, loop.from + iteration * loop.length - 1)] ?? 1;
   return (
     <div class="strip">
-      <IntervalBar className="iteration" from={boundary(0)} to={boundary(1)} label="cycle" />
-      <IntervalBar className="iteration" from={boundary(1)} to={boundary(2)} label="repeats" />
+      <IntervalBarView className="iteration" from={boundary(0)} to={boundary(1)} label="cycle" />
+      <IntervalBarView className="iteration" from={boundary(1)} to={boundary(2)} label="repeats" />
     </div>
   );
 }
@@ -217,7 +217,7 @@ export function MemberTermStrips(props: MemberStripsProps) {
     return (
       <div key={name} class="strip member">
         {intervals.map(({ from, to, value }) => (
-          <IntervalBar
+          <IntervalBarView
             key={from}
             {...value}
             from={positionOf(from)}
@@ -229,7 +229,7 @@ export function MemberTermStrips(props: MemberStripsProps) {
           <span
             key={position}
             class="icons"
-            title={kinds.map(iconLabelOf).join(", ")}
+            title={kinds.map(getEventIconLabel).join(", ")}
             style={{ left: toCssPercent(position) }}
           >
             {kinds.map((kind) => (

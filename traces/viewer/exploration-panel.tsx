@@ -29,7 +29,7 @@ export interface EnabledStepsRequest {
 }
 
 /** The worker's response to an {@link EnabledStepsRequest}. */
-export interface NextStepsResponse {
+export interface EnabledStepsResponse {
   /** The steps taken after the branch. */
   readonly taken: readonly TraceStep[];
   /** The steps that are enabled in the resulting state. */
@@ -150,7 +150,7 @@ function BranchControls({ exploration, trace, selected }: Omit<ExplorationProps,
 
 interface InteractiveExploration {
   /** The current branch, or null while the original trace is shown. */
-  readonly state: (NextStepsResponse & { readonly request: EnabledStepsRequest }) | null;
+  readonly state: (EnabledStepsResponse & { readonly request: EnabledStepsRequest }) | null;
   /** The most recent error message, or "" if there has been no error. */
   readonly failure: string;
   readonly send: (request: EnabledStepsRequest) => void;
@@ -176,7 +176,7 @@ export function useInteractiveExploration(): InteractiveExploration {
     engine.current ??= startEmbeddedWorker("engine");
     engine.current
       .then((worker) => {
-        worker.onmessage = ({ data }: MessageEvent<NextStepsResponse>) =>
+        worker.onmessage = ({ data }: MessageEvent<EnabledStepsResponse>) =>
           setState({ ...data, request });
         worker.onerror = ({ message }) => fail(message);
         worker.postMessage(request);

@@ -35,7 +35,7 @@ export function CopyMarkdownButton({ explanation }: { readonly explanation: Expl
 }
 
 /** Makes the browser save `content` as a file. */
-export function downloadFile(fileName: string, content: Blob): void {
+export function saveBlobAsFile(fileName: string, content: Blob): void {
   const link = document.createElement("a");
   link.href = URL.createObjectURL(content);
   link.download = fileName;
@@ -46,7 +46,7 @@ export function downloadFile(fileName: string, content: Blob): void {
 /** Renders a button that downloads the current view as a standalone HTML file. */
 export function SaveReportButton({ data }: { readonly data: ExecutionPageData }) {
   const save = async (): Promise<void> => {
-    downloadFile(
+    saveBlobAsFile(
       "quorate-report.html",
       new Blob([await clonePageWithData(data)], { type: "text/html" }),
     );

@@ -23,7 +23,7 @@ interface FileDropData {
 }
 
 /** Renders the file picker or an execution, depending on the embedded data. */
-export const RootPageComponent = ({ data }: { readonly data: EmbeddedPageData }) =>
+export const ViewerApp = ({ data }: { readonly data: EmbeddedPageData }) =>
   data.kind === "open" ? <FileDropView {...data} /> : <ExecutionViewer data={data} />;
 
 /** The header of the file picker. */

@@ -46,15 +46,23 @@ export const eventKindsWithIcons = Object.keys(icons) as TimelineEventKind[];
  * Returns the kinds of event that occur in `events` and have an icon, most important first and
  * without duplicates.
  */
-export const selectIconsForEvents = (
+export const listOccurringEventKindsWithIcons = (
   events: readonly TimelineEvent[],
 ): readonly TimelineEventKind[] =>
   eventKindsWithIcons.filter((kind) => events.some((event) => event.kind === kind));
 
-export const iconLabelOf = (kind: TimelineEventKind): string => icons[kind]?.label ?? "";
+export const getEventIconLabel = (kind: TimelineEventKind): string => icons[kind]?.label ?? "";
 
 /** Draws an icon inside an existing SVG element. */
-export function EventIconShape({ kind, x, y }: { kind: TimelineEventKind; x: number; y: number }) {
+export function EventIconSvgView({
+  kind,
+  x,
+  y,
+}: {
+  kind: TimelineEventKind;
+  x: number;
+  y: number;
+}) {
   const { path, tone } = icons[kind] ?? { path: "", tone: "plain" };
   return (
     <g class={`event-icon ${tone}`} transform={`translate(${x} ${y})`} data-icon={kind}>
@@ -68,7 +76,7 @@ export function EventIconShape({ kind, x, y }: { kind: TimelineEventKind; x: num
 export function EventIcon({ kind }: { kind: TimelineEventKind }) {
   return (
     <svg viewBox="-12 -12 24 24" width="16" height="16" aria-hidden="true">
-      <EventIconShape kind={kind} x={0} y={0} />
+      <EventIconSvgView kind={kind} x={0} y={0} />
     </svg>
   );
 }
@@ -78,7 +86,7 @@ export function EventBadge({ kind }: { kind: TimelineEventKind }) {
   return (
     <span class={`chip ${icons[kind]?.tone}`}>
       <EventIcon kind={kind} />
-      <span class="badge-label">{iconLabelOf(kind)}</span>
+      <span class="badge-label">{getEventIconLabel(kind)}</span>
     </span>
   );
 }
@@ -160,7 +168,7 @@ export function DiagramLegend() {
         ))}
         {eventKindsWithIcons.map((kind) => (
           <li key={kind}>
-            <EventIcon kind={kind} /> {iconLabelOf(kind)}
+            <EventIcon kind={kind} /> {getEventIconLabel(kind)}
           </li>
         ))}
       </ul>

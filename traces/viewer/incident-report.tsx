@@ -10,10 +10,10 @@ import type { LogHistory } from "../logs/history/history.ts";
 import { formatDuration, formatCountWithNoun } from "../util/format.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../timeline/timeline.ts";
 import { buildLogTimeline, buildTraceTimeline } from "../timeline/build.ts";
-import { TimeAxisView, IntervalBar, MemberTermStrips, toCssPercent } from "./chart.tsx";
+import { TimeAxisView, IntervalBarView, MemberTermStrips, toCssPercent } from "./chart.tsx";
 import { buildLogPageData, findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageLink } from "./page-data.ts";
-import { EventIcon, iconLabelOf } from "./icons.tsx";
+import { EventIcon, getEventIconLabel } from "./icons.tsx";
 import { roundUpToNiceNumber, formatStepTime } from "./time-scale.ts";
 import type { TimeAxisLabel } from "./time-scale.ts";
 
@@ -244,7 +244,7 @@ function TimelineComparison({ report }: { readonly report: IncidentReport }) {
         <ul class="legend">
           {markedKinds.toReversed().map((kind) => (
             <li key={kind}>
-              <EventIcon kind={kind} /> {iconLabelOf(kind)}
+              <EventIcon kind={kind} /> {getEventIconLabel(kind)}
             </li>
           ))}
           <li>
@@ -316,13 +316,13 @@ function TrackView({
           ))}
           {hasRecovered && (
             <div class="strip leaders">
-              <IntervalBar
+              <IntervalBarView
                 className="outage"
                 from={positionOf(0)}
                 to={positionOf(outageMs)}
                 label={formatDuration(outageMs)}
               />
-              <IntervalBar
+              <IntervalBarView
                 className="recovered"
                 from={positionOf(outageMs)}
                 to={1}

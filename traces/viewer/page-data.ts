@@ -9,8 +9,8 @@ import type { LogHistory } from "../logs/history/history.ts";
 import type { HistoryEvent } from "../logs/history/causal-order.ts";
 import { analyzeLogHistory } from "../logs/history/analysis.ts";
 import type { LogAnalysis } from "../logs/history/analysis.ts";
-import { reconstructExecutionFromLogs } from "../timeline/from-logs.ts";
-import type { ExecutionFromLogs } from "../timeline/from-logs.ts";
+import { groupLogEventsIntoSteps } from "../timeline/from-logs.ts";
+import type { LogEventsGroupedIntoSteps } from "../timeline/from-logs.ts";
 import { formatCountWithNoun } from "../util/format.ts";
 import type { ExecutionTimeline } from "../timeline/timeline.ts";
 import { describeTraceConfiguration, formatTraceTitle } from "../timeline/build.ts";
@@ -21,7 +21,7 @@ export type ExecutionPageData =
   | {
       readonly kind: "logs";
       readonly explanation: Explanation;
-      readonly execution: ExecutionFromLogs;
+      readonly execution: LogEventsGroupedIntoSteps;
       readonly options?: ReportPageOptions;
     };
 
@@ -51,7 +51,7 @@ export function buildLogPageData(
   return {
     kind: "logs",
     explanation,
-    execution: reconstructExecutionFromLogs(analysis, selectLines(analysis)),
+    execution: groupLogEventsIntoSteps(analysis, selectLines(analysis)),
   };
 }
 

@@ -13,12 +13,12 @@ import { renderToString } from "preact-render-to-string";
 import type { Explanation } from "../schema/explanation.ts";
 import type { Trace } from "../schema/documents.ts";
 import type { Result } from "../util/result.ts";
-import { serializeDocument, writeFileAtomic } from "../schema/write.ts";
+import { serializeQuorateDocument, writeFileAtomic } from "../schema/write.ts";
 import type { LogHistory } from "../logs/history/history.ts";
 import type { EmbeddedWorkerName } from "./page-helpers.tsx";
 import { IncidentReportView } from "./incident-report.tsx";
 import type { IncidentReport } from "./incident-report.tsx";
-import { RootPageComponent, fileDropPageHeader } from "./file-drop-view.tsx";
+import { ViewerApp, fileDropPageHeader } from "./file-drop-view.tsx";
 import type { EmbeddedPageData } from "./file-drop-view.tsx";
 import { buildLogPageData, buildPageHeader } from "./page-data.ts";
 import type { ReportPageOptions } from "./page-data.ts";
@@ -51,7 +51,7 @@ export async function writeIncidentReport(
   );
   for (const { name, trace } of traces) {
     const jsonName = `${name}.trace.json`;
-    files.set(jsonName, serializeDocument(trace));
+    files.set(jsonName, serializeQuorateDocument(trace));
     files.set(
       `${name}.html`,
       await renderTracePage(trace, { links, jsonPath: join(directory, jsonName) }),
@@ -89,7 +89,7 @@ async function renderInteractivePage(
   const blocks = [noScript, embedBlock("data", JSON.stringify(data)), ...embedded];
   return await renderDocument(
     title,
-    renderToString(<RootPageComponent data={data} />),
+    renderToString(<ViewerApp data={data} />),
     await loadBundle("page"),
     blocks,
   );
@@ -139,7 +139,7 @@ function buildSecurityPolicy(script: string): string {
 }
 
 /** A section of the page that lists known bugs. */
-export interface KnownBugEntry {
+export interface KnownBugPageSection {
   /** The bug's name, which is also the anchor of its section. */
   readonly name: string;
   readonly title: string;
@@ -159,7 +159,7 @@ export interface KnownBugEntry {
 }
 
 interface KnownBugsProps {
-  readonly bugs: readonly KnownBugEntry[];
+  readonly bugs: readonly KnownBugPageSection[];
   /** The titles of bugs that were not checked. */
   readonly missing: readonly string[];
 }
@@ -181,7 +181,7 @@ const KnownBugsView = ({ bugs, missing }: KnownBugsProps) => (
   </main>
 );
 
-function KnownBugSection(bug: KnownBugEntry) {
+function KnownBugSection(bug: KnownBugPageSection) {
   const { result, link, fixResult, fixLink } = bug;
   return (
     <section id={bug.name}>

@@ -5,11 +5,11 @@
 
 import { isJsonEqual } from "../util/json-diff.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
-import type { MessageArrow, ExecutionTimeline } from "../timeline/timeline.ts";
+import type { SequenceDiagramMessage, ExecutionTimeline } from "../timeline/timeline.ts";
 import { placeLabelsWithoutOverlap } from "./label-layout.ts";
 import type { BoundingBox, DiagramLabel } from "./label-layout.ts";
 import { escapeInvisibleCharacters } from "./page-data.ts";
-import { EventIconShape, selectIconsForEvents, termCssClassOf } from "./icons.tsx";
+import { EventIconSvgView, listOccurringEventKindsWithIcons, termCssClassOf } from "./icons.tsx";
 
 /** Dimensions of the diagram, in pixels. */
 export interface DiagramGeometry {
@@ -56,7 +56,7 @@ export function SequenceDiagram(props: DrawingProps) {
   // Draw an icon only for the most important event of each step. The step list next to the diagram
   // describes the others.
   const icons = timeline.steps.slice(from, to).flatMap(({ index: step, member, events }) => {
-    const [kind] = selectIconsForEvents(events);
+    const [kind] = listOccurringEventKindsWithIcons(events);
     const lane = lanes.findIndex(({ name }) => name === member);
     return kind === undefined ? [] : [{ kind, x: computeLaneCentreX(geometry, lane), y: y(step) }];
   });
@@ -93,7 +93,7 @@ export function SequenceDiagram(props: DrawingProps) {
         <ArrowShape key={i} {...route} />
       ))}
       {icons.map((icon, i) => (
-        <EventIconShape key={i} {...icon} />
+        <EventIconSvgView key={i} {...icon} />
       ))}
       {labels.map((label, i) => (
         <text key={i} class={`label ${label.className}`} x={label.x} y={label.y}>
@@ -189,7 +189,7 @@ function LeadShape({ span: { from, to, value }, x, geometry, y }: LaneShapeProps
 }
 
 /** For each outcome, the fraction of the distance to the receiver that the arrow covers. */
-const reachByOutcome: Readonly<Record<MessageArrow["outcome"], number>> = {
+const reachByOutcome: Readonly<Record<SequenceDiagramMessage["outcome"], number>> = {
   delivered: 1,
   ignored: 1,
   lost: 0.62,
@@ -199,7 +199,7 @@ const reachByOutcome: Readonly<Record<MessageArrow["outcome"], number>> = {
 
 /** A message with its end points, in pixels. */
 interface ArrowRoute {
-  readonly arrow: MessageArrow;
+  readonly arrow: SequenceDiagramMessage;
   readonly isSelected: boolean;
   readonly x1: number;
   readonly y1: number;
@@ -209,7 +209,7 @@ interface ArrowRoute {
 
 /** Computes the end points of a message, or returns null if it does not connect two lanes. */
 function routeArrow(
-  arrow: MessageArrow,
+  arrow: SequenceDiagramMessage,
   { lanes, geometry, selected, y }: DrawingProps,
 ): ArrowRoute | null {
   const { outcome, sendStep, endStep } = arrow;

@@ -7,7 +7,7 @@ import type {
   LogLineLocation,
   ExecutionTimeline,
 } from "../timeline/timeline.ts";
-import { hasEventsOrLogLines, summarizeTimeline } from "../timeline/summarize.ts";
+import { hasEventsOrLogLines, summarizeStepRanges } from "../timeline/summarize.ts";
 import { formatDuration } from "../util/format.ts";
 import type { StepRangeSummary } from "../timeline/summarize.ts";
 import { msSincePreviousStep, computeIdleGapThresholdMs, formatStepTime } from "./time-scale.ts";
@@ -21,7 +21,7 @@ import {
 import type { DiagramGeometry } from "./sequence-diagram.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import { readStepFromUrl, formatStepUrlHash } from "./page-helpers.tsx";
-import { EventBadge, TermBadge, selectIconsForEvents } from "./icons.tsx";
+import { EventBadge, TermBadge, listOccurringEventKindsWithIcons } from "./icons.tsx";
 
 interface StepListRow extends StepRangeSummary {
   readonly icons: readonly TimelineEventKind[];
@@ -48,7 +48,7 @@ export function buildStepListRows(
           kind: hasEventsOrLogLines(step) ? "event" : "routine",
         };
       })
-    : summarizeTimeline(timeline);
+    : summarizeStepRanges(timeline);
   return summaries.map((summary) => {
     const { firstStep, lastStep } = summary;
     const rowSteps = timeline.steps.slice(firstStep, lastStep + 1);
@@ -56,7 +56,7 @@ export function buildStepListRows(
     return {
       ...summary,
       // Campaigns get no badge, because the description already mentions them.
-      icons: selectIconsForEvents(rowSteps.flatMap(({ events }) => events)).filter(
+      icons: listOccurringEventKindsWithIcons(rowSteps.flatMap(({ events }) => events)).filter(
         (kind) => kind !== "campaign" && kind !== "preCampaign",
       ),
       location: rowSteps[0]?.lines[0]?.location ?? null,

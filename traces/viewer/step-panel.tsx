@@ -5,9 +5,13 @@
 import type { Trace } from "../schema/documents.ts";
 import { formatCountWithNoun } from "../util/format.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
-import type { MessageArrow, ExecutionTimeline, TimelineStep } from "../timeline/timeline.ts";
+import type {
+  SequenceDiagramMessage,
+  ExecutionTimeline,
+  TimelineStep,
+} from "../timeline/timeline.ts";
 import { describeTraceConfiguration } from "../timeline/build.ts";
-import { downloadFile } from "./export-buttons.tsx";
+import { saveBlobAsFile } from "./export-buttons.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import {
   DefinitionList,
@@ -15,7 +19,13 @@ import {
   toOneBasedStepNumber,
   formatStepUrlHash,
 } from "./page-helpers.tsx";
-import { DiagramLegend, EventIcon, TermBadge, eventKindsWithIcons, iconLabelOf } from "./icons.tsx";
+import {
+  DiagramLegend,
+  EventIcon,
+  TermBadge,
+  eventKindsWithIcons,
+  getEventIconLabel,
+} from "./icons.tsx";
 import { SourceLocationLabel } from "./step-list.tsx";
 import { NetworkTopologyDiagram } from "./topology.tsx";
 
@@ -88,7 +98,7 @@ function StepDescription({ step: { description, lines } }: { readonly step: Time
   );
 }
 
-const outcomeLabels: Readonly<Record<MessageArrow["outcome"], string>> = {
+const outcomeLabels: Readonly<Record<SequenceDiagramMessage["outcome"], string>> = {
   delivered: "delivered in",
   ignored: "ignored in",
   lost: "lost in",
@@ -134,7 +144,7 @@ function MessageList({
   );
 }
 
-function SendTime({ sendStep, endStep, isSendInferred }: MessageArrow) {
+function SendTime({ sendStep, endStep, isSendInferred }: SequenceDiagramMessage) {
   if (sendStep < 0) return <>in flight in the initial state</>;
   if (isSendInferred && sendStep === endStep) return <>send time not logged</>;
   return (
@@ -305,7 +315,7 @@ function ReplaySection({ trace, jsonPath }: ReplayProps) {
   const argument = /^[\w./+-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
   const option = trace.rules.module === undefined ? "" : " --variant MODULE";
   const save = (): void =>
-    downloadFile(fileName, new Blob([JSON.stringify(trace)], { type: "application/json" }));
+    saveBlobAsFile(fileName, new Blob([JSON.stringify(trace)], { type: "application/json" }));
   return (
     <>
       <h3>Replay</h3>
@@ -341,7 +351,8 @@ function EventCounts({ timeline }: { readonly timeline: ExecutionTimeline }) {
         const [first] = occurrences;
         return first === undefined ? null : (
           <li key={kind}>
-            <EventIcon kind={kind} /> {`${occurrences.length} × ${iconLabelOf(kind)}, first in `}
+            <EventIcon kind={kind} />{" "}
+            {`${occurrences.length} × ${getEventIconLabel(kind)}, first in `}
             <StepLink index={first.index} />
           </li>
         );

@@ -9,7 +9,7 @@ import { meanBy, sum, sumBy } from "es-toolkit";
  * A sparse distribution of recovery times, sorted by ticks. Executions that never stabilize or were
  * truncated by a limit have no recovery time, and are accounted for separately.
  */
-export interface TickDistribution {
+export interface SparseRecoveryDistribution {
   readonly pairs: readonly (readonly [ticks: number, probability: number])[];
   readonly neverStableProbability: number;
   readonly truncatedProbability: number;
@@ -35,11 +35,11 @@ export function mixDistributions(
 }
 
 /** Converts a distribution to its sparse form. */
-export const toTickDistribution = ({
+export const toSparseRecoveryDistribution = ({
   distribution,
   neverStableProbability,
   truncatedProbability,
-}: LastElectionDistribution): TickDistribution => ({
+}: LastElectionDistribution): SparseRecoveryDistribution => ({
   pairs: distribution.flatMap((probability, ticks) =>
     probability > 0 ? [[ticks, probability]] : [],
   ),
@@ -51,18 +51,18 @@ export const toTickDistribution = ({
 export const isCompleteDistribution = ({
   neverStableProbability,
   truncatedProbability,
-}: Omit<TickDistribution, "pairs">): boolean =>
+}: Omit<SparseRecoveryDistribution, "pairs">): boolean =>
   neverStableProbability <= probabilityTolerance && truncatedProbability <= probabilityTolerance;
 
 /** Returns the mean, or null if some executions never stabilize or were truncated. */
-export const computeMeanTicks = (distribution: TickDistribution): number | null =>
+export const computeMeanTicks = (distribution: SparseRecoveryDistribution): number | null =>
   isCompleteDistribution(distribution)
     ? sumBy(distribution.pairs, ([ticks, probability]) => ticks * probability)
     : null;
 
 /** Returns a quantile in ticks, or null if it is infinite or truncation could change it. */
 export function computeQuantileTicks(
-  { pairs, truncatedProbability }: TickDistribution,
+  { pairs, truncatedProbability }: SparseRecoveryDistribution,
   quantile: number,
 ): number | null {
   const threshold = quantile - probabilityTolerance;
@@ -83,7 +83,7 @@ export function computeQuantileTicks(
  * stabilize or were truncated, so it is an upper bound if any were truncated.
  */
 export const computeTailProbability = (
-  { pairs, neverStableProbability, truncatedProbability }: TickDistribution,
+  { pairs, neverStableProbability, truncatedProbability }: SparseRecoveryDistribution,
   minTicks: number,
 ): number =>
   Math.min(
@@ -130,7 +130,7 @@ export function scaleDistributionToTimeout(
 }
 
 /** Returns the error of the mean of `a` relative to that of `b`, or 0 if the mean of `b` is 0. */
-export function computeRelativeErrorOfMean(
+export function computeRelativeDifferenceOfMeans(
   a: LastElectionDistribution,
   b: LastElectionDistribution,
 ): number {

@@ -15,10 +15,10 @@ import {
 import type {
   StabilityPredicate,
   TickRoundGraph,
-  TimersWithProbability,
+  ElectionTimersRoundOutcome,
 } from "./random-tick-order.ts";
 import { computeMeanTicks, computeQuantileTicks } from "./distribution.ts";
-import type { TickDistribution } from "./distribution.ts";
+import type { SparseRecoveryDistribution } from "./distribution.ts";
 import {
   canDeliverBetween,
   createUntimedStateSpace,
@@ -51,14 +51,14 @@ const initialStateLimit = 8_000;
  * Explores a cluster whose links have just broken, doubling the state limit up to `maxStates` until
  * the graph is complete or the worst case is known to be unbounded.
  */
-export function computeStabilizationTimes(
+export function computeLinkFailureRecoveryTimes(
   createCluster: ClusterForTimeoutFactory,
   electionTick: number,
   maxStates: number,
 ): StabilizationTimes {
   const cluster = createCluster(electionTick, "none");
   const [{ localStates }] = cluster.initial;
-  const members = markIrrelevantMembersDown(localStates);
+  const members = markMembersCutOffFromQuorumDown(localStates);
   const up = [...members.keys()].filter((processIndex) => members[processIndex]?.up === true);
   const abstraction = createUntimedStateSpace(createCluster, members);
   const tickTable = createTickTransitionTable(abstraction, cluster.processCount, cluster.rules);
@@ -94,7 +94,7 @@ export function computeStabilizationTimes(
 function listInitialTimers(
   { initial: [{ localStates }], processCount }: ClusterTransitionSystem,
   electionTick: number,
-): readonly TimersWithProbability[] {
+): readonly ElectionTimersRoundOutcome[] {
   const timers = localStates.map(({ node }) => electionTimerOf(node));
   const leader = localStates.findIndex(({ node }) => node.role === "leader");
   return Array.from({ length: electionTick << processCount }, (_, i) => {
@@ -146,7 +146,11 @@ function summarizeDistribution(
 }
 
 /** Propagates probability along the edges, one tick round at a time, until it is absorbed. */
-function computeDistribution({ graph, lengths, probabilities }: TickRoundGraph): TickDistribution {
+function computeDistribution({
+  graph,
+  lengths,
+  probabilities,
+}: TickRoundGraph): SparseRecoveryDistribution {
   const { states, starts, targets } = graph;
   const mayStabilize = findStatesThatMayStabilize(graph);
   const span = 1 + lengths.reduce((max, length) => Math.max(max, length), 0);
@@ -218,7 +222,7 @@ export const findQuorumConnectedMembers = (members: readonly Member[]): readonly
   );
 
 /** Marks as down the members that cannot influence any possible leader, even indirectly. */
-export function markIrrelevantMembersDown(members: readonly Member[]): readonly Member[] {
+export function markMembersCutOffFromQuorumDown(members: readonly Member[]): readonly Member[] {
   const reached = new Set(findQuorumConnectedMembers(members));
   for (const from of reached) {
     for (const to of members.keys()) {

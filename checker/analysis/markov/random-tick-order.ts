@@ -11,7 +11,7 @@ import {
   applyAbstractTickToTimer,
   computeNextTickExpiryProbability,
   classifyTimerRegion,
-  timerRegionRepresentatives,
+  representativeTimerByRegion,
 } from "./timer-abstraction.ts";
 import type { UntimedStateSpace, TimerRegion, ElectionTimer } from "./timer-abstraction.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
@@ -31,7 +31,7 @@ export interface TickRoundGraph {
 }
 
 /** The members' timers at the end of a round, with their probability. */
-export interface TimersWithProbability {
+export interface ElectionTimersRoundOutcome {
   readonly timers: readonly ElectionTimer[];
   readonly probability: number;
 }
@@ -106,7 +106,7 @@ export class RandomTickOrderExplorer {
   }
 
   /** Adds the initial state, whose edges lead to the given timers, and the merged stable state. */
-  initialize(untimed: number, starts: readonly TimersWithProbability[]): void {
+  initialize(untimed: number, starts: readonly ElectionTimersRoundOutcome[]): void {
     const successors: StateDistribution = new Map();
     for (const { timers, probability } of starts) {
       addProbability(
@@ -253,7 +253,7 @@ interface EncodedTickOutcome {
   readonly after: readonly Int32Array[];
 }
 
-const regions = Object.keys(timerRegionRepresentatives) as readonly TimerRegion[];
+const regions = Object.keys(representativeTimerByRegion) as readonly TimerRegion[];
 const expiringRegion = regions.indexOf("expiring");
 
 /** Creates the {@link TickTransitionTable} for a cluster of `processCount` members. */
@@ -378,7 +378,7 @@ function createOutcomeCache(
       // Timers outside the region give invalid results, which are never read.
       const { elapsed, timeout, isOpen } = applyAbstractTickToTimer(
         after,
-        timerRegionRepresentatives[region],
+        representativeTimerByRegion[region],
         before,
         electionTick,
       );

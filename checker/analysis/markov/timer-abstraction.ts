@@ -61,7 +61,7 @@ interface MemberSymmetry {
 const referenceElectionTick = 8;
 const resetTimer: ElectionTimer = { elapsed: 0, timeout: referenceElectionTick, isOpen: true };
 /** One representative timer for each region. */
-export const timerRegionRepresentatives = {
+export const representativeTimerByRegion = {
   /** The timer stays below `electionTick`, even after one more tick. */
   belowElectionTick: { elapsed: 3, timeout: 13, isOpen: true },
   /** The next tick reaches `electionTick`, but not the randomized timeout. */
@@ -72,7 +72,7 @@ export const timerRegionRepresentatives = {
   expiring: { elapsed: 10, timeout: 11, isOpen: false },
 } as const;
 /** A class of election timers that the protocol rules cannot distinguish during one tick. */
-export type TimerRegion = keyof typeof timerRegionRepresentatives;
+export type TimerRegion = keyof typeof representativeTimerByRegion;
 
 /** Creates the cluster for an election timeout, with or without symmetry. */
 export type ClusterForTimeoutFactory = (
@@ -134,7 +134,7 @@ const toUntimedMember = memoizeByObject((member: Member): Member => {
   return { ...others, node: { ...node, votes: [] } };
 });
 
-const withRepresentativeTimer = mapValues(timerRegionRepresentatives, (timer) =>
+const withRepresentativeTimer = mapValues(representativeTimerByRegion, (timer) =>
   memoizeByObject((member: Member) => withTimer(member, timer)),
 );
 

@@ -70,7 +70,7 @@ export function generateWasmModuleSource(): string {
   rmSync(directory, { recursive: true });
   const text = deflateRawSync(Buffer.concat(modules), { level: 9 }).toString("base64");
   const lines = text.match(new RegExp(`.{1,${lineLength}}`, "g")) ?? [];
-  return `${computeKernelSourceHashHeader()}\n\nexport const compressedModules = [\n${lines.map((line) => `  "${line}",\n`).join("")}].join("");\n`;
+  return `${computeKernelSourceHashHeader()}\n\nexport const compressedWasmKernelsBase64 = [\n${lines.map((line) => `  "${line}",\n`).join("")}].join("");\n`;
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

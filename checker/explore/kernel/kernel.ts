@@ -241,12 +241,12 @@ function queryCached(queryCode: i32, a: i32, b: i32): i32 {
 @inline
 function applyGuard(sharedEffect: i32, shared: i32): i32 {
   if ((sharedEffect | shared) >= layout.guardCacheSideLength)
-    return queryCached(layout.applyGuardQueryCode, sharedEffect, shared);
+    return queryCached(layout.applyGuardHostQueryCode, sharedEffect, shared);
   const cacheAddress: usize =
     layout.guardCacheAddress + (sharedEffect * layout.guardCacheSideLength + shared) * 4;
   const cached = load<i32>(cacheAddress);
   if (cached != 0) return cached;
-  const guardResult = queryHost(layout.applyGuardQueryCode, sharedEffect, shared);
+  const guardResult = queryHost(layout.applyGuardHostQueryCode, sharedEffect, shared);
   store<i32>(cacheAddress, guardResult);
   return guardResult;
 }
@@ -261,7 +261,7 @@ export function expandStates(sourceCount: i32): i32 {
   for (
     ;
     source < sourceCount &&
-    emittedEdgeCount <= layout.maxEdgesPerExpansion - layout.maxSuccessorsPerState;
+    emittedEdgeCount <= layout.maxEdgesEmittedPerBatch - layout.maxSuccessorsPerState;
     source += 1
   ) {
     const before = emittedEdgeCount;
@@ -276,7 +276,7 @@ export function expandStates(sourceCount: i32): i32 {
 @inline
 function transitionListOf(localState: i32): usize {
   const cached = load<i32>(localStateRecordOf(localState), layout.localStateTransitionListOffset);
-  return cached != 0 ? cached : queryHost(layout.listTransitionsQueryCode, localState, 0);
+  return cached != 0 ? cached : queryHost(layout.listTransitionsHostQueryCode, localState, 0);
 }
 
 /**
@@ -369,7 +369,7 @@ function deliverMessages(message: usize, end: usize, source: i32, label: i32, vi
     layout.sharedStateViewOffset,
   );
   const outcomes = <usize>(
-    queryCached(layout.receiveMessageQueryCode, localState, load<i32>(message, 4) | view)
+    queryCached(layout.receiveMessageHostQueryCode, localState, load<i32>(message, 4) | view)
   );
   const count = load<i32>(outcomes);
   if (count == 0) return countBoundHit(load<i32>(outcomes, 4));
@@ -412,9 +412,9 @@ function findRelabelling(state: usize): i32 {
       localStateRecordOf(loadId(state, processIndex)),
       layout.localStateSignatureOffset,
     );
-    signatures = queryCached(layout.appendSignatureQueryCode, signatures, signature);
+    signatures = queryCached(layout.appendSignatureHostQueryCode, signatures, signature);
   }
-  return queryCached(layout.findRelabellingQueryCode, signatures, 0);
+  return queryCached(layout.findRelabellingHostQueryCode, signatures, 0);
 }
 
 /** Applies a relabeling and returns the address of the result. */
@@ -425,14 +425,14 @@ function applyRelabelling(state: usize, relabelling: i32): usize {
   if (bound != 0) countBoundHit(bound - 1);
   for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
     const localState = queryCached(
-      layout.relabelLocalStateQueryCode,
+      layout.relabelLocalStateHostQueryCode,
       loadId(state, processIndex),
       relabelling,
     );
     storeId(layout.canonicalStateAddress, loadId(record + 4, processIndex), localState);
   }
   const shared = queryCached(
-    layout.relabelSharedStateQueryCode,
+    layout.relabelSharedStateHostQueryCode,
     loadId(state, processCount),
     relabelling,
   );
@@ -472,7 +472,7 @@ export function emitSuccessor(state: usize, source: i32, label: i32, violated: i
 
 /** Packs a state and adds it to the batch, which is flushed when it is full. */
 function addToBatch(state: usize, source: i32, label: i32, violated: i32): void {
-  if (emittedEdgeCount == layout.maxEdgesPerExpansion) unreachable();
+  if (emittedEdgeCount == layout.maxEdgesEmittedPerBatch) unreachable();
   emittedEdgeCount += 1;
   const to: usize = layout.successorBatchAddress + batchSize * 8 * WORDS;
   packState(state, to);
@@ -568,7 +568,7 @@ function findViolatedInvariants(packed: usize): i32 {
   let observations = 0;
   for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
     observations = queryCached(
-      layout.appendObservationQueryCode,
+      layout.appendObservationHostQueryCode,
       observations,
       load<i32>(
         localStateRecordOf(loadId(state, processIndex)),
@@ -578,7 +578,7 @@ function findViolatedInvariants(packed: usize): i32 {
   }
   const shared = loadId(state, processCount);
   return queryCached(
-    layout.checkInvariantsQueryCode,
+    layout.checkInvariantsHostQueryCode,
     observations,
     load<i32>(
       layout.sharedStateRecordsAddress + shared * layout.sharedStateRecordBytes,

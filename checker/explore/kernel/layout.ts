@@ -28,7 +28,7 @@ export const maxRelabellingRecords = 0x8_0000;
 
 /** The host writes the packed states to expand here. The kernel records the out-degree of each. */
 export const statesToExpandAddress = 0x0090_0000;
-export const maxStatesPerExpansion = 4096;
+export const maxStatesExpandedPerBatch = 4096;
 export const outDegreesAddress = 0x009f_0000;
 
 /**
@@ -57,7 +57,7 @@ export const rehashBufferEndAddress = 0x0100_0000;
 export const newStatesAddress = 0x0100_0000;
 export const newStateParentsAddress = 0x0180_0000;
 export const emittedEdgesAddress = 0x0190_0000;
-export const maxEdgesPerExpansion = 0x0002_0000;
+export const maxEdgesEmittedPerBatch = 0x0002_0000;
 /** Every state must have fewer successors than this. */
 export const maxSuccessorsPerState = 0x0001_0000;
 
@@ -128,12 +128,12 @@ export const visitedSetAddress = 0x3f10_0000;
 export const initialWasmMemoryPages = 0x3f20;
 
 /** These codes identify the kernel's queries to the host (`WasmKernelHost.answerQuery`). */
-export const listTransitionsQueryCode = 1;
-export const applyGuardQueryCode = 2;
-export const receiveMessageQueryCode = 3;
-export const appendSignatureQueryCode = 4;
-export const findRelabellingQueryCode = 5;
-export const relabelLocalStateQueryCode = 6;
-export const relabelSharedStateQueryCode = 7;
-export const appendObservationQueryCode = 8;
-export const checkInvariantsQueryCode = 9;
+export const listTransitionsHostQueryCode = 1;
+export const applyGuardHostQueryCode = 2;
+export const receiveMessageHostQueryCode = 3;
+export const appendSignatureHostQueryCode = 4;
+export const findRelabellingHostQueryCode = 5;
+export const relabelLocalStateHostQueryCode = 6;
+export const relabelSharedStateHostQueryCode = 7;
+export const appendObservationHostQueryCode = 8;
+export const checkInvariantsHostQueryCode = 9;

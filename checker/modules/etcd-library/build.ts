@@ -19,7 +19,7 @@ import { difference } from "es-toolkit";
 
 import { UsageError } from "../../usage-error.ts";
 import { hashSourceTexts } from "../compile.ts";
-import { findUnsupportedLibraryChange } from "./patch-limits.ts";
+import { findUnsupportedEtcdRaftPatch } from "./patch-limits.ts";
 
 /** The directory in which Debian installs the sources of Go libraries. */
 const debianGoPath = "/usr/share/gocode";
@@ -62,7 +62,7 @@ export function buildEtcdDriver(directory: string = debianEtcdRaftDirectory): Bu
   const driver = readSources(fileURLToPath(new URL("driver", import.meta.url)));
   const hash = hashSourceTexts(library.flat());
   const packaged = readSources(debianEtcdRaftDirectory);
-  const unsupported = findUnsupportedLibraryChange(new Map(library), new Map(packaged));
+  const unsupported = findUnsupportedEtcdRaftPatch(new Map(library), new Map(packaged));
   if (unsupported !== null) throw new UsageError(`${directory}: ${unsupported}.`);
   const patchedLines = difference(listLines(library), listLines(packaged)).join("\n");
   const cache = resolve(

@@ -24,7 +24,7 @@ const generatorDeclarations = /^type lockedRand struct[^]*?^var globalRand [^]*?
 const nondeterministicCode = /\b(?:globalRand|lockedRand|go|select)\b|\b(?:rand|time)\s*\./;
 
 /** Returns the first unsupported change as "FILE: problem", or null if there is none. */
-export function findUnsupportedLibraryChange(library: GoFiles, packaged: GoFiles): string | null {
+export function findUnsupportedEtcdRaftPatch(library: GoFiles, packaged: GoFiles): string | null {
   const bypassed = bypassedFiles.find((path) => library.get(path) !== packaged.get(path));
   if (bypassed !== undefined)
     return `${bypassed}: differs from the packaged file, but the driver steps a RawNode and never starts a Node; expected no change to this file`;

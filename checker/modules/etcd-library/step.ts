@@ -30,14 +30,14 @@ import {
   toRecordedNodeState,
 } from "../../conformance/replay.ts";
 import {
-  collectNumericFieldValues,
+  listDistinctNumbersInFields,
   logIndexFieldNames,
-  createNearestPointMapping,
+  createOffsetPreservingRenumbering,
   mapNumericFields,
-  resizeGapsBetweenPoints,
+  respaceSortedNumbers,
 } from "../renumber.ts";
 import { findStepResultProblem } from "../result-schema.ts";
-import { VariantModuleError, describeFirstDifference } from "../step-call.ts";
+import { VariantModuleContractError, describeFirstDifference } from "../step-call.ts";
 import type { InputWithChosenTimeouts, ConcreteTimeoutStepFunction } from "../step-call.ts";
 import type { EtcdDriverConnection } from "./connection.ts";
 import { UsageError } from "../../usage-error.ts";
@@ -66,14 +66,14 @@ export function createEtcdLibraryStep(
     if (!checkedRules.has(rules)) rejectOtherRules(name, rules);
     checkedRules.add(rules);
     const call = { node, input };
-    const indexes = collectNumericFieldValues(call, logIndexFieldNames);
-    const shortIndexes = resizeGapsBetweenPoints(indexes, 0, (gap) =>
+    const indexes = listDistinctNumbersInFields(call, logIndexFieldNames);
+    const shortIndexes = respaceSortedNumbers(indexes, 0, (gap) =>
       gap > maxExactGap ? shortenedGap : gap,
     );
     const short = mapNumericFields(
       call,
       logIndexFieldNames,
-      createNearestPointMapping(indexes, shortIndexes),
+      createOffsetPreservingRenumbering(indexes, shortIndexes),
     );
     const inFlight = short.input.kind === "deliver" ? [short.input.message] : [];
     const response = driver.request({
@@ -81,9 +81,9 @@ export function createEtcdLibraryStep(
       action: { node: node.id, draws: input.draws, ...toDriverAction(short.input) },
     });
     if ("refused" in response)
-      throw new VariantModuleError(name, `the step failed: ${response.refused}`, call);
+      throw new VariantModuleContractError(name, `the step failed: ${response.refused}`, call);
 
-    const restoreIndex = createNearestPointMapping(shortIndexes, indexes);
+    const restoreIndex = createOffsetPreservingRenumbering(shortIndexes, indexes);
     const result = mapNumericFields(
       parseResult(response as RecordedNodeAction, short.node, rules),
       logIndexFieldNames,
@@ -91,7 +91,11 @@ export function createEtcdLibraryStep(
     );
     const problem = findStepResultProblem(result, node, rules);
     if (problem !== null)
-      throw new VariantModuleError(name, `the model cannot represent the result: ${problem}`, call);
+      throw new VariantModuleContractError(
+        name,
+        `the model cannot represent the result: ${problem}`,
+        call,
+      );
     const panic = result.panic?.replaceAll(indexInPanic, (digits) =>
       String(restoreIndex(Number(digits))),
     );
@@ -123,8 +127,8 @@ function rejectOtherRules(name: string, rules: RaftRules): void {
 const indexInPanic = /(?<=(?:commit|committed|Index|pplied|after)\(|entry )\d+/g;
 
 /**
- * Wraps the library's step so that it throws a `VariantModuleError` if its result differs from the
- * model's.
+ * Wraps the library's step so that it throws a `VariantModuleContractError` if its result differs
+ * from the model's.
  */
 export function withModelConformanceCheck(
   name: string,
@@ -136,7 +140,7 @@ export function withModelConformanceCheck(
     const expected = withLogLines(modelStep(node, input, rules), rules);
     if (isJsonEqual(actual, expected)) return result;
     const problem = `the library differs from the model: ${describeFirstDifference(actual, expected)}`;
-    throw new VariantModuleError(name, problem, { node, input });
+    throw new VariantModuleContractError(name, problem, { node, input });
   };
 }
 

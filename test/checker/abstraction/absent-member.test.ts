@@ -12,7 +12,7 @@ import { check } from "../../../checker/api.ts";
 import type { ModelOptions } from "../../../checker/api.ts";
 import { resolveModelOptions } from "../../../checker/check/resolve.ts";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
-import { createModelCluster } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { nodeStateKey } from "../../../model/cluster/member.ts";
@@ -114,7 +114,7 @@ slowTest("the proof covers every state of an exact search with one client write"
     Array.from({ length: explored.states }, (_, i) => timingKey(explored.stateAt(i).localStates)),
   );
 
-  const exact = await exploreWithTestDefaults(createModelCluster(setup));
+  const exact = await exploreWithTestDefaults(createTransitionSystemForSetup(setup));
   let hasStaleLog = false;
   for (let i = 0; i < exact.states; i += 1) {
     const { localStates } = exact.stateAt(i);

@@ -6,11 +6,11 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import type { TermSearchAssumption } from "../../../checker/abstraction/assumptions.ts";
+import type { TermByTermAssumptionName } from "../../../checker/abstraction/assumptions.ts";
 import { checkAsyncSafety } from "../../../checker/abstraction/async-safety.ts";
 import type { AsyncSafetyRequest } from "../../../checker/abstraction/async-safety.ts";
-import { MemberClosureCache } from "../../../checker/abstraction/local-closure.ts";
-import { abstractCurrentTerm } from "../../../checker/abstraction/term-model.ts";
+import { MemberReachableStatesCache } from "../../../checker/abstraction/local-closure.ts";
+import { currentTermPlaceholder } from "../../../checker/abstraction/term-model.ts";
 import { TermByTermSearch } from "../../../checker/abstraction/term-search.ts";
 import { check, replay } from "../../../checker/api.ts";
 import { createAsyncNetworkSetup } from "../../../checker/check/evaluate-async-safety.ts";
@@ -20,7 +20,7 @@ import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import { mutantVariants } from "../../../model/cluster/variants.ts";
 import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
-import { noNode, noTerm, previousIndex } from "../../../model/raft/ids.ts";
+import { noNode, noTerm, decrementIndex } from "../../../model/raft/ids.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import { stepNode, stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import { slowTest } from "../../support/suite.ts";
@@ -125,7 +125,7 @@ test("a violation that exists only in the abstraction gives neither a proof nor 
       const result = stepNodeUnfrozen(node, input, rules);
       // Keep real executions in term 0, so that only the abstraction reaches the panic below.
       if (node.term === noTerm) return { ...result, node, sent: [] };
-      const panics = node.term === abstractCurrentTerm && input.kind === "propose";
+      const panics = node.term === currentTermPlaceholder && input.kind === "propose";
       return panics ? { ...result, node, sent: [], panic: "only in the abstraction" } : result;
     },
   });
@@ -137,7 +137,7 @@ test("a violation that exists only in the abstraction gives neither a proof nor 
 });
 
 /** For each assumption, a change to the rules that breaks it. */
-const assumptionViolations: Record<TermSearchAssumption, StepFunction> = {
+const assumptionViolations: Record<TermByTermAssumptionName, StepFunction> = {
   termOrder(node, input, rules) {
     const result = stepNodeUnfrozen(node, input, rules);
     return {
@@ -199,7 +199,7 @@ for (const [assumption, violatingStep] of Object.entries(assumptionViolations)) 
 /** Bugs that appear only in the states or messages that the abstraction erases. */
 const hiddenBugs: Record<string, StepFunction> = {
   "a heartbeat commits entries that were sent but not acknowledged"(node, input, rules) {
-    const progress = node.progress.map((peer) => ({ ...peer, match: previousIndex(peer.next) }));
+    const progress = node.progress.map((peer) => ({ ...peer, match: decrementIndex(peer.next) }));
     const result = stepNodeUnfrozen(node, input, rules);
     if (input.kind !== "tick") return result;
     return { ...result, sent: stepNodeUnfrozen({ ...node, progress }, input, rules).sent };
@@ -242,7 +242,7 @@ const hiddenBugs: Record<string, StepFunction> = {
 function findsProblem(buggyStep: StepFunction, maxEntries: number): boolean {
   const { variant, scenario } = createAsyncNetworkSetup("etcd-3.5");
   const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
-  const local = new MemberClosureCache(
+  const local = new MemberReachableStatesCache(
     { rules, isBuiltIn: true, step: (node, input) => buggyStep(node, input, rules) },
     maxEntries,
     true,

@@ -6,14 +6,14 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { MemberClosureCache } from "../../../checker/abstraction/local-closure.ts";
+import { MemberReachableStatesCache } from "../../../checker/abstraction/local-closure.ts";
 import {
   createLogTermRanker,
-  abstractCurrentTerm,
+  currentTermPlaceholder,
   logEntriesKey,
 } from "../../../checker/abstraction/term-model.ts";
 import { TermByTermSearch } from "../../../checker/abstraction/term-search.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
@@ -53,8 +53,10 @@ function describeNode(node: NodeState, term: number, order: readonly number[]): 
 }
 
 function computeCoverage(variant: string, maxEntries: number, isSingleLeader = true): Coverage {
-  const { rules } = createModelCluster(buildModelSetup(variant, { scenario: "bootstrap" }));
-  const local = new MemberClosureCache(
+  const { rules } = createTransitionSystemForSetup(
+    buildModelSetup(variant, { scenario: "bootstrap" }),
+  );
+  const local = new MemberReachableStatesCache(
     { rules, isBuiltIn: true, step: (node, input) => stepNodeUnfrozen(node, input, rules) },
     maxEntries,
     isSingleLeader,
@@ -65,13 +67,13 @@ function computeCoverage(variant: string, maxEntries: number, isSingleLeader = t
     const members = state.nodes.map((set) => local.nodesIn(set));
     const key = describeLogs(
       members.map((nodes) => nodes[0]!),
-      abstractCurrentTerm,
+      currentTermPlaceholder,
     );
     const described = members.map((nodes, i) => {
       // With a single leader, the abstraction gives the third member the ID of the second, so swap
       // the two IDs back.
       const order = isSingleLeader && i === 2 ? [1, 3, 2] : [1, 2, 3];
-      return new Set(nodes.map((node) => describeNode(node, abstractCurrentTerm, order)));
+      return new Set(nodes.map((node) => describeNode(node, currentTermPlaceholder, order)));
     });
     coverage.set(key, [...(coverage.get(key) ?? []), described]);
   }
@@ -104,7 +106,7 @@ async function searchExactly(
   variant: string,
   { budgets, searchConfig }: ModelSetupOptions,
 ): Promise<NodeState[][]> {
-  const cluster = createModelCluster(
+  const cluster = createTransitionSystemForSetup(
     buildModelSetup(variant, {
       scenario: "bootstrap",
       budgets: { ...zeroFaultBudgets, ...budgets },

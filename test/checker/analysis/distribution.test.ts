@@ -8,10 +8,10 @@ import {
   mixDistributions,
   computeTailProbability,
   probabilityTolerance,
-  computeRelativeErrorOfMean,
+  computeRelativeDifferenceOfMeans,
   scaleDistributionToTimeout,
   secondsToTicks,
-  toTickDistribution,
+  toSparseRecoveryDistribution,
 } from "../../../checker/analysis/markov/distribution.ts";
 import type {
   LastElectionDistribution,
@@ -67,7 +67,7 @@ test("mixes equally likely distributions", () => {
 });
 
 test("computes the mean, quantiles and tails of a complete distribution", () => {
-  const ticks = toTickDistribution(buildDistribution([0, 0.5, 0, 0.25, 0.25]));
+  const ticks = toSparseRecoveryDistribution(buildDistribution([0, 0.5, 0, 0.25, 0.25]));
   assert.deepEqual(ticks.pairs, [
     [1, 0.5],
     [3, 0.25],
@@ -101,7 +101,9 @@ test("returns null for statistics that truncated or never-stable executions coul
     ["neverStableProbability", [1, 2, null]],
     ["truncatedProbability", [1, null, null]],
   ] as const) {
-    const ticks = toTickDistribution(buildDistribution([0.125, 0.375, 0.25], { [field]: 0.25 }));
+    const ticks = toSparseRecoveryDistribution(
+      buildDistribution([0.125, 0.375, 0.25], { [field]: 0.25 }),
+    );
     assert.equal(computeMeanTicks(ticks), null);
     assert.deepEqual(
       [0.5, 0.75, 0.9].map((quantile) => computeQuantileTicks(ticks, quantile)),
@@ -118,10 +120,13 @@ test("scaling interpolates between ticks and preserves the probability of zero t
     distribution: [0.2, 0.04, 0.08, 0.2, 0.32, 0.16, 0],
   });
   assertApproximatelyEqual(
-    computeRelativeErrorOfMean(buildDistribution([0, 0.5, 0.5]), buildDistribution([0, 0, 1])),
+    computeRelativeDifferenceOfMeans(
+      buildDistribution([0, 0.5, 0.5]),
+      buildDistribution([0, 0, 1]),
+    ),
     0.25,
   );
-  assert.equal(computeRelativeErrorOfMean(original, buildDistribution([1])), 0);
+  assert.equal(computeRelativeDifferenceOfMeans(original, buildDistribution([1])), 0);
 });
 
 test("measures the time until the last election before the goal state", () => {

@@ -145,7 +145,7 @@ export function assertValidLasso(graph: StateGraph, { stem, cycle }: Lasso): voi
  * Builds a graph in which each state has an edge to the next. If `backEdgeTarget` is given, the
  * last state has an edge to that state.
  */
-export function buildChainGraph(
+export function buildLinearGraph(
   states: number,
   labelsOf: (edge: number) => number,
   backEdgeTarget: number | null = null,

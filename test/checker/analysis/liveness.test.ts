@@ -20,7 +20,7 @@ import { edgeLabelBits } from "../../../model/cluster/edge-labels.ts";
 import {
   assertValidLasso,
   assertValidPath,
-  buildChainGraph,
+  buildLinearGraph,
   truncateGraph,
   computeShortestDistance,
   listGraphEdges,
@@ -227,13 +227,13 @@ test("handles long chains and rings without recursion", () => {
   const states = isSlowSuite ? 1_000_000 : 200_000;
   const good = new Uint8Array(states);
   const chainResult = checkAlwaysEventually(
-    buildChainGraph(states, () => time),
+    buildLinearGraph(states, () => time),
     good,
     livenessOptions,
   );
   assert.equal(chainResult.kind === "stuck" && chainResult.path.edges.length, states - 1);
   const ringResult = checkAlwaysEventually(
-    buildChainGraph(states, () => time, 0),
+    buildLinearGraph(states, () => time, 0),
     good,
     livenessOptions,
   );
@@ -241,7 +241,7 @@ test("handles long chains and rings without recursion", () => {
   good[states - 1] = 1;
   assert.equal(
     checkAlwaysEventually(
-      buildChainGraph(states, () => time),
+      buildLinearGraph(states, () => time),
       good,
       livenessOptions,
     ).kind,
@@ -307,7 +307,7 @@ test("stable states match brute force, and a partial graph over-approximates the
 
 test("propagates instability through a million states", () => {
   const states = 1_000_000;
-  const graph = buildChainGraph(states, (i) => (i === states - 2 ? campaign : time));
+  const graph = buildLinearGraph(states, (i) => (i === states - 2 ? campaign : time));
   const stable = findStableStates(graph, new Uint8Array(states).fill(1), stabilityOptions);
   assert.deepEqual([stable[0], stable[states - 2], stable[states - 1]], [0, 0, 1]);
 });

@@ -9,10 +9,10 @@ import {
 } from "../../../checker/analysis/markov/chain.ts";
 import { computeLastElectionDistribution } from "../../../checker/analysis/markov/distribution.ts";
 import {
-  computeStabilizationTimes,
+  computeLinkFailureRecoveryTimes,
   createStabilityPredicate,
   findQuorumConnectedMembers,
-  markIrrelevantMembersDown,
+  markMembersCutOffFromQuorumDown,
 } from "../../../checker/analysis/markov/link-failures.ts";
 import { createTickTransitionTable } from "../../../checker/analysis/markov/random-tick-order.ts";
 import {
@@ -28,7 +28,7 @@ import {
   outOfBoundsStateId,
   computeNextTickExpiryProbability,
   classifyTimerRegion,
-  timerRegionRepresentatives,
+  representativeTimerByRegion,
 } from "../../../checker/analysis/markov/timer-abstraction.ts";
 import type {
   ClusterForTimeoutFactory,
@@ -50,20 +50,20 @@ import {
   buildLeader,
   buildLog,
   buildMembers,
-  buildProgress,
+  buildPeerProgress,
   buildRules,
   buildScenario,
-  buildBrokenLinkFields,
+  buildMemberBrokenLinkFields,
 } from "../../support/builders.ts";
-import type { FieldOverrides, MemberFieldOverrides } from "../../support/builders.ts";
+import type { FixtureOverrides, MemberFixtureOverrides } from "../../support/builders.ts";
 
 const leader = buildLeader();
 const down = { up: false };
 const leaderless = { lead: 0 };
 
 function createCluster(
-  members: MemberFieldOverrides[],
-  rules: FieldOverrides<RaftRules> = {},
+  members: MemberFixtureOverrides[],
+  rules: FixtureOverrides<RaftRules> = {},
   config: SearchConfigOverrides = {},
 ): ClusterTransitionSystem {
   const cluster = createReducedCluster(
@@ -89,8 +89,8 @@ test("a tick branches on whether the timeout expires, and delivers all resulting
   const certain = { ...expiring, timeoutOpen: false };
   for (const pair of [
     [certain, { ...down, lead: 0 }],
-    [certain, { ...buildBrokenLinkFields(1), lead: 0 }],
-    [{ ...certain, ...buildBrokenLinkFields(2) }, leaderless],
+    [certain, { ...buildMemberBrokenLinkFields(1), lead: 0 }],
+    [{ ...certain, ...buildMemberBrokenLinkFields(2) }, leaderless],
   ]) {
     assertFieldsEqual(tickFirst([...pair, down]), [
       { probability: 1, campaigns: 1, members: [{}, { node: { term: 5 } }, {}] },
@@ -120,7 +120,7 @@ test("a free-running timer has a different distribution after contact with a lea
 });
 
 test("restarted members fast-forward their timers as soon as their peers connect", () => {
-  const connect = (...members: MemberFieldOverrides[]) =>
+  const connect = (...members: MemberFixtureOverrides[]) =>
     applyRestartTickAdvance(createCluster(members), buildMembers(members));
   const restarted = { pendingAdvanceTicks: 3, lead: 0 };
   const waiting = { pendingAdvanceTicks: 3, node: { electionElapsed: 0 } };
@@ -151,7 +151,7 @@ test("the first of two leaderless followers to time out wins the election", () =
 });
 
 test("a chain is truncated beyond its state limit, and only stable leaders are goals", () => {
-  const build = (members: MemberFieldOverrides[], maxStates: number) =>
+  const build = (members: MemberFixtureOverrides[], maxStates: number) =>
     createMarkovChainBuilder(createCluster(members), maxStates).build([0, 1, 2]);
   assertFieldsEqual(build([leader, {}, {}], 2), {
     isTruncated: true,
@@ -220,7 +220,7 @@ test("timer regions preserve the effect of a tick on a timer", () => {
     ),
     [0, 0.2, 0.5, 1],
   );
-  const { pastElectionTick, expiring } = timerRegionRepresentatives;
+  const { pastElectionTick, expiring } = representativeTimerByRegion;
   const ticked = { ...pastElectionTick, elapsed: pastElectionTick.elapsed + 1 };
   assert.deepEqual(
     [timer(5, 8), timer(5, 6), timer(7, 8)].map((before) =>
@@ -240,8 +240,8 @@ test("timer regions preserve the effect of a tick on a timer", () => {
 
 const createFactory =
   (
-    members: MemberFieldOverrides[],
-    rules: FieldOverrides<RaftRules> = {},
+    members: MemberFixtureOverrides[],
+    rules: FixtureOverrides<RaftRules> = {},
   ): ClusterForTimeoutFactory =>
   (electionTick, symmetry) =>
     createCluster(
@@ -266,7 +266,7 @@ test("the table of abstract ticks agrees with concrete ticks", () => {
     );
     const table = createTickTransitionTable(abstraction, 3, buildRules());
     const cluster = createCluster([], { preVote });
-    const compare = (second: MemberFieldOverrides, state: ElectionTimer[]) => {
+    const compare = (second: MemberFixtureOverrides, state: ElectionTimer[]) => {
       const members = buildMembers(
         [{ lead: 3 }, second, down].map((fields, i) => ({
           ...fields,
@@ -305,10 +305,10 @@ test("the table of abstract ticks agrees with concrete ticks", () => {
 });
 
 test("a symmetry must preserve the links and must not move crashed members", () => {
-  const createAbstraction = (...members: MemberFieldOverrides[]) =>
+  const createAbstraction = (...members: MemberFixtureOverrides[]) =>
     createUntimedStateSpace(createFactory(members), buildMembers(members));
   assert.equal(createAbstraction({}, {}, {}).symmetries.length, 5);
-  assertFieldsEqual(createAbstraction(buildBrokenLinkFields(3), {}, {}).symmetries, [
+  assertFieldsEqual(createAbstraction(buildMemberBrokenLinkFields(3), {}, {}).symmetries, [
     { processIndexes: [2, 1, 0] },
   ]);
   assert.deepEqual(createAbstraction({}, down, down).symmetries, []);
@@ -331,13 +331,13 @@ test("marks as down the members whose messages cannot reach any possible leader"
     [1, 2],
   ]);
   assert.deepEqual(
-    markIrrelevantMembersDown(cannotSend),
+    markMembersCutOffFromQuorumDown(cannotSend),
     cannotSend.with(0, { ...cannotSend[0]!, ...down }),
   );
-  assert.deepEqual(markIrrelevantMembersDown(cannotReceive), cannotReceive);
+  assert.deepEqual(markMembersCutOffFromQuorumDown(cannotReceive), cannotReceive);
   assertAcceptsAndRejects(
     ([from, to]: [number, number]) =>
-      canDeliverBetween(buildMembers([buildBrokenLinkFields(2, 4), {}, {}, down]), from, to),
+      canDeliverBetween(buildMembers([buildMemberBrokenLinkFields(2, 4), {}, {}, down]), from, to),
     {
       yes: [
         [0, 2],
@@ -356,13 +356,13 @@ test("marks as down the members whose messages cannot reach any possible leader"
 });
 
 test("a cluster is stable if a connected majority follows the leader and no timer expires before the next heartbeat", () => {
-  const isStable = (members: MemberFieldOverrides[], elapsed = [0, 0, 0], ticked = 0) =>
+  const isStable = (members: MemberFixtureOverrides[], elapsed = [0, 0, 0], ticked = 0) =>
     createStabilityPredicate(
       () => buildMembers(members),
       (ticks) => timer(ticks),
       buildRules(),
     )(0, elapsed, ticked);
-  const isolated = buildBrokenLinkFields(1, 2);
+  const isolated = buildMemberBrokenLinkFields(1, 2);
   assertAcceptsAndRejects(isStable, {
     yes: [
       [leader, {}, {}],
@@ -396,7 +396,10 @@ test("a cluster is stable if a connected majority follows the leader and no time
   assert.ok(
     isStable(
       [
-        { ...leader, progress: leader.progress.with(1, buildProgress(2, { recentActive: true })) },
+        {
+          ...leader,
+          progress: leader.progress.with(1, buildPeerProgress(2, { recentActive: true })),
+        },
         {},
         {},
       ],
@@ -407,27 +410,30 @@ test("a cluster is stable if a connected majority follows the leader and no time
 
 test("computes stabilization times for a healthy cluster, a truncated search and a livelock", () => {
   const active = buildLeader({}, { recentActive: true });
-  assertApproximatelyEqual(computeStabilizationTimes(createFactory([active, {}, {}]), 3, 100), {
-    worst: 0,
-    meanTicks: 0,
-    p99Ticks: 0,
-    neverStableProbability: 0,
-    states: 2,
-    isComplete: true,
-  });
+  assertApproximatelyEqual(
+    computeLinkFailureRecoveryTimes(createFactory([active, {}, {}]), 3, 100),
+    {
+      worst: 0,
+      meanTicks: 0,
+      p99Ticks: 0,
+      neverStableProbability: 0,
+      states: 2,
+      isComplete: true,
+    },
+  );
   assertFieldsEqual(
-    computeStabilizationTimes(
-      createFactory([{ ...active, ...buildBrokenLinkFields(2, 3) }, {}, {}]),
+    computeLinkFailureRecoveryTimes(
+      createFactory([{ ...active, ...buildMemberBrokenLinkFields(2, 3) }, {}, {}]),
       3,
       3,
     ),
     { worst: null, meanTicks: null, p99Ticks: null, neverStableProbability: 0, isComplete: false },
   );
   const deadlocked = createFactory(
-    [{ ...active, ...buildBrokenLinkFields(2, 3) }, { vote: 1 }, { vote: 1 }],
+    [{ ...active, ...buildMemberBrokenLinkFields(2, 3) }, { vote: 1 }, { vote: 1 }],
     { preVote: true, preVoteNeeds: "freeVote" },
   );
-  assertApproximatelyEqual(computeStabilizationTimes(deadlocked, 2, 1000), {
+  assertApproximatelyEqual(computeLinkFailureRecoveryTimes(deadlocked, 2, 1000), {
     worst: "unbounded",
     meanTicks: null,
     p99Ticks: null,
@@ -442,11 +448,11 @@ test("without leases, an isolated leader is replaced at the first timeout", () =
   // ticks.
   const members = [
     { lead: 2 },
-    { ...leader, lead: 2, ...buildBrokenLinkFields(1, 3) },
+    { ...leader, lead: 2, ...buildMemberBrokenLinkFields(1, 3) },
     { lead: 2 },
   ];
   assertApproximatelyEqual(
-    computeStabilizationTimes(createFactory(members, { checkQuorum: false }), 3, 1000),
+    computeLinkFailureRecoveryTimes(createFactory(members, { checkQuorum: false }), 3, 1000),
     {
       worst: 5,
       meanTicks: 3,
@@ -485,7 +491,7 @@ test("an outcome whose ID is too large to be packed exactly counts as out of bou
       listTickOutcomes: () =>
         [largestId, largestId + 1].map((id) => ({
           untimed: id,
-          timers: Array<ElectionTimer>(5).fill(timerRegionRepresentatives.pastElectionTick),
+          timers: Array<ElectionTimer>(5).fill(representativeTimerByRegion.pastElectionTick),
           probability: 0.5,
         })),
     },

@@ -32,20 +32,20 @@ import {
   buildLeader,
   buildLog,
   buildMembers,
-  buildBrokenLinkFields,
+  buildMemberBrokenLinkFields,
 } from "../../support/builders.ts";
-import type { MemberFieldOverrides } from "../../support/builders.ts";
+import type { MemberFixtureOverrides } from "../../support/builders.ts";
 import { buildGraphFromEdges } from "./graph-helpers.ts";
 import type { LabelledEdge } from "./graph-helpers.ts";
 
 const { campaign, stepDown, election, fault, time } = edgeLabelBits;
 
-const withLeader: MemberFieldOverrides[] = [buildLeader(), {}, {}];
-const leaderless: MemberFieldOverrides[] = [{}, {}, {}];
+const withLeader: MemberFixtureOverrides[] = [buildLeader(), {}, {}];
+const leaderless: MemberFixtureOverrides[] = [{}, {}, {}];
 
 /** Builds the result of a search that found these states and edges. */
 function buildSearch(
-  states: MemberFieldOverrides[][],
+  states: MemberFixtureOverrides[][],
   edges: LabelledEdge[],
   fields: Partial<ClusterSearchResult> = {},
 ) {
@@ -167,9 +167,9 @@ test("reports a deadlock when every edge from a state is a fault", () => {
 });
 
 test("counts a leader as stable despite failed campaigns if it has a quorum", () => {
-  const faulty = [{ up: false }, { isolated: true }, buildBrokenLinkFields(1)];
+  const faulty = [{ up: false }, { isolated: true }, buildMemberBrokenLinkFields(1)];
   assertAcceptsAndRejects(
-    (state: MemberFieldOverrides[]) =>
+    (state: MemberFixtureOverrides[]) =>
       analyzeProgressProperties(buildSearch([state], [[0, 0, campaign]]), []).stableStates === 1,
     {
       yes: faulty.map((member) => withLeader.with(1, member)),

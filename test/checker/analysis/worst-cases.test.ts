@@ -15,7 +15,7 @@ import { edgeLabelBits } from "../../../model/cluster/edge-labels.ts";
 import {
   assertValidLasso,
   assertValidPath,
-  buildChainGraph,
+  buildLinearGraph,
   truncateGraph,
   computeShortestDistance,
   listGraphEdges,
@@ -141,8 +141,8 @@ test("components match mutual reachability on random graphs", () => {
 
 test("finds the components of a chain, a ring and a grid of a million states without recursion", () => {
   const states = 1_000_000;
-  assert.equal(findSccs(buildChainGraph(states, () => 0)).count, states);
-  assert.equal(findSccs(buildChainGraph(states, () => 0, 0)).count, 1);
+  assert.equal(findSccs(buildLinearGraph(states, () => 0)).count, states);
+  assert.equal(findSccs(buildLinearGraph(states, () => 0, 0)).count, 1);
   assert.equal(findSccs(buildGridGraph(1000, 0)).count, 1_000_000);
 });
 
@@ -176,7 +176,7 @@ test("finds the source of every edge, even if some states have no edges", () => 
 });
 
 test("BfsPathFinder reports path lengths and can be reused for another search", () => {
-  const pathFinder = new BfsPathFinder(buildChainGraph(10, () => 0));
+  const pathFinder = new BfsPathFinder(buildLinearGraph(10, () => 0));
   const lengths: number[] = [];
   const findStateFive: EdgeVisitor = (_edge, _source, target, length) => {
     lengths.push(length);
@@ -209,7 +209,7 @@ test("allows a frontier state only at the end of a path", () => {
 });
 
 test("a graph is fully explored if it is non-empty and has no edge to a frontier state", () => {
-  const graph = buildChainGraph(3, () => 0);
+  const graph = buildLinearGraph(3, () => 0);
   const verdicts = [graph, truncateGraph(graph, 2), truncateGraph(graph, 0)].map(
     isGraphFullyExplored,
   );
@@ -339,7 +339,7 @@ test("a cycle of time edges outside the stable states is unbounded, even without
 });
 
 test("the worst case is zero if no path contains an election", () => {
-  const graph = buildChainGraph(3, () => time);
+  const graph = buildLinearGraph(3, () => time);
   const result = findWorstCasePath(graph, countLabels(time, { endsWith: election }));
   const path = { states: [0], edges: [] };
   assert.deepEqual(result, { kind: "bounded", worst: 0, path });
@@ -491,11 +491,11 @@ test("computes the worst case of a large chain, ring and grid without recursion"
   const states = isSlowSuite ? 1_000_000 : 200_000;
   const side = isSlowSuite ? 1000 : 500;
   const chainResult = findWorstCasePath(
-    buildChainGraph(states, (i) => (i % (states / 1000) === 0 ? time : 0)),
+    buildLinearGraph(states, (i) => (i % (states / 1000) === 0 ? time : 0)),
     countLabels(time),
   );
   assert.equal(chainResult.kind === "bounded" && chainResult.worst, 1000);
-  const ring = buildChainGraph(states, (i) => (i === states - 1 ? time : 0), 0);
+  const ring = buildLinearGraph(states, (i) => (i === states - 1 ? time : 0), 0);
   const ringResult = findWorstCasePath(ring, countLabels(time));
   assert.equal(ringResult.kind === "unbounded" && ringResult.lasso.cycle.edges.length, states);
   const gridResult = findWorstCasePath(buildGridGraph(side, time), countLabels(time));

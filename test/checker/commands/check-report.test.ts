@@ -11,7 +11,7 @@ import test from "node:test";
 import { check, parseTrace, replay } from "../../../checker/api.ts";
 import { formatCounterexample } from "../../../checker/report/counterexample.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
-import { parseDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { slowTest } from "../../support/suite.ts";
 import { runQuorate } from "./in-process.ts";
 
@@ -72,7 +72,7 @@ test("reports the bounds of an incomplete search in every output format", async 
     );
   }
   const { checks, results } = unwrapOrThrowUsageError(
-    parseDocument("quorate-report", (await runQuorate(...args, "--json")).out),
+    parseQuorateDocument("quorate-report", (await runQuorate(...args, "--json")).out),
   );
   const [summary] = checks ?? [];
   assert.equal(summary?.complete, false);

@@ -8,7 +8,7 @@ import test from "node:test";
 import type { TestContext } from "node:test";
 
 import type { CheckReport } from "../../../traces/schema/documents.ts";
-import { parseDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { runQuorate } from "./in-process.ts";
 import { spawnQuorate } from "../sweep/processes.ts";
 import { slowTest } from "../../support/suite.ts";
@@ -132,7 +132,7 @@ test("a report is valid and deterministic apart from its timings", async () => {
   const [first, second] = [await runQuorate(...args), spawnQuorate(args)];
   assert.equal(first.code, 0);
   assert.equal(await second.ended, 0);
-  const report = parseDocument("quorate-report", first.out);
+  const report = parseQuorateDocument("quorate-report", first.out);
   assert.ok(report.ok, report.ok ? "" : report.error);
   const withoutRun = (text: string): unknown => ({ ...(JSON.parse(text) as object), run: null });
   assert.deepEqual(withoutRun(first.out), withoutRun(second.out()));
@@ -165,7 +165,7 @@ test("a violation exits with 1 and saves a trace that replays only if it is unmo
   const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
   assert.deepEqual(others, [], "no temporary file should remain");
   const path = join(out, name);
-  const trace = parseDocument("quorate-trace", readFileSync(path, "utf8"));
+  const trace = parseQuorateDocument("quorate-trace", readFileSync(path, "utf8"));
   assert.ok(trace.ok);
   assert.match((await runQuorate("replay", path)).out, /every state, message and log line matches/);
   assert.match(
@@ -202,7 +202,7 @@ slowTest("reports worst cases and saves lassos as traces", async (context) => {
   ];
   const base = ["check", "--network", "sync", "--format", "json", "--quiet", "--out", out];
   const verdictsOf = async (variant: string): Promise<unknown> => {
-    const report = parseDocument(
+    const report = parseQuorateDocument(
       "quorate-report",
       (await runQuorate(...base, variant, ...properties)).out,
     );
@@ -257,7 +257,7 @@ test("an incomplete search reports unknown and exits with 3", async () => {
     "safety,EventuallyStableLeader,ElectionRounds",
   );
   assert.equal(code, 3);
-  const report = parseDocument("quorate-report", out);
+  const report = parseQuorateDocument("quorate-report", out);
   assert.ok(report.ok);
   assert.deepEqual([...new Set(report.value.results.map(({ verdict }) => verdict))], ["unknown"]);
   const [exploration] = report.value.explorations;

@@ -5,7 +5,7 @@ import test from "node:test";
 
 import { formatTableAssumptions } from "../../../checker/report/assumptions.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
-import { parseDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { runQuorate } from "./in-process.ts";
 
 const compare = (args: string) =>
@@ -33,7 +33,9 @@ test("reports unknown and exits with 3 for a variant whose model omits execution
 
 test("JSON output lists the applied reductions and omits the mean recovery time on a lossy network", async () => {
   const { out } = await compare("etcd-3.5 --loss 0,1 --max-states 300 --json");
-  const [reliable, lossy] = unwrapOrThrowUsageError(parseDocument("quorate-comparison", out)).rows;
+  const [reliable, lossy] = unwrapOrThrowUsageError(
+    parseQuorateDocument("quorate-comparison", out),
+  ).rows;
   assert.equal(reliable?.appliedReductions.progress?.includes("symmetry"), false);
   assert.ok(reliable?.appliedReductions.safety?.includes("symmetry"));
   assert.deepEqual([typeof reliable?.meanSeconds, lossy?.meanSeconds], ["number", null]);

@@ -12,9 +12,9 @@ import test from "node:test";
 import { replay } from "../../../checker/api.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
-import { parseDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { repositoryRoot } from "../../support/figures.ts";
-import { loadHistory } from "../validate/helpers.ts";
+import { readLogHistoryOrThrow } from "../validate/helpers.ts";
 import { assertTraceMatchesLogs } from "../validate/matching.ts";
 import { runQuorate } from "./in-process.ts";
 
@@ -22,7 +22,7 @@ const examples = join(repositoryRoot, "traces/examples");
 const exampleFiles = ["incident.trace.json", "livelock.trace.json", "prevote.trace.json"];
 const readExample = (file: string): Trace =>
   unwrapOrThrowUsageError(
-    parseDocument("quorate-trace", readFileSync(join(examples, file), "utf8")),
+    parseQuorateDocument("quorate-trace", readFileSync(join(examples, file), "utf8")),
   );
 
 test("incident prints the results shown in the README and regenerates the example traces", async (context) => {
@@ -69,7 +69,7 @@ test("incident prints the results shown in the README and regenerates the exampl
 test("the trace of the 3.1.4 outage reproduces every Raft log line after the reboot", async () => {
   const log = join(repositoryRoot, "test/traces/logs/samples/incident.txt");
   const trace = readExample("incident.trace.json");
-  assertTraceMatchesLogs(trace, await loadHistory(log));
+  assertTraceMatchesLogs(trace, await readLogHistoryOrThrow(log));
 
   // Skip the first line, which is the restart itself and precedes the trace. etcd 3.1 sends its
   // vote requests in random order, so `normalize` removes their recipients.

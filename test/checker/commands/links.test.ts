@@ -7,11 +7,11 @@ import { join } from "node:path";
 import test from "node:test";
 import { setImmediate } from "node:timers/promises";
 
-import { runLinksCommand } from "../../../checker/commands/links.ts";
+import { runBrokenLinksCommand } from "../../../checker/commands/links.ts";
 import { check, replay } from "../../../checker/api.ts";
 import type { ModelConfig, ScenarioFile } from "../../../checker/api.ts";
 import type { BrokenLinksRow } from "../../../traces/schema/documents.ts";
-import { parseDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { runQuorate } from "./in-process.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
@@ -160,7 +160,7 @@ const sampled: Readonly<Record<string, readonly [number, number]>> = {
  */
 async function runLinksAndCompare(...args: readonly string[]): Promise<readonly BrokenLinksRow[]> {
   const { out } = await runQuorate("links", ...args, "--election-tick", "5", "--format", "json");
-  const parsed = parseDocument("quorate-links", out);
+  const parsed = parseQuorateDocument("quorate-links", out);
   assert.ok(parsed.ok, parsed.ok ? "" : parsed.error);
   const { rows, names, members } = parsed.value;
   for (const { variant, broken, meanTicks, outcome, possibleLeaders, stopReason } of rows) {
@@ -194,7 +194,7 @@ test("checks every pattern of cut links, and matches samples from etcd's library
 
 test("marks an outcome as analytic when the state space is too large to confirm it by search", async () => {
   const broken = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,3--4"];
-  const parsed = parseDocument(
+  const parsed = parseQuorateDocument(
     "quorate-links",
     (await runQuorate("links", "etcd-3.4", ...broken, "--format", "json")).out,
   );
@@ -262,7 +262,7 @@ test("Ctrl-C prints the link patterns that were completed and exits with 3", asy
     quiet: true,
     format: "text",
   } as const;
-  const running = runLinksCommand(["etcd-3.5"], options, (line) => output.push(line));
+  const running = runBrokenLinksCommand(["etcd-3.5"], options, (line) => output.push(line));
   // The command searches one pattern per turn of the event loop, so wait for one turn. Then call
   // its SIGINT listener directly, because a real signal would also reach the test runner.
   await setImmediate();

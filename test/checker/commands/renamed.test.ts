@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { parseDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { runQuorate } from "./in-process.ts";
 
 test("a renamed command, flag, variant or property is an error that gives the new name", async () => {
@@ -24,7 +24,7 @@ test("a renamed command, flag, variant or property is an error that gives the ne
 test("version 1 variant and scenario files are upgraded", () => {
   const variant = { format: "quorate-variant", version: 1, name: "mine", rules: {} } as const;
   assert.deepEqual(
-    parseDocument(
+    parseQuorateDocument(
       variant.format,
       JSON.stringify({ ...variant, says: "x", extends: "etcd-3.5-prevote" }),
     ),
@@ -40,7 +40,7 @@ test("version 1 variant and scenario files are upgraded", () => {
     extends: "rejoin",
   } as const;
   assert.deepEqual(
-    parseDocument(
+    parseQuorateDocument(
       scenario.format,
       JSON.stringify({ ...scenario, loose: ["1--2"], budgets: { cuts: 1 } }),
     ),
@@ -58,14 +58,20 @@ test("version 1 rule names and values are upgraded", () => {
     ["quorate-scenario", { ownRules: { "mn-0": old } }, { memberOverrides: { "mn-0": current } }],
   ] as const) {
     const file = { format, name: "mine", extends: "base" };
-    assert.deepEqual(parseDocument(format, JSON.stringify({ ...file, version: 1, ...before })), {
-      ok: true,
-      value: { ...file, version: 2, ...after },
-    });
+    assert.deepEqual(
+      parseQuorateDocument(format, JSON.stringify({ ...file, version: 1, ...before })),
+      {
+        ok: true,
+        value: { ...file, version: 2, ...after },
+      },
+    );
   }
 });
 
 test("other version 1 documents are rejected", () => {
-  const result = parseDocument("quorate-trace", '{ "format": "quorate-trace", "version": 1 }');
+  const result = parseQuorateDocument(
+    "quorate-trace",
+    '{ "format": "quorate-trace", "version": 1 }',
+  );
   assert.match(result.ok ? "" : result.error, /version 1 is no longer supported/);
 });

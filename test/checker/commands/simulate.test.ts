@@ -11,19 +11,19 @@ import {
 import { runSimulateCommand } from "../../../checker/commands/simulate.ts";
 import type { SimulateCommandOptions } from "../../../checker/commands/simulate.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import {
   createSeededRandom,
   generateRandomWalk,
   shrinkCounterexample,
 } from "../../../checker/check/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import type { RecordableClusterStep } from "../../../traces/trace/record.ts";
+import type { ClusterStepWithOutputs } from "../../../traces/trace/record.ts";
 import { recordTrace } from "../../../traces/trace/record.ts";
 import { replayTraceSteps } from "../../../traces/trace/replay.ts";
 import { listRandomWalkActions } from "../searches/search-helpers.ts";
-import { parseDocument } from "../../../traces/schema/read.ts";
-import { serializeDocument } from "../../../traces/schema/write.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
+import { serializeQuorateDocument } from "../../../traces/schema/write.ts";
 
 test("random numbers are uniform and depend on the seed", () => {
   const { below } = createSeededRandom(7);
@@ -38,9 +38,9 @@ test("random numbers are uniform and depend on the seed", () => {
 });
 
 const findStep = (
-  steps: readonly RecordableClusterStep[],
+  steps: readonly ClusterStepWithOutputs[],
   action: ClusterAction,
-): RecordableClusterStep | undefined =>
+): ClusterStepWithOutputs | undefined =>
   steps.find((step) => JSON.stringify(step.action) === JSON.stringify(action));
 
 const manyFaults = {
@@ -59,7 +59,7 @@ const manyFaults = {
 test("a walk is deterministic and takes every kind of enabled action", () => {
   const options = { scenario: "bootstrap", electionTick: 4, ...manyFaults };
   const machine = createUnreducedStateMachine(
-    createModelCluster(buildModelSetup("etcd-3.4", options)),
+    createTransitionSystemForSetup(buildModelSetup("etcd-3.4", options)),
   );
   const walks = Array.from({ length: 16 }, (_, seed) => listRandomWalkActions(machine, seed, 120));
   assert.deepEqual(walks[3], listRandomWalkActions(machine, 3, 150).slice(0, 120));
@@ -117,7 +117,7 @@ for (const [mutant, property, seed] of [
     const options = { seed, property: [property], expect: [`${property}=violated`] };
     const { code, text } = await runSimulate(mutant, options);
     assert.equal(code, 0, text);
-    const parsed = parseDocument("quorate-simulation", text);
+    const parsed = parseQuorateDocument("quorate-simulation", text);
     assert.ok(parsed.ok, parsed.ok ? "" : parsed.error);
     const [result] = parsed.value.results;
     assert.equal(result?.verdict, "violated");
@@ -130,7 +130,7 @@ for (const [mutant, property, seed] of [
       walks: 1,
     });
     assert.equal(singleWalk.code, 1);
-    const again = parseDocument("quorate-simulation", singleWalk.text);
+    const again = parseQuorateDocument("quorate-simulation", singleWalk.text);
     assert.ok(again.ok);
     assert.deepEqual({ ...again.value.results[0], expected: "violated" }, result);
   });
@@ -141,7 +141,7 @@ test("shrinks a violation to a minimal trace that replays", () => {
   assert.ok(property !== null);
   const mutant = "mutant:vote-not-kept-over-restart";
   const setup = buildModelSetup(mutant, { scenario: "bootstrap", ...manyFaults });
-  const cluster = createModelCluster(setup);
+  const cluster = createTransitionSystemForSetup(setup);
   const machine = createUnreducedStateMachine(cluster);
   const checkViolation = (
     before: typeof machine.initial,
@@ -200,7 +200,7 @@ test("a simulation that finds no violation reports unknown and exits with 0", as
   });
   assert.equal(first.code, 0);
   assert.deepEqual(withoutRun(first), withoutRun(second));
-  const parsed = parseDocument("quorate-simulation", first.text);
+  const parsed = parseQuorateDocument("quorate-simulation", first.text);
   assert.ok(parsed.ok);
   assert.deepEqual(
     [parsed.value.walks, parsed.value.steps, parsed.value.stopReason],
@@ -212,7 +212,9 @@ test("a simulation that finds no violation reports unknown and exits with 0", as
   );
   const forgedResults = parsed.value.results.map((item) => ({ ...item, verdict: "holds" }));
   const holds = { ...parsed.value, results: forgedResults };
-  assert.ok(!parseDocument("quorate-simulation", serializeDocument(holds as never)).ok);
+  assert.ok(
+    !parseQuorateDocument("quorate-simulation", serializeQuorateDocument(holds as never)).ok,
+  );
   const expected = { ...options, expect: ["ElectionSafety=unknown", "NoPanic=unknown"] };
   assert.equal((await runSimulate("etcd-3.4", expected)).code, 0);
   const { text } = await runSimulate("etcd-3.4", { ...options, format: "text" });

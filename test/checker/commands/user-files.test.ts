@@ -17,7 +17,7 @@ import {
   adaptUserProperty,
   withFullStateObservation,
 } from "../../../checker/properties/user-property.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 
 const syncRejoin = {
@@ -58,15 +58,18 @@ async function findsViolation(
   searchConfig: SearchConfig,
 ): Promise<boolean> {
   const setup = { ...buildModelSetup(syncRejoin.variant, syncRejoin), searchConfig };
-  const explored = await exploreStateSpace(withFullStateObservation(createModelCluster(setup)), {
-    properties: [adaptUserProperty(property, "test")],
-    limits: noSearchLimits,
-    keepsGraph: false,
-    exploresAll: false,
-    nowMs: () => 0,
-    isInterrupted: () => false,
-    onProgress: () => undefined,
-  });
+  const explored = await exploreStateSpace(
+    withFullStateObservation(createTransitionSystemForSetup(setup)),
+    {
+      properties: [adaptUserProperty(property, "test")],
+      limits: noSearchLimits,
+      keepsGraph: false,
+      exploresAll: false,
+      nowMs: () => 0,
+      isInterrupted: () => false,
+      onProgress: () => undefined,
+    },
+  );
   assert.equal(explored.stopReason, null);
   return explored.violations[0] !== null;
 }

@@ -12,7 +12,7 @@ import type { NodeInput, RaftHandlerContext, RaftStepResult } from "../../../mod
 import { becomeFollower, startElection } from "../../../model/raft/election.ts";
 import { lastIndex, termAt } from "../../../model/raft/log.ts";
 import { compactLog, membershipOf } from "../../../model/raft/membership.ts";
-import { createMessage, snapshotMessageFields } from "../../../model/raft/message.ts";
+import { createMessage, buildSnapshotMessageFields } from "../../../model/raft/message.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../../model/raft/ids.ts";
 import type {
@@ -273,7 +273,12 @@ class SimulatedCluster {
     "send-snapshot": (_, id, to) => {
       const { node } = this.#getServer(id);
       const { base } = compactLog(node.log, node.applied ?? node.commit);
-      const message = createMessage(asNodeId(to), "MsgSnap", node, snapshotMessageFields(base));
+      const message = createMessage(
+        asNodeId(to),
+        "MsgSnap",
+        node,
+        buildSnapshotMessageFields(base),
+      );
       this.#inFlight = [...this.#inFlight, message];
       this.#print(`${id} messages`, formatMessage(message));
     },

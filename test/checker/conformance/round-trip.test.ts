@@ -13,7 +13,7 @@ import type {
   RecordedInitialState,
   RecordedMessage,
 } from "../../../checker/conformance/recording.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
 import { createUnreducedStateMachine } from "../../../checker/check/concretize.ts";
 import { createSeededRandom } from "../../../checker/check/random-walks.ts";
@@ -21,7 +21,7 @@ import { createSeededRandom } from "../../../checker/check/random-walks.ts";
 test("round-trips the states and messages of random walks", () => {
   let [states, messages] = [0, 0];
   for (let seed = 1; seed <= 6; seed += 1) {
-    const cluster = createModelCluster(
+    const cluster = createTransitionSystemForSetup(
       buildModelSetup("etcd-3.4+prevote", { scenario: "bootstrap" }),
     );
     const { rules } = cluster;

@@ -10,7 +10,7 @@ import {
   isStaleReadCheckInconclusive,
 } from "../../../checker/drill/clients.ts";
 import type { ClientHistoryEntry } from "../../../checker/drill/clients.ts";
-import { createMessageDelayer } from "../../../checker/drill/late-acknowledgements.ts";
+import { createDrillMessageDelayer } from "../../../checker/drill/late-acknowledgements.ts";
 import type { DrillMemberName } from "../../../checker/drill/network.ts";
 
 test("a read is stale if a newer revision was observed before its invocation", () => {
@@ -54,7 +54,7 @@ test("a read is stale if a newer revision was observed before its invocation", (
 });
 
 test("delays messages after the first ReadIndex request, and releases them in order", () => {
-  const { intercept, delay, isDelaying, release, end } = createMessageDelayer();
+  const { intercept, delay, isDelaying, release, end } = createDrillMessageDelayer();
   const arrived: string[] = [];
   const send = (from: DrillMemberName, toId: string, name: string, bytes = Buffer.from("other")) =>
     intercept(from, toId, bytes, () => arrived.push(name));

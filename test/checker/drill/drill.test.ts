@@ -13,7 +13,7 @@ import { once } from "node:events";
 
 import fc from "fast-check";
 
-import { computeOdds } from "../../../checker/check/odds.ts";
+import { computeRecoveryTimeOdds } from "../../../checker/check/odds.ts";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { buildModelSetup } from "../../../checker/check/setup.ts";
 import { runKsTest, passesKsTest } from "../../../checker/drill/ks-test.ts";
@@ -41,9 +41,9 @@ import type {
   DrillRunMeasurements,
   DrillLogAnalysis,
 } from "../../../traces/schema/drill.ts";
-import { parseDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
-import { seededFastCheckOptions } from "../../support/seeded.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { spawnTypeScriptSnippet, pollUntil } from "../sweep/processes.ts";
 
 const settings: EtcdServerSettings = {
@@ -235,7 +235,9 @@ test("rejects recovery times with the wrong distribution even if each one is pos
 test("the recovery times recorded on real servers follow the model's distribution", () => {
   const file = new URL("../../golden/rejoins.json", import.meta.url);
   const { heartbeatMs, rejoins, ticks } = JSON.parse(readFileSync(file, "utf8")) as RecordedRejoins;
-  const odds = computeOdds(buildModelSetup("etcd-3.1.4", { electionTick: 5, tickMs: heartbeatMs }));
+  const odds = computeRecoveryTimeOdds(
+    buildModelSetup("etcd-3.1.4", { electionTick: 5, tickMs: heartbeatMs }),
+  );
   const runs = Object.entries(ticks).flatMap(([bucket, count]) =>
     Array.from({ length: count }, () => ({ ...run, timeToStableMs: Number(bucket) * heartbeatMs })),
   );
@@ -259,7 +261,7 @@ test("rarely rejects samples from the model's own distribution", (context) => {
   assert.ok(odds !== null);
   const samples = fc.sample(
     fc.array(fc.boolean(), { minLength: 50, maxLength: 50 }),
-    seededFastCheckOptions(context, 1000),
+    createSeededFastCheckOptions(context, 1000),
   );
   const failed = samples.filter((isShort) => {
     const short = isShort.filter(Boolean).length;
@@ -312,10 +314,10 @@ const drill: DrillReport = {
 };
 
 test("validates a report against its schema", () => {
-  assert.ok(parseDocument("quorate-drill", JSON.stringify(drill)).ok);
-  const wrongType = parseDocument("quorate-drill", JSON.stringify({ ...drill, etcd: 3 }));
+  assert.ok(parseQuorateDocument("quorate-drill", JSON.stringify(drill)).ok);
+  const wrongType = parseQuorateDocument("quorate-drill", JSON.stringify({ ...drill, etcd: 3 }));
   assert.ok(!wrongType.ok && wrongType.error.includes("etcd"));
-  const missingFields = parseDocument(
+  const missingFields = parseQuorateDocument(
     "quorate-drill",
     JSON.stringify({ ...drill, rows: [{ ...drill.rows[0], runs: [{}] }] }),
   );

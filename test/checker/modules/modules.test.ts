@@ -15,7 +15,7 @@ import { computeComparisonRow } from "../../../checker/check/comparison.ts";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import {
-  createModelCluster,
+  createTransitionSystemForSetup,
   buildModelSetup,
   resolveVariant,
 } from "../../../checker/check/setup.ts";
@@ -213,7 +213,9 @@ test("computes the distribution of a timeout that is the sum of two independent 
   const file = writeModule(
     "if (input.kind === 'propose') return set({ timeout: input.draws[0] + input.draws[1] })",
   );
-  const { steps, initial } = createModelCluster(buildModelSetup(file, { electionTick: 2 }));
+  const { steps, initial } = createTransitionSystemForSetup(
+    buildModelSetup(file, { electionTick: 2 }),
+  );
   const outcomes = steps.outcomes(initial[0].localStates[0]!.node, { kind: "propose" });
   assert.deepEqual(
     outcomes.map(({ step, probability }) => [step.node.timeout, probability]),
@@ -227,7 +229,7 @@ test("computes the distribution of a timeout that is the sum of two independent 
 
 test("uses the module's restart step to compute the post-reboot state", () => {
   const file = writeModule("if (input.kind === 'restart') return set({ own: { rebooted: true } })");
-  const { localStates } = createModelCluster(buildModelSetup(file)).initial[0];
+  const { localStates } = createTransitionSystemForSetup(buildModelSetup(file)).initial[0];
   assert.deepEqual(
     localStates.map(({ node }) => node.own),
     [undefined, { rebooted: true }, undefined],
@@ -464,7 +466,9 @@ test("explores every value of a draw that is read through its property descripto
   const file = writeModule(
     "if (input.kind === 'propose') return set({ timeout: 2 * Object.getOwnPropertyDescriptor(input.draws, 0).value })",
   );
-  const { steps, initial } = createModelCluster(buildModelSetup(file, { electionTick: 2 }));
+  const { steps, initial } = createTransitionSystemForSetup(
+    buildModelSetup(file, { electionTick: 2 }),
+  );
   const outcomes = steps.outcomes(initial[0].localStates[0]!.node, { kind: "propose" });
   assert.deepEqual(
     outcomes.map(({ step }) => step.node.timeout),

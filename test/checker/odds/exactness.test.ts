@@ -5,7 +5,7 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { computeFreeRunningExpiryProbability } from "../../../checker/analysis/markov/schedule.ts";
-import { areOddsExact, computeOdds } from "../../../checker/check/odds.ts";
+import { areOddsExact, computeRecoveryTimeOdds } from "../../../checker/check/odds.ts";
 import { buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { createHigherTermRejoinScenario } from "../../integration/hashicorp-raft/scenario.ts";
@@ -47,7 +47,7 @@ test("after the leader's crash, the next election takes at least one timeout", (
   const scenario = fileURLToPath(
     new URL("../../../checker/examples/leader-down.json", import.meta.url),
   );
-  const odds = computeOdds(buildModelSetup("etcd-3.5", { scenario, electionTick: 3 }));
+  const odds = computeRecoveryTimeOdds(buildModelSetup("etcd-3.5", { scenario, electionTick: 3 }));
   assert.ok(areOddsExact(odds));
   assert.equal(odds.distribution[0]?.[0], 3);
 });
@@ -74,7 +74,10 @@ test("models single-entry appends exactly when they affect the result", () => {
       electionTick: 3,
     });
   };
-  const [single, batched] = [computeOdds(setupWith(true)), computeOdds(setupWith(false))];
+  const [single, batched] = [
+    computeRecoveryTimeOdds(setupWith(true)),
+    computeRecoveryTimeOdds(setupWith(false)),
+  ];
   assert.ok(areOddsExact(single));
   const runs = 300;
   const sample = sampleRecoveryTicks(setupWith(true), { runs, seed: 1, patience: 1 });

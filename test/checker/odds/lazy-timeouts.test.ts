@@ -16,10 +16,10 @@ import {
   tickAndDeliverAll,
 } from "../../../checker/analysis/markov/schedule.ts";
 import type { TickOutcome } from "../../../checker/analysis/markov/schedule.ts";
-import { computeOdds, listPermutations } from "../../../checker/check/odds.ts";
+import { computeRecoveryTimeOdds, listPermutations } from "../../../checker/check/odds.ts";
 import { createSeededRandom } from "../../../checker/check/random-walks.ts";
 import type { SeededRandom } from "../../../checker/check/random-walks.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { noIndex } from "../../../model/raft/ids.ts";
 import { nodeStateKey } from "../../../model/cluster/member.ts";
@@ -47,7 +47,7 @@ function createRejoinCluster(
     por: false,
     ...overrides,
   });
-  return createModelCluster({ ...setup, searchConfig });
+  return createTransitionSystemForSetup({ ...setup, searchConfig });
 }
 
 type Probabilities = ReadonlyMap<string, number>;
@@ -227,7 +227,7 @@ interface Sample {
  * Simulates one execution with a random tick order and random timeouts, until the leader is stable.
  */
 function simulateExecution(
-  cluster: ReturnType<typeof createModelCluster>,
+  cluster: ReturnType<typeof createTransitionSystemForSetup>,
   random: SeededRandom,
 ): Sample {
   const orders = listPermutations([0, 1, 2]);
@@ -273,8 +273,8 @@ for (const [variant, count] of [
       context.diagnostic(`seed ${seed}, ${count} executions`);
       const start = { scenario: "rejoin", electionTick, budgets: {}, searchConfig: {} };
       const setup = buildModelSetup(variant, start);
-      const odds = computeOdds(setup);
-      const [random, cluster] = [createSeededRandom(seed), createModelCluster(setup)];
+      const odds = computeRecoveryTimeOdds(setup);
+      const [random, cluster] = [createSeededRandom(seed), createTransitionSystemForSetup(setup)];
       const samples = Array.from({ length: count }, () => simulateExecution(cluster, random));
       const values = (field: keyof Sample): readonly number[] =>
         samples.map((sample) => sample[field]);

@@ -6,7 +6,7 @@ import test from "node:test";
 import { range, sum, sumBy } from "es-toolkit";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { computeOdds, listPermutations } from "../../../checker/check/odds.ts";
+import { computeRecoveryTimeOdds, listPermutations } from "../../../checker/check/odds.ts";
 import type { OddsOptions } from "../../../checker/check/odds.ts";
 import { runOddsCommand } from "../../../checker/commands/odds.ts";
 import type { OddsCommandOptions } from "../../../checker/commands/odds.ts";
@@ -20,17 +20,17 @@ import {
 } from "../../../checker/analysis/markov/distribution.ts";
 import type {
   MarkovChain,
-  TickDistribution,
+  SparseRecoveryDistribution,
   LastElectionDistribution,
   MarkovTransition,
 } from "../../../checker/analysis/markov/distribution.ts";
 import { createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { crashMember } from "../../../model/cluster/member-transition.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { RecoveryTimeOdds } from "../../../traces/schema/documents.ts";
-import { parseDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { slowTest } from "../../support/suite.ts";
 
 function computeOddsFor(
@@ -40,7 +40,7 @@ function computeOddsFor(
   options: OddsOptions = {},
 ): RecoveryTimeOdds {
   const setup = buildModelSetup(variant, { scenario, electionTick, budgets: zeroFaultBudgets });
-  return computeOdds(setup, options);
+  return computeRecoveryTimeOdds(setup, options);
 }
 
 const sumProbabilities = ({
@@ -101,7 +101,7 @@ test("a cluster without a quorum never stabilizes, and nothing is truncated", ()
     searchConfig: {},
   });
   const searchConfig = overrideSearchConfig(setup.searchConfig, { skew: "async", por: false });
-  const cluster = createModelCluster({ ...setup, searchConfig });
+  const cluster = createTransitionSystemForSetup({ ...setup, searchConfig });
   const [{ localStates, shared }] = cluster.initial;
   const crashed = localStates.map((member, processIndex) =>
     processIndex === 0 ? member : crashMember(member),
@@ -160,7 +160,7 @@ test("reports truncation and exits with 3", () => {
 test("the JSON report is deterministic and matches its schema", () => {
   const [first, second] = [runOdds({ format: "json" }), runOdds({ format: "json" })];
   assert.equal(first.text, second.text);
-  const parsed = parseDocument("quorate-odds", first.text);
+  const parsed = parseQuorateDocument("quorate-odds", first.text);
   assert.ok(parsed.ok);
   assert.deepEqual(
     parsed.value.atLeast?.map(({ seconds, ticks }) => [seconds, ticks]),
@@ -169,7 +169,7 @@ test("the JSON report is deterministic and matches its schema", () => {
 });
 
 test("computes quantiles and tails, and returns null for those that are unknown", () => {
-  const pairs: TickDistribution["pairs"] = [
+  const pairs: SparseRecoveryDistribution["pairs"] = [
     [1, 0.25],
     [2, 0.25],
     [5, 0.4],

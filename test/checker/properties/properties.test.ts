@@ -4,21 +4,21 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import {
-  commitMonotonic,
-  committedEntriesSurvive,
-  electionSafety,
+  commitMonotonicInvariant,
+  committedEntriesSurviveInvariant,
+  electionSafetyInvariant,
   hasLeaderWithQuorum,
   isDisruptiveServer,
   isLeaderFollowedByAll,
   isLogReplicatedToAll,
-  leaderAppendOnly,
-  leaderCompleteness,
-  linearizableReads,
-  logMatching,
-  noPanic,
-  stateMachineSafety,
-  termMonotonic,
-  voteOncePerTerm,
+  leaderAppendOnlyInvariant,
+  leaderCompletenessInvariant,
+  linearizableReadsInvariant,
+  logMatchingInvariant,
+  noPanicInvariant,
+  stateMachineSafetyInvariant,
+  termMonotonicInvariant,
+  voteOncePerTermInvariant,
 } from "../../../checker/properties/invariants.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import {
@@ -41,15 +41,15 @@ import {
   buildLog,
   buildMember,
   buildMembers,
-  buildBrokenLinkFields,
-  buildMembershipFields,
+  buildMemberBrokenLinkFields,
+  buildNodeMembershipFields,
 } from "../../support/builders.ts";
-import type { FieldOverrides, MemberFieldOverrides } from "../../support/builders.ts";
+import type { FixtureOverrides, MemberFixtureOverrides } from "../../support/builders.ts";
 
 const leader = buildLeader();
 const observe = (
-  members: MemberFieldOverrides[],
-  shared: FieldOverrides<EnvironmentObservation> = {},
+  members: MemberFixtureOverrides[],
+  shared: FixtureOverrides<EnvironmentObservation> = {},
 ) => ({
   localStates: buildMembers(members).map(observeMember),
   shared: { campaigns: 0, stepDowns: 0, ...shared } as EnvironmentObservation,
@@ -85,7 +85,7 @@ test("every listed property is described and can be found by its name", () => {
     safetyProperties.map(({ kind }) => kind),
     Array(10).fill("safety"),
   );
-  assert.equal(linearizableReads.kind, "reads");
+  assert.equal(linearizableReadsInvariant.kind, "reads");
 });
 
 test("a bound in a property name is an integer of up to six digits", () => {
@@ -131,7 +131,7 @@ test("liveness is checked by default only if delay and skew are bounded", () => 
 test("each invariant is relevant exactly in the states that exercise it", () => {
   const down = { ...leader, up: false };
   const compacted = withLog("444|", 3);
-  const cases: Record<string, Record<"yes" | "no", MemberFieldOverrides[][]>> = {
+  const cases: Record<string, Record<"yes" | "no", MemberFixtureOverrides[][]>> = {
     ElectionSafety: { yes: [[{}, leader]], no: [[{}, down]] },
     LeaderAppendOnly: { yes: [[{}, leader]], no: [[{}, { ...leader, ...compacted }]] },
     LogMatching: { yes: [[{}, {}]], no: [[{}], [{}, compacted], [{}, withLog("33")]] },
@@ -170,67 +170,73 @@ test("each invariant is relevant exactly in the states that exercise it", () => 
   };
   for (const [name, states] of Object.entries(cases)) {
     assertAcceptsAndRejects(
-      (members: MemberFieldOverrides[]) =>
+      (members: MemberFixtureOverrides[]) =>
         findInvariant(name)!.relevant(observe(members, { reads: { hasRead: true, stale: null } })),
       states,
     );
   }
-  assert.ok(!linearizableReads.relevant(observe([{}, { term: 6 }])));
+  assert.ok(!linearizableReadsInvariant.relevant(observe([{}, { term: 6 }])));
 });
 
 test("a violated state invariant names the members and entries involved", () => {
-  const check = ({ checkState }: ClusterInvariant, ...members: MemberFieldOverrides[]) =>
+  const check = ({ checkState }: ClusterInvariant, ...members: MemberFixtureOverrides[]) =>
     checkState!(observe(members)) ?? "holds";
-  assert.match(check(electionSafety, leader, {}, leader), /member 1.*member 3.*term 5/);
+  assert.match(check(electionSafetyInvariant, leader, {}, leader), /member 1.*member 3.*term 5/);
   assert.match(
-    check(logMatching, withLog("1244"), withLog("1344")),
+    check(logMatchingInvariant, withLog("1244"), withLog("1344")),
     /member 2.*index 4.*term 4.*index 2.*2 and 3/,
   );
   assert.match(
-    check(stateMachineSafety, withLog("12", 2), withLog("13", 2)),
+    check(stateMachineSafetyInvariant, withLog("12", 2), withLog("13", 2)),
     /member 2.*index 2.*2 and 3/,
   );
   assert.match(
-    check(leaderCompleteness, leader, withLog("45", 2)),
+    check(leaderCompletenessInvariant, leader, withLog("45", 2)),
     /member 1.*member 2.*index 2.*term 4.*term 5/,
   );
-  assert.match(check(leaderCompleteness, leader, withLog("4445555", 7)), /index 7.*index 6/);
-  assert.match(check(noPanic, {}, { panic: "bug" }), /member 2.*bug/);
+  assert.match(
+    check(leaderCompletenessInvariant, leader, withLog("4445555", 7)),
+    /index 7.*index 6/,
+  );
+  assert.match(check(noPanicInvariant, {}, { panic: "bug" }), /member 2.*bug/);
   assert.equal(
-    check(leaderCompleteness, leader, withLog("4445555", 6), { ...withLog("45", 2), term: 6 }),
+    check(leaderCompletenessInvariant, leader, withLog("4445555", 6), {
+      ...withLog("45", 2),
+      term: 6,
+    }),
     "holds",
   );
-  assert.equal(check(linearizableReads), "holds");
+  assert.equal(check(linearizableReadsInvariant), "holds");
   const reads = { hasRead: true, stale: { processIndex: 1, index: 3, floor: 4 } };
   assert.match(
-    linearizableReads.checkState!(observe([], { reads }))!,
+    linearizableReadsInvariant.checkState!(observe([], { reads }))!,
     /member 2.*index 3.*index 4/,
   );
 });
 
 test("a violated transition invariant reports the old and new values", () => {
-  const check = ({ checkTransition }: ClusterInvariant, after: MemberFieldOverrides) =>
+  const check = ({ checkTransition }: ClusterInvariant, after: MemberFixtureOverrides) =>
     checkTransition!(
       observeMember(buildMember(leader)),
       observeMember(buildMember({ ...leader, ...after })),
     ) ?? "holds";
-  for (const property of [leaderAppendOnly, committedEntriesSurvive]) {
+  for (const property of [leaderAppendOnlyInvariant, committedEntriesSurviveInvariant]) {
     assert.match(check(property, withLog("44455")), /member 1.*last index decreased from 6 to 5/);
     assert.match(check(property, withLog("445555")), /index 3.*term 4.*term 5/);
     assert.equal(check(property, withLog("4445|55")), "holds");
   }
   for (const after of [{ term: 6 }, { up: false }])
-    assert.equal(check(leaderAppendOnly, { ...withLog("4"), ...after }), "holds");
-  assert.match(check(voteOncePerTerm, { vote: 0 }), /has lost that vote/);
-  assert.match(check(voteOncePerTerm, { vote: 3 }), /member 3/);
-  assert.match(check(termMonotonic, { term: 4 }), /term 5.*term 4/);
-  assert.match(check(commitMonotonic, { commit: 4 }), /from 6 to 4/);
+    assert.equal(check(leaderAppendOnlyInvariant, { ...withLog("4"), ...after }), "holds");
+  assert.match(check(voteOncePerTermInvariant, { vote: 0 }), /has lost that vote/);
+  assert.match(check(voteOncePerTermInvariant, { vote: 3 }), /member 3/);
+  assert.match(check(termMonotonicInvariant, { term: 4 }), /term 5.*term 4/);
+  assert.match(check(commitMonotonicInvariant, { commit: 4 }), /from 6 to 4/);
 });
 
 test("a server is disruptive if its log is stale and a quorum of up-to-date members is connected", () => {
   const stale = withLog("44455");
   assertAcceptsAndRejects(
-    (members: MemberFieldOverrides[]) => isDisruptiveServer(buildMembers(members), 3),
+    (members: MemberFixtureOverrides[]) => isDisruptiveServer(buildMembers(members), 3),
     {
       yes: [
         [{}, {}, stale],
@@ -254,19 +260,19 @@ test("a leader's quorum consists of connected voters in its term", () => {
   const down = { up: false };
   const promoted = {
     ...leader,
-    ...buildMembershipFields([1, 3], [2], { kind: "addVoter", member: 2 }),
+    ...buildNodeMembershipFields([1, 3], [2], { kind: "addVoter", member: 2 }),
   };
   const removed = {
     ...leader,
-    ...buildMembershipFields([1, 2, 3], [], { kind: "remove", member: 2 }),
+    ...buildNodeMembershipFields([1, 2, 3], [], { kind: "remove", member: 2 }),
   };
-  const soleVoter = { ...leader, ...buildMembershipFields([1]) };
+  const soleVoter = { ...leader, ...buildNodeMembershipFields([1]) };
   assertAcceptsAndRejects(
-    (members: MemberFieldOverrides[]) => hasLeaderWithQuorum(buildMembers([...members, down])),
+    (members: MemberFixtureOverrides[]) => hasLeaderWithQuorum(buildMembers([...members, down])),
     {
       yes: [
         [leader, {}],
-        [leader, buildBrokenLinkFields(3)],
+        [leader, buildMemberBrokenLinkFields(3)],
         [{ ...promoted, applied: 6 }, {}],
         [removed, {}],
         [{ ...soleVoter, isolated: true }, {}],
@@ -276,8 +282,8 @@ test("a leader's quorum consists of connected voters in its term", () => {
         [leader, down],
         [leader, { isolated: true }],
         [leader, { term: 6 }],
-        [leader, buildBrokenLinkFields(1, 3)],
-        [{ ...leader, ...buildBrokenLinkFields(2) }, {}],
+        [leader, buildMemberBrokenLinkFields(1, 3)],
+        [{ ...leader, ...buildMemberBrokenLinkFields(2) }, {}],
         [promoted, {}],
         [{ ...removed, applied: 6 }, {}],
         [{ ...soleVoter, ...down }, {}],
@@ -288,14 +294,14 @@ test("a leader's quorum consists of connected voters in its term", () => {
 
 test("every member that can reach the leader, even indirectly, must follow and catch up", () => {
   assertAcceptsAndRejects(
-    (third: MemberFieldOverrides) => isLeaderFollowedByAll(buildMembers([leader, {}, third])),
+    (third: MemberFixtureOverrides) => isLeaderFollowedByAll(buildMembers([leader, {}, third])),
     {
-      yes: [{}, { lead: 0, up: false }, { lead: 0, ...buildBrokenLinkFields(1, 2) }],
-      no: [{ term: 4 }, { lead: 0, ...buildBrokenLinkFields(1) }],
+      yes: [{}, { lead: 0, up: false }, { lead: 0, ...buildMemberBrokenLinkFields(1, 2) }],
+      no: [{ term: 4 }, { lead: 0, ...buildMemberBrokenLinkFields(1) }],
     },
   );
   assertAcceptsAndRejects(
-    (third: MemberFieldOverrides) => isLogReplicatedToAll(buildMembers([leader, {}, third])),
+    (third: MemberFixtureOverrides) => isLogReplicatedToAll(buildMembers([leader, {}, third])),
     {
       yes: [{}, withLog("444555|")],
       no: [withLog("44455"), withLog("444444")],

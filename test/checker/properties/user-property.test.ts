@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { electionSafety } from "../../../checker/properties/invariants.ts";
+import { electionSafetyInvariant } from "../../../checker/properties/invariants.ts";
 import {
   adaptUserProperty,
   isUserProperty,
@@ -65,7 +65,7 @@ test("passes a user property a frozen state that has member names and omits time
 
 test("returns the results of the user's functions, and uses neutral defaults for missing ones", () => {
   assertFieldsEqual(adapt({}), { name: "Mine", checkState: null, checkTransition: null });
-  assertAcceptsAndRejects(isUserProperty, { yes: [adapt({})], no: [electionSafety] });
+  assertAcceptsAndRejects(isUserProperty, { yes: [adapt({})], no: [electionSafetyInvariant] });
   assert.equal(adapt({}).relevant(state), true);
   assert.equal(adapt({ relevant: () => false }).relevant(state), false);
   assert.equal(adapt({ checkState: () => null }).checkState!(state), null);

@@ -11,13 +11,13 @@ import fc from "fast-check";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { computeSuccessors, globalStateKey } from "../../../checker/explore/successors.ts";
-import { createModelCluster } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { MemberTransition } from "../../../model/cluster/member-transition.ts";
 import { arbitraryModelSetup } from "../../support/random-config.ts";
-import { seededFastCheckOptions } from "../../support/seeded.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
@@ -128,7 +128,7 @@ function assertCommutesWithAdvance(
 }
 
 function checkRandomWalk(setup: ModelSetup, choices: readonly number[]): number {
-  const system = createModelCluster(setup);
+  const system = createTransitionSystemForSetup(setup);
   let compared = 0;
   let [state] = system.initial as readonly State[];
   for (const choice of choices) {
@@ -178,7 +178,7 @@ test("an ample delivery commutes with every other step", (context) => {
         compared += checkRandomWalk({ ...setup, scenario, searchConfig }, walkChoices);
       },
     ),
-    seededFastCheckOptions(context, isSlowSuite ? 1000 : 12),
+    createSeededFastCheckOptions(context, isSlowSuite ? 1000 : 12),
   );
   context.diagnostic(`${compared} pairs of steps`);
   assert.ok(compared > 0, "no delivery was ample");

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { computeSuccessors, globalStateKey } from "../../../checker/explore/successors.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -102,7 +102,7 @@ function findNonCommutingStep(
 test("the chosen ample step commutes with every other step", async (context) => {
   let compared = 0;
   await assertForRandomSetups(context, runs, async (setup, choices) => {
-    const cluster = createModelCluster(setup);
+    const cluster = createTransitionSystemForSetup(setup);
     let state: State = cluster.initial[0];
     for (const choice of choices) {
       const steps = listSteps(cluster, state);
@@ -120,7 +120,7 @@ test("the chosen ample step commutes with every other step", async (context) => 
   assert.ok(compared > 0, "no step was ample");
 });
 
-const [follower, , leader] = createModelCluster(
+const [follower, , leader] = createTransitionSystemForSetup(
   buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: {} }),
 ).initial[0].localStates.map(({ node }) => node) as [NodeState, NodeState, NodeState];
 
@@ -341,7 +341,7 @@ test("a response is not ample if a partition or tick advance can precede it", ()
       searchConfig,
     });
     const scenario = { ...setup.scenario, targets: [leader.id] };
-    const { initial, transitions } = createModelCluster({ ...setup, scenario });
+    const { initial, transitions } = createTransitionSystemForSetup({ ...setup, scenario });
     const processIndex = leader.id - 1;
     const member = {
       ...initial[0].localStates[processIndex],

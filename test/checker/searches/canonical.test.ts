@@ -14,7 +14,7 @@ import {
   computeSuccessors,
   globalStateKey,
 } from "../../../checker/explore/successors.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { asIndex, asNodeId } from "../../../model/raft/ids.ts";
@@ -23,7 +23,7 @@ import { createMessage } from "../../../model/raft/message.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { arbitraryModelSetup } from "../../support/random-config.ts";
-import { seededFastCheckOptions } from "../../support/seeded.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
@@ -72,7 +72,7 @@ function walk(
   choices: readonly number[],
   visit: (system: ClusterTransitionSystem, state: State) => void,
 ): void {
-  const system = createModelCluster(setup);
+  const system = createTransitionSystemForSetup(setup);
   let [state] = system.initial as readonly State[];
   for (const choice of choices) {
     if (state === undefined || hitsBound(system, state)) return;
@@ -103,7 +103,7 @@ test("a state and its canonical form have the same canonical successors", (conte
     fc.property(arbitraryLongSetup, choices, (setup, walkChoices) =>
       walk(setup, walkChoices, assertCommutes),
     ),
-    { ...seededFastCheckOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
+    { ...createSeededFastCheckOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
   );
 });
 
@@ -112,7 +112,7 @@ test("the canonical order of unordered messages is the same for small and large 
     budgets: {},
     searchConfig: { order: "any" },
   });
-  const system = createModelCluster({ variant, ...setup });
+  const system = createTransitionSystemForSetup({ variant, ...setup });
   const [initial] = system.initial;
   const buildResponse = (from: NodeState, index: number): Message =>
     createMessage(asNodeId(3), "MsgAppResp", from, { index: asIndex(index) });
@@ -153,6 +153,6 @@ test("a walk that starts at a different term has the same canonical forms", (con
         assert.deepEqual(shiftedForms, forms);
       },
     ),
-    { ...seededFastCheckOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
+    { ...createSeededFastCheckOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
   );
 });

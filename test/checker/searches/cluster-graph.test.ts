@@ -8,7 +8,7 @@ import test from "node:test";
 
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { assertEdgesMatchNaiveSuccessors } from "./compare-searches.ts";
@@ -39,7 +39,7 @@ async function assertGraphMatches(
   scenario: string,
   options: Options,
 ): Promise<void> {
-  const system = createModelCluster(buildModelSetup(variant, { scenario, ...options }));
+  const system = createTransitionSystemForSetup(buildModelSetup(variant, { scenario, ...options }));
   const limits = { ...noSearchLimits, maxStates: isSlowSuite ? 250 : 100 };
   const explored = await exploreWithTestDefaults(system, { limits, keepsGraph: true });
   assert.ok(explored.graph !== null && explored.graph.states > 0);

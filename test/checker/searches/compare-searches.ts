@@ -9,7 +9,7 @@ import { canonicalizeState, globalStateKey } from "../../../checker/explore/succ
 import { runNaiveSearch, computeReducedSuccessors } from "./naive-search.ts";
 import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { createModelCluster } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
@@ -28,7 +28,7 @@ type ClusterResult = SearchResult<Member, ClusterEnvironment>;
 const limitTo = (maxStates: number) => ({ limits: { ...noSearchLimits, maxStates } });
 
 const exploreWithGraph = (setup: ModelSetup, maxStates: number): Promise<ClusterResult> =>
-  exploreWithTestDefaults(createModelCluster(setup), {
+  exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
     properties: safetyProperties,
     keepsGraph: true,
     ...limitTo(maxStates),
@@ -42,7 +42,7 @@ export async function assertExplorerMatchesNaiveSearch(
   setup: ModelSetup,
   maxStates: number,
 ): Promise<void> {
-  const system = createModelCluster(setup);
+  const system = createTransitionSystemForSetup(setup);
   const first = await exploreWithGraph(setup, maxStates);
   const isComplete = first.stopReason === null;
   if (isComplete) {
@@ -52,7 +52,7 @@ export async function assertExplorerMatchesNaiveSearch(
     assert.deepEqual(omitZeroCounts({ ...first.boundHits, farGap: 0 }), naive.refused);
   }
   assertEdgesMatchNaiveSuccessors(system, first, isComplete ? first.states : maxStates / 4);
-  const result = await exploreWithTestDefaults(createModelCluster(setup), {
+  const result = await exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
     properties: safetyProperties,
     ...limitTo(maxStates),
   });
@@ -182,7 +182,7 @@ function assertSameCanonicalStates(
   full: ClusterResult,
   reduced: ClusterResult,
 ): void {
-  const system = createModelCluster(setup);
+  const system = createTransitionSystemForSetup(setup);
   const keysOf = ({ states, stateAt }: ClusterResult): ReadonlySet<string> =>
     new Set(
       Array.from({ length: states }, (_, i) =>

@@ -11,7 +11,7 @@ import * as invariants from "../../../checker/properties/invariants.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import {
   findFirstLogConflict,
-  lastEntryIndexOf,
+  lastEntryIndexOfLog,
   findLogOverlapsUpTo,
 } from "../../../checker/properties/invariants.ts";
 import {
@@ -22,7 +22,7 @@ import {
 import { asIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
 import type { RaftLog } from "../../../model/raft/node.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
-import { seededFastCheckOptions } from "../../support/seeded.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
 /** Builds a log that is compacted up to index `base` and has one entry for each of `terms`. */
 function buildLog(terms: readonly number[], base = 0, baseTerm = 0): RaftLog {
@@ -80,7 +80,7 @@ const checkStep = (
 const asLeader = { role: "leader" } as const;
 
 test("ElectionSafety is violated only by two leaders in the same term", () => {
-  const property = invariants.electionSafety;
+  const property = invariants.electionSafetyInvariant;
   assert.equal(
     checkMembers(property, { ...asLeader, term: 3 }, {}, { ...asLeader, term: 3 }),
     "member 1 and member 3 are both leaders in term 3",
@@ -93,7 +93,7 @@ test("ElectionSafety is violated only by two leaders in the same term", () => {
 });
 
 test("LeaderAppendOnly is violated by a leader whose log shrinks or changes in its term", () => {
-  const property = invariants.leaderAppendOnly;
+  const property = invariants.leaderAppendOnlyInvariant;
   const before = { ...asLeader, term: 3, log: buildLog([1, 1, 3]) };
   assert.equal(
     checkStep(property, before, { ...before, log: buildLog([1, 1]) }),
@@ -109,7 +109,7 @@ test("LeaderAppendOnly is violated by a leader whose log shrinks or changes in i
 });
 
 test("LogMatching is violated by logs that differ below an entry that they share", () => {
-  const property = invariants.logMatching;
+  const property = invariants.logMatchingInvariant;
   assert.equal(
     checkMembers(property, { log: buildLog([1, 1, 3]) }, { log: buildLog([1, 2, 3]) }),
     "member 1 and member 2 have the same entry at index 3 (term 3), but at index 2 they have entries with " +
@@ -126,7 +126,7 @@ test("LogMatching is violated by logs that differ below an entry that they share
 });
 
 test("LogMatching makes no assumption about compacted entries", () => {
-  const property = invariants.logMatching;
+  const property = invariants.logMatchingInvariant;
   assert.equal(
     checkMembers(property, { log: buildLog([1, 2, 3]) }, { log: buildLog([3], 2, 2) }),
     null,
@@ -138,7 +138,7 @@ test("LogMatching makes no assumption about compacted entries", () => {
 });
 
 test("LeaderCompleteness is violated by a leader that lacks a previously committed entry", () => {
-  const property = invariants.leaderCompleteness;
+  const property = invariants.leaderCompletenessInvariant;
   const behind = { term: 2, commit: 2, log: buildLog([1, 2, 2]) };
   assert.equal(
     checkMembers(property, { ...asLeader, term: 3, log: buildLog([1]) }, behind),
@@ -173,7 +173,7 @@ test("LeaderCompleteness is violated by a leader that lacks a previously committ
 });
 
 test("StateMachineSafety is violated by different entries that two members may apply", () => {
-  const property = invariants.stateMachineSafety;
+  const property = invariants.stateMachineSafetyInvariant;
   const [a, b] = [{ log: buildLog([1, 1]) }, { log: buildLog([1, 2]) }];
   assert.equal(
     checkMembers(property, { ...a, commit: 2 }, { ...b, commit: 2 }),
@@ -183,7 +183,7 @@ test("StateMachineSafety is violated by different entries that two members may a
 });
 
 test("VoteOncePerTerm is violated by a vote that changes or is forgotten within a term", () => {
-  const property = invariants.voteOncePerTerm;
+  const property = invariants.voteOncePerTermInvariant;
   assert.equal(
     checkStep(property, { term: 2, vote: 3 }, { term: 2, vote: 2 }),
     "member 1 voted for member 3 in term 2 and now votes for member 2",
@@ -198,20 +198,20 @@ test("VoteOncePerTerm is violated by a vote that changes or is forgotten within 
 
 test("TermMonotonic and CommitMonotonic are violated by a decrease", () => {
   assert.equal(
-    checkStep(invariants.termMonotonic, { term: 3 }, { term: 2 }),
+    checkStep(invariants.termMonotonicInvariant, { term: 3 }, { term: 2 }),
     "member 1 was in term 3 and is now in term 2",
   );
-  assert.equal(checkStep(invariants.termMonotonic, { term: 3 }, { term: 3 }), null);
+  assert.equal(checkStep(invariants.termMonotonicInvariant, { term: 3 }, { term: 3 }), null);
   assert.equal(
-    checkStep(invariants.commitMonotonic, { commit: 3 }, { commit: 0 }),
+    checkStep(invariants.commitMonotonicInvariant, { commit: 3 }, { commit: 0 }),
     "member 1 lowered its commit index from 3 to 0",
   );
-  assert.equal(checkStep(invariants.commitMonotonic, { commit: 3 }, { commit: 3 }), null);
-  assert.equal(checkStep(invariants.commitMonotonic, { commit: 3 }, { commit: 4 }), null);
+  assert.equal(checkStep(invariants.commitMonotonicInvariant, { commit: 3 }, { commit: 3 }), null);
+  assert.equal(checkStep(invariants.commitMonotonicInvariant, { commit: 3 }, { commit: 4 }), null);
 });
 
 test("CommittedEntriesSurvive is violated if a committed entry is removed or changed", () => {
-  const property = invariants.committedEntriesSurvive;
+  const property = invariants.committedEntriesSurviveInvariant;
   const before = { commit: 2, log: buildLog([1, 1, 1]) };
   assert.equal(
     checkStep(property, before, { commit: 2, log: buildLog([1]) }),
@@ -228,10 +228,10 @@ test("CommittedEntriesSurvive is violated if a committed entry is removed or cha
 test("NoPanic is violated by a panic of the library", () => {
   const panicked = { up: false, panic: "tocommit(3) is out of range" };
   assert.equal(
-    checkMembers(invariants.noPanic, {}, panicked),
+    checkMembers(invariants.noPanicInvariant, {}, panicked),
     "member 2 panicked: tocommit(3) is out of range",
   );
-  assert.equal(checkMembers(invariants.noPanic, {}, {}), null);
+  assert.equal(checkMembers(invariants.noPanicInvariant, {}, {}), null);
 });
 
 test("a property is relevant only in states that could violate it", () => {
@@ -249,32 +249,47 @@ test("a property is relevant only in states that could violate it", () => {
     { ...asLeader, term: 3 },
     { commit: 2, log: buildLog([1], 2) },
   ];
-  const { electionSafety, leaderAppendOnly, logMatching, leaderCompleteness } = invariants;
-  const { stateMachineSafety, voteOncePerTerm, termMonotonic, commitMonotonic } = invariants;
-  const { committedEntriesSurvive, noPanic } = invariants;
   const rows: readonly (readonly [ClusterInvariant, boolean, ...(readonly MemberOverrides[])])[] = [
-    [electionSafety, true, {}, asLeader],
-    [electionSafety, false, {}, { ...asLeader, up: false }, { role: "candidate" }],
-    [leaderAppendOnly, true, { ...asLeader, ...entry }],
-    [leaderAppendOnly, false, asLeader, entry, { ...asLeader, log: buildLog([], 2) }],
-    [logMatching, true, entry, { log: buildLog([1, 2]) }],
-    [logMatching, false, entry, otherEntry, {}],
-    [logMatching, false, entry],
-    [leaderCompleteness, true, leader, { ...committed, term: 3 }],
-    [leaderCompleteness, false, leader, { ...committed, term: 4 }, { ...entry, term: 2 }],
-    [leaderCompleteness, false, committed, { ...committed, term: 3 }],
-    [stateMachineSafety, true, committed, committed],
-    [stateMachineSafety, false, committed, entry, {}],
-    [voteOncePerTerm, true, {}, { vote: 1 }],
-    [voteOncePerTerm, false, {}],
-    [termMonotonic, true, { term: 0 }, { term: 1 }],
-    [termMonotonic, false, { term: 0 }],
-    [commitMonotonic, true, {}, { commit: 1 }],
-    [commitMonotonic, false, {}],
-    [committedEntriesSurvive, true, {}, { ...compacted, commit: 3 }],
-    [committedEntriesSurvive, false, compacted],
-    [noPanic, true, { up: false }, {}],
-    [noPanic, false, { up: false }],
+    [invariants.electionSafetyInvariant, true, {}, asLeader],
+    [
+      invariants.electionSafetyInvariant,
+      false,
+      {},
+      { ...asLeader, up: false },
+      { role: "candidate" },
+    ],
+    [invariants.leaderAppendOnlyInvariant, true, { ...asLeader, ...entry }],
+    [
+      invariants.leaderAppendOnlyInvariant,
+      false,
+      asLeader,
+      entry,
+      { ...asLeader, log: buildLog([], 2) },
+    ],
+    [invariants.logMatchingInvariant, true, entry, { log: buildLog([1, 2]) }],
+    [invariants.logMatchingInvariant, false, entry, otherEntry, {}],
+    [invariants.logMatchingInvariant, false, entry],
+    [invariants.leaderCompletenessInvariant, true, leader, { ...committed, term: 3 }],
+    [
+      invariants.leaderCompletenessInvariant,
+      false,
+      leader,
+      { ...committed, term: 4 },
+      { ...entry, term: 2 },
+    ],
+    [invariants.leaderCompletenessInvariant, false, committed, { ...committed, term: 3 }],
+    [invariants.stateMachineSafetyInvariant, true, committed, committed],
+    [invariants.stateMachineSafetyInvariant, false, committed, entry, {}],
+    [invariants.voteOncePerTermInvariant, true, {}, { vote: 1 }],
+    [invariants.voteOncePerTermInvariant, false, {}],
+    [invariants.termMonotonicInvariant, true, { term: 0 }, { term: 1 }],
+    [invariants.termMonotonicInvariant, false, { term: 0 }],
+    [invariants.commitMonotonicInvariant, true, {}, { commit: 1 }],
+    [invariants.commitMonotonicInvariant, false, {}],
+    [invariants.committedEntriesSurviveInvariant, true, {}, { ...compacted, commit: 3 }],
+    [invariants.committedEntriesSurviveInvariant, false, compacted],
+    [invariants.noPanicInvariant, true, { up: false }, {}],
+    [invariants.noPanicInvariant, false, { up: false }],
   ];
   for (const [property, isRelevant, ...members] of rows) {
     assert.equal(
@@ -317,11 +332,11 @@ test("two logs are compared at exactly the indexes that both contain", (context)
     assert.deepEqual(actual, expected);
     const firstConflict = expected.find(([, termInA, termInB]) => termInA !== termInB);
     assert.equal(findFirstLogConflict(a, b, to)?.first, firstConflict?.[0]);
-    assert.equal(lastEntryIndexOf(a), Math.max(...termsOfA.keys()));
+    assert.equal(lastEntryIndexOfLog(a), Math.max(...termsOfA.keys()));
   };
   fc.assert(
     fc.property(arbitraryLog, arbitraryLog, fc.nat(12), assertAgrees),
-    seededFastCheckOptions(context, 2000),
+    createSeededFastCheckOptions(context, 2000),
   );
 });
 

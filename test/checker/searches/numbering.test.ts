@@ -7,14 +7,14 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { canonicalizeState, globalStateKey } from "../../../checker/explore/successors.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { asIndex, noTerm, asTerm } from "../../../model/raft/ids.ts";
 import { enqueueMessage } from "../../../model/cluster/member.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import {
   computeTermIndexRenumbering,
-  serializeNumberingSignature,
+  serializeTermIndexSignature,
 } from "../../../model/reductions/renumbering.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 
@@ -23,7 +23,7 @@ type State = ClusterTransitionSystem["initial"][number];
 const emptyFields = { commits: [], appends: [], appending: [] };
 
 const buildSignature = (liveTerm: number, positions: readonly number[]): string =>
-  serializeNumberingSignature({
+  serializeTermIndexSignature({
     liveTerms: [liveTerm],
     extents: [],
     boundaries: [],
@@ -79,7 +79,7 @@ test("only a far gap that shrank by exactly one entry is ambiguous", () => {
 });
 
 const createAsyncCluster = (): ClusterTransitionSystem =>
-  createModelCluster(
+  createTransitionSystemForSetup(
     buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: { delay: "async", skew: "async" } }),
   );
 

@@ -17,7 +17,7 @@ import { evaluateProperties } from "../../../checker/check/evaluate.ts";
 import { createUnreducedStateMachine } from "../../../checker/check/concretize.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -40,9 +40,12 @@ const buildSetup = (variant: string, electionTick: number, searchConfig: SearchC
   buildModelSetup(variant, { electionTick, budgets: {}, searchConfig });
 
 const exploreGraph = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
-  exploreWithTestDefaults(createModelCluster(buildSetup(variant, electionTick, searchConfig)), {
-    keepsGraph: true,
-  });
+  exploreWithTestDefaults(
+    createTransitionSystemForSetup(buildSetup(variant, electionTick, searchConfig)),
+    {
+      keepsGraph: true,
+    },
+  );
 
 type Case = readonly [variant: string, electionTick: number, searchConfig: SearchConfigOverrides];
 
@@ -133,10 +136,13 @@ slowTest("no campaign follows a detected stable state, even on slow networks", a
   ] as const) {
     const setup = buildSetup(variant, electionTick, searchConfig);
     const limits = { ...noSearchLimits, maxStates: 600_000 };
-    const { graph, states, stateAt } = await exploreWithTestDefaults(createModelCluster(setup), {
-      keepsGraph: true,
-      limits,
-    });
+    const { graph, states, stateAt } = await exploreWithTestDefaults(
+      createTransitionSystemForSetup(setup),
+      {
+        keepsGraph: true,
+        limits,
+      },
+    );
     assert.ok(graph !== null);
     const destabilizing = edgeLabelBits.campaign | edgeLabelBits.stepDown;
     const flags = flagStatesWithEdge(graph, 0, (labels) => (labels & destabilizing) !== 0);
@@ -197,7 +203,7 @@ slowTest(
         searchConfig: SearchConfigOverrides,
       ): Promise<ReadonlySet<string>> => {
         const { states, stateAt } = await exploreWithTestDefaults(
-          createModelCluster(
+          createTransitionSystemForSetup(
             buildSetup(variant, "loss" in bounds ? 4 : 3, { ...bounds, ...searchConfig }),
           ),
         );
@@ -222,7 +228,9 @@ async function listViolatedProperties(
   variant: string,
   searchConfig: SearchConfigOverrides,
 ): Promise<readonly string[]> {
-  const system = createModelCluster(buildSetup(variant, 4, { delay: "sync", ...searchConfig }));
+  const system = createTransitionSystemForSetup(
+    buildSetup(variant, 4, { delay: "sync", ...searchConfig }),
+  );
   (system.rules as { bug: MutationName | null }).bug = bug;
   const { violations } = await exploreWithTestDefaults(system, { properties: safetyProperties });
   return safetyProperties.flatMap(({ name }, i) => (violations[i] === null ? [] : [name]));
@@ -272,9 +280,12 @@ test("ignoring a permanently crashed member changes no result", async () => {
       scenario: { ...header, electionTick: 3, cluster },
       searchConfig: { delay: "sync", abstraction },
     } as const;
-    return exploreWithTestDefaults(createModelCluster(buildModelSetup("etcd-3.4", options)), {
-      keepsGraph: true,
-    });
+    return exploreWithTestDefaults(
+      createTransitionSystemForSetup(buildModelSetup("etcd-3.4", options)),
+      {
+        keepsGraph: true,
+      },
+    );
   };
   const [full, reduced] = [await explored("none"), await explored("progress")];
   assert.ok(reduced.states < full.states);
@@ -303,7 +314,7 @@ slowTest("a lasso on the strictest network replays on a more permissive one", as
     results.map(({ verdict }) => verdict),
     progress.map(() => "violated"),
   );
-  const permissive = createUnreducedStateMachine(createModelCluster(setup));
+  const permissive = createUnreducedStateMachine(createTransitionSystemForSetup(setup));
   for (const trace of traces) {
     assert.ok(verifyTrace(trace, null).ok);
     const states = [permissive.initial];

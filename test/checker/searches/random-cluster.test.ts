@@ -7,7 +7,7 @@ import test from "node:test";
 
 import {
   arbitraryModelSetup,
-  compareOnRandomInputs,
+  runComparisonOnGeneratedInputs,
   assertForRandomSetups,
 } from "../../support/random-config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
@@ -22,6 +22,6 @@ test("the explorer agrees with the naive search", (context) =>
   }));
 
 test("disabling a reduction changes no result", (context) =>
-  compareOnRandomInputs(context, arbitraryModelSetup, isSlowSuite ? 6 : 1, (setup) =>
+  runComparisonOnGeneratedInputs(context, arbitraryModelSetup, isSlowSuite ? 6 : 1, (setup) =>
     assertReductionsPreserveResults(setup, isSlowSuite ? 3000 : 1000),
   ));

@@ -8,7 +8,7 @@ import { canonicalizeState, globalStateKey } from "../../../checker/explore/succ
 import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
@@ -72,7 +72,7 @@ interface SearchSummary {
 async function summarizeSearch(setup: ModelSetup, maxStates: number): Promise<SearchSummary> {
   const limits = { ...noSearchLimits, maxStates };
   const { states, stopReason, depth, violations } = await exploreWithTestDefaults(
-    createModelCluster(setup),
+    createTransitionSystemForSetup(setup),
     {
       properties,
       limits,
@@ -171,7 +171,7 @@ const comparable = { por: false, capacity: 8 } as const;
 test("term normalization finds the canonical form of every state at its minimum depth", async (context) => {
   await assertForRandomSetups(context, scaleRuns(4), async (randomSetup) => {
     const [reduced, full] = [
-      createModelCluster(withSearchOverrides(randomSetup, comparable)),
+      createTransitionSystemForSetup(withSearchOverrides(randomSetup, comparable)),
       createUnnormalizedCluster(randomSetup),
     ];
     const actual = [
@@ -183,7 +183,9 @@ test("term normalization finds the canonical form of every state at its minimum 
 });
 
 const createUnnormalizedCluster = (setup: ModelSetup): ClusterTransitionSystem =>
-  createModelCluster(withSearchOverrides(setup, { ...comparable, termNormalization: false }));
+  createTransitionSystemForSetup(
+    withSearchOverrides(setup, { ...comparable, termNormalization: false }),
+  );
 
 /**
  * Makes canonicalization unsound by clearing `lead`, which merges members with and without a lease.
@@ -218,7 +220,7 @@ test("detects a canonical form that drops a field which a step reads", async () 
     budgets: zeroFaultBudgets,
     searchConfig: comparable,
   });
-  const unsound = withoutLeadField(createModelCluster(setup));
+  const unsound = withoutLeadField(createTransitionSystemForSetup(setup));
   const actual = await computeCanonicalDepths(unsound, unsound);
   const expected = await computeCanonicalDepths(createUnnormalizedCluster(setup), unsound);
   assert.ok(
@@ -246,7 +248,7 @@ test("term normalization finds a mutant that reindexes old entries at the same d
 
 async function computeProgressVerdicts(setup: ModelSetup, maxStates: number): Promise<unknown> {
   const limits = { ...noSearchLimits, maxStates };
-  const explored = await exploreWithTestDefaults(createModelCluster(setup), {
+  const explored = await exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
     limits,
     keepsGraph: true,
   });

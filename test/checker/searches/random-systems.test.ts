@@ -18,12 +18,12 @@ import {
   listOutgoingEdges,
   exploreWithTestDefaults,
 } from "./search-helpers.ts";
-import { seededFastCheckOptions } from "../../support/seeded.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import {
   createSystemFromTables,
   arbitrarySystemTables,
   withAmbiguousCanonicalForm,
-  withOneMessagePerReceiver,
+  limitStepsToOneUpdatePerProcess,
 } from "./toys/random-system.ts";
 import type { RandomTransitionSystem, RandomSystemTables } from "./toys/random-system.ts";
 import { isSlowSuite } from "../../support/suite.ts";
@@ -38,7 +38,7 @@ async function forRandomTables(
 ): Promise<void> {
   await fc.assert(
     fc.asyncProperty(arbitrarySystemTables, fc.boolean(), assertion),
-    seededFastCheckOptions(context, isSlowSuite ? 4 * runs : runs),
+    createSeededFastCheckOptions(context, isSlowSuite ? 4 * runs : runs),
   );
 }
 
@@ -211,7 +211,7 @@ function findMinViolationDepth(
 
 test("reports exactly the violated properties, each at its minimum depth", async (context) => {
   await forRandomTables(context, 60, async (tables, isReduced) => {
-    const system = withOneMessagePerReceiver(createSystemFromTables(tables, isReduced));
+    const system = limitStepsToOneUpdatePerProcess(createSystemFromTables(tables, isReduced));
     const explored = await exploreWithTestDefaults(system, { properties });
     const naive = runNaiveSearch(system);
     const states = listStates(explored);

@@ -8,9 +8,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 import {
-  createModelCluster,
+  createTransitionSystemForSetup,
   buildModelSetup,
-  formatNetworkLabel,
+  formatNetworkModelLabel,
 } from "../../../checker/check/setup.ts";
 import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
@@ -104,7 +104,7 @@ export async function measureReductionSavings({
       ...options,
       searchConfig: { ...options.searchConfig, ...reductions },
     });
-    const result = await exploreWithTestDefaults(createModelCluster(setup), {
+    const result = await exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
       properties: safetyProperties,
     });
     const isViolated = result.violations.some((violation) => violation !== null);
@@ -116,7 +116,7 @@ export async function measureReductionSavings({
     variant,
     scenario: scenario.name,
     members: scenario.members,
-    network: `${formatNetworkLabel(searchConfig)}, ${bound}`,
+    network: `${formatNetworkModelLabel(searchConfig)}, ${bound}`,
     columns,
   };
 }

@@ -10,7 +10,7 @@ import fc from "fast-check";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { describeStepViolation } from "../../../checker/check/concretize.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
 import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
@@ -19,7 +19,7 @@ import type { Member } from "../../../model/cluster/member.ts";
 import type { RaftLog } from "../../../model/raft/node.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
 import { arbitraryModelSetup } from "../../support/random-config.ts";
-import { seededFastCheckOptions } from "../../support/seeded.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
@@ -155,7 +155,7 @@ test("both implementations of each invariant agree", (context) => {
       (setup, bug, walkChoices) => {
         const { variant, searchConfig, scenario } = setup;
         const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
-        const system = createModelCluster({
+        const system = createTransitionSystemForSetup({
           variant: { ...variant, rules: { ...variant.rules, bug } },
           scenario: { ...scenario, budgets },
           searchConfig: overrideSearchConfig(searchConfig, { maxCampaigns: null }),
@@ -173,7 +173,7 @@ test("both implementations of each invariant agree", (context) => {
         }
       },
     ),
-    seededFastCheckOptions(context, isSlowSuite ? 3000 : 25),
+    createSeededFastCheckOptions(context, isSlowSuite ? 3000 : 25),
   );
 });
 
@@ -195,13 +195,15 @@ const faults = {
 } as const;
 
 test("a crash drops the messages in flight to the member", () => {
-  const system = createModelCluster(buildModelSetup("etcd-3.4", { ...faults, searchConfig: {} }));
+  const system = createTransitionSystemForSetup(
+    buildModelSetup("etcd-3.4", { ...faults, searchConfig: {} }),
+  );
   const crashed = runSteps(system, "propose", "crash").localStates.find(({ up }) => !up);
   assert.deepEqual(crashed?.inbox, []);
 });
 
 test("a restarted etcd 3.4 member advances electionTick - 2 ticks once its peers connect", () => {
-  const system = createModelCluster(
+  const system = createTransitionSystemForSetup(
     buildModelSetup("etcd-3.4", { ...faults, electionTick: 10, searchConfig: {} }),
   );
   const pendingTicks = runSteps(system, "crash", "restart").localStates.map(
@@ -212,7 +214,9 @@ test("a restarted etcd 3.4 member advances electionTick - 2 ticks once its peers
 
 test("a channel holds no more messages than its capacity", () => {
   const searchConfig = { capacity: 2, delay: "async", skew: "async" } as const;
-  const system = createModelCluster(buildModelSetup("etcd-3.4", { ...faults, searchConfig }));
+  const system = createTransitionSystemForSetup(
+    buildModelSetup("etcd-3.4", { ...faults, searchConfig }),
+  );
   const refusedAfter = (...proposals: readonly string[]): readonly string[] =>
     computeSuccessors(system, runSteps(system, ...proposals)).refused;
   assert.deepEqual(refusedAfter("propose"), []);

@@ -17,7 +17,7 @@ import {
 } from "../../../checker/explore/successors.ts";
 import { runNaiveSearch } from "./naive-search.ts";
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
-import { seededFastCheckOptions } from "../../support/seeded.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import {
   listProcessPermutations,
   createPermutationRelabelling,
@@ -43,7 +43,7 @@ async function forRandomTables(
 ): Promise<void> {
   await fc.assert(
     fc.asyncProperty(arbitrarySymmetricSystemTables, assertion),
-    seededFastCheckOptions(context, numRuns),
+    createSeededFastCheckOptions(context, numRuns),
   );
 }
 

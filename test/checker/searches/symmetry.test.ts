@@ -24,7 +24,7 @@ import {
   findInvariant,
   safetyProperties,
 } from "../../../checker/properties/properties.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { rejectUnsoundReductions, planSearches } from "../../../checker/check/plan.ts";
@@ -42,7 +42,7 @@ import {
 import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { replayTraceSteps } from "../../../traces/trace/replay.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
-import { seededFastCheckOptions } from "../../support/seeded.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
@@ -51,7 +51,7 @@ type State = ClusterTransitionSystem["initial"][number];
 const scaleRuns = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
 
 const createSymmetricCluster = (setup: ModelSetup): ClusterTransitionSystem =>
-  createModelCluster(withSearchOverrides(setup, { symmetry: true }));
+  createTransitionSystemForSetup(withSearchOverrides(setup, { symmetry: true }));
 
 /** Describes the steps of a state without member IDs, applying `permute` to each target state. */
 function describeSteps(
@@ -161,7 +161,10 @@ test("symmetry reduction finds exactly the orbits of the full search, at the sam
   let [orbitCount, reducedSetups] = [0, 0];
   await assertForRandomSetups(context, scaleRuns(8), async (randomSetup) => {
     const setup = withSearchOverrides(randomSetup, { por: false });
-    const [unreduced, symmetric] = [createModelCluster(setup), createSymmetricCluster(setup)];
+    const [unreduced, symmetric] = [
+      createTransitionSystemForSetup(setup),
+      createSymmetricCluster(setup),
+    ];
     const orbitOf = createOrbitKeyFunction(unreduced, setup);
     const [full, reduced] = [
       await computeOrbitDepths(unreduced, orbitOf),
@@ -289,7 +292,7 @@ test("every property that is checked with symmetry reduction is invariant under 
     findInvariant("ElectionRounds:0"),
     findInvariant("StepDowns:0"),
   ];
-  const runOptions = seededFastCheckOptions(context, 150);
+  const runOptions = createSeededFastCheckOptions(context, 150);
   const permutations = fc.constantFrom([2, 1, 3], [1, 3, 2], [2, 3, 1], [3, 1, 2]);
   for (const property of symmetricProperties) {
     assert.ok(
@@ -328,7 +331,7 @@ const buildNeverLeadsProperty = (processIndex: number): ClusterInvariant => ({
 test("rejects symmetry reduction for a property that names a member, because it would hide violations", async () => {
   const properties = [0, 1, 2].map(buildNeverLeadsProperty);
   const [unreduced, symmetric] = [
-    createModelCluster(bootstrap("etcd-3.4")),
+    createTransitionSystemForSetup(bootstrap("etcd-3.4")),
     createSymmetricCluster(bootstrap("etcd-3.4")),
   ];
   const listViolated = async (cluster: ClusterTransitionSystem): Promise<readonly boolean[]> =>

@@ -14,7 +14,7 @@ import { runAnalysisJob, expandSweepPlan, readSweepPlan } from "../../../checker
 import { validateJobOutcome } from "../../../checker/sweep/queue.ts";
 import { openResultCache } from "../../../checker/sweep/store.ts";
 import type { SweepReport, SweepPlan } from "../../../traces/schema/sweep.ts";
-import { parseDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 import { runQuorate } from "../commands/in-process.ts";
 
@@ -50,7 +50,7 @@ test("returns the same results as the equivalent commands, and runs only new job
       "1",
     );
     assert.equal(code, 3, `the searches should hit the state limit: ${err}`);
-    const read = parseDocument("quorate-sweep", out);
+    const read = parseQuorateDocument("quorate-sweep", out);
     assert.ok(read.ok, read.ok ? "" : read.error);
     return read.value;
   };
@@ -329,7 +329,7 @@ test("reports the location of an error in a plan", () => {
     [{ ...plan, format: "quorate-sweep" }, /expected "quorate-sweep-plan", got "quorate-sweep"/],
   ];
   const errorOf = (document: unknown): string => {
-    const read = parseDocument("quorate-sweep-plan", JSON.stringify(document));
+    const read = parseQuorateDocument("quorate-sweep-plan", JSON.stringify(document));
     if (!read.ok) return read.error;
     try {
       return `no error; the plan has ${expandSweepPlan(read.value, repositoryRoot).length} cells`;

@@ -8,12 +8,12 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { UsageError } from "../../../checker/usage-error.ts";
-import { runValidateCommand } from "../../../checker/commands/validate.ts";
-import type { ValidateCommandOptions } from "../../../checker/commands/validate.ts";
-import { parseDocument } from "../../../traces/schema/read.ts";
+import { runValidateLogsCommand } from "../../../checker/commands/validate.ts";
+import type { ValidateLogsCommandOptions } from "../../../checker/commands/validate.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "incident.txt");
-const options: ValidateCommandOptions = {
+const options: ValidateLogsCommandOptions = {
   variant: "auto",
   member: [],
   format: "text",
@@ -22,10 +22,10 @@ const options: ValidateCommandOptions = {
 
 async function run(
   paths: readonly string[],
-  overrides: Partial<ValidateCommandOptions>,
+  overrides: Partial<ValidateLogsCommandOptions>,
 ): Promise<{ readonly code: number; readonly out: string }> {
   const lines: string[] = [];
-  const code = await runValidateCommand(paths, { ...options, ...overrides }, (text) =>
+  const code = await runValidateLogsCommand(paths, { ...options, ...overrides }, (text) =>
     lines.push(text),
   );
   return { code, out: lines.join("\n") };
@@ -34,7 +34,7 @@ async function run(
 test("selects the variant from the logged version and exits 0", async () => {
   const result = await run([incident], { format: "json" });
   assert.equal(result.code, 0);
-  const parsed = parseDocument("quorate-validation", result.out);
+  const parsed = parseQuorateDocument("quorate-validation", result.out);
   assert.ok(parsed.ok, parsed.ok ? "" : parsed.error);
   assert.deepEqual([parsed.value.variant, parsed.value.verdict], ["etcd-3.1.4", "conforming"]);
 });
@@ -51,7 +51,7 @@ test("reports the first impossible line and the responsible rule, and exits 1", 
 test("reports unknown and exits 3 at the time limit", async () => {
   const result = await run([incident], { maxSeconds: -1, format: "json" });
   assert.equal(result.code, 3);
-  const parsed = parseDocument("quorate-validation", result.out);
+  const parsed = parseQuorateDocument("quorate-validation", result.out);
   assert.ok(parsed.ok && parsed.value.verdict === "unknown" && parsed.value.refutedBy === null);
 });
 
@@ -60,13 +60,16 @@ test("throws UsageError for unreadable logs and invalid options", async (context
   context.after(() => rmSync(directory, { recursive: true }));
   const empty = join(directory, "empty.log");
   writeFileSync(empty, "not a Raft log\n");
-  const cases: readonly (readonly [readonly string[], Partial<ValidateCommandOptions>, RegExp])[] =
-    [
-      [["nowhere.log"], {}, /nowhere\.log/],
-      [[empty], {}, /empty\.log/],
-      [[incident], { variant: "etcd-9" }, /unknown variant "etcd-9"/],
-      [[incident], { member: ["mn-0"] }, /--member mn-0: expected NAME=ID with a hexadecimal ID/],
-    ];
+  const cases: readonly (readonly [
+    readonly string[],
+    Partial<ValidateLogsCommandOptions>,
+    RegExp,
+  ])[] = [
+    [["nowhere.log"], {}, /nowhere\.log/],
+    [[empty], {}, /empty\.log/],
+    [[incident], { variant: "etcd-9" }, /unknown variant "etcd-9"/],
+    [[incident], { member: ["mn-0"] }, /--member mn-0: expected NAME=ID with a hexadecimal ID/],
+  ];
   for (const [paths, overrides, expected] of cases) {
     await assert.rejects(run(paths, overrides), (error) => {
       assert.ok(error instanceof UsageError);

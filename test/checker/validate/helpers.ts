@@ -14,7 +14,7 @@ export function getVariantByName(name: string): RaftVariant {
   return found;
 }
 
-export async function loadHistory(...paths: readonly LogSource[]): Promise<LogHistory> {
+export async function readLogHistoryOrThrow(...paths: readonly LogSource[]): Promise<LogHistory> {
   const read = await readHistoryFromFiles(paths);
   if (!read.ok) throw new Error(read.error);
   return read.value;

@@ -5,12 +5,12 @@ import { basename } from "node:path";
 
 import { replay } from "../../../checker/api.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
-import { parseDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 
 /** Asserts that a trace replays, ticks regularly, and prints each cited line at its timestamp. */
 export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void {
-  assert.ok(parseDocument("quorate-trace", JSON.stringify(trace)).ok);
+  assert.ok(parseQuorateDocument("quorate-trace", JSON.stringify(trace)).ok);
   assert.ok(replay(trace).ok);
   assert.ok(trace.history !== undefined);
   const { lines, stepTimesMs, clockStartMs, toleranceMs } = trace.history;

@@ -33,7 +33,11 @@ interface SimulatedCluster {
  * Runs a new three-member cluster for `steps` random steps, with message loss, delay and
  * reordering.
  */
-export function generateRandomHistory(variant: string, seed: number, steps: number): LogHistory {
+export function generateRandomClusterLogs(
+  variant: string,
+  seed: number,
+  steps: number,
+): LogHistory {
   const random = createXorshiftRandom(seed);
   const cluster = createCluster(variant, 3);
   for (const [processIndex, id] of ids.slice(0, 3).entries()) {
@@ -48,7 +52,7 @@ export function generateRandomHistory(variant: string, seed: number, steps: numb
 /**
  * Runs five members for `steps` random steps, with restarts, membership changes and log compaction.
  */
-export function generateMembershipHistory(
+export function generateMembershipChangeLogs(
   variant: string,
   seed: number,
   steps: number,

@@ -12,7 +12,7 @@ import { reproduceEpisode } from "../../../checker/validate/reproduce.ts";
 import type { EpisodeReproduction } from "../../../checker/validate/reproduce.ts";
 import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
 import { runQuorate } from "../commands/in-process.ts";
-import { loadHistory, getVariantByName } from "./helpers.ts";
+import { readLogHistoryOrThrow, getVariantByName } from "./helpers.ts";
 import { assertTraceMatchesLogs } from "./matching.ts";
 
 const recording = (name: string): string =>
@@ -48,7 +48,7 @@ const shiftTimestamps = (
 });
 
 test("reproduces a 13-second recovery from a rejoin without assuming any faults", async () => {
-  const history = await loadHistory(recording("livelock-13.1s"));
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   assert.equal(splitIntoEpisodes(history).length, 4);
   const { match, trace } = reproduce(history, { episode: 3 });
   assert.deepEqual([match.restarted, match.matchedLines, match.stopReason], ["sn-2", 148, null]);
@@ -64,7 +64,7 @@ for (const [name, variant, expected] of [
   ["etcd-3.1.16", "etcd-3.1.4+late-tick-advance", { delay: "sync", order: "any", partitions: 0 }],
 ] as const) {
   test(`infers the network and faults of the recording ${name}`, async () => {
-    const { match, trace } = reproduce(await loadHistory(recording(name)), { variant });
+    const { match, trace } = reproduce(await readLogHistoryOrThrow(recording(name)), { variant });
     assert.equal(match.stopReason, null);
     const { delay, order } = trace.network;
     assert.deepEqual(
@@ -75,7 +75,7 @@ for (const [name, variant, expected] of [
 }
 
 test("infers a constant clock offset", async () => {
-  const history = await loadHistory(recording("livelock-13.1s"));
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const { match, trace } = reproduce(
     shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)),
   );
@@ -85,7 +85,7 @@ test("infers a constant clock offset", async () => {
 });
 
 test("finds no match if the heartbeat interval contradicts the timestamps", async () => {
-  const history = await loadHistory(recording("livelock-13.1s"));
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const maxStates = 1000;
   assert.equal(reproduce(history, { maxStates }).match.stopReason, null);
   assert.notEqual(reproduce(history, { maxStates, tickMs: 100 }).match.stopReason, null);
@@ -93,7 +93,7 @@ test("finds no match if the heartbeat interval contradicts the timestamps", asyn
 });
 
 test("reproduces an election when one member's log is missing", async () => {
-  const history = await loadHistory(recording("livelock-13.1s"));
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const absent = history.members
     .filter(({ name }) => name === "mn-1")
     .map(({ name, id }) => ({ name, id }));
@@ -134,7 +134,7 @@ test("rejects --max-states without --out", async () => {
 });
 
 test("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
-  const history = await loadHistory(recording("prevote-leader-partitioned"));
+  const history = await readLogHistoryOrThrow(recording("prevote-leader-partitioned"));
   const { match } = reproduce(history, {
     variant: "etcd-3.4+prevote",
     tickMs: 100,

@@ -7,7 +7,7 @@ import fc from "fast-check";
 import {
   arbitraryModelConfig,
   arbitraryVariantFile,
-  compareOnRandomInputs,
+  runComparisonOnGeneratedInputs,
   memberNames,
 } from "../../support/random-config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
@@ -15,23 +15,23 @@ import {
   oraclePropertyGroups,
   assertLinksCommandAgreesWithCheck,
   createOddsOracle,
-  createReductionOracle,
+  createReducedVsUnreducedOracle,
 } from "./oracles.ts";
 
 const numRuns = isSlowSuite ? 6 : 2;
 
 for (const [name, group] of Object.entries(oraclePropertyGroups)) {
   test(`disabling all reductions changes no ${name} verdict`, (context) =>
-    compareOnRandomInputs(
+    runComparisonOnGeneratedInputs(
       context,
       arbitraryModelConfig,
       numRuns,
-      createReductionOracle(group, isSlowSuite ? 600 : 200),
+      createReducedVsUnreducedOracle(group, isSlowSuite ? 600 : 200),
     ));
 }
 
 test("odds agree with a simulation", (context) =>
-  compareOnRandomInputs(
+  runComparisonOnGeneratedInputs(
     context,
     arbitraryModelConfig,
     numRuns,
@@ -47,5 +47,10 @@ test("the links command agrees with check regardless of when the links break", (
     electionTick: fc.constant(3),
     broken: fc.subarray(links, { minLength: 1, maxLength: 4 }),
   });
-  return compareOnRandomInputs(context, inputs, numRuns, assertLinksCommandAgreesWithCheck);
+  return runComparisonOnGeneratedInputs(
+    context,
+    inputs,
+    numRuns,
+    assertLinksCommandAgreesWithCheck,
+  );
 });

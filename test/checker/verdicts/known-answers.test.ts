@@ -8,14 +8,14 @@ import test from "node:test";
 import { check, odds } from "../../../checker/api.ts";
 import type { ModelConfig, ScenarioFile, Trace } from "../../../checker/api.ts";
 import { resolveModelOptions } from "../../../checker/check/resolve.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import { createUnreducedStateMachine } from "../../../checker/check/concretize.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { recordTrace } from "../../../traces/trace/record.ts";
 import type {
   RecordableClusterState,
-  RecordableClusterStep,
+  ClusterStepWithOutputs,
 } from "../../../traces/trace/record.ts";
 import {
   computeMaxSamplingError,
@@ -176,7 +176,7 @@ test("a custom scenario with membership changes stores the initial membership in
   const setup = buildModelSetup("etcd-3.4", {
     scenario: scenario({ extends: "replace-member", cluster }),
   });
-  const [{ localStates }] = createModelCluster(setup).initial;
+  const [{ localStates }] = createTransitionSystemForSetup(setup).initial;
   const membership = { voters: [1, 2, 3], learners: [] };
   for (const { node } of localStates) assert.deepEqual(node.log.base.membership, membership);
 });
@@ -235,10 +235,10 @@ function forgeLasso(property: string, reason: string): Trace {
     restarts: 0,
     proposals: 0,
   });
-  const machine = createUnreducedStateMachine(createModelCluster(setup));
-  const startsNoElection = ({ events }: RecordableClusterStep): boolean =>
+  const machine = createUnreducedStateMachine(createTransitionSystemForSetup(setup));
+  const startsNoElection = ({ events }: ClusterStepWithOutputs): boolean =>
     !events.some(({ kind }) => kind === "startingElection");
-  const path: RecordableClusterStep[] = [];
+  const path: ClusterStepWithOutputs[] = [];
   const state = (): RecordableClusterState => path.at(-1)?.after ?? machine.initial;
   const keys: string[] = [];
   while (!keys.includes(machine.canonicalKey(state()))) {

@@ -26,7 +26,7 @@ import type { CheckReport } from "../../../traces/schema/documents.ts";
 import {
   arbitraryModelConfig,
   arbitraryConfigWithReads,
-  compareOnRandomInputs,
+  runComparisonOnGeneratedInputs,
   memberNames,
   tryResolveModel,
 } from "../../support/random-config.ts";
@@ -110,7 +110,7 @@ function relation<Input>(
   inputs: fc.Arbitrary<Input>,
   run: (input: Input) => Promise<number>,
 ): void {
-  test(title, (context) => compareOnRandomInputs(context, inputs, numRuns, run));
+  test(title, (context) => runComparisonOnGeneratedInputs(context, inputs, numRuns, run));
 }
 
 /** Returns the configuration that the API reports for a check. */

@@ -12,13 +12,13 @@ import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts
 import { evaluateProperties } from "../../../checker/check/evaluate.ts";
 import {
   areOddsExact,
-  computeOdds,
+  computeRecoveryTimeOdds,
   listFaultsWithoutProbability,
 } from "../../../checker/check/odds.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { withProgressReductions } from "../../../checker/check/plan.ts";
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
@@ -47,7 +47,7 @@ interface LinksCase {
   readonly broken: readonly string[];
 }
 
-export type DifferentialOracle = (config: RandomModelConfig) => Promise<number>;
+export type DifferentialTestFunction = (config: RandomModelConfig) => Promise<number>;
 
 interface PropertyGroup {
   readonly properties: readonly string[];
@@ -126,8 +126,8 @@ async function decideProperties(
 }
 
 /** Creates an oracle that compares the results with and without reductions. */
-export const createReductionOracle =
-  (group: PropertyGroup, maxStates: number): DifferentialOracle =>
+export const createReducedVsUnreducedOracle =
+  (group: PropertyGroup, maxStates: number): DifferentialTestFunction =>
   async (config) => {
     const reduced = await decideProperties(config, group, {}, maxStates);
     if (reduced.size === 0) return 0;
@@ -158,14 +158,14 @@ export const createReductionOracle =
  * the two either agree or differ significantly.
  */
 export const createOddsOracle =
-  (runs: number): DifferentialOracle =>
+  (runs: number): DifferentialTestFunction =>
   async (config) => {
     const resolved = tryResolveModel(config);
     if (resolved === null) return 0;
-    // `computeOdds` rejects fault budgets, so remove them for the simulation too.
+    // `computeRecoveryTimeOdds` rejects fault budgets, so remove them for the simulation too.
     const setup = { ...resolved, scenario: { ...resolved.scenario, budgets: zeroFaultBudgets } };
     if (listFaultsWithoutProbability(setup.scenario).length > 0) return 0;
-    const odds = computeOdds(setup, { maxStates: 2000 });
+    const odds = computeRecoveryTimeOdds(setup, { maxStates: 2000 });
     if (!areOddsExact(odds)) return 0;
     const { distribution } = odds;
     for (let [sample, size] = [1, runs]; size <= 6400; [sample, size] = [sample + 1, 4 * size]) {
@@ -217,7 +217,7 @@ export async function assertLinksCommandAgreesWithCheck({
     broken,
   } as const;
   const setup = { ...buildModelSetup(variant, start), searchConfig };
-  const cluster = createModelCluster(setup);
+  const cluster = createTransitionSystemForSetup(setup);
   const limits = { ...noSearchLimits, maxStates: 5000 };
   const found = [];
   for (const localStates of listEndOfRoundStates(cluster.initial[0].localStates, electionTick)) {

@@ -19,11 +19,11 @@ import {
   nameSentMessage,
   nameInitialMessage,
 } from "./schedule.ts";
-import type { DriverScheduleStep, ScheduleInitialState } from "./schedule.ts";
+import type { DriverScheduleStep, DriverInitialClusterState } from "./schedule.ts";
 
 /** An initial cluster state and the steps to run on both the model and etcd's library. */
 export interface DriverSchedule {
-  readonly start: ScheduleInitialState;
+  readonly start: DriverInitialClusterState;
   readonly steps: readonly DriverScheduleStep[];
   readonly rules: RaftRules;
 }

@@ -66,7 +66,7 @@ export const nameDuplicatedMessage = (stepName: string): string => `${stepName}.
 /** Names a message that is initially in flight. */
 export const nameInitialMessage = (position: number): string => nameSentMessage("start", position);
 
-export interface ScheduleInitialState {
+export interface DriverInitialClusterState {
   readonly name: string;
   readonly nodes: readonly NodeState[];
   readonly inFlight: readonly Message[];
@@ -94,7 +94,7 @@ interface NumberedMessage {
  * random timeouts that each step consumes.
  */
 export function convertScheduleToDriverRequests(
-  start: ScheduleInitialState,
+  start: DriverInitialClusterState,
   steps: readonly DriverScheduleStep[],
   rules: RaftRules,
 ): DriverRequests {

@@ -4,10 +4,10 @@
  */
 
 import type { RealServerCluster } from "./cluster.ts";
-import type { ProductDriver } from "./products.ts";
+import type { RealServerOperations } from "./products.ts";
 import type { ServicePeriod } from "./recording.ts";
 
-export interface AvailabilityMonitor {
+export interface WriteAvailabilityProbe {
   /** The periods in which the cluster accepted writes, in chronological order. */
   readonly service: readonly ServicePeriod[];
   /** Returns the current service period, or null during an outage. */
@@ -24,10 +24,10 @@ export interface AvailabilityMonitor {
  * Probes the last known leader five times per election timeout, or all members if that leader does
  * not respond. An outage is therefore overestimated by at most 0.4 election timeouts plus latency.
  */
-export function startAvailabilityMonitor(
+export function startWriteAvailabilityProbe(
   cluster: RealServerCluster,
-  driver: ProductDriver,
-): AvailabilityMonitor {
+  driver: RealServerOperations,
+): WriteAvailabilityProbe {
   const { electionMs } = cluster.schedule;
   const intervalMs = electionMs / 5;
   const service: { member: string; startMs: number; endMs: number }[] = [];

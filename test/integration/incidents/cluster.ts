@@ -20,7 +20,7 @@ import {
 } from "../../../checker/drill/servers.ts";
 import type { ServerProcess } from "../../../checker/drill/servers.ts";
 import type { RecordedLogFile } from "./recording.ts";
-import type { IncidentSchedule } from "./schedule.ts";
+import type { FaultInjectionSchedule } from "./schedule.ts";
 
 /**
  * Thrown when the servers deviate from the schedule, so that the run has no reliable ground truth.
@@ -28,7 +28,7 @@ import type { IncidentSchedule } from "./schedule.ts";
 export class UnreliableRecordingError extends Error {}
 
 export interface RealServerCluster {
-  readonly schedule: IncidentSchedule;
+  readonly schedule: FaultInjectionSchedule;
   readonly network: NamespaceNetwork;
   /** The names of the initial members. */
   readonly founders: readonly string[];
@@ -98,7 +98,7 @@ export async function retryUntilTruthy<Value>(
   throw new UnreliableRecordingError(`timed out waiting until ${goal}${lastError}`);
 }
 
-function findProgram({ product, version }: IncidentSchedule): string {
+function findProgram({ product, version }: FaultInjectionSchedule): string {
   const root = process.env["QUORATE_SERVERS"] ?? join(homedir(), ".cache", "quorate", "servers");
   const path = resolve(root, `${product}-${version}`, "bin", product);
   if (!existsSync(path)) throw new Error(`${path}: not found; run .ci/install-servers`);
@@ -107,7 +107,7 @@ function findProgram({ product, version }: IncidentSchedule): string {
 
 /** Creates the network and the data directories. It does not start any server. */
 export async function createRealServerCluster(
-  schedule: IncidentSchedule,
+  schedule: FaultInjectionSchedule,
 ): Promise<RealServerCluster> {
   const { product, size, faults } = schedule;
   const program = findProgram(schedule);

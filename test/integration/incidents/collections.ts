@@ -7,7 +7,7 @@ import type { RecordedLogFile, IncidentRecording } from "./recording.ts";
 import { joinIntoLog, shiftLogClock, splitIntoTimedLines } from "./timed-lines.ts";
 
 /** A transformed copy of an incident's logs, with a label that describes the transformation. */
-export interface LabeledLogs {
+export interface TransformedIncidentLogs {
   readonly label: string;
   readonly logs: readonly RecordedLogFile[];
 }
@@ -25,10 +25,10 @@ const clockStepMs = 30;
  * Yields the logs rotated, concatenated, duplicated, reversed, interleaved, in journald format, and
  * with clock offsets.
  */
-export function* generateLogCollections({
+export function* generateRearrangedLogs({
   logs,
   truth,
-}: IncidentRecording): Generator<LabeledLogs> {
+}: IncidentRecording): Generator<TransformedIncidentLogs> {
   const files = logs.map((log) => ({
     host: log.name.replace(/\.log$/, ""),
     lines: splitIntoTimedLines(log),

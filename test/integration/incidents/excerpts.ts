@@ -5,13 +5,13 @@
 
 import { UsageError } from "../../../checker/usage-error.ts";
 import type { Diagnosis } from "../../../traces/schema/explanation.ts";
-import type { LabeledLogs } from "./collections.ts";
+import type { TransformedIncidentLogs } from "./collections.ts";
 import { listMeasuredOutages } from "./recording.ts";
 import type { WallClockInterval, IncidentRecording, IncidentGroundTruth } from "./recording.ts";
 import {
-  explainLogs,
-  findFalseMemberStates,
-  isAllClear,
+  diagnoseLogsWithoutModel,
+  findMisdiagnosedMemberStates,
+  isBenignCause,
   isFalseCauseClaim,
   resolveMemberName,
 } from "./score.ts";
@@ -22,7 +22,10 @@ import type { TimedLine } from "./timed-lines.ts";
  * Yields 8 excerpts that filter all logs alike and 5 more per member. Yields nothing if the
  * incident had no fault.
  */
-export function* generateLogExcerpts({ logs, truth }: IncidentRecording): Generator<LabeledLogs> {
+export function* generateLogExcerpts({
+  logs,
+  truth,
+}: IncidentRecording): Generator<TransformedIncidentLogs> {
   if (truth.faults.length === 0) return;
   const files = logs.map((log) => ({ name: log.name, lines: splitIntoTimedLines(log) }));
   const filter = (label: string, keep: (line: TimedLine, file: string) => boolean) => ({
@@ -83,12 +86,12 @@ function isFalseLeader(
  * there is none. It is acceptable for `explain` to reject an excerpt with a usage error.
  */
 export async function findFalseAnswerToExcerpt(
-  { logs }: LabeledLogs,
+  { logs }: TransformedIncidentLogs,
   truth: IncidentGroundTruth,
 ): Promise<string | null> {
   let explanation;
   try {
-    explanation = await explainLogs(logs);
+    explanation = await diagnoseLogsWithoutModel(logs);
   } catch (error) {
     if (error instanceof UsageError) return null;
     throw error;
@@ -108,7 +111,7 @@ export async function findFalseAnswerToExcerpt(
   );
   if (falseFinding !== undefined)
     return `false finding: ${falseFinding.kind}: ${falseFinding.message}`;
-  const [state] = findFalseMemberStates(explanation.timelines, truth);
+  const [state] = findMisdiagnosedMemberStates(explanation.timelines, truth);
   if (state !== undefined) return `false state: ${state}`;
   const lines = logs.flatMap(splitIntoTimedLines);
   const lastMs = lines.reduce((latest, { timeMs }) => Math.max(latest, timeMs), 0);
@@ -121,7 +124,7 @@ export async function findFalseAnswerToExcerpt(
     ({ outage }) => outage !== null && outage.minMs > totalMs + 2 * truth.schedule.electionMs,
   );
   if (overstated !== undefined) return `overstated outage: ${JSON.stringify(overstated.outage)}`;
-  if (!isAllClear(cause) || actions[0]?.kind !== "none") return null;
+  if (!isBenignCause(cause) || actions[0]?.kind !== "none") return null;
   const isCampaign = ({ text, timeMs }: TimedLine): boolean =>
     timeMs > truth.startMs && /starting (a new )?election/.test(text);
   return lines.some(isCampaign) ? "all clear despite an election" : null;

@@ -11,8 +11,8 @@ import { UnreliableRecordingError } from "./cluster.ts";
 import { recordIncident } from "./record.ts";
 import { listMeasuredOutages } from "./recording.ts";
 import type { IncidentRecording } from "./recording.ts";
-import type { IncidentSchedule } from "./schedule.ts";
-import { explainLogs, scoreExplanation } from "./score.ts";
+import type { FaultInjectionSchedule } from "./schedule.ts";
+import { diagnoseLogsWithoutModel, scoreExplanation } from "./score.ts";
 
 const releases = [
   ["etcd", "3.1.12"],
@@ -26,7 +26,7 @@ const releases = [
  * makes it less sensitive to a busy machine.
  */
 async function recordWithRetries(
-  schedule: IncidentSchedule,
+  schedule: FaultInjectionSchedule,
   context: TestContext,
 ): Promise<IncidentRecording> {
   try {
@@ -58,7 +58,7 @@ describe("explain on real servers", { concurrency: true }, () => {
       assert.notEqual(truth.leader, truth.faults[0]!.leaderBefore);
       assert.notDeepEqual(listMeasuredOutages(truth), []);
 
-      const explanation = await explainLogs(logs);
+      const explanation = await diagnoseLogsWithoutModel(logs);
       const { leader, cause, culprit } = scoreExplanation(explanation, truth);
       const details = [...truth.journal, JSON.stringify(explanation.answer)].join("\n");
       assert.deepEqual([leader, cause, culprit], ["right", "right", "right"], details);

@@ -10,7 +10,7 @@ import { retryUntilTruthy } from "./cluster.ts";
 import type { RealServerCluster } from "./cluster.ts";
 import type { ProductName } from "./schedule.ts";
 
-export interface Voter {
+export interface VoterNameAndId {
   readonly name: string;
   readonly id: string;
 }
@@ -19,29 +19,31 @@ export interface Voter {
  * The operations on one product's servers. Each promise rejects if the server returns an error or
  * does not respond.
  */
-export interface ProductDriver {
+export interface RealServerOperations {
   readonly start: (member: string) => Promise<void> | void;
   readonly claimsLeadership: (member: string) => Promise<boolean>;
   /** Commits one entry through Raft. */
   readonly write: (member: string) => Promise<unknown>;
-  readonly listVoters: (leader: string) => Promise<Voter[]>;
-  readonly transfer: (leader: string, successor: Voter) => Promise<unknown>;
+  readonly listVoters: (leader: string) => Promise<VoterNameAndId[]>;
+  readonly transfer: (leader: string, successor: VoterNameAndId) => Promise<unknown>;
   /** Registers a new member before its first start, in products that require it. */
   readonly announce?: (leader: string, member: string) => Promise<void>;
   /** Removes a member as the product's manual describes, and ends its process. */
-  readonly remove: (leader: string, member: Voter) => Promise<void>;
+  readonly remove: (leader: string, member: VoterNameAndId) => Promise<void>;
 }
 
-export const driversByProduct: Record<ProductName, (cluster: RealServerCluster) => ProductDriver> =
-  {
-    etcd: createEtcdDriver,
-    consul: createConsulDriver,
-    nomad: createNomadDriver,
-    vault: createVaultDriver,
-  };
+export const serverOperationsByProduct: Record<
+  ProductName,
+  (cluster: RealServerCluster) => RealServerOperations
+> = {
+  etcd: createEtcdDriver,
+  consul: createConsulDriver,
+  nomad: createNomadDriver,
+  vault: createVaultDriver,
+};
 
 /** Creates a driver that uses etcd's v2 API, which is the same from 3.1 to 3.4. */
-function createEtcdDriver(cluster: RealServerCluster): ProductDriver {
+function createEtcdDriver(cluster: RealServerCluster): RealServerOperations {
   const { call, schedule, network, founders } = cluster;
   const members = new Set(founders);
   const peerUrl = (member: string): string => `http://${network.addressOf(member)}:2380`;
@@ -70,7 +72,7 @@ function createEtcdDriver(cluster: RealServerCluster): ProductDriver {
       (await call<{ state: string }>(member, "GET", "/v2/stats/self")).state === "StateLeader",
     write: (member) => call(member, "PUT", "/v2/keys/probe?value=1"),
     listVoters: async (leader) =>
-      (await call<{ members: Voter[] }>(leader, "GET", "/v2/members")).members,
+      (await call<{ members: VoterNameAndId[] }>(leader, "GET", "/v2/members")).members,
     transfer: (leader, { id }) =>
       call(leader, "POST", "/v3beta/maintenance/transfer-leadership", {
         targetID: BigInt(`0x${id}`).toString(),
@@ -96,7 +98,9 @@ function writeConfig(cluster: RealServerCluster, member: string, config: object)
 }
 
 /** Returns the operations that Consul and Nomad share. Both are configured to leave on SIGINT. */
-function createAgentOperations(cluster: RealServerCluster): Omit<ProductDriver, "start" | "write"> {
+function createAgentOperations(
+  cluster: RealServerCluster,
+): Omit<RealServerOperations, "start" | "write"> {
   const { call, network } = cluster;
   return {
     async claimsLeadership(member) {
@@ -121,7 +125,7 @@ function createAgentOperations(cluster: RealServerCluster): Omit<ProductDriver, 
   };
 }
 
-function createConsulDriver(cluster: RealServerCluster): ProductDriver {
+function createConsulDriver(cluster: RealServerCluster): RealServerOperations {
   const { schedule, network, founders } = cluster;
   return {
     ...createAgentOperations(cluster),
@@ -146,7 +150,7 @@ function createConsulDriver(cluster: RealServerCluster): ProductDriver {
   };
 }
 
-function createNomadDriver(cluster: RealServerCluster): ProductDriver {
+function createNomadDriver(cluster: RealServerCluster): RealServerOperations {
   const { schedule, network, founders } = cluster;
   return {
     ...createAgentOperations(cluster),
@@ -174,7 +178,7 @@ function createNomadDriver(cluster: RealServerCluster): ProductDriver {
 }
 
 /** Creates a driver whose `start` also unseals the member, and initializes the first one. */
-function createVaultDriver(cluster: RealServerCluster): ProductDriver {
+function createVaultDriver(cluster: RealServerCluster): RealServerOperations {
   const { schedule, network, founders } = cluster;
   let secrets: { keys: string[]; root_token: string } | undefined;
   const apiUrl = (member: string): string => `http://${network.addressOf(member)}:8200`;

@@ -7,7 +7,7 @@ import { Command, InvalidArgumentError } from "commander";
 import { UnreliableRecordingError } from "./cluster.ts";
 import { recordIncident } from "./record.ts";
 import { formatIncidentName, writeIncidentRecording } from "./recording.ts";
-import { generateIncidentSchedule } from "./schedule.ts";
+import { generateFaultInjectionSchedule } from "./schedule.ts";
 
 function parsePositiveInteger(text: string): number {
   if (!/^[1-9]\d{0,8}$/.test(text))
@@ -36,7 +36,7 @@ let discarded = 0;
  */
 async function work(): Promise<void> {
   while (attempts - discarded < count && attempts < 2 * count) {
-    const schedule = generateIncidentSchedule(seed + attempts++);
+    const schedule = generateFaultInjectionSchedule(seed + attempts++);
     const name = formatIncidentName(schedule);
     try {
       writeIncidentRecording(command.args[0]!, await recordIncident(schedule));

@@ -4,15 +4,15 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { startAvailabilityMonitor } from "./client.ts";
-import type { AvailabilityMonitor } from "./client.ts";
+import { startWriteAvailabilityProbe } from "./client.ts";
+import type { WriteAvailabilityProbe } from "./client.ts";
 import { UnreliableRecordingError, createRealServerCluster, retryUntilTruthy } from "./cluster.ts";
 import type { RealServerCluster } from "./cluster.ts";
-import { driversByProduct } from "./products.ts";
-import type { ProductDriver } from "./products.ts";
+import { serverOperationsByProduct } from "./products.ts";
+import type { RealServerOperations } from "./products.ts";
 import type { InjectedFault, IncidentRecording } from "./recording.ts";
 import { createSeededPicker } from "./schedule.ts";
-import type { ScheduledFault, IncidentSchedule } from "./schedule.ts";
+import type { ScheduledFault, FaultInjectionSchedule } from "./schedule.ts";
 
 /** A cluster has settled when one leader has served for this many election timeouts. */
 const stableTimeouts = 6;
@@ -23,10 +23,10 @@ const stableTimeouts = 6;
  * @throws UnreliableRecordingError if the run must be discarded. That decision never depends on
  *   the logs.
  */
-export async function recordIncident(schedule: IncidentSchedule): Promise<IncidentRecording> {
+export async function recordIncident(schedule: FaultInjectionSchedule): Promise<IncidentRecording> {
   const cluster = await createRealServerCluster(schedule);
-  const driver = driversByProduct[schedule.product](cluster);
-  const client = startAvailabilityMonitor(cluster, driver);
+  const driver = serverOperationsByProduct[schedule.product](cluster);
+  const client = startWriteAvailabilityProbe(cluster, driver);
   try {
     return await new IncidentRun(cluster, driver, client).record();
   } catch (error) {
@@ -47,8 +47,8 @@ class IncidentRun {
 
   constructor(
     private readonly cluster: RealServerCluster,
-    private readonly driver: ProductDriver,
-    private readonly client: AvailabilityMonitor,
+    private readonly driver: RealServerOperations,
+    private readonly client: WriteAvailabilityProbe,
   ) {
     this.pick = createSeededPicker(~cluster.schedule.seed);
   }

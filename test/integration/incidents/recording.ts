@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 
-import type { ScheduledFault, IncidentSchedule } from "./schedule.ts";
+import type { ScheduledFault, FaultInjectionSchedule } from "./schedule.ts";
 
 /**
  * A time interval in milliseconds since the Unix epoch, on the same clock as the log timestamps.
@@ -40,7 +40,7 @@ export interface ServicePeriod extends WallClockInterval {
  * end of the logs.
  */
 export interface IncidentGroundTruth extends WallClockInterval {
-  readonly schedule: IncidentSchedule;
+  readonly schedule: FaultInjectionSchedule;
   /** The address and Raft ID of each member, by name. */
   readonly aliases: Readonly<Record<string, readonly string[]>>;
   /**
@@ -65,7 +65,7 @@ export interface IncidentRecording {
   readonly logs: readonly RecordedLogFile[];
 }
 
-export const formatIncidentName = ({ seed, product, version }: IncidentSchedule): string =>
+export const formatIncidentName = ({ seed, product, version }: FaultInjectionSchedule): string =>
   `${seed}-${product}-${version}`;
 
 /**

@@ -25,7 +25,7 @@ export type ScheduledFault = { readonly target: FaultTargetRole } & (
     }
 );
 
-export interface IncidentSchedule {
+export interface FaultInjectionSchedule {
   readonly seed: number;
   readonly product: ProductName;
   readonly version: string;
@@ -92,7 +92,7 @@ export function createSeededPicker(seed: number): <Item>(items: readonly Item[])
  * Generates the schedule for a seed. The schedule is deterministic, but the servers' randomized
  * timeouts still differ between runs.
  */
-export function generateIncidentSchedule(seed: number): IncidentSchedule {
+export function generateFaultInjectionSchedule(seed: number): FaultInjectionSchedule {
   const pick = createSeededPicker(seed);
   const [product, version] = releases[seed % releases.length]!;
   const electionMs = pick(electionTimeoutsMs[product]);

@@ -8,10 +8,15 @@ import { join } from "node:path";
 
 import { Command } from "commander";
 
-import { generateLogCollections } from "./collections.ts";
+import { generateRearrangedLogs } from "./collections.ts";
 import { findFalseAnswerToExcerpt, generateLogExcerpts } from "./excerpts.ts";
 import { formatIncidentName, readIncidentRecording } from "./recording.ts";
-import { explainLogs, findFalseStatements, scoreExplanation, pickWorstGrade } from "./score.ts";
+import {
+  diagnoseLogsWithoutModel,
+  findFalseStatements,
+  scoreExplanation,
+  pickWorstGrade,
+} from "./score.ts";
 
 const command = new Command("incidents:score")
   .argument("<directories...>", "one directory per incident")
@@ -53,7 +58,7 @@ for (const directory of command.args) {
     table[truth.schedule.product][column]++;
     table.all[column]++;
   };
-  const explanation = await explainLogs(logs);
+  const explanation = await diagnoseLogsWithoutModel(logs);
   const score = scoreExplanation(explanation, truth);
   count(pickWorstGrade(Object.values(score)));
   const misses = Object.entries(score).filter(([, grade]) => grade !== "right");
@@ -70,9 +75,11 @@ for (const directory of command.args) {
     ];
     for (const line of details) console.log(`    ${line}`);
   }
-  for (const collection of options.collections ? generateLogCollections(recording) : []) {
+  for (const collection of options.collections ? generateRearrangedLogs(recording) : []) {
     count("collections");
-    const grades = Object.values(scoreExplanation(await explainLogs(collection.logs), truth));
+    const grades = Object.values(
+      scoreExplanation(await diagnoseLogsWithoutModel(collection.logs), truth),
+    );
     if (pickWorstGrade(grades) !== "false") continue;
     count("falseCollections");
     console.log(`${name}, ${collection.label}: false`);

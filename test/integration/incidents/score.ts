@@ -35,7 +35,9 @@ const symptomKinds: readonly ReportedCause["kind"][] = [
   "falseLeadLivelock",
 ];
 
-export async function explainLogs(logs: readonly RecordedLogFile[]): Promise<Explanation> {
+export async function diagnoseLogsWithoutModel(
+  logs: readonly RecordedLogFile[],
+): Promise<Explanation> {
   return explain(await parseLogs(logs), { model: false });
 }
 
@@ -56,7 +58,7 @@ export function resolveMemberName(label: string, { aliases }: IncidentGroundTrut
 }
 
 /** Returns whether a cause indicates that nothing went wrong. */
-export const isAllClear = ({ kind }: ReportedCause): boolean =>
+export const isBenignCause = ({ kind }: ReportedCause): boolean =>
   kind === "none" || kind === "bootstrap";
 const toleranceOf = (truth: IncidentGroundTruth): number => 2 * truth.schedule.electionMs;
 const lengthOf = ({ startMs, endMs }: WallClockInterval): number => endMs - startMs;
@@ -170,7 +172,7 @@ function matchFaults(claim: ReportedCause, truth: IncidentGroundTruth): Injected
  * faults did not affect.
  */
 export function isFalseCauseClaim(claim: ReportedCause, truth: IncidentGroundTruth): boolean {
-  if (claim.kind === "unknown" || isAllClear(claim) || symptomKinds.includes(claim.kind))
+  if (claim.kind === "unknown" || isBenignCause(claim) || symptomKinds.includes(claim.kind))
     return false;
   const affected = matchFaults(claim, truth).flatMap(({ members }) => members);
   return (
@@ -193,7 +195,7 @@ function gradeCause(
   truth: IncidentGroundTruth,
 ): Pick<DiagnosisScore, "cause" | "culprit"> {
   const both = (grade: DiagnosisGrade) => ({ cause: grade, culprit: grade });
-  if (isAllClear(claim)) {
+  if (isBenignCause(claim)) {
     if (truth.faults.every(({ fault }) => fault.kind === "addMember")) return both("right");
     return both(truth.faults.every(({ fault }) => isPlanned(fault)) ? "unknown" : "false");
   }
@@ -266,7 +268,7 @@ function gradeDuration(
  * Lists the states that a timeline reports for a member but that no injected fault could have
  * caused.
  */
-export function findFalseMemberStates(
+export function findMisdiagnosedMemberStates(
   timelines: Explanation["timelines"],
   truth: IncidentGroundTruth,
 ): string[] {
@@ -298,14 +300,14 @@ export function findFalseStatements(
   truth: IncidentGroundTruth,
 ): string[] {
   const statements = checks.filter(({ holds }) => !holds).map(({ name }) => `violation of ${name}`);
-  statements.push(...findFalseMemberStates(timelines, truth));
+  statements.push(...findMisdiagnosedMemberStates(timelines, truth));
   // Complete logs identify the member that wrote them, so each member must have one timeline.
   // Excerpts are exempt, because they may not link a member's name to its ID.
   const names = timelines.map(({ member }) => resolveMemberName(member, truth));
   for (const name of names.filter((candidate, i) => names.indexOf(candidate) < i))
     statements.push(`two timelines for ${name}`);
   for (const finding of answer.findings.slice(1)) {
-    if (isAllClear(finding)) continue;
+    if (isBenignCause(finding)) continue;
     const hasFalseOutage =
       finding.outage !== null && gradeDuration(finding.outage, finding, truth) === "false";
     if (isFalseCauseClaim(finding, truth) || hasFalseOutage)

@@ -10,9 +10,9 @@ import { check } from "../../../checker/api.ts";
 import type { ScenarioFile } from "../../../checker/api.ts";
 import { renderTracePage } from "../../../traces/viewer/page.tsx";
 import { closeBrowser, openHtmlInBrowser } from "./browser.ts";
-import { runIncidentReportCommand } from "../../traces/viewer/report.ts";
+import { generateIncidentCaseStudyFiles } from "../../traces/viewer/report.ts";
 
-const report = once(async () => runIncidentReportCommand());
+const report = once(async () => generateIncidentCaseStudyFiles());
 
 async function openReport(name: string, width: number): Promise<Page> {
   const html = (await report())[name];

@@ -13,9 +13,9 @@ import { buildLogPageData, buildPageHeader } from "../../../traces/viewer/page-d
 import { renderFileDropPage } from "../../../traces/viewer/page.tsx";
 import { toyLassoTrace } from "../../traces/toy-traces.ts";
 import { closeBrowser, openHtmlInBrowser, waitForText } from "./browser.ts";
-import { loadIncidentHistory, incidentLogPath } from "../../traces/viewer/incident.ts";
+import { loadIncidentHistory, sampleIncidentLogPath } from "../../traces/viewer/incident.ts";
 
-const text = readFileSync(incidentLogPath, "utf8");
+const text = readFileSync(sampleIncidentLogPath, "utf8");
 const html = once(() => renderFileDropPage({ name: "incident.txt", text }));
 const getSharedPage = once(async () => openHtmlInBrowser(await html()));
 

@@ -5,7 +5,7 @@ import test from "node:test";
 import { etcd314Rules, etcd36Rules } from "../../../model/cluster/variants.ts";
 import {
   hasHeardLeaderOrCandidate,
-  maxElectionTimeout,
+  computeMaxElectionTimeout,
   createTimeoutWithLowerBound,
 } from "../../../model/raft/election.ts";
 import type { NodeInput } from "../../../model/raft/inputs.ts";
@@ -21,11 +21,11 @@ import {
   buildLog,
   buildMessage,
   buildNode,
-  buildProgress,
+  buildPeerProgress,
   buildRules,
-  buildMembershipFields,
+  buildNodeMembershipFields,
 } from "../../support/builders.ts";
-import type { FieldOverrides } from "../../support/builders.ts";
+import type { FixtureOverrides } from "../../support/builders.ts";
 import { applyInputToNode, deliverToNode, tickOnce } from "./inputs.ts";
 
 const expiring = { electionElapsed: 4 };
@@ -78,7 +78,7 @@ test("a timeout starts a campaign in the next term", () => {
 });
 
 test("starting a pre-vote keeps the term and the vote, unless a rule changes them", () => {
-  const timeOut = (rules: FieldOverrides<RaftRules>, role: Role = "follower") =>
+  const timeOut = (rules: FixtureOverrides<RaftRules>, role: Role = "follower") =>
     tickOnce({ ...expiring, vote: 2, role }, { preVote: true, ...rules });
   assertFieldsEqual(timeOut({}), {
     node: { role: "preCandidate", term: 5, vote: 2, lead: 0, timeoutOpen: false },
@@ -94,12 +94,12 @@ test("starting a pre-vote keeps the term and the vote, unless a rule changes the
 });
 
 test("a member that is not eligible to campaign does not start an election when it ticks", () => {
-  assertFieldsEqual(tickOnce({ ...expiring, ...buildMembershipFields([2, 3], [1]) }), {
+  assertFieldsEqual(tickOnce({ ...expiring, ...buildNodeMembershipFields([2, 3], [1]) }), {
     node: { electionElapsed: 5 },
     logged: [],
   });
   const unapplied = {
-    ...buildMembershipFields([1, 2], [], { kind: "addVoter", member: 3 }),
+    ...buildNodeMembershipFields([1, 2], [], { kind: "addVoter", member: 3 }),
     commit: 6,
   };
   assertFieldsEqual(tickOnce({ ...expiring, ...unapplied }).events, [
@@ -124,8 +124,8 @@ test("a candidate wins with a quorum of votes, and counts each voter once", () =
       pendingConfIndex: 6,
       log: buildLog("4445555"),
       progress: [
-        buildProgress(1, { match: 7, next: 8 }),
-        ...[2, 3].map((id) => buildProgress(id, { match: 0, state: "probe", paused: true })),
+        buildPeerProgress(1, { match: 7, next: 8 }),
+        ...[2, 3].map((id) => buildPeerProgress(id, { match: 0, state: "probe", paused: true })),
       ],
     },
     events: [
@@ -143,7 +143,7 @@ test("a candidate wins with a quorum of votes, and counts each voter once", () =
     deliverToNode(candidate, "MsgVoteResp", {}, etcd36Rules).node.progress[0]!.recentActive,
   );
   assertFieldsEqual(
-    deliverToNode({ ...candidate, ...buildMembershipFields([1, 3], [2]) }, "MsgVoteResp", {
+    deliverToNode({ ...candidate, ...buildNodeMembershipFields([1, 3], [2]) }, "MsgVoteResp", {
       from: 3,
     }).node.progress,
     [{ id: 1 }, { id: 2 }, { id: 3 }],
@@ -156,11 +156,12 @@ test("a candidate wins with a quorum of votes, and counts each voter once", () =
   const afterRejection = deliverToNode(candidate, "MsgVoteResp", { reject: true }).node;
   assert.deepEqual(deliverToNode(afterRejection, "MsgVoteResp").node, afterRejection);
   assert.equal(
-    deliverToNode({ ...candidate, ...buildMembershipFields([1, 3], [2]) }, "MsgVoteResp").node.role,
+    deliverToNode({ ...candidate, ...buildNodeMembershipFields([1, 3], [2]) }, "MsgVoteResp").node
+      .role,
     "candidate",
   );
   assert.match(
-    deliverToNode({ ...candidate, ...buildMembershipFields([2]) }, "MsgVoteResp").panic!,
+    deliverToNode({ ...candidate, ...buildNodeMembershipFields([2]) }, "MsgVoteResp").panic!,
     /nil pointer/,
   );
 });
@@ -168,7 +169,7 @@ test("a candidate wins with a quorum of votes, and counts each voter once", () =
 test("the tally rule decides when a campaign is lost or won", () => {
   const afterRejection = deliverToNode(candidate, "MsgVoteResp", { from: 3, reject: true }).node;
   assertAcceptsAndRejects(
-    (rules: FieldOverrides<RaftRules>) =>
+    (rules: FixtureOverrides<RaftRules>) =>
       deliverToNode(afterRejection, "MsgVoteResp", { reject: true }, rules).node.role ===
       "follower",
     {
@@ -222,7 +223,7 @@ test("a member grants a vote only if it has not voted for another and the candid
     }),
     rejected,
   );
-  const learner = { lead: 0, ...buildMembershipFields([2, 3], [1]) };
+  const learner = { lead: 0, ...buildNodeMembershipFields([2, 3], [1]) };
   assertFieldsEqual(deliverToNode(learner, "MsgVote", upToDate), granted);
   assertFieldsEqual(
     deliverToNode(learner, "MsgVote", upToDate, { learnerVotes: "never" }),
@@ -284,7 +285,7 @@ test("a rejected vote request ends hibernation only under hibernatesUntilVoteReq
 test("a lease blocks vote requests, except those of a transfer", () => {
   const untilTimeout = { lease: "untilTimeout" } as const;
   assertAcceptsAndRejects(
-    ([node, rules]: [FieldOverrides<NodeState>, FieldOverrides<RaftRules>?]) =>
+    ([node, rules]: [FixtureOverrides<NodeState>, FixtureOverrides<RaftRules>?]) =>
       deliverToNode(node, "MsgVote", nextTermRequest, rules).node.term === 5,
     {
       yes: [
@@ -339,7 +340,7 @@ test("replies to a message with a lower term only if the rules require it for th
     ["MsgVote"],
   );
   assertAcceptsAndRejects(
-    (rules: FieldOverrides<RaftRules>) =>
+    (rules: FixtureOverrides<RaftRules>) =>
       deliverToNode({}, "MsgApp", { term: 4 }, { checkQuorum: false, ...rules }).sent.length > 0,
     {
       yes: [{ preVote: true }, { answersOldLeader: "always" }],
@@ -353,9 +354,9 @@ const responses = ["MsgAppResp", "MsgHeartbeatResp", "MsgVoteResp", "MsgPreVoteR
 test("in hashicorp/raft a member handles a response only in the role that requests it", () => {
   const rpc = { refusedVote: "answered", deposedTerm: "own" } as const;
   const findHandledResponses = (
-    node: FieldOverrides<NodeState>,
+    node: FixtureOverrides<NodeState>,
     term = 7,
-    rules: FieldOverrides<RaftRules> = rpc,
+    rules: FixtureOverrides<RaftRules> = rpc,
   ) =>
     responses.filter((type) =>
       deliverToNode(node, type, { term, reject: true }, rules).logged.includes("becameFollower"),
@@ -380,11 +381,11 @@ test("in hashicorp/raft a member handles a response only in the role that reques
 test("drops responses from non-members", () => {
   assertAcceptsAndRejects(
     (type: MessageType) =>
-      deliverToNode(buildMembershipFields([1, 3]), type, { term: 6 }).node.term === 5,
+      deliverToNode(buildNodeMembershipFields([1, 3]), type, { term: 6 }).node.term === 5,
     { yes: responses, no: ["MsgApp", "MsgReadIndexResp"] },
   );
   assert.equal(
-    deliverToNode(buildMembershipFields([1, 3], [2]), "MsgAppResp", { term: 6 }).node.term,
+    deliverToNode(buildNodeMembershipFields([1, 3], [2]), "MsgAppResp", { term: 6 }).node.term,
     6,
   );
 });
@@ -403,15 +404,15 @@ test("a free-running timer is not reset by a new term, and can run for almost th
   assertFieldsEqual(deliverToNode(timer, "MsgHeartbeat").node, { ...timer, electionElapsed: 0 });
   assert.deepEqual(
     [
-      maxElectionTimeout(rules, true),
-      maxElectionTimeout(rules, false),
-      maxElectionTimeout(buildRules(), true),
+      computeMaxElectionTimeout(rules, true),
+      computeMaxElectionTimeout(rules, false),
+      computeMaxElectionTimeout(buildRules(), true),
     ],
     [13, 9, 9],
   );
   assert.equal(createTimeoutWithLowerBound(9, rules).timeoutOpen, false);
   assertAcceptsAndRejects(
-    (node: FieldOverrides<NodeState>) => hasHeardLeaderOrCandidate(buildNode(node)),
+    (node: FixtureOverrides<NodeState>) => hasHeardLeaderOrCandidate(buildNode(node)),
     {
       yes: [{}, { lead: 0, vote: 2 }],
       no: [{ lead: 0 }, candidate],
@@ -435,7 +436,7 @@ test("a restart keeps only the hard state and the log", () => {
   const node = buildLeader({
     reads: { pending: [], postponed: [{ from: 0, context: "a" }], count: 0 },
   });
-  const reboot = (rules: FieldOverrides<RaftRules> = {}, before = node) =>
+  const reboot = (rules: FixtureOverrides<RaftRules> = {}, before = node) =>
     applyInputToNode(before, { kind: "restart", advance: 3 }, rules);
   assert.deepEqual(reboot().node, buildNode({ lead: 0, vote: 1, commit: 6, electionElapsed: 3 }));
   assert.deepEqual(reboot().logged, ["switchedConfiguration", "becameFollower", "newRaft"]);
@@ -443,7 +444,7 @@ test("a restart keeps only the hard state and the log", () => {
   assert.equal(reboot({ bug: "voteNotKeptOverRestart" }).node.vote, 0);
   assert.equal(reboot({ bug: "termNotKeptOverRestart" }).node.term, 0);
   const grown = buildNode({
-    ...buildMembershipFields([1, 2], [], { kind: "addVoter", member: 3 }),
+    ...buildNodeMembershipFields([1, 2], [], { kind: "addVoter", member: 3 }),
     commit: 6,
     applied: 6,
   });
@@ -456,7 +457,7 @@ test("a restart keeps only the hard state and the log", () => {
 });
 
 test("stepNodeUnfrozen matches stepNode, which rethrows errors that are not library panics", () => {
-  const node = buildNode({ ...expiring, ...buildMembershipFields([1, 2, 3]), commit: 6 });
+  const node = buildNode({ ...expiring, ...buildNodeMembershipFields([1, 2, 3]), commit: 6 });
   const input: NodeInput = { kind: "tick", fires: true, draws: "open" };
   assert.deepEqual(
     stepNodeUnfrozen(node, input, buildRules()),

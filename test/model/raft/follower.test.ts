@@ -12,8 +12,13 @@ import {
 import { asIndex, asTerm } from "../../../model/raft/ids.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { assertFieldsEqual } from "../../support/assertions.ts";
-import { buildLog, buildNode, buildRules, buildMembershipFields } from "../../support/builders.ts";
-import type { FieldOverrides } from "../../support/builders.ts";
+import {
+  buildLog,
+  buildNode,
+  buildRules,
+  buildNodeMembershipFields,
+} from "../../support/builders.ts";
+import type { FixtureOverrides } from "../../support/builders.ts";
 import { applyInputToNode, deliverToNode } from "./inputs.ts";
 
 const appendAfter = (index: number, logTerm: number, term: number, last: number) => ({
@@ -77,7 +82,7 @@ test("rejects a mismatched append with a hint that gives the last index at which
 });
 
 test("a rejected append resets the timer, unless the log is stale and the rejectedAppend rule is changesNothing", () => {
-  const elapsedAfter = (log: string, rules: FieldOverrides<RaftRules>) =>
+  const elapsedAfter = (log: string, rules: FixtureOverrides<RaftRules>) =>
     deliverToNode(
       { electionElapsed: 2, log: buildLog(log) },
       "MsgApp",
@@ -130,7 +135,7 @@ test("a snapshot replaces the log only if the log lacks the snapshot's last entr
   const membership = { voters: [1, 2], learners: [3] };
   assertFieldsEqual(
     deliverToNode(
-      buildMembershipFields([1, 2]),
+      buildNodeMembershipFields([1, 2]),
       "MsgSnap",
       { index: 7, logTerm: 5, membership },
       keeping,
@@ -182,7 +187,7 @@ test("MsgTimeoutNow makes a voting follower campaign without a pre-vote", () => 
     assertFieldsEqual(sent, [request, request]);
     assert.equal(logged.includes("startingElection"), rules === etcd35Rules);
   }
-  const learner = buildMembershipFields([2, 3], [1]);
+  const learner = buildNodeMembershipFields([2, 3], [1]);
   assertFieldsEqual(deliverToNode(learner, "MsgTimeoutNow").events, [
     { kind: "timeoutNowToLearner", from: 2 },
   ]);
@@ -203,7 +208,7 @@ test("a membership change takes effect when it is applied or, under onceInLog, w
     ["remove", 2, [1, 3], []],
   ] as const;
   for (const [kind, member, voters, learners] of cases) {
-    const node = buildNode(buildMembershipFields([1, 3], [2], { kind, member }));
+    const node = buildNode(buildNodeMembershipFields([1, 3], [2], { kind, member }));
     assert.deepEqual(membershipOf(node, buildRules()), { voters: [1, 3], learners: [2] });
     assert.deepEqual(membershipOf(node, buildRules({ changeTakesEffect: "onceInLog" })), {
       voters,

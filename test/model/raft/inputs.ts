@@ -6,15 +6,15 @@ import type { NodeState } from "../../../model/raft/node.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
-import type { FieldOverrides, Unbranded } from "../../support/builders.ts";
+import type { FixtureOverrides, Unbranded } from "../../support/builders.ts";
 
 /**
  * Applies an input to a node and returns the step result. `logged` lists the kinds of its events.
  */
 export function applyInputToNode(
-  node: FieldOverrides<NodeState>,
+  node: FixtureOverrides<NodeState>,
   input: Unbranded<InputWithoutTimeoutDraws>,
-  rules: FieldOverrides<RaftRules> = {},
+  rules: FixtureOverrides<RaftRules> = {},
 ) {
   const result = stepNode(
     buildNode(node),
@@ -25,14 +25,16 @@ export function applyInputToNode(
 }
 
 export const deliverToNode = (
-  node: FieldOverrides<NodeState>,
+  node: FixtureOverrides<NodeState>,
   type: MessageType,
-  fields: FieldOverrides<Message> = {},
-  rules: FieldOverrides<RaftRules> = {},
+  fields: FixtureOverrides<Message> = {},
+  rules: FixtureOverrides<RaftRules> = {},
 ) => applyInputToNode(node, { kind: "deliver", message: buildMessage(type, fields) }, rules);
 
 /**
  * Ticks a node once. The election timeout expires if the tick reaches its shortest possible value.
  */
-export const tickOnce = (node: FieldOverrides<NodeState>, rules: FieldOverrides<RaftRules> = {}) =>
-  applyInputToNode(node, { kind: "tick", fires: true }, rules);
+export const tickOnce = (
+  node: FixtureOverrides<NodeState>,
+  rules: FixtureOverrides<RaftRules> = {},
+) => applyInputToNode(node, { kind: "tick", fires: true }, rules);

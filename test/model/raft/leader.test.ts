@@ -19,11 +19,11 @@ import {
   buildLeader,
   buildLog,
   buildMessage,
-  buildProgress,
+  buildPeerProgress,
   buildRules,
-  buildMembershipFields,
+  buildNodeMembershipFields,
 } from "../../support/builders.ts";
-import type { FieldOverrides } from "../../support/builders.ts";
+import type { FixtureOverrides } from "../../support/builders.ts";
 import { applyInputToNode, deliverToNode, tickOnce } from "./inputs.ts";
 
 const leader = buildLeader();
@@ -59,13 +59,13 @@ test("steps down unless a quorum of voters was active during an election timeout
   });
   assert.equal(tickOnce(withActivePeer, etcd314Rules).node.progress[0]!.recentActive, false);
   assert.equal(
-    tickOnce({ ...withActivePeer, ...buildMembershipFields([1, 3], [2]) }).node.role,
+    tickOnce({ ...withActivePeer, ...buildNodeMembershipFields([1, 3], [2]) }).node.role,
     "follower",
   );
 });
 
 test("replicates a proposal, unless it is transferring leadership or has been removed", () => {
-  const propose = (node: FieldOverrides<NodeState>, rules: FieldOverrides<RaftRules> = {}) =>
+  const propose = (node: FixtureOverrides<NodeState>, rules: FixtureOverrides<RaftRules> = {}) =>
     applyInputToNode(node, { kind: "propose" }, rules);
   assertFieldsEqual(propose(leader), {
     node: { pendingConfIndex: 0, progress: [{ match: 7 }, { next: 8, inflights: [7] }, {}] },
@@ -101,7 +101,7 @@ test("commits only entries of its own term that a quorum of voters has replicate
     3,
   );
   assert.equal(
-    respond({ ...node, ...buildMembershipFields([1, 3], [2]), commit: 3 }, "MsgAppResp", {
+    respond({ ...node, ...buildNodeMembershipFields([1, 3], [2]), commit: 3 }, "MsgAppResp", {
       index: 6,
     }).node.commit,
     3,
@@ -141,7 +141,7 @@ test("an accepted append ends probing and frees space in the in-flight window", 
 
 test("after an ack, sends the commit index if the peer was paused or, in 3.6, lacks it", () => {
   assertAcceptsAndRejects(
-    ([peer, rules]: [FieldOverrides<PeerProgress>, FieldOverrides<RaftRules>?]) =>
+    ([peer, rules]: [FixtureOverrides<PeerProgress>, FixtureOverrides<RaftRules>?]) =>
       respond(buildLeader({}, { match: 5, ...peer }), "MsgAppResp", { index: 6 }, rules).sent
         .length > 0,
     {
@@ -150,14 +150,14 @@ test("after an ack, sends the commit index if the peer was paused or, in 3.6, la
     },
   );
   assertAcceptsAndRejects(
-    (peer: FieldOverrides<PeerProgress>) => canBumpCommit(buildProgress(2, peer), asIndex(5)),
+    (peer: FixtureOverrides<PeerProgress>) => canBumpCommit(buildPeerProgress(2, peer), asIndex(5)),
     {
       yes: [{ sentCommit: 4 }],
       no: [{ sentCommit: 5 }, { sentCommit: 4, next: 5 }],
     },
   );
-  assert.equal(becomeProbe(buildProgress(2, { match: 2, sentCommit: 5 })).sentCommit, 2);
-  assert.deepEqual(becomeProbe(buildProgress(2)), buildProgress(2, { state: "probe" }));
+  assert.equal(becomeProbe(buildPeerProgress(2, { match: 2, sentCommit: 5 })).sentCommit, 2);
+  assert.deepEqual(becomeProbe(buildPeerProgress(2)), buildPeerProgress(2, { state: "probe" }));
 });
 
 test("a heartbeat response allows one more append", () => {
@@ -184,8 +184,8 @@ test("a heartbeat response allows one more append", () => {
 
 test("a rejection lowers the peer's next index, unless it is stale", () => {
   const reject = (
-    peer: FieldOverrides<PeerProgress>,
-    fields: FieldOverrides<Message>,
+    peer: FixtureOverrides<PeerProgress>,
+    fields: FixtureOverrides<Message>,
     rules = {},
   ) => respond(buildLeader({}, peer), "MsgAppResp", { reject: true, index: 6, ...fields }, rules);
   assertFieldsEqual(reject({ match: 2 }, {}), {
@@ -252,7 +252,7 @@ test("resumes replication after a snapshot is acknowledged or reported", () => {
   );
   assert.deepEqual(respond(leader, "MsgSnapStatus").node, leader);
   assert.ok(
-    !stillNeedsPendingSnapshot(buildProgress(2, probing), node.log, buildRules(etcd36Rules)),
+    !stillNeedsPendingSnapshot(buildPeerProgress(2, probing), node.log, buildRules(etcd36Rules)),
   );
 });
 
@@ -268,7 +268,7 @@ test("accepts one membership change at a time", () => {
   });
   const ownTerm = { changeNeeds: "ownTermCommitted" } as const;
   assertAcceptsAndRejects(
-    ([node, rules]: [FieldOverrides<NodeState>, FieldOverrides<RaftRules>?]) =>
+    ([node, rules]: [FixtureOverrides<NodeState>, FixtureOverrides<RaftRules>?]) =>
       canProposeConfChange(buildLeader(node), buildRules(rules)),
     {
       yes: [
@@ -283,22 +283,25 @@ test("accepts one membership change at a time", () => {
 });
 
 test("updates its replication state after applying a membership change", () => {
-  const apply = (node: FieldOverrides<NodeState>) =>
+  const apply = (node: FixtureOverrides<NodeState>) =>
     tickOnce(buildLeader(node), { heartbeatTick: 2 });
-  const adding = buildMembershipFields([1, 3], [], { kind: "addLearner", member: 2 });
+  const adding = buildNodeMembershipFields([1, 3], [], { kind: "addLearner", member: 2 });
   assertFieldsEqual(
     apply({ ...adding, progress: leader.progress.toSpliced(1, 1), leadTransferee: 3 }),
     {
       node: {
         leadTransferee: 3,
-        progress: [{ id: 1 }, { id: 2, ...probing, recentActive: true }, buildProgress(3)],
+        progress: [{ id: 1 }, { id: 2, ...probing, recentActive: true }, buildPeerProgress(3)],
       },
       sent: [{ to: 2, index: 5 }],
     },
   );
   const removing = (member: number) => {
-    const { applied, log } = buildMembershipFields([1, 2, 3, 4], [], { kind: "remove", member });
-    const progress = [7, 7, 6, 7].map((match, i) => buildProgress(i + 1, { match, next: 8 }));
+    const { applied, log } = buildNodeMembershipFields([1, 2, 3, 4], [], {
+      kind: "remove",
+      member,
+    });
+    const progress = [7, 7, 6, 7].map((match, i) => buildPeerProgress(i + 1, { match, next: 8 }));
     return apply({
       applied,
       progress,
@@ -314,7 +317,7 @@ test("updates its replication state after applying a membership change", () => {
 });
 
 test("transfers leadership to a voter as soon as the voter has caught up", () => {
-  const transfer = (node: FieldOverrides<NodeState>, to = 2) =>
+  const transfer = (node: FixtureOverrides<NodeState>, to = 2) =>
     applyInputToNode(node, { kind: "transferLeader", to });
   assertFieldsEqual(transfer(leader), {
     sent: [{ type: "MsgTimeoutNow", to: 2 }],
@@ -332,15 +335,15 @@ test("transfers leadership to a voter as soon as the voter has caught up", () =>
     { kind: "transferAborted", to: 2 },
     { kind: "transferToSelf" },
   ]);
-  assert.deepEqual(transfer(buildLeader(buildMembershipFields([1, 3], [2]))).logged, [
+  assert.deepEqual(transfer(buildLeader(buildNodeMembershipFields([1, 3], [2]))).logged, [
     "transferToLearner",
   ]);
 });
 
 const read = (
-  node: FieldOverrides<NodeState>,
+  node: FixtureOverrides<NodeState>,
   context: string,
-  rules: FieldOverrides<RaftRules> = {},
+  rules: FixtureOverrides<RaftRules> = {},
 ) => applyInputToNode(node, { kind: "readIndex", context }, rules);
 const answered = (...contexts: string[]) => ({
   readStates: contexts.map((context) => ({ context, index: 6 })),
@@ -371,7 +374,7 @@ test("a quorum of heartbeat responses releases a read and all earlier ones", () 
 });
 
 test("counts each member's acknowledgment of a read only once", () => {
-  let { node } = read(buildLeader(buildMembershipFields([1, 3, 4, 5], [2])), "a");
+  let { node } = read(buildLeader(buildNodeMembershipFields([1, 3, 4, 5], [2])), "a");
   for (const from of [3, 3, 2])
     node = respond(node, "MsgHeartbeatResp", { from, context: "a" }).node;
   assertFieldsEqual(node.reads, { pending: [{ acks: [1, 2, 3] }] });

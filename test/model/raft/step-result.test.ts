@@ -3,24 +3,24 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { createModelCluster, buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
-import { nextIndex } from "../../../model/raft/ids.ts";
+import { incrementIndex } from "../../../model/raft/ids.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 
 const setup = buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: {} });
-const [{ node }] = createModelCluster(setup).initial[0].localStates as readonly [
+const [{ node }] = createTransitionSystemForSetup(setup).initial[0].localStates as readonly [
   Member,
   ...Member[],
 ];
 const rules = { ...setup.variant.rules, ...getScenarioClusterSettings(setup.scenario) };
 
 test("a panic leaves the member unchanged and sends no messages", () => {
-  const commit = nextIndex(lastIndex(node.log));
+  const commit = incrementIndex(lastIndex(node.log));
   const message = createMessage(node.id, "MsgHeartbeat", node, {
     from: rules.members[1] as NodeId,
     commit,

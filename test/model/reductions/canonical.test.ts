@@ -15,11 +15,11 @@ import {
   buildLog,
   buildMember,
   buildMembers,
-  buildProgress,
+  buildPeerProgress,
   buildRules,
   buildInFlightMessage,
 } from "../../support/builders.ts";
-import type { MemberFieldOverrides } from "../../support/builders.ts";
+import type { MemberFixtureOverrides } from "../../support/builders.ts";
 
 const far = 2 ** 20;
 const leader = buildLeader();
@@ -51,7 +51,7 @@ function createCanonicalize(
     rules,
     ...options,
   })!;
-  return (...fields: MemberFieldOverrides[]) => {
+  return (...fields: MemberFixtureOverrides[]) => {
     const before = buildMembers(fields);
     const relabelling = canonicalizer.relabelling(
       before.map((member, i) => canonicalizer.signature(i, member)),
@@ -62,7 +62,7 @@ function createCanonicalize(
 }
 
 test("states that differ only in their numbering have the same canonical form", () => {
-  const build = (term: number, index: number): MemberFieldOverrides => ({
+  const build = (term: number, index: number): MemberFixtureOverrides => ({
     ...buildLeader(),
     term,
     commit: index + 1,
@@ -70,7 +70,7 @@ test("states that differ only in their numbering have the same canonical form", 
     pendingConfIndex: index + 2,
     log: { base: { term: term - 1, last: index }, runs: [{ term, last: index + 2 }] },
     progress: [
-      buildProgress(2, {
+      buildPeerProgress(2, {
         match: index,
         next: index + 3,
         inflights: [index + 2],
@@ -136,7 +136,7 @@ test("a progress search ignores a permanently crashed member, unless it has neve
   const listTerms = (
     config: SearchConfigOverrides,
     areCrashesPermanent: boolean,
-    fields: MemberFieldOverrides = {},
+    fields: MemberFixtureOverrides = {},
   ) =>
     createCanonicalize(config, { stableLeader: null, areCrashesPermanent })(
       { up: false, ...fields },
@@ -251,7 +251,7 @@ test("a safety search clears the timers of a stable cluster, and also its clocks
   assertFieldsEqual(sorted.nodes[0], { id: 1, term: 5, timeout: 10 });
 });
 
-const stale: MemberFieldOverrides = { role: "preCandidate", lead: 0, log: buildLog("444") };
+const stale: MemberFixtureOverrides = { role: "preCandidate", lead: 0, log: buildLog("444") };
 const withPreVote = { rules: buildRules({ preVote: true }) };
 
 test("a safety search without delay cancels the pre-vote of a stale member", () => {

@@ -26,15 +26,15 @@ import {
   buildInFlightMessage,
 } from "../../support/builders.ts";
 import type {
-  FieldOverrides,
-  MemberFieldOverrides,
-  ScenarioFieldOverrides,
+  FixtureOverrides,
+  MemberFixtureOverrides,
+  ScenarioFixtureOverrides,
 } from "../../support/builders.ts";
 
 const createCluster = (
   config: SearchConfigOverrides = {},
-  scenario: ScenarioFieldOverrides = {},
-  rules: FieldOverrides<RaftRules> = {},
+  scenario: ScenarioFixtureOverrides = {},
+  rules: FixtureOverrides<RaftRules> = {},
 ) =>
   createReducedCluster(
     "test",
@@ -43,13 +43,13 @@ const createCluster = (
     buildSearchConfig(config),
   );
 const withMessage = (
-  node: MemberFieldOverrides,
+  node: MemberFixtureOverrides,
   ...args: Parameters<typeof buildInFlightMessage>
 ) => ({
   ...node,
   inbox: [buildInFlightMessage(...args)],
 });
-const hasAmple = (fields: MemberFieldOverrides, cluster = createCluster()) =>
+const hasAmple = (fields: MemberFixtureOverrides, cluster = createCluster()) =>
   cluster.transitions(0, buildMember(fields)).ample !== null;
 const leader = buildLeader();
 const oldVote = withMessage({}, "MsgVote", { term: 4 });
@@ -110,7 +110,8 @@ test("a response is not ample if a step that does not commute with it can come f
     },
   );
   assertAcceptsAndRejects(
-    (scenario: ScenarioFieldOverrides) => hasAmple(heartbeatResponse, createCluster({}, scenario)),
+    (scenario: ScenarioFixtureOverrides) =>
+      hasAmple(heartbeatResponse, createCluster({}, scenario)),
     {
       yes: [{ budgets: { partitions: 1 }, targets: [2] }],
       no: ["proposals", "transfers", "reads", "partitions"].map((name) => ({
@@ -118,7 +119,7 @@ test("a response is not ample if a step that does not commute with it can come f
       })),
     },
   );
-  const replacement: ScenarioFieldOverrides = { start: "replace-member", steps: ["add"] };
+  const replacement: ScenarioFixtureOverrides = { start: "replace-member", steps: ["add"] };
   assert.ok(!hasAmple(heartbeatResponse, createCluster({}, replacement)));
   assert.ok(hasAmple(heartbeatResponse, createCluster({ delay: "sync" }, replacement)));
   assert.ok(hasAmple(lateGrant, createCluster({ order: "any" })));
@@ -127,7 +128,7 @@ test("a response is not ample if a step that does not commute with it can come f
 
 test("a fast-forward tick after a restart is ample unless the timeout may expire", () => {
   assertAcceptsAndRejects(
-    (timer: MemberFieldOverrides) =>
+    (timer: MemberFixtureOverrides) =>
       hasAmple({ advancing: true, pendingAdvanceTicks: 2, ...timer }),
     {
       yes: [{}],
@@ -137,8 +138,8 @@ test("a fast-forward tick after a restart is ample unless the timeout may expire
 });
 
 function isDead(
-  fields: MemberFieldOverrides,
-  scenario: ScenarioFieldOverrides = {},
+  fields: MemberFixtureOverrides,
+  scenario: ScenarioFixtureOverrides = {},
   config: SearchConfigOverrides = {},
 ) {
   const filter = createDeadMessageFilter(
@@ -177,8 +178,10 @@ test("a message is dead if it can never have an effect", () => {
 
 test("a leader keeps responses if its log may grow or a read ID may be reused", () => {
   const response = withMessage(activeLeader, "MsgHeartbeatResp", { context: "1.1" });
-  const reusingIds: ScenarioFieldOverrides = { memberOverrides: { 3: { repeatedRead: "sameId" } } };
-  assertAcceptsAndRejects((scenario: ScenarioFieldOverrides) => isDead(response, scenario), {
+  const reusingIds: ScenarioFixtureOverrides = {
+    memberOverrides: { 3: { repeatedRead: "sameId" } },
+  };
+  assertAcceptsAndRejects((scenario: ScenarioFixtureOverrides) => isDead(response, scenario), {
     yes: [{}],
     no: [reusingIds, { budgets: { proposals: 1 } }, { steps: [] }],
   });
@@ -210,7 +213,7 @@ test("a cluster reports the abstraction that it actually applies", () => {
   );
 });
 
-const receive = (config: SearchConfigOverrides, fields: MemberFieldOverrides, message: Message) =>
+const receive = (config: SearchConfigOverrides, fields: MemberFixtureOverrides, message: Message) =>
   createCluster(config).receive(0, buildMember(fields), message).outcomes[0]!.localState;
 
 test("abstractions consume an ignored message on arrival", () => {

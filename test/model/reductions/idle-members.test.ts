@@ -15,9 +15,9 @@ import {
   findStaleMembers,
   isLosslessFifo,
   abstractTimerForSafetySearch,
-  prioritizeFirstDelivery,
+  markFirstDeliveryAmpleIfStable,
   rejectsPreVotesForShorterLogs,
-  summarizeLogStaleness,
+  extractStaleMemberCheckFields,
   createAmpleDeliveryRunner,
 } from "../../../model/reductions/idle-members.ts";
 import { assertAcceptsAndRejects } from "../../support/assertions.ts";
@@ -29,12 +29,12 @@ import {
   buildRules,
   buildInFlightMessage,
 } from "../../support/builders.ts";
-import type { FieldOverrides, MemberFieldOverrides } from "../../support/builders.ts";
+import type { FixtureOverrides, MemberFixtureOverrides } from "../../support/builders.ts";
 
 const rules = buildRules();
 const running = { electionElapsed: 3, timeout: 7, timeoutOpen: false };
 const heartbeat = buildInFlightMessage("MsgHeartbeat");
-const busyMembers: MemberFieldOverrides[] = [
+const busyMembers: MemberFixtureOverrides[] = [
   { up: false },
   { role: "leader" },
   { pendingAdvanceTicks: 1 },
@@ -107,9 +107,9 @@ test("clearIrrelevantTimer applies the same timer reset that a message in flight
   const candidate = { role: "candidate", lead: 0 } as const;
   const voteRequest = buildInFlightMessage("MsgVote", { term: 6 });
   const check = (
-    fields: MemberFieldOverrides,
+    fields: MemberFixtureOverrides,
     item: InFlightMessage,
-    timer: MemberFieldOverrides,
+    timer: MemberFixtureOverrides,
     ownRules = rules,
   ) => {
     const before = { ...running, ...fields, inbox: [buildInFlightMessage("MsgAppResp"), item] };
@@ -137,7 +137,7 @@ test("clearIrrelevantTimer applies the same timer reset that a message in flight
 test("in a stable cluster, a member's first delivery is marked as ample unless another transition is already ample", () => {
   const select = (kinds: string[], timeout: number, ample: number | null = null) => {
     const transitions = kinds.map((kind) => ({ kind }) as MemberTransition);
-    return prioritizeFirstDelivery(
+    return markFirstDeliveryAmpleIfStable(
       { transitions, ample, refused: [] },
       buildMember({ timeout }),
       rules,
@@ -179,7 +179,7 @@ test("takes consecutive ample deliveries until one affects another member, and c
 
 test("detects rules under which a stale member cannot win a pre-vote", () => {
   assertAcceptsAndRejects(
-    (fields: FieldOverrides<RaftRules>) =>
+    (fields: FixtureOverrides<RaftRules>) =>
       rejectsPreVotesForShorterLogs(buildRules({ preVote: true, ...fields })),
     {
       yes: [{}, { members: [1, 2] }],
@@ -195,13 +195,13 @@ test("detects rules under which a stale member cannot win a pre-vote", () => {
 });
 
 const stale = { lead: 0, log: buildLog("444") };
-const findStale = (members: MemberFieldOverrides[]) =>
-  findStaleMembers(buildMembers(members).map(summarizeLogStaleness));
+const findStale = (members: MemberFixtureOverrides[]) =>
+  findStaleMembers(buildMembers(members).map(extractStaleMemberCheckFields));
 
 test("treats a member as stale only if it is idle and has no leader or pre-vote from a peer", () => {
   assert.deepEqual(findStale([{}, stale, {}]), [1]);
   assertAcceptsAndRejects(
-    (fields: MemberFieldOverrides) => findStale([{ ...stale, ...fields }, {}, {}]).includes(0),
+    (fields: MemberFixtureOverrides) => findStale([{ ...stale, ...fields }, {}, {}]).includes(0),
     {
       yes: [
         {
@@ -231,7 +231,7 @@ test("a stale member's log must be a proper prefix of every other log, and remai
     inbox: indexes.map((index) => buildInFlightMessage("MsgApp", { index })),
   });
   assertAcceptsAndRejects(
-    (other: MemberFieldOverrides) => findStale([stale, {}, other]).includes(0),
+    (other: MemberFixtureOverrides) => findStale([stale, {}, other]).includes(0),
     {
       yes: [{ term: 4 }, { inbox: [heartbeat] }, appends(3, 6)],
       no: [{ term: 6 }, { log: stale.log }, { log: buildLog("4455") }, appends(6, 2)],

@@ -5,7 +5,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { faultBudgetDescriptions, readBudgetDescriptions } from "../../../model/cluster/config.ts";
+import {
+  faultBudgetDescriptions,
+  readAndExpiryBudgetDescriptions,
+} from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InitialMemberSpec } from "../../../model/cluster/scenarios.ts";
 import {
@@ -28,7 +31,7 @@ import {
 import type { ReductionName } from "../../../model/reductions/registry.ts";
 import { assertAcceptsAndRejects } from "../../support/assertions.ts";
 import { buildSearchConfig, buildRules, buildScenario } from "../../support/builders.ts";
-import type { FieldOverrides, ScenarioFieldOverrides } from "../../support/builders.ts";
+import type { FixtureOverrides, ScenarioFixtureOverrides } from "../../support/builders.ts";
 
 const allArguments: SoundnessArgumentName[] = [
   "renumbering",
@@ -38,8 +41,8 @@ const allArguments: SoundnessArgumentName[] = [
   "deadMessages",
 ];
 const listExcluded = (
-  rules: FieldOverrides<RaftRules>,
-  scenario: ScenarioFieldOverrides = {},
+  rules: FixtureOverrides<RaftRules>,
+  scenario: ScenarioFixtureOverrides = {},
   config: SearchConfigOverrides = {},
 ) =>
   allArguments.filter(
@@ -51,10 +54,10 @@ const listExcluded = (
         buildSearchConfig(config),
       ),
   );
-const select = (config: SearchConfigOverrides, scenario: ScenarioFieldOverrides = {}) =>
+const select = (config: SearchConfigOverrides, scenario: ScenarioFixtureOverrides = {}) =>
   selectReductions(buildRules(), buildScenario(scenario), buildSearchConfig(config));
 const links = [{ from: 1, to: 2, oneWay: false }];
-const lastingFaults: ScenarioFieldOverrides[] = [
+const lastingFaults: ScenarioFixtureOverrides[] = [
   { broken: links },
   { flappingLinks: links },
   { pauseTicks: 2 },
@@ -116,7 +119,10 @@ test("disables a reduction if its soundness argument does not cover the scenario
     assert.deepEqual(listExcluded({}, fault), ["stableTimers"]);
   assert.deepEqual(listExcluded({}, { steps: ["add"] }), ["symmetry", "stableTimers"]);
   assert.deepEqual(listExcluded({}, { voters: [1, 2] }), ["symmetry", "stableTimers"]);
-  for (const name of Object.keys({ ...faultBudgetDescriptions, ...readBudgetDescriptions })) {
+  for (const name of Object.keys({
+    ...faultBudgetDescriptions,
+    ...readAndExpiryBudgetDescriptions,
+  })) {
     assert.deepEqual(
       listExcluded({}, { budgets: { [name]: 1 } }),
       name === "heartbeats" ? ["partialOrder", "stableTimers"] : ["stableTimers"],
@@ -142,7 +148,7 @@ test("each reduction is selected when requested and disabled by its option", () 
     symmetry: false,
     abstraction: "none",
   } as const;
-  const requests: Record<ReductionName, [SearchConfigOverrides, ScenarioFieldOverrides?]> = {
+  const requests: Record<ReductionName, [SearchConfigOverrides, ScenarioFixtureOverrides?]> = {
     "lazy timeouts": [{}],
     "term normalization": [{}],
     "partial order": [{}],
@@ -176,7 +182,7 @@ test("a requested reduction is not selected unless its preconditions hold", () =
     ),
   );
   assertAcceptsAndRejects(
-    (fields: ScenarioFieldOverrides) =>
+    (fields: ScenarioFixtureOverrides) =>
       select(progress, { ...withCondition("down"), ...fields }).includes("down members"),
     {
       yes: [{}],
@@ -191,7 +197,7 @@ test("a requested reduction is not selected unless its preconditions hold", () =
 
 test("terms may diverge if a member can stay down or unreachable", () => {
   assertAcceptsAndRejects(
-    (fields: ScenarioFieldOverrides) => mayTermsDiverge(buildRules(), buildScenario(fields)),
+    (fields: ScenarioFixtureOverrides) => mayTermsDiverge(buildRules(), buildScenario(fields)),
     {
       yes: [
         ...lastingFaults,

@@ -1,6 +1,6 @@
 /**
  * Tests the renumbering of terms and log indexes. See model/reductions/canonical.ts for the
- * terminology, and {@link NumberingSignature} for signatures.
+ * terminology, and {@link TermIndexSignature} for signatures.
  */
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -8,11 +8,11 @@ import test from "node:test";
 import {
   committedEntryInCurrentTerm,
   computeTermIndexRenumbering,
-  createNumberingSignatureFunction,
-  emptyNumberingSignature,
-  serializeNumberingSignature,
+  createTermIndexSignatureFunction,
+  emptyTermIndexSignature,
+  serializeTermIndexSignature,
 } from "../../../model/reductions/renumbering.ts";
-import type { NumberingSignature } from "../../../model/reductions/renumbering.ts";
+import type { TermIndexSignature } from "../../../model/reductions/renumbering.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
   buildLeader,
@@ -21,12 +21,12 @@ import {
   buildNode,
   buildInFlightMessage,
 } from "../../support/builders.ts";
-import type { MemberFieldOverrides } from "../../support/builders.ts";
+import type { MemberFixtureOverrides } from "../../support/builders.ts";
 
 /** The length of a far gap. Renumbering moves indexes that are not adjacent this far apart. */
 const far = 2 ** 20;
-const serialize = (fields: Partial<NumberingSignature>, termsMayDiverge = false) =>
-  serializeNumberingSignature(
+const serialize = (fields: Partial<TermIndexSignature>, termsMayDiverge = false) =>
+  serializeTermIndexSignature(
     {
       liveTerms: [1],
       extents: [],
@@ -40,11 +40,11 @@ const serialize = (fields: Partial<NumberingSignature>, termsMayDiverge = false)
     termsMayDiverge,
   );
 const renumber = (
-  fields: Partial<NumberingSignature>,
+  fields: Partial<TermIndexSignature>,
   { abstractsTerms = false, termsMayDiverge = false, isNear = false } = {},
 ) =>
   computeTermIndexRenumbering(
-    [serialize(fields, termsMayDiverge), emptyNumberingSignature],
+    [serialize(fields, termsMayDiverge), emptyTermIndexSignature],
     abstractsTerms,
     termsMayDiverge,
     isNear,
@@ -52,10 +52,10 @@ const renumber = (
 const extent = (term: number, first: number, last: number) => ({ term, first, last });
 
 function readSignature(
-  fields: MemberFieldOverrides,
-  ...options: Parameters<typeof createNumberingSignatureFunction>
+  fields: MemberFixtureOverrides,
+  ...options: Parameters<typeof createTermIndexSignatureFunction>
 ) {
-  const text = createNumberingSignatureFunction(...options)(buildMember(fields));
+  const text = createTermIndexSignatureFunction(...options)(buildMember(fields));
   const [liveTerms, extents, boundaries, positions, commits, appends, appending] = JSON.parse(
     text,
   ) as number[][];
@@ -68,7 +68,7 @@ test("a canonical state needs no renumbering, unless the scenario has client rea
   assert.equal(renumber({ liveTerms: [1, 3] }, { termsMayDiverge: true }), null);
   assert.equal(computeTermIndexRenumbering([serialize({ liveTerms: [1, 9] }, true)]), null);
   assert.notEqual(computeTermIndexRenumbering([serialize({})], false, false, false, true), null);
-  assert.equal(serialize({ liveTerms: [] }, true), emptyNumberingSignature);
+  assert.equal(serialize({ liveTerms: [] }, true), emptyTermIndexSignature);
 });
 
 test("shifts live terms, and merges dead terms whose entries do not overlap", () => {

@@ -18,15 +18,15 @@ import {
   buildLog,
   buildMember,
   buildMembers,
-  buildProgress,
+  buildPeerProgress,
   buildRules,
   buildInFlightMessage,
 } from "../../support/builders.ts";
-import type { FieldOverrides, MemberFieldOverrides } from "../../support/builders.ts";
+import type { FixtureOverrides, MemberFixtureOverrides } from "../../support/builders.ts";
 
 const createReduction = (
   config: SearchConfigOverrides = {},
-  rules: FieldOverrides<RaftRules> = {},
+  rules: FixtureOverrides<RaftRules> = {},
 ) => createStableLeaderReduction(buildRules(rules), buildSearchConfig(config), zeroFaultBudgets);
 
 /**
@@ -34,9 +34,9 @@ const createReduction = (
  * fit into the election timeout of 5 ticks, so the reduction applies.
  */
 const delayed = createReduction({ delay: 1 })!;
-const mayBeStable = (fields: MemberFieldOverrides, reduction = delayed) =>
+const mayBeStable = (fields: MemberFixtureOverrides, reduction = delayed) =>
   reduction.localView(buildMember(fields)) !== "";
-const findLeader = (members: MemberFieldOverrides[], reduction = delayed) =>
+const findLeader = (members: MemberFixtureOverrides[], reduction = delayed) =>
   reduction.findStableLeader(buildMembers(members).map(reduction.localView));
 const heartbeat = buildInFlightMessage("MsgHeartbeat");
 const leader = buildLeader();
@@ -135,9 +135,11 @@ test("an election that may be decided before the leader's message arrives preven
 test("if a round trip can take a whole election timeout, a leader is stable only with a recently active quorum", () => {
   const late = buildLeader({ electionElapsed: 1 });
   assertAcceptsAndRejects(
-    (node: MemberFieldOverrides) => mayBeStable(node, createReduction({ delay: 1, loss: 1 })!),
+    (node: MemberFixtureOverrides) => mayBeStable(node, createReduction({ delay: 1, loss: 1 })!),
     {
-      yes: [{ ...late, progress: late.progress.with(1, buildProgress(2, { recentActive: true })) }],
+      yes: [
+        { ...late, progress: late.progress.with(1, buildPeerProgress(2, { recentActive: true })) },
+      ],
       no: [leader, late],
     },
   );
@@ -158,8 +160,8 @@ test("a cluster is stable only if all members agree on the leader and the term",
 
 test("a pre-candidate prevents stability only if it may still be granted a pre-vote", () => {
   const fromLeader = buildInFlightMessage("MsgHeartbeat", { from: 1 });
-  const preCandidate: MemberFieldOverrides = { role: "preCandidate", inbox: [fromLeader] };
-  const withPreVoteRequest = (fields: FieldOverrides<Message> = {}, age = 0) => ({
+  const preCandidate: MemberFixtureOverrides = { role: "preCandidate", inbox: [fromLeader] };
+  const withPreVoteRequest = (fields: FixtureOverrides<Message> = {}, age = 0) => ({
     timeout: 9,
     inbox: [
       fromLeader,
@@ -172,7 +174,7 @@ test("a pre-candidate prevents stability only if it may still be granted a pre-v
   });
   const leaseEnding = { electionElapsed: 4 };
   assertAcceptsAndRejects(
-    (voter: MemberFieldOverrides) => findLeader([leader, voter, preCandidate]) === 1,
+    (voter: MemberFixtureOverrides) => findLeader([leader, voter, preCandidate]) === 1,
     {
       yes: [
         { ...withPreVoteRequest(), electionElapsed: 3 },
@@ -224,7 +226,7 @@ test("the representative of a stable cluster is fully replicated", () => {
 test("removing the timers marks a member as stable", () => {
   const member = buildMember({ ...leader, electionElapsed: 3 });
   const stable = delayed.withoutTimers(member);
-  const progress = [1, 2, 3].map((id) => buildProgress(id, { recentActive: true }));
+  const progress = [1, 2, 3].map((id) => buildPeerProgress(id, { recentActive: true }));
   assert.deepEqual(stable, buildMember({ ...leader, timeout: 10, timeoutOpen: false, progress }));
   assert.ok(isInStableCluster(stable, buildRules()));
   assert.ok(!isInStableCluster(member, buildRules()));

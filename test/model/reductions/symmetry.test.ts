@@ -18,14 +18,14 @@ import {
   buildSearchConfig,
   buildLog,
   buildMember,
-  buildProgress,
+  buildPeerProgress,
   buildScenario,
   buildInFlightMessage,
 } from "../../support/builders.ts";
-import type { MemberFieldOverrides, ScenarioFieldOverrides } from "../../support/builders.ts";
+import type { MemberFixtureOverrides, ScenarioFixtureOverrides } from "../../support/builders.ts";
 
 test("members are interchangeable unless the scenario distinguishes them", () => {
-  const classify = (fields: ScenarioFieldOverrides) =>
+  const classify = (fields: ScenarioFixtureOverrides) =>
     computeSymmetryClasses(4, buildScenario({ targets: [1, 3], ...fields }));
   const byTarget = [
     [0, 2],
@@ -40,9 +40,9 @@ test("members are interchangeable unless the scenario distinguishes them", () =>
 });
 
 test("sort keys distinguish states, but do not depend on member IDs", () => {
-  const keyOf = (fields: MemberFieldOverrides, isFiner = true) =>
+  const keyOf = (fields: MemberFixtureOverrides, isFiner = true) =>
     computeMemberSortKey(buildMember(fields), isFiner);
-  const countKeys = (list: MemberFieldOverrides[], isFiner: boolean) =>
+  const countKeys = (list: MemberFixtureOverrides[], isFiner: boolean) =>
     new Set(list.map((fields) => JSON.stringify(keyOf(fields, isFiner)))).size;
   const inbox = [buildInFlightMessage("MsgVote"), buildInFlightMessage("MsgApp")];
   const coarse = [
@@ -103,7 +103,7 @@ test("renames every reference to a member and restores the order of lists", () =
       lead: b,
       leadTransferee: a,
       votes: peers.map((from) => ({ from, granted: from === a })),
-      progress: peers.map((id) => buildProgress(id, { paused: id === a })),
+      progress: peers.map((id) => buildPeerProgress(id, { paused: id === a })),
       broken: peers.map((to) => ({ to, oneWay: to === a })),
       serverReads: { count: 1, waiting: [`${self}.2`] },
       reads: {

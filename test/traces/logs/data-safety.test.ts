@@ -11,7 +11,7 @@ import fc from "fast-check";
 
 import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
-import { seededFastCheckOptions } from "../../support/seeded.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
 /** The input log files of each test case in the golden files (see golden.test.ts). */
 const cases = ["field.txt", "forum.txt", "hashicorp.txt"]
@@ -78,6 +78,6 @@ test("recommends a backup and a check of the other members before any action tha
       if (rulesOutDataLoss)
         assert.ok(!hasDataError, "data loss was ruled out although a line reports it");
     }),
-    seededFastCheckOptions(context, 300),
+    createSeededFastCheckOptions(context, 300),
   );
 });

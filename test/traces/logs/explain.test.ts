@@ -13,7 +13,7 @@ import { fileURLToPath } from "node:url";
 import { runExplainCommand } from "../../../checker/commands/explain.ts";
 import type { ExplainCommandOptions } from "../../../checker/commands/explain.ts";
 import type { Explanation } from "../../../traces/schema/explanation.ts";
-import { parseDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { runQuorate } from "../../checker/commands/in-process.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "samples/incident.txt");
@@ -136,9 +136,9 @@ test("uses the model to estimate the effect of enabling PreVote", async () => {
 
 test("the output matches its schema, and a schema error names the invalid field", async () => {
   const { text } = await runExplain([incident]);
-  assert.equal(parseDocument("quorate-explanation", text).ok, true);
+  assert.equal(parseQuorateDocument("quorate-explanation", text).ok, true);
   const edited = text.replace('"kind": "staleCandidate"', '"kind": "bad luck"');
-  const read = parseDocument("quorate-explanation", edited);
+  const read = parseQuorateDocument("quorate-explanation", edited);
   assert.match(read.ok ? "" : read.error, /findings/);
 });
 

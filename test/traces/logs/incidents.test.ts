@@ -12,13 +12,13 @@ import {
   generateLogExcerpts,
 } from "../../integration/incidents/excerpts.ts";
 import { formatIncidentName, readIncidentCorpus } from "../../integration/incidents/recording.ts";
-import { generateIncidentSchedule } from "../../integration/incidents/schedule.ts";
+import { generateFaultInjectionSchedule } from "../../integration/incidents/schedule.ts";
 import {
-  explainLogs,
+  diagnoseLogsWithoutModel,
   scoreExplanation,
   pickWorstGrade,
 } from "../../integration/incidents/score.ts";
-import { generateLogCollections } from "../../integration/incidents/collections.ts";
+import { generateRearrangedLogs } from "../../integration/incidents/collections.ts";
 import type { IncidentRecording } from "../../integration/incidents/recording.ts";
 import { shiftLogClock } from "../../integration/incidents/timed-lines.ts";
 import { slowTest } from "../../support/suite.ts";
@@ -28,7 +28,7 @@ const corpus = readIncidentCorpus();
 for (const { truth, logs } of corpus) {
   const faults = truth.faults.map(({ fault }) => fault.kind).join(", ") || "no fault";
   test(`explains incident ${formatIncidentName(truth.schedule)} (${faults})`, async () => {
-    const explanation = await explainLogs(logs);
+    const explanation = await diagnoseLogsWithoutModel(logs);
     const score = scoreExplanation(explanation, truth);
     const details = JSON.stringify([score, explanation.answer, truth.journal], null, 2);
     assert.equal(pickWorstGrade(Object.values(score)), "right", details);
@@ -42,8 +42,8 @@ const findRecording = (seed: number): IncidentRecording =>
  * Asserts that the diagnosis stays correct when the logs are rotated, merged or shifted in time.
  */
 async function assertCorrectForAllLogLayouts(recording: IncidentRecording): Promise<void> {
-  for (const { label, logs } of generateLogCollections(recording)) {
-    const score = scoreExplanation(await explainLogs(logs), recording.truth);
+  for (const { label, logs } of generateRearrangedLogs(recording)) {
+    const score = scoreExplanation(await diagnoseLogsWithoutModel(logs), recording.truth);
     const details = `${recording.truth.schedule.seed}, ${label}: ${JSON.stringify(score)}`;
     assert.equal(pickWorstGrade(Object.values(score)), "right", details);
   }
@@ -63,7 +63,7 @@ for (const seed of [1024, 1013, 1040]) {
   const { logs, truth } = findRecording(seed);
   test(`reports clock skew in ${truth.schedule.product} logs only if one log's timestamps are shifted by 45 s`, async () => {
     const listOffsetsSeconds = async (given: typeof logs): Promise<number[]> =>
-      (await explainLogs(given)).clockDifferences
+      (await diagnoseLogsWithoutModel(given)).clockDifferences
         .filter(({ skew }) => skew === "detected")
         .map(({ offsetMs }) => Math.round(Math.abs(offsetMs!) / 1000));
     assert.deepEqual(await listOffsetsSeconds(logs), []);
@@ -88,13 +88,13 @@ slowTest("fewer than 1% of the diagnoses of truncated logs are wrong", async () 
 
 test("regenerates each recorded fault schedule from its seed", () => {
   for (const { truth } of corpus)
-    assert.deepEqual(generateIncidentSchedule(truth.schedule.seed), truth.schedule);
+    assert.deepEqual(generateFaultInjectionSchedule(truth.schedule.seed), truth.schedule);
 });
 
 test("the scorer detects each kind of wrong or incomplete diagnosis", async () => {
   // kv2, kv3 and kv5 were killed, which left kv1 and kv4 without a quorum for 31 s.
   const { truth, logs } = findRecording(1050);
-  const explanation = await explainLogs(logs);
+  const explanation = await diagnoseLogsWithoutModel(logs);
   const { answer } = explanation;
   const score = (change: Partial<Diagnosis>) =>
     scoreExplanation({ ...explanation, answer: { ...answer, ...change } }, truth);

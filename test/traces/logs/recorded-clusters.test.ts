@@ -9,8 +9,8 @@ import test from "node:test";
 import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import type { ExplainedEpisode } from "../../../traces/schema/explanation.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import { readRecordedClusters } from "../../support/recorded-clusters.ts";
-import type { RecordedCluster } from "../../support/recorded-clusters.ts";
+import { readRecordedClusterRuns } from "../../support/recorded-clusters.ts";
+import type { RecordedClusterRun } from "../../support/recorded-clusters.ts";
 
 /**
  * The extra error allowed in measured times. On the machine that made the recordings, a process
@@ -19,7 +19,7 @@ import type { RecordedCluster } from "../../support/recorded-clusters.ts";
 const startupToleranceMs = 100;
 
 test("reports the same election events as were recorded on real clusters", async () => {
-  for (const { name, logs, outcome } of readRecordedClusters()) {
+  for (const { name, logs, outcome } of readRecordedClusterRuns()) {
     for (const extension of [".log", ".journal"]) {
       const files = logs.filter((log) => log.name.endsWith(extension));
       if (files.length === 3) await assertMatchesOutcome(`${name} ${extension}`, files, outcome);
@@ -29,8 +29,8 @@ test("reports the same election events as were recorded on real clusters", async
 
 async function assertMatchesOutcome(
   name: string,
-  files: RecordedCluster["logs"],
-  outcome: RecordedCluster["outcome"],
+  files: RecordedClusterRun["logs"],
+  outcome: RecordedClusterRun["outcome"],
 ): Promise<void> {
   const read = await readHistoryFromFiles(files);
   assert.ok(read.ok, name);
@@ -64,7 +64,7 @@ const summarizeEpisode = (episode: ExplainedEpisode) => ({
   falseLeads: episode.falseLeads.length,
 });
 
-const summarizeOutcome = (outcome: RecordedCluster["outcome"]) => ({
+const summarizeOutcome = (outcome: RecordedClusterRun["outcome"]) => ({
   campaigns: outcome.campaigns,
   elections: outcome.leaders_elected.map(({ node, term }) => `${node} ${term}`),
   stepDowns: outcome.leaders_deposed.map(

@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { findHistoryViolations } from "../../../traces/logs/history/invariants.ts";
+import { findInvariantViolationsInLogs } from "../../../traces/logs/history/invariants.ts";
 import { readHistoryFromTexts, sampleMemberId } from "./fixtures.ts";
 
 const peerId = "b1b2c3d4e5f60718";
@@ -35,7 +35,7 @@ async function findViolations(
     "a.log": ownLines.map(line).join("\n"),
     "b.log": [`${peerId} became follower at term 2`, ...peerLog].join("\n"),
   };
-  return findHistoryViolations(await readHistoryFromTexts(files)).map(({ check }) => check);
+  return findInvariantViolationsInLogs(await readHistoryFromTexts(files)).map(({ check }) => check);
 }
 
 /**

@@ -7,17 +7,17 @@ import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import { reconstructExecutionFromLogs } from "../../../traces/timeline/from-logs.ts";
+import { groupLogEventsIntoSteps } from "../../../traces/timeline/from-logs.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../../../traces/timeline/timeline.ts";
 import { buildLogTimeline } from "../../../traces/timeline/build.ts";
 import { createTimeScale, formatStepTime } from "../../../traces/viewer/time-scale.ts";
 import { buildLogPageData, buildPageHeader } from "../../../traces/viewer/page-data.ts";
-import { loadHistory } from "../../checker/validate/helpers.ts";
+import { readLogHistoryOrThrow } from "../../checker/validate/helpers.ts";
 import { loadIncidentHistory } from "./incident.ts";
 
 function toTimeline(history: LogHistory): ExecutionTimeline {
   const analysis = analyzeLogHistory(history);
-  return buildLogTimeline(reconstructExecutionFromLogs(analysis, analysis.order.all));
+  return buildLogTimeline(groupLogEventsIntoSteps(analysis, analysis.order.all));
 }
 
 /** Returns the first step whose description matches. */
@@ -134,7 +134,7 @@ test("the page header does not attribute a Consul version to etcd", async () => 
     "           Version: '1.16.2'",
     '2024-05-01T10:00:00.000Z [INFO]  agent.server.raft: entering candidate state: node="Node at 10.0.0.1:8300 [Candidate]" term=2',
   ].join("\n");
-  const history = await loadHistory({ name: "server.log", text });
+  const history = await readLogHistoryOrThrow({ name: "server.log", text });
   const explanation = explainHistory(history, { remedyModel: null });
   const { subtitle } = buildPageHeader(buildLogPageData(history, explanation));
   assert.match(subtitle, /\(version 1\.16\.2\)$/);

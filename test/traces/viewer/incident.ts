@@ -6,14 +6,15 @@ import { fileURLToPath } from "node:url";
 import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { renderExplanationPage } from "../../../traces/viewer/page.tsx";
-import { loadHistory } from "../../checker/validate/helpers.ts";
+import { readLogHistoryOrThrow } from "../../checker/validate/helpers.ts";
 
-export const incidentLogPath = join(
+export const sampleIncidentLogPath = join(
   dirname(fileURLToPath(import.meta.url)),
   "../logs/samples/incident.txt",
 );
 
-export const loadIncidentHistory = (): Promise<LogHistory> => loadHistory(incidentLogPath);
+export const loadIncidentHistory = (): Promise<LogHistory> =>
+  readLogHistoryOrThrow(sampleIncidentLogPath);
 
 export async function renderIncidentLogPage(): Promise<string> {
   const history = await loadIncidentHistory();

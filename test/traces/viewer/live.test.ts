@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { listNextTraceSteps } from "../../../checker/browser/live.ts";
+import { listEnabledStepsAfterTracePrefix } from "../../../checker/browser/live.ts";
 import {
   createClusterForTrace,
   createUnreducedStateMachine,
@@ -17,7 +17,12 @@ const stepDownTrace = findCounterexample("etcd-3.1.4", "StepDowns:1");
 test("offers the trace's next step as a choice at every position", async () => {
   const trace = await stepDownTrace;
   for (const [after, { hash }] of trace.steps.entries()) {
-    const { choices } = listNextTraceSteps({ trace, after, allowFaults: false, chosen: [] });
+    const { choices } = listEnabledStepsAfterTracePrefix({
+      trace,
+      after,
+      allowFaults: false,
+      chosen: [],
+    });
     assert.ok(
       choices.some((choice) => choice.hash === hash),
       `after ${after} steps`,
@@ -28,7 +33,7 @@ test("offers the trace's next step as a choice at every position", async () => {
 test("replays an execution that branches off a trace", async () => {
   const trace = await stepDownTrace;
   const request = { trace, after: 5, allowFaults: false, chosen: [0, 0, 0] };
-  const response = listNextTraceSteps(request);
+  const response = listEnabledStepsAfterTracePrefix(request);
   assert.equal(response.taken.length, 3);
   const branch = buildBranchedTrace(trace, { ...response, request });
   assert.ok(
@@ -39,7 +44,12 @@ test("replays an execution that branches off a trace", async () => {
 test("offers faults and client writes only when they are enabled", async () => {
   const trace = await stepDownTrace;
   const kinds = (allowFaults: boolean): ReadonlySet<string> => {
-    const { choices } = listNextTraceSteps({ trace, after: 2, allowFaults, chosen: [] });
+    const { choices } = listEnabledStepsAfterTracePrefix({
+      trace,
+      after: 2,
+      allowFaults,
+      chosen: [],
+    });
     return new Set(choices.map(({ action }) => action.kind));
   };
   for (const kind of ["crash", "isolate", "lose", "propose"]) {

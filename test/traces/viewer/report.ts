@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 /** Runs `quorate incident` and returns the content of each file that it wrote, by file name. */
-export function runIncidentReportCommand(): Readonly<Record<string, string>> {
+export function generateIncidentCaseStudyFiles(): Readonly<Record<string, string>> {
   const cli = fileURLToPath(new URL("../../../checker/cli.ts", import.meta.url));
   const directory = mkdtempSync(join(tmpdir(), "quorate-report-"));
   try {

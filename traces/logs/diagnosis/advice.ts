@@ -8,22 +8,22 @@ import type { AdviceActionKind } from "../../schema/explanation.ts";
 
 /** Actions that empty a data directory or override the membership. */
 type DestructiveAction = "removeAndAddMember" | "recoverPeers";
-export type NonDestructiveActionKind = Exclude<AdviceActionKind, DestructiveAction>;
+export type NonDestructiveAdviceKind = Exclude<AdviceActionKind, DestructiveAction>;
 
 export type OperatorAdvice =
-  | { readonly kind: NonDestructiveActionKind; readonly message: string }
+  | { readonly kind: NonDestructiveAdviceKind; readonly message: string }
   | { readonly kind: DestructiveAction; readonly message: `Copy ${string}` };
 
 /** Creates advice for an action that does not destroy data. */
 export const createSafeAdvice = (
-  kind: NonDestructiveActionKind,
+  kind: NonDestructiveAdviceKind,
   message: string,
 ): OperatorAdvice => ({ kind, message });
 
 /** What an error message means, and what to do about it. */
 export interface ErrorInterpretation {
   readonly message: string;
-  readonly advice: readonly [NonDestructiveActionKind, string];
+  readonly advice: readonly [NonDestructiveAdviceKind, string];
 }
 
 /**
@@ -31,7 +31,7 @@ export interface ErrorInterpretation {
  * with a function that interprets a match, where `who` is the name of the member that logged the
  * error.
  */
-export type ErrorCatalog = readonly (readonly [
+export type KnownLogErrorCatalog = readonly (readonly [
   RegExp,
   (who: string, match: RegExpExecArray) => ErrorInterpretation,
 ])[];

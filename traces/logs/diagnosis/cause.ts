@@ -38,7 +38,7 @@ export type CauseTextContext = LogAnalysis & { readonly who: string };
  * The categories of causes, from root cause to symptom. If two findings have the same impact, the
  * finding in the earlier category is treated as the cause of the other finding.
  */
-export const causePriorities = [
+export const causeCategoriesByPriority = [
   "configuration",
   "data",
   "error",
@@ -52,7 +52,7 @@ export const causePriorities = [
 
 interface CauseDefinition<Found extends CauseDetection> {
   readonly kind: CauseKind | ((found: Found) => CauseKind);
-  readonly priority: (typeof causePriorities)[number];
+  readonly priority: (typeof causeCategoriesByPriority)[number];
   readonly detect: (analysis: LogAnalysis) => readonly Found[];
   readonly describe: (found: Found, context: CauseTextContext) => string;
   /** Returns the recommended actions, most useful first. `false` entries are ignored. */
@@ -99,7 +99,7 @@ export function defineCauseDetector<Found extends CauseDetection>({
         ...found,
         members,
         kind: typeof kind === "string" ? kind : kind(found),
-        priority: causePriorities.indexOf(priority),
+        priority: causeCategoriesByPriority.indexOf(priority),
         describe: () => describe(found, getContext()),
         advise: () => advise(found, getContext()).filter((entry) => entry !== false),
       };
@@ -194,7 +194,7 @@ export function extendDetectionUntilRecovery<Found extends CauseDetection>(
 }
 
 /** A detection that combines one or more member fault periods. */
-export interface FaultDetection<Period> extends CauseDetection {
+export interface FaultPeriodGroup<Period> extends CauseDetection {
   readonly periods: readonly Period[];
 }
 
@@ -202,10 +202,10 @@ export interface FaultDetection<Period> extends CauseDetection {
  * Groups faults that overlap and began or ended at about the same time, or that all last to the end
  * of the logs. Each group becomes one detection.
  */
-export function groupFaultsIntoDetections<Period extends MemberFaultPeriod>(
+export function groupConcurrentFaultPeriods<Period extends MemberFaultPeriod>(
   periods: readonly Period[],
   analysis: LogAnalysis,
-): FaultDetection<Period>[] {
+): FaultPeriodGroup<Period>[] {
   const slackMs = 3 * analysis.electionMs;
   const groups: Period[][] = [];
   for (const period of periods) {
@@ -219,14 +219,14 @@ export function groupFaultsIntoDetections<Period extends MemberFaultPeriod>(
     if (group === undefined) groups.push([period]);
     else group.push(period);
   }
-  return groups.map((group) => combineFaultsIntoDetection(group, analysis));
+  return groups.map((group) => combineFaultPeriods(group, analysis));
 }
 
 /** Merges fault periods, which must be sorted by start time, into a single detection. */
-export function combineFaultsIntoDetection<Period extends MemberFaultPeriod>(
+export function combineFaultPeriods<Period extends MemberFaultPeriod>(
   periods: readonly Period[],
   { outages }: LogAnalysis,
-): FaultDetection<Period> {
+): FaultPeriodGroup<Period> {
   return {
     periods,
     members: [...new Set(periods.map(({ member }) => member))],

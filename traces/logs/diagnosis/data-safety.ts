@@ -6,7 +6,7 @@ import type { LogAnalysis } from "../history/analysis.ts";
 import { isRaftHistoryEvent } from "../history/causal-order.ts";
 import type { HistoryEvent } from "../history/causal-order.ts";
 import type { LogHistory } from "../history/history.ts";
-import type { HistoryViolation } from "../history/invariants.ts";
+import type { InvariantViolationInLogs } from "../history/invariants.ts";
 import { formatTimeOfDay } from "../history/timestamps.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
@@ -24,7 +24,7 @@ const dataCauses: ReadonlySet<CauseKind> = new Set([
  * @param kinds - The kinds of all findings, in ranking order.
  */
 export function describeDataSafety(
-  violations: readonly HistoryViolation[],
+  violations: readonly InvariantViolationInLogs[],
   kinds: readonly CauseKind[],
   analysis: LogAnalysis,
 ): string | null {
@@ -41,7 +41,7 @@ export function describeDataSafety(
       positions.size >= quorumSize(history.clusterSize ?? Infinity);
     return couldShowLoss ? "No sign of lost or conflicting entries." : null;
   }
-  const clusterIds = findClusterIds(history);
+  const clusterIds = findClusterIdsInMismatchErrors(history);
   const statements = [...positions].map(([id, { index, event }]) => {
     const time = formatTimeOfDay(event.line.timestamp);
     return `${formatNames([id])}${clusterIds.has(id) ? ` (cluster ${clusterIds.get(id)})` : ""} had reached index ${index}${time === null ? "" : ` by ${time}`}`;
@@ -71,7 +71,9 @@ function findLoggedPositions({
 }
 
 /** Returns the cluster ID of each member that appears in a cluster ID mismatch error. */
-export function findClusterIds({ members }: LogHistory): ReadonlyMap<string, string> {
+export function findClusterIdsInMismatchErrors({
+  members,
+}: LogHistory): ReadonlyMap<string, string> {
   const clusterIds = new Map<string, string>();
   for (const { id, server } of members) {
     for (const { event } of server) {

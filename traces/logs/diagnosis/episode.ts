@@ -4,12 +4,12 @@
  */
 
 import type { ExplainedEpisode } from "../../schema/explanation.ts";
-import { reconstructExecutionFromLogs } from "../../timeline/from-logs.ts";
-import { summarizeEvents } from "../../timeline/summarize.ts";
+import { groupLogEventsIntoSteps } from "../../timeline/from-logs.ts";
+import { summarizeTimelineEvents } from "../../timeline/summarize.ts";
 import { formatDuration, formatCountWithNoun } from "../../util/format.ts";
 import { findLogEventAtOrAfter } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
-import { minEventSpacingMs } from "../history/causal-order.ts";
+import { causalOrderTimeIncrementMs } from "../history/causal-order.ts";
 import type { HistoryEvent } from "../history/causal-order.ts";
 import {
   compareByStartTime,
@@ -24,7 +24,7 @@ import type { LoggedElectionEvent } from "../history/member-summary.ts";
 import { filterElectionEventsByKind } from "../history/observations.ts";
 import { formatTimestamp } from "../history/timestamps.ts";
 import type { CauseFinding } from "./cause.ts";
-import { explainFinding, measureOutage } from "./summary.ts";
+import { explainFinding, estimateOutageDurationFromLogs } from "./summary.ts";
 
 /** A period in which the cluster, or a single member, had no leader. */
 export interface LeaderLossEpisode extends TimeInterval {
@@ -68,7 +68,7 @@ export function findLeaderLossEpisodes(
       continue;
     const endMs = Math.min(
       interval.endMs,
-      (enclosing?.startMs ?? Infinity) - minEventSpacingMs / 2,
+      (enclosing?.startMs ?? Infinity) - causalOrderTimeIncrementMs / 2,
     );
     const causes = findings.filter(
       (finding) =>
@@ -192,7 +192,7 @@ export function explainEpisode(
       lead: nameOf(event.lead),
     })),
     stable: tenure?.term == null ? null : { leader: nameOf(tenure.leader), term: tenure.term },
-    outageMs: measureOutage(outage, analysis)?.durationMs ?? null,
+    outageMs: estimateOutageDurationFromLogs(outage, analysis)?.durationMs ?? null,
   };
   const beginning = `${nameOf(member)} ${beginnings[began]}`;
   const timeToStableMs = outage === null ? 0 : sinceStart(tenure?.first.ms ?? null);
@@ -215,7 +215,7 @@ export function explainEpisode(
       timeToStableMs === null
         ? null
         : estimateUncertaintyMs(first, tenure?.first ?? first, analysis) + (first.timeMs - startMs),
-    timeline: reconstructExecutionFromLogs(analysis, lines).steps.flatMap(
+    timeline: groupLogEventsIntoSteps(analysis, lines).steps.flatMap(
       ({ member: name, timeMs: atMs, events, lines: [line] }) => {
         if (events.length === 0 || line === undefined) return [];
         return [
@@ -223,7 +223,7 @@ export function explainEpisode(
             atMs: sinceStart(atMs),
             member: name,
             ...line.location,
-            message: summarizeEvents(events).slice(name.length + 1, -1),
+            message: summarizeTimelineEvents(events).slice(name.length + 1, -1),
           },
         ];
       },

@@ -1,6 +1,6 @@
 /** Descriptions and advice for etcd's startup errors and rejected membership changes. */
 
-import type { ErrorCatalog } from "./advice.ts";
+import type { KnownLogErrorCatalog } from "./advice.ts";
 
 const fileSystemError = new RegExp(
   "input/output error|operation not supported|read-only file system|structure needs clean|stale .*handle|" +
@@ -14,7 +14,7 @@ const fileSystemError = new RegExp(
 const changedAddressError =
   /not a member of the etcd cluster\. Found \[.*?([\w.-]+)=\w+:\/\/([^\s:]+).*\], expect: \1=([\w.:-]+)/;
 
-export const etcdErrorCatalog: ErrorCatalog = [
+export const etcdErrorCatalog: KnownLogErrorCatalog = [
   [
     /not ready in time/,
     (who) => ({

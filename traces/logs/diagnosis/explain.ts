@@ -5,7 +5,7 @@
 
 import type {
   ExplainedClockOffset,
-  ExplainedSettings,
+  ServerSettingsFromLogs,
   Explanation,
   LeadershipPeriod,
 } from "../../schema/explanation.ts";
@@ -19,20 +19,23 @@ import type { LogAnalysis } from "../history/analysis.ts";
 import type { ClockOffset } from "../history/clock-skew.ts";
 import type { LogHistory, LoggedServerSettings } from "../history/history.ts";
 import type { TimeInterval } from "../history/intervals.ts";
-import { findHistoryViolations, historyInvariantDescriptions } from "../history/invariants.ts";
-import type { HistoryInvariantName } from "../history/invariants.ts";
+import {
+  findInvariantViolationsInLogs,
+  serverLogInvariantDescriptions,
+} from "../history/invariants.ts";
+import type { ServerLogInvariantName } from "../history/invariants.ts";
 import type { LeaderTenure } from "../history/leadership.ts";
-import { buildAvailabilityTimeline } from "../history/member-timelines.ts";
+import { buildMemberAvailabilityTimeline } from "../history/member-timelines.ts";
 import type { CauseFinding } from "./cause.ts";
 import { explainEpisode, findLeaderLossEpisodes } from "./episode.ts";
 import type { LeaderLossEpisode } from "./episode.ts";
 import { findWorstOutage, rankFindings } from "./ranking.ts";
 import { findStaleReadRisk } from "./stale-reads.ts";
-import { buildDiagnosis, measureOutage } from "./summary.ts";
+import { buildDiagnosis, estimateOutageDurationFromLogs } from "./summary.ts";
 import { estimateTimerSettings, listRemedies, predictPreVoteEffect } from "./what-if.ts";
 import type { RejoinRecoveryTimeEstimator } from "./what-if.ts";
 
-export interface ExplainOptions {
+export interface DiagnosisOptions {
   /** The estimator that predicts the effect of the recommended action in the summary. */
   readonly effectModel?: RejoinRecoveryTimeEstimator | null;
   /**
@@ -45,7 +48,7 @@ export interface ExplainOptions {
 /** Diagnoses a history, and returns the document that every output format is rendered from. */
 export function explainHistory(
   history: LogHistory,
-  { remedyModel, effectModel = null }: ExplainOptions,
+  { remedyModel, effectModel = null }: DiagnosisOptions,
 ): Explanation {
   const analysis = analyzeLogHistory(history);
   const findings = rankFindings(analysis);
@@ -53,7 +56,7 @@ export function explainHistory(
   const settings = collectSettings(analysis);
   const episodes = findLeaderLossEpisodes(analysis, findings);
   const missing = listMissingInformation(analysis, findings);
-  const violations = findHistoryViolations(history);
+  const violations = findInvariantViolationsInLogs(history);
   return {
     format: "quorate-explanation",
     version: 2,
@@ -94,14 +97,14 @@ export function explainHistory(
     clockDifferences: analysis.order.clocks.offsets.map((offset) =>
       explainClockOffset(offset, analysis),
     ),
-    checks: Object.entries(historyInvariantDescriptions)
+    checks: Object.entries(serverLogInvariantDescriptions)
       .filter(([name]) => history.product === "etcd" || name === "ElectionSafety")
       .map(([name, description]) => {
         const checkViolations = violations
           .filter(({ check }) => check === name)
           .map(({ message, evidence }) => ({ message, evidence }));
         return {
-          name: name as HistoryInvariantName,
+          name: name as ServerLogInvariantName,
           description,
           holds: checkViolations.length === 0,
           violations: checkViolations,
@@ -167,7 +170,7 @@ function listLeadershipPeriods(analysis: LogAnalysis): LeadershipPeriod[] {
       {
         leader: null,
         term: null,
-        durationMs: measureOutage(outage, analysis)?.durationMs ?? null,
+        durationMs: estimateOutageDurationFromLogs(outage, analysis)?.durationMs ?? null,
         ...locate(outage),
       },
       ...toPeriods(outage.next),
@@ -182,7 +185,7 @@ function listTimelines(analysis: LogAnalysis): Explanation["timelines"] {
   ]);
   return [...ids].map((id) => ({
     member: analysis.formatNames([id]),
-    periods: buildAvailabilityTimeline(id, analysis.faults, analysis).map(
+    periods: buildMemberAvailabilityTimeline(id, analysis.faults, analysis).map(
       ({ state, startMs }, i, all) => {
         const timestamp = formatLogTimeOfDay(analysis, startMs);
         const next = all[i + 1];
@@ -198,7 +201,7 @@ function listTimelines(analysis: LogAnalysis): Explanation["timelines"] {
 }
 
 /** Takes each setting from the first member that logs it. */
-function collectSettings(analysis: LogAnalysis): ExplainedSettings {
+function collectSettings(analysis: LogAnalysis): ServerSettingsFromLogs {
   const find = <Key extends keyof LoggedServerSettings>(key: Key) =>
     analysis.history.members.find(({ settings }) => settings[key] !== null)?.settings[key] ?? null;
   const [heartbeatMs, electionMs] = [find("heartbeatMs"), find("electionMs")];

@@ -5,7 +5,7 @@ import type { LogHistory } from "../history/history.ts";
 import { isIntervalOngoing } from "../history/intervals.ts";
 import type { TimeInterval } from "../history/intervals.ts";
 import { formatTimeOfDay } from "../history/timestamps.ts";
-import { causePriorities, chooseSingularOrPlural } from "./cause.ts";
+import { causeCategoriesByPriority, chooseSingularOrPlural } from "./cause.ts";
 import { rankFindings } from "./ranking.ts";
 import { describeLeaderStatus } from "./summary.ts";
 
@@ -21,7 +21,7 @@ export function createLiveDiagnosisTracker(): (history: LogHistory) => string | 
       ({ severity, certainty, priority }) =>
         severity !== "routine" &&
         certainty !== "unknown" &&
-        priority <= causePriorities.indexOf("network"),
+        priority <= causeCategoriesByPriority.indexOf("network"),
     );
     const outage = analysis.outages.at(-1) ?? null;
     const isCurrent = (interval: TimeInterval): boolean =>

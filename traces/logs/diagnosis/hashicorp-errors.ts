@@ -2,10 +2,10 @@
  * Descriptions and advice for errors of Consul, Nomad and Vault that are unrelated to elections.
  */
 
-import type { ErrorCatalog, ErrorInterpretation } from "./advice.ts";
+import type { KnownLogErrorCatalog, ErrorInterpretation } from "./advice.ts";
 
 /** The known errors, ordered from most to least informative. */
-export const hashicorpErrorCatalog: ErrorCatalog = [
+export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
   [
     /failed to parse peers\.json/,
     (who) => ({

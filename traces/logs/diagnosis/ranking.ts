@@ -4,28 +4,28 @@ import type { LogAnalysis } from "../history/analysis.ts";
 import { isIntervalOngoing } from "../history/intervals.ts";
 import type { LeaderOutage } from "../history/leadership.ts";
 import { beginsWithFirstStart } from "../history/observations.ts";
-import { causePriorities } from "./cause.ts";
+import { causeCategoriesByPriority } from "./cause.ts";
 import type { CauseFinding } from "./cause.ts";
-import { electionCauses } from "./causes/election.ts";
-import { errorCauses } from "./causes/errors.ts";
-import { lifecycleCauses } from "./causes/lifecycle.ts";
-import { membershipCauses } from "./causes/membership.ts";
-import { networkCauses } from "./causes/network.ts";
-import { recoveryCauses } from "./causes/recovery.ts";
-import { slownessCauses } from "./causes/slowness.ts";
-import { storageCauses } from "./causes/storage.ts";
-import { unexplainedCauses } from "./causes/unexplained.ts";
+import { electionCauseDetectors } from "./causes/election.ts";
+import { errorCauseDetectors } from "./causes/errors.ts";
+import { lifecycleCauseDetectors } from "./causes/lifecycle.ts";
+import { membershipCauseDetectors } from "./causes/membership.ts";
+import { networkCauseDetectors } from "./causes/network.ts";
+import { forcedRecoveryCauseDetectors } from "./causes/recovery.ts";
+import { slownessCauseDetectors } from "./causes/slowness.ts";
+import { storageCauseDetectors } from "./causes/storage.ts";
+import { unexplainedCauseDetectors } from "./causes/unexplained.ts";
 
 const detectors = [
-  ...recoveryCauses,
-  ...membershipCauses,
-  ...storageCauses,
-  ...errorCauses,
-  ...lifecycleCauses,
-  ...slownessCauses,
-  ...networkCauses,
-  ...electionCauses,
-  ...unexplainedCauses,
+  ...forcedRecoveryCauseDetectors,
+  ...membershipCauseDetectors,
+  ...storageCauseDetectors,
+  ...errorCauseDetectors,
+  ...lifecycleCauseDetectors,
+  ...slownessCauseDetectors,
+  ...networkCauseDetectors,
+  ...electionCauseDetectors,
+  ...unexplainedCauseDetectors,
 ];
 
 /** An unexplained leader change that is shorter than this ranks below every known fault. */
@@ -46,7 +46,7 @@ export function rankFindings(analysis: LogAnalysis): CauseFinding[] {
   const ranked = [];
   for (const finding of findings) {
     const isSymptom =
-      finding.priority >= causePriorities.indexOf("election") &&
+      finding.priority >= causeCategoriesByPriority.indexOf("election") &&
       finding.outages.some((outage) => roots.get(outage)!.priority < finding.priority);
     if (!isSymptom || finding.kind !== "unknown")
       ranked.push({ finding, key: [Number(isSymptom), ...computeSortKey(finding, analysis)] });
@@ -75,7 +75,7 @@ function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] 
   if (isIntervalOngoing(finding) || (outage !== null && isIntervalOngoing(outage))) {
     // A fault that the cluster survived ranks below a later fault that caused the loss of quorum.
     const wasSurvived =
-      priority >= causePriorities.indexOf("process") &&
+      priority >= causeCategoriesByPriority.indexOf("process") &&
       outage?.previous != null &&
       isIntervalOngoing(outage) &&
       outage.faults.some(

@@ -5,7 +5,7 @@ import type { CitationFormatter } from "./citation.ts";
 import type {
   LogLineEvidence,
   ExplainedEpisode,
-  ExplainedSettings,
+  ServerSettingsFromLogs,
   Explanation,
   RecoveryTimeEstimate,
   EpisodeTimelineEntry,
@@ -171,7 +171,7 @@ const formatEvidence =
   (evidence: LogLineEvidence): string =>
     `${replaceIds(evidence.message)} (${formatLocation(evidence)})`;
 
-function describeSettings(settings: ExplainedSettings): string {
+function describeSettings(settings: ServerSettingsFromLogs): string {
   const { heartbeatMs, electionMs, electionTick, preVote, tickAdvance, estimated } = settings;
   const onOff = (value: boolean | null): string =>
     value === null ? "unknown" : value ? "on" : "off";

@@ -1,7 +1,12 @@
 /** Detects log lines that indicate a possible stale read. */
 
 import type { LogLineEvidence, StaleReadEvidence } from "../../schema/explanation.ts";
-import type { LogHistory, HistoryLine, MemberHistory, RaftLogLine } from "../history/history.ts";
+import type {
+  LogHistory,
+  CommonLogLineFields,
+  MemberHistory,
+  RaftLogLine,
+} from "../history/history.ts";
 import { formatTimeOfDay } from "../history/timestamps.ts";
 
 /**
@@ -39,7 +44,7 @@ export function findStaleReadRisk({ members }: LogHistory): StaleReadEvidence | 
   const [first] = found.toSorted((a, b) => msOf(a) - msOf(b));
   if (first === undefined) return null;
   const { member, fixed, retry, leaderChange } = first;
-  const evidence = (message: string, { location }: HistoryLine): LogLineEvidence => ({
+  const evidence = (message: string, { location }: CommonLogLineFields): LogLineEvidence => ({
     message,
     member: member.name,
     ...location,
@@ -57,9 +62,9 @@ export function findStaleReadRisk({ members }: LogHistory): StaleReadEvidence | 
 }
 
 interface RetriedRead {
-  readonly retry: HistoryLine;
+  readonly retry: CommonLogLineFields;
   /** The line that shows the new leader. */
-  readonly leaderChange: HistoryLine;
+  readonly leaderChange: CommonLogLineFields;
 }
 
 function findRetryBeforeLeaderChange({ id, raft, server }: MemberHistory): RetriedRead | null {
@@ -81,7 +86,7 @@ function findRetryBeforeLeaderChange({ id, raft, server }: MemberHistory): Retri
 const extractLeader = ({ parsed }: RaftLogLine): string | null =>
   parsed.kind === "electedLeader" || parsed.kind === "changedLeader" ? parsed.fields.lead : null;
 
-function isSoonAfter(a: HistoryLine, b: HistoryLine): boolean {
+function isSoonAfter(a: CommonLogLineFields, b: CommonLogLineFields): boolean {
   const isLaterInSameProcess = a.process === b.process && a.order < b.order;
   return (
     isLaterInSameProcess &&

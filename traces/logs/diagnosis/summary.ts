@@ -11,13 +11,13 @@ import {
 } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import { isIntervalOngoing, intervalsOverlap } from "../history/intervals.ts";
-import { findHistoryViolations } from "../history/invariants.ts";
+import { findInvariantViolationsInLogs } from "../history/invariants.ts";
 import { unnamedLeaderId } from "../history/leadership.ts";
 import type { LeaderOutage } from "../history/leadership.ts";
 import { listEventsLoggedBy } from "../history/observations.ts";
 import { createSafeAdvice } from "./advice.ts";
 import type { OperatorAdvice } from "./advice.ts";
-import { causePriorities, chooseSingularOrPlural } from "./cause.ts";
+import { causeCategoriesByPriority, chooseSingularOrPlural } from "./cause.ts";
 import type { CauseFinding } from "./cause.ts";
 import { describeDataSafety } from "./data-safety.ts";
 import { findWorstOutage } from "./ranking.ts";
@@ -30,7 +30,7 @@ export function buildDiagnosis(
   const { history, leader, profile, formatNames } = analysis;
   const cause = findings[0]!;
   const others = findings.slice(1).filter(({ severity }) => severity !== "routine");
-  const violations = findHistoryViolations(history);
+  const violations = findInvariantViolationsInLogs(history);
   const actions = listActions(
     [
       cause,
@@ -38,7 +38,7 @@ export function buildDiagnosis(
         ({ severity, certainty, priority }) =>
           severity === "fault" &&
           certainty !== "unknown" &&
-          priority <= causePriorities.indexOf("network"),
+          priority <= causeCategoriesByPriority.indexOf("network"),
       ),
     ],
     violations.length > 0,
@@ -55,7 +55,7 @@ export function buildDiagnosis(
   const measure = (finding: CauseFinding) =>
     finding.severity === "routine"
       ? null
-      : measureOutage(findWorstOutage(finding, analysis), analysis);
+      : estimateOutageDurationFromLogs(findWorstOutage(finding, analysis), analysis);
   const settlement =
     settledBy.length === 0
       ? ""
@@ -198,7 +198,7 @@ function listDecisiveLogs(
  * Returns the duration of an outage with its lower and upper bounds, or null if there is no outage
  * or the logs do not show that it affected the whole cluster.
  */
-export function measureOutage(
+export function estimateOutageDurationFromLogs(
   outage: LeaderOutage | null,
   { lastMs, electionMs, leader, leaderless }: LogAnalysis,
 ): Diagnosis["outage"] {
@@ -226,7 +226,7 @@ export function measureOutage(
  * short to measure.
  */
 function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): string | null {
-  const { durationMs, minMs, maxMs, ongoing } = measureOutage(
+  const { durationMs, minMs, maxMs, ongoing } = estimateOutageDurationFromLogs(
     { ...outage, isClusterWide: true },
     analysis,
   )!;
@@ -292,7 +292,7 @@ function describeOtherFindings(
   for (const finding of others) {
     if (
       finding.severity !== "fault" ||
-      (finding.priority > causePriorities.indexOf("network") && !hasOwnOutage(finding))
+      (finding.priority > causeCategoriesByPriority.indexOf("network") && !hasOwnOutage(finding))
     )
       continue;
     const isRepeat = mentioned.some(

@@ -6,8 +6,8 @@ import type {
   AdviceActionKind,
   Diagnosis,
   CauseKind,
-  ExpectedEffect,
-  ExplainedSettings,
+  PredictedRemedyEffect,
+  ServerSettingsFromLogs,
   RecoveryTimeEstimate,
   Remedy,
 } from "../../schema/explanation.ts";
@@ -57,7 +57,7 @@ const rejoinCauses: readonly CauseKind[] = [
 function buildQueries(
   action: AdviceActionKind,
   history: LogHistory,
-  settings: ExplainedSettings,
+  settings: ServerSettingsFromLogs,
   outageMs: number | null,
 ): Record<"before" | "after", RejoinRecoveryTimeQuery> | null {
   const { estimated, electionTick, heartbeatMs, tickAdvance } = settings;
@@ -97,7 +97,7 @@ export function listRemedies(
   finding: CauseFinding,
   outageMs: number | null,
   history: LogHistory,
-  settings: ExplainedSettings,
+  settings: ServerSettingsFromLogs,
   model: RejoinRecoveryTimeEstimator | null,
 ): Remedy[] {
   return finding.advise().map(({ kind: action, message }) => {
@@ -122,9 +122,9 @@ export function listRemedies(
 export function predictPreVoteEffect(
   { cause, actions }: Diagnosis,
   history: LogHistory,
-  settings: ExplainedSettings,
+  settings: ServerSettingsFromLogs,
   rejoinModel: RejoinRecoveryTimeEstimator | null,
-): ExpectedEffect | null {
+): PredictedRemedyEffect | null {
   if (
     cause.kind !== "rejoinerWithHigherTerm" ||
     history.clusterSize === null ||
@@ -162,7 +162,7 @@ const heartbeatStepMs = 50;
 export function estimateTimerSettings({
   history,
   electionEvents,
-}: LogAnalysis): NonNullable<ExplainedSettings["estimated"]> {
+}: LogAnalysis): NonNullable<ServerSettingsFromLogs["estimated"]> {
   const leases = listLoggedRemainingLeaseTicks(history.members);
   const electionTick = leases.reduce((max, ticks) => Math.max(max, ticks), 0);
   const campaigns = filterElectionEventsByKind("campaign", electionEvents).filter(

@@ -61,14 +61,14 @@ const zapFieldsByValue = {
 } as const satisfies Readonly<Record<string, readonly string[]>>;
 
 /** Placeholder reasons for exits that systemd reports without details. */
-export const systemdUnitFailedReason = "the unit failed";
-export const systemdExecFailedReason = "systemd cannot run the program";
+export const systemdUnitFailedReasonText = "the unit failed";
+export const systemdExecFailedReasonText = "systemd cannot run the program";
 
 /** The placeholder reason for a crash loop that kubelet reports. */
-export const kubeletCrashLoopReason = "the container is in a crash loop";
+export const kubeletCrashLoopReasonText = "the container is in a crash loop";
 
 /** The placeholder reason for a start timeout. etcd signals readiness only once it has a leader. */
-export const systemdStartTimeoutReason = "not ready in time";
+export const systemdStartTimeoutReasonText = "not ready in time";
 
 type EventFactory = (values: LineValues) => ServerLogEvent;
 
@@ -397,21 +397,21 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     /^Process: \d+ ExecStart=\S*(?:etcd|k3s|rke2).* \((?<why>code=\w+, status=(?!0|15\b)[^\s)]+)/,
   ],
   [
-    () => ({ kind: "panic", errorKind: "stopped", message: systemdExecFailedReason }),
+    () => ({ kind: "panic", errorKind: "stopped", message: systemdExecFailedReasonText }),
     /^\S*(?:etcd|k3s|rke2)\S*\.service: Failed at step EXEC/,
   ],
   [
-    () => ({ kind: "panic", errorKind: "exited", message: systemdUnitFailedReason }),
+    () => ({ kind: "panic", errorKind: "exited", message: systemdUnitFailedReasonText }),
     /^Unit \S*(?:etcd|k3s|rke2)\S*\.service entered failed state|^\S*(?:etcd|k3s|rke2)\S*\.service failed\.$/,
     /^\S*(?:etcd|k3s|rke2)\S*\.service: Failed with result/,
     /^Job for \S*etcd\S*\.service failed because the control/,
   ],
   [
-    () => ({ kind: "panic", errorKind: "stopped", message: kubeletCrashLoopReason }),
+    () => ({ kind: "panic", errorKind: "stopped", message: kubeletCrashLoopReasonText }),
     /"StartContainer\\*" for \\*"etcd\\*" with CrashLoopBackOff/,
   ],
   [
-    () => ({ kind: "panic", errorKind: "stopped", message: systemdStartTimeoutReason }),
+    () => ({ kind: "panic", errorKind: "stopped", message: systemdStartTimeoutReasonText }),
     /^\S*(?:etcd|k3s|rke2)\S*\.service:? [Ss]tart operation timed out/,
     /^Job for \S*(?:etcd|k3s|rke2)\S*\.service failed because a timeout/,
   ],

@@ -95,7 +95,7 @@ export const lineKindsWithOwnTerm: ReadonlySet<HashicorpLineKind> = new Set([
 ]);
 
 /** The times at which leaders failed to contact peers, and the timeouts that they imply. */
-export interface ContactFailuresAndTimeouts {
+export interface UnreachableFollowersAndTimeouts {
   /** The duration of the leader lease, or 0 if it is unknown. */
   readonly leaseMs: number;
   /**
@@ -104,12 +104,12 @@ export interface ContactFailuresAndTimeouts {
    */
   readonly electionMs: number | null;
   /** The failures to contact each peer, sorted by time. */
-  readonly byPeer: ReadonlyMap<string, readonly LeaderContactFailure[]>;
+  readonly byPeer: ReadonlyMap<string, readonly FollowerUnreachableRecord[]>;
   /** The index of each line within its list in `byPeer`. */
   readonly indexes: ReadonlyMap<ParsedHashicorpRecord, number>;
 }
 
-export interface LeaderContactFailure {
+export interface FollowerUnreachableRecord {
   readonly record: ParsedHashicorpRecord;
   readonly ms: number;
 }
@@ -119,13 +119,13 @@ const leaseStepMs = 500;
 const maxRaftMultiplier = 10;
 
 /** Collects the "failed to contact" lines of all servers, and infers the timeouts from them. */
-export function findLeaderContactFailures(
+export function findFollowerUnreachableRecords(
   records: readonly ParsedHashicorpRecord[],
-): ContactFailuresAndTimeouts {
+): UnreachableFollowersAndTimeouts {
   const all = records.filter(({ hashicorp }) => hashicorp.kind === "contactFailed");
   const shortestMs = all.map(parseSilenceMs).reduce((a, b) => Math.min(a, b), Infinity);
   const failures = all
-    .flatMap((record): readonly LeaderContactFailure[] =>
+    .flatMap((record): readonly FollowerUnreachableRecord[] =>
       record.timestamp === null ? [] : [{ record, ms: record.timestamp.ms }],
     )
     .toSorted((a, b) => a.ms - b.ms);

@@ -8,7 +8,7 @@ import type { ServerLogEvent } from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
 import { parseSilenceMs } from "./elections.ts";
 import type {
-  LeaderContactFailure,
+  FollowerUnreachableRecord,
   ParsedHashicorpRecord,
   HashicorpLineWithIdResolver,
 } from "./elections.ts";
@@ -211,7 +211,7 @@ function translateContactFailure(
 
   const lateMs = parseSilenceMs(record) - leaseMs;
   const isFirst = startsSeries(all, position, leaseMs);
-  const isSimultaneous = (failure: LeaderContactFailure): boolean =>
+  const isSimultaneous = (failure: FollowerUnreachableRecord): boolean =>
     Math.abs(failure.ms - ms) <= leaseMs;
   const missesOthers = (): boolean =>
     [...byPeer].some(
@@ -238,5 +238,8 @@ const maxLinesToStepDown = 10;
  * Tests whether failure `i` starts a new series, that is, whether the previous failure was at least
  * three leases earlier.
  */
-const startsSeries = (all: readonly LeaderContactFailure[], i: number, leaseMs: number): boolean =>
-  (all[i]?.ms ?? 0) - (all[i - 1]?.ms ?? -Infinity) >= 3 * leaseMs;
+const startsSeries = (
+  all: readonly FollowerUnreachableRecord[],
+  i: number,
+  leaseMs: number,
+): boolean => (all[i]?.ms ?? 0) - (all[i - 1]?.ms ?? -Infinity) >= 3 * leaseMs;

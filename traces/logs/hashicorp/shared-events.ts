@@ -2,16 +2,16 @@
  * Selects the Consul, Nomad and Vault log lines that can be used to compare the servers' clocks.
  */
 
-import type { SharedLogEvent } from "../history/clock-alignment.ts";
+import type { ClockAlignmentEvent } from "../history/clock-alignment.ts";
 import type { HashicorpLineWithIdResolver } from "./elections.ts";
 import { parseRaftServerList } from "./lines.ts";
 
 /** Lists the events in one server's log that other servers log at nearly the same time. */
-export function listSharedHashicorpEvents(
+export function listHashicorpClockAlignmentEvents(
   member: string,
   lines: readonly HashicorpLineWithIdResolver[],
-): SharedLogEvent[] {
-  const events: SharedLogEvent[] = [];
+): ClockAlignmentEvent[] {
+  const events: ClockAlignmentEvent[] = [];
   let isFirstProcess = false;
   let wasFollower = true;
   const seenPeers = new Set([member]);

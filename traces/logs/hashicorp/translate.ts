@@ -6,17 +6,21 @@
 import { maxBy } from "es-toolkit";
 
 import { groupToMap } from "../../util/group.ts";
-import { estimateOffsetsFromSharedEvents } from "../history/clock-alignment.ts";
+import { estimateOffsetsFromAlignmentEvents } from "../history/clock-alignment.ts";
 import type { MemberAlias } from "../history/history.ts";
 import { inferMemberNameFromPath } from "../ingest/origin.ts";
 import { dropOverlappingRecords, isLogNewestFirst } from "../ingest/processes.ts";
 import type { ServerProduct } from "../products.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
-import { findLeaderContactFailures, findWonElections, inferCampaignTerms } from "./elections.ts";
+import {
+  findFollowerUnreachableRecords,
+  findWonElections,
+  inferCampaignTerms,
+} from "./elections.ts";
 import type { HashicorpLineWithIdResolver, ParsedHashicorpRecord } from "./elections.ts";
 import { areDifferentServers, resolveServerIdentities } from "./identity.ts";
 import { translateHashicorpServerLog } from "./raft-events.ts";
-import { listSharedHashicorpEvents } from "./shared-events.ts";
+import { listHashicorpClockAlignmentEvents } from "./shared-events.ts";
 
 const isHashicorpRecord = (record: LogRecord): record is ParsedHashicorpRecord =>
   record.hashicorp !== null;
@@ -52,8 +56,8 @@ export function normalizeHashicorpLogs(logs: readonly ParsedLogFile[]): readonly
   const { members: unaligned, names } = groupByServer(streams);
 
   // The translation compares times across logs, so it runs on a common clock.
-  const offsets = estimateOffsetsFromSharedEvents(
-    unaligned.flatMap(({ id, lines }) => listSharedHashicorpEvents(id, lines)),
+  const offsets = estimateOffsetsFromAlignmentEvents(
+    unaligned.flatMap(({ id, lines }) => listHashicorpClockAlignmentEvents(id, lines)),
   );
   const members = unaligned.map(({ id, lines }) => ({
     id,
@@ -64,7 +68,7 @@ export function normalizeHashicorpLogs(logs: readonly ParsedLogFile[]): readonly
   const facts = {
     terms,
     elections: members.flatMap(({ id, lines }) => findWonElections(id, lines, terms)),
-    contactFailures: findLeaderContactFailures(records),
+    contactFailures: findFollowerUnreachableRecords(records),
   };
   const translated = members.flatMap(({ id, lines }) => {
     const offsetMs = offsets.get(id);

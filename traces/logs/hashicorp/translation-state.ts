@@ -2,7 +2,7 @@
 
 import type {
   HashicorpLineWithIdResolver,
-  ContactFailuresAndTimeouts,
+  UnreachableFollowersAndTimeouts,
   TermsByLogRecord,
   WonElection,
 } from "./elections.ts";
@@ -12,7 +12,7 @@ import type { HashicorpLineKind } from "./lines.ts";
 export interface HashicorpClusterFacts {
   readonly terms: TermsByLogRecord;
   readonly elections: readonly WonElection[];
-  readonly contactFailures: ContactFailuresAndTimeouts;
+  readonly contactFailures: UnreachableFollowersAndTimeouts;
 }
 
 /** The state of a server as inferred from the lines translated so far. */

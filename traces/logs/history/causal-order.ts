@@ -31,7 +31,7 @@ export interface HistoryEvent {
 }
 
 /** The minimum difference between the `timeMs` of two events. */
-export const minEventSpacingMs = 0.001;
+export const causalOrderTimeIncrementMs = 0.001;
 
 export type ServerHistoryEvent<Kind = ServerLogEvent["kind"]> = HistoryEvent & {
   readonly line: ServerLogLine & { readonly event: { readonly kind: Kind } };
@@ -134,7 +134,7 @@ function mergeQueues(
     heads[queue] = (heads[queue] ?? 0) + 1;
     done.add(line);
     originMs ??= ms;
-    timeMs = Math.max(timeMs + minEventSpacingMs, ms === null ? 0 : ms - originMs!);
+    timeMs = Math.max(timeMs + causalOrderTimeIncrementMs, ms === null ? 0 : ms - originMs!);
     all.push({ member, line, ms, timeMs, position: all.length });
   }
 }

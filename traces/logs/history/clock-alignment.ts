@@ -13,7 +13,7 @@ import { groupToMap } from "../../util/group.ts";
 import type { LogTimestamp } from "./history.ts";
 
 /** A log line whose event other members log too. */
-export interface SharedLogEvent {
+export interface ClockAlignmentEvent {
   readonly member: string;
   /**
    * Identifies the event. Lines of different members that have the same key may describe the same
@@ -46,8 +46,8 @@ interface OffsetSample {
  * Returns the milliseconds to add to each member's timestamps to put them on the clock of the
  * majority. Members whose offset cannot be determined are omitted.
  */
-export function estimateOffsetsFromSharedEvents(
-  events: readonly SharedLogEvent[],
+export function estimateOffsetsFromAlignmentEvents(
+  events: readonly ClockAlignmentEvent[],
 ): Map<string, number> {
   const logs = new Map(
     [...groupToMap(events, ({ member }) => member)].map(([member, memberEvents]) => [
@@ -82,7 +82,7 @@ export function estimateOffsetsFromSharedEvents(
 const findMajorityOffsetMs = (offsets: ReadonlyMap<string, number>): number =>
   [...offsets.values()].sort((a, b) => a - b)[Math.floor(offsets.size / 2)]!;
 
-type EventsByKey = ReadonlyMap<string, readonly SharedLogEvent[]>;
+type EventsByKey = ReadonlyMap<string, readonly ClockAlignmentEvent[]>;
 
 function* pairEvents(
   own: EventsByKey,

@@ -7,8 +7,8 @@
 import { clamp, maxBy } from "es-toolkit";
 
 import { groupToMap } from "../../util/group.ts";
-import { estimateOffsetsFromSharedEvents, sharedEventToleranceMs } from "./clock-alignment.ts";
-import type { SharedLogEvent } from "./clock-alignment.ts";
+import { estimateOffsetsFromAlignmentEvents, sharedEventToleranceMs } from "./clock-alignment.ts";
+import type { ClockAlignmentEvent } from "./clock-alignment.ts";
 import type { LogHistory, MemberHistory, LogTimestamp, TimestampCompleteness } from "./history.ts";
 import { findSendReceiveEdges } from "./message-edges.ts";
 import type { SendReceiveEdge } from "./message-edges.ts";
@@ -96,7 +96,7 @@ export function estimateClockSkew(
  */
 function findAlignedOffsets({ product, members }: LogHistory): ReadonlyMap<string, number> {
   if (product === "etcd")
-    return estimateOffsetsFromSharedEvents(members.flatMap(listSharedEtcdEvents));
+    return estimateOffsetsFromAlignmentEvents(members.flatMap(listSharedEtcdEvents));
   return new Map(
     members.flatMap(({ id, server }) =>
       server.flatMap(({ event }) => (event.kind === "clockOffset" ? [[id, event.offsetMs]] : [])),
@@ -108,8 +108,8 @@ function findAlignedOffsets({ product, members }: LogHistory): ReadonlyMap<strin
  * Lists the events that several etcd members log at nearly the same time: a new stream, logged at
  * both ends, and a new leader, logged by every connected member.
  */
-function listSharedEtcdEvents({ id: member, raft, server }: MemberHistory): SharedLogEvent[] {
-  const events: SharedLogEvent[] = [];
+function listSharedEtcdEvents({ id: member, raft, server }: MemberHistory): ClockAlignmentEvent[] {
+  const events: ClockAlignmentEvent[] = [];
   const isNew = server.some(
     ({ event, process }) => process === 0 && event.kind === "started" && event.mode === "new",
   );

@@ -1,6 +1,6 @@
 /** Types for the periods in which a member was down, paused or unreachable. */
 
-import type { NetworkError } from "../network-errors.ts";
+import type { LoggedNetworkError } from "../network-errors.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { TimeInterval } from "./intervals.ts";
 
@@ -50,7 +50,7 @@ export type MemberFaultPeriod = TimeInterval &
     readonly endsWithRemoval?: true;
     readonly evidence: readonly HistoryEvent[];
     /** The most specific error of the connections that failed during the period. */
-    readonly error?: NetworkError | null;
+    readonly error?: LoggedNetworkError | null;
   };
 
 /**

@@ -74,7 +74,7 @@ export interface SourceLocation {
 }
 
 /** The fields that Raft lines and server lines have in common. */
-export interface HistoryLine {
+export interface CommonLogLineFields {
   readonly location: SourceLocation;
   readonly timestamp: LogTimestamp | null;
   /** The number of the member's process that wrote the line. */
@@ -90,12 +90,12 @@ export interface HistoryLine {
   readonly text: string;
 }
 
-export interface RaftLogLine extends HistoryLine {
+export interface RaftLogLine extends CommonLogLineFields {
   readonly source: "raft";
   readonly parsed: ParsedRaftLine;
 }
 
-export interface ServerLogLine extends HistoryLine {
+export interface ServerLogLine extends CommonLogLineFields {
   readonly source: "server";
   readonly event: ServerLogEvent;
 }

@@ -12,13 +12,13 @@ export interface ViolationEvidence {
   readonly line: number;
 }
 
-export interface HistoryViolation {
-  readonly check: HistoryInvariantName;
+export interface InvariantViolationInLogs {
+  readonly check: ServerLogInvariantName;
   readonly message: string;
   readonly evidence: readonly ViolationEvidence[];
 }
 
-export type HistoryInvariantName =
+export type ServerLogInvariantName =
   | "ElectionSafety"
   | "VoteOncePerTerm"
   | "TermMonotonic"
@@ -27,7 +27,7 @@ export type HistoryInvariantName =
   | "LogLost";
 
 /** The statement of each invariant. */
-export const historyInvariantDescriptions: Readonly<Record<HistoryInvariantName, string>> = {
+export const serverLogInvariantDescriptions: Readonly<Record<ServerLogInvariantName, string>> = {
   ElectionSafety: "At most one leader is elected in a given term (Raft §5.2).",
   VoteOncePerTerm: "A member votes for at most one candidate in a term (Raft §5.2).",
   TermMonotonic: "A member's term never decreases, even across a restart (Raft §5.1).",
@@ -45,10 +45,10 @@ interface LineValue<Value> {
 }
 
 const createViolation = (
-  check: HistoryInvariantName,
+  check: ServerLogInvariantName,
   message: string,
   ...lines: readonly Pick<LineValue<unknown>, "member" | "line">[]
-): HistoryViolation => ({
+): InvariantViolationInLogs => ({
   check,
   message,
   evidence: lines.map(({ member, line: { location, text } }) => ({
@@ -62,7 +62,9 @@ const createViolation = (
 /**
  * Returns all invariant violations that the logs prove. The list is empty for a healthy cluster.
  */
-export function findHistoryViolations(history: LogHistory): readonly HistoryViolation[] {
+export function findInvariantViolationsInLogs(
+  history: LogHistory,
+): readonly InvariantViolationInLogs[] {
   const { members } = history;
   const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
   const leaders = members.flatMap((member) => collectValues(member, member.raft, extractLeader));
@@ -169,7 +171,7 @@ const findDoubleVotes = (
   member: MemberHistory,
   lines: readonly RaftLogLine[],
   nameOf: NameOf,
-): readonly HistoryViolation[] =>
+): readonly InvariantViolationInLogs[] =>
   findConflicts(collectValues(member, lines, extractVote)).map(([first, second]) => {
     const candidates = `${nameOf(first.value.member)} and for ${nameOf(second.value.member)}`;
     return createViolation(
@@ -193,7 +195,7 @@ function checkLine(
   member: MemberHistory,
   line: RaftLogLine,
   nameOf: NameOf,
-): readonly HistoryViolation[] {
+): readonly InvariantViolationInLogs[] {
   const { parsed } = line;
   const { name } = member;
   if (parsed.kind === "commitOutOfRange") {

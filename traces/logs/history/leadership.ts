@@ -3,7 +3,7 @@
  * and the log lines that name a leader, which are called claims (see {@link LoggedLeaderClaim}).
  */
 
-import { minEventSpacingMs } from "./causal-order.ts";
+import { causalOrderTimeIncrementMs } from "./causal-order.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { MemberFaultPeriod } from "./fault-period.ts";
 import {
@@ -82,7 +82,7 @@ export function findLeaderTenures(
       starts.length === 0 &&
       !observations.leaderless.some(({ next }) => next === claim);
     if (kind === "initial" || isMention)
-      startMs = starts.length === 0 ? -Infinity : startMs - minEventSpacingMs / 2;
+      startMs = starts.length === 0 ? -Infinity : startMs - causalOrderTimeIncrementMs / 2;
     starts.push({ leader, term, first: event, startMs, endMs: Infinity });
   }
   const tenures = starts.map((tenure, i) => {
@@ -123,7 +123,7 @@ function addUnloggedTenures(
       const loss = leaderless[i + 1];
       const lastLineMs = findLastUpToTime(
         events,
-        (loss?.startMs ?? Infinity) - minEventSpacingMs / 2,
+        (loss?.startMs ?? Infinity) - causalOrderTimeIncrementMs / 2,
       )!.timeMs;
       const followedUntilMs = Math.min(
         loss === undefined || loss.isStart ? lastLineMs : loss.startMs,
@@ -495,7 +495,7 @@ function describeOutage(
     const lastLineMs =
       findLastUpToTime(
         listEventsLoggedBy(observations, fault.member),
-        fault.startMs - minEventSpacingMs / 2,
+        fault.startMs - causalOrderTimeIncrementMs / 2,
       )?.timeMs ?? previous!.startMs;
     const unseen = { startMs: lastLineMs + electionMs, endMs: startMs };
     const hasSurvivor = [...observations.summaries].some(

@@ -2,7 +2,7 @@
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import { classifyNetworkError } from "../network-errors.ts";
-import type { NetworkError } from "../network-errors.ts";
+import type { LoggedNetworkError } from "../network-errors.ts";
 import type { ProductProfile } from "../products.ts";
 import { isRaftHistoryEvent } from "./causal-order.ts";
 import type { HistoryEvent, RaftHistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
@@ -65,7 +65,7 @@ export interface UnreachablePeerReport {
   readonly peer: string;
   readonly event: ServerHistoryEvent;
   readonly timeMs: number;
-  readonly error: NetworkError | null;
+  readonly error: LoggedNetworkError | null;
   /** The time at which the reporter last heard from the peer, or -Infinity if it never had. */
   lastContactMs: number;
   /** The time at which the reporter next heard from the peer, or Infinity if it never did. */
@@ -91,7 +91,7 @@ export interface MemberLogSummary {
   readonly isSilentFollower: boolean;
 }
 
-export interface MemberLogSummaryContext {
+export interface ClusterFactsForMemberSummary {
   /** The elections that appear in the winner's own log, each formatted as "TERM ID". */
   readonly wonTerms: ReadonlySet<string>;
   /** An output map, to which the summarizer adds the interpretation of each Raft line. */
@@ -129,7 +129,7 @@ export class MemberLogSummarizer implements MemberLogSummary {
   isVoter = true;
 
   readonly #lines: readonly ParsedRaftLine[];
-  readonly #context: MemberLogSummaryContext;
+  readonly #context: ClusterFactsForMemberSummary;
   #lineIndex = 0;
   #state: PartialMemberState = {};
   #process = -1;
@@ -137,7 +137,7 @@ export class MemberLogSummarizer implements MemberLogSummary {
   #isWaitingForPeers = false;
   #lastRaftEvent: HistoryEvent | null = null;
 
-  constructor(member: MemberHistory, context: MemberLogSummaryContext) {
+  constructor(member: MemberHistory, context: ClusterFactsForMemberSummary) {
     this.member = member;
     this.#lines = member.raft.map(({ parsed }) => parsed);
     this.#context = context;

@@ -12,7 +12,7 @@
  */
 
 import { groupToMap } from "../../util/group.ts";
-import { pickMostSpecificError } from "../network-errors.ts";
+import { pickMostSpecificNetworkError } from "../network-errors.ts";
 import { isRaftHistoryEvent } from "./causal-order.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { MemberFaultPeriod } from "./fault-period.ts";
@@ -91,7 +91,7 @@ export function findMemberFaultPeriods(observations: LogObservations): MemberFau
       );
       return {
         ...period,
-        error: period.error ?? pickMostSpecificError(ownReports.map(({ error }) => error)),
+        error: period.error ?? pickMostSpecificNetworkError(ownReports.map(({ error }) => error)),
       };
     })
     .sort(compareByStartTime);
@@ -240,7 +240,7 @@ function describeRun(run: readonly UnreachablePeerReport[]) {
       Infinity,
     ),
     evidence: run.map(({ event }): HistoryEvent => event),
-    error: pickMostSpecificError(run.map(({ error }) => error)),
+    error: pickMostSpecificNetworkError(run.map(({ error }) => error)),
   };
 }
 
@@ -449,7 +449,7 @@ export type MemberAvailability = "running" | "stopping" | MemberFaultPeriod["sta
  * Returns a member's consecutive states. Outside its faults, a member is running once its log has
  * begun.
  */
-export function buildAvailabilityTimeline(
+export function buildMemberAvailabilityTimeline(
   member: string,
   faults: readonly MemberFaultPeriod[],
   observations: LogObservations,

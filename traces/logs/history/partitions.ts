@@ -6,8 +6,8 @@
  * a leader had the quorum.
  */
 
-import { pickMostSpecificError } from "../network-errors.ts";
-import type { NetworkReason } from "../network-errors.ts";
+import { pickMostSpecificNetworkError } from "../network-errors.ts";
+import type { NetworkErrorReason } from "../network-errors.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { MemberFaultPeriod } from "./fault-period.ts";
 import {
@@ -113,13 +113,13 @@ export function findPartitionedPeriods(
         witness ?? interval.next!.event,
         ...errors.map(({ event }) => event),
       ],
-      error: pickMostSpecificError(errors.map(({ error }) => error)),
+      error: pickMostSpecificNetworkError(errors.map(({ error }) => error)),
     });
   }
   return periods;
 }
 
-const blockedReasons: ReadonlySet<NetworkReason | null | undefined> = new Set([
+const blockedReasons: ReadonlySet<NetworkErrorReason | null | undefined> = new Set([
   "timeout",
   "noRoute",
   "noSuchHost",

@@ -5,11 +5,11 @@ import { maxBy } from "es-toolkit";
 import { formatCountWithNoun } from "../../util/format.ts";
 import { loggingMemberIdOf } from "../etcd/raft-lines.ts";
 import {
-  kubeletCrashLoopReason,
-  systemdExecFailedReason,
+  kubeletCrashLoopReasonText,
+  systemdExecFailedReasonText,
   parseLocalMemberId,
-  systemdStartTimeoutReason,
-  systemdUnitFailedReason,
+  systemdStartTimeoutReasonText,
+  systemdUnitFailedReasonText,
 } from "../etcd/server-lines.ts";
 import { etcdZapCallerPattern } from "../etcd/unclassified-errors.ts";
 import { isRepetitiveHashicorpLine } from "../hashicorp/lines.ts";
@@ -199,10 +199,10 @@ const etcdEventKinds: ReadonlySet<string> = new Set([
   "clusterIdMismatch",
 ]);
 const supervisorReasons: ReadonlySet<string> = new Set([
-  systemdStartTimeoutReason,
-  systemdUnitFailedReason,
-  systemdExecFailedReason,
-  kubeletCrashLoopReason,
+  systemdStartTimeoutReasonText,
+  systemdUnitFailedReasonText,
+  systemdExecFailedReasonText,
+  kubeletCrashLoopReasonText,
 ]);
 /** Matches errors that are specific to etcd, bbolt or an etcd client. */
 const etcdErrorPattern = new RegExp(

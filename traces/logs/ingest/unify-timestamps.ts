@@ -2,7 +2,7 @@
  * Makes timestamps comparable by inferring year rollovers and missing time zones from other lines.
  */
 
-import type { HistoryLine, LogTimestamp, MemberHistory } from "../history/history.ts";
+import type { CommonLogLineFields, LogTimestamp, MemberHistory } from "../history/history.ts";
 import type { ParsedLogFile } from "../record.ts";
 
 /**
@@ -50,7 +50,7 @@ export function assignMissingTimeZones(
   if (commonOffsetMs === undefined) return members;
   return members.map((member) => {
     const utcOffsetMs = findOffsetMs(member) ?? commonOffsetMs;
-    const assign = <Line extends HistoryLine>(line: Line): Line => {
+    const assign = <Line extends CommonLogLineFields>(line: Line): Line => {
       const { timestamp } = line;
       if (timestamp?.basis !== "local") return line;
       const ms = timestamp.ms - utcOffsetMs;

@@ -276,7 +276,7 @@ export const withAmbiguousCanonicalForm = (
  * Drops messages so that a step changes each process at most once. Every local change is then
  * visible in the step's target state.
  */
-export const withOneMessagePerReceiver = (
+export const limitStepsToOneUpdatePerProcess = (
   system: RandomTransitionSystem,
 ): RandomTransitionSystem => ({
   ...system,

@@ -338,7 +338,7 @@ const lostQuorum = defineCauseDetector({
   ],
 });
 
-export const electionCauses = [
+export const electionCauseDetectors = [
   plannedTransfer,
   rejoinerWithHigherTerm,
   falseLeadLivelock,

@@ -8,7 +8,7 @@ import type { FatalErrorKind } from "../../history/history.ts";
 import { isIntervalOngoing } from "../../history/intervals.ts";
 import { groupToMap } from "../../../util/group.ts";
 import { createSafeAdvice } from "../advice.ts";
-import type { ErrorCatalog, ErrorInterpretation } from "../advice.ts";
+import type { KnownLogErrorCatalog, ErrorInterpretation } from "../advice.ts";
 import {
   defineCauseDetector,
   createDetectionFromLines,
@@ -20,14 +20,14 @@ import type { CauseTextContext, CauseDetection } from "../cause.ts";
 import { etcdErrorCatalog } from "../etcd-errors.ts";
 import { hashicorpErrorCatalog } from "../hashicorp-errors.ts";
 
-export interface ErrorDetection extends CauseDetection {
+export interface DetectedLoggedError extends CauseDetection {
   /** The message as logged, for display only. */
   readonly text: string;
   /** The interpretation of the error, or null if it is not in the product's error catalog. */
   readonly meaning: ErrorInterpretation | null;
 }
 
-const catalogOf = ({ profile }: LogAnalysis): ErrorCatalog =>
+const catalogOf = ({ profile }: LogAnalysis): KnownLogErrorCatalog =>
   profile.library === "etcd" ? etcdErrorCatalog : hashicorpErrorCatalog;
 
 function lookUpError(
@@ -47,7 +47,10 @@ function lookUpError(
  * logged before the member recovers count as one failure, and the first of them is reported as the
  * reason. Members that were removed afterwards are omitted, because their errors no longer matter.
  */
-export function detectLoggedErrors(kind: FatalErrorKind, analysis: LogAnalysis): ErrorDetection[] {
+export function detectLoggedErrors(
+  kind: FatalErrorKind,
+  analysis: LogAnalysis,
+): DetectedLoggedError[] {
   const lines = [...analysis.serverEvents("failure"), ...analysis.serverEvents("panic")]
     .filter(({ line }) => line.event.errorKind === kind)
     .sort((a, b) => a.timeMs - b.timeMs);
@@ -96,9 +99,9 @@ const crashLoop = defineCauseDetector({
 });
 
 const errorTexts = {
-  describe: ({ meaning, text }: ErrorDetection, { who }: CauseTextContext) =>
+  describe: ({ meaning, text }: DetectedLoggedError, { who }: CauseTextContext) =>
     meaning?.message ?? `${who} logged: ${shortenErrorMessage(text)}.`,
-  advise: ({ meaning }: ErrorDetection) => [
+  advise: ({ meaning }: DetectedLoggedError) => [
     meaning === null
       ? createSafeAdvice(
           "seeOtherLogs",
@@ -109,7 +112,7 @@ const errorTexts = {
 };
 
 const hasRecovered = (
-  { members: [member], endMs, evidence }: ErrorDetection,
+  { members: [member], endMs, evidence }: DetectedLoggedError,
   analysis: LogAnalysis,
 ): boolean =>
   endMs !== Infinity &&
@@ -154,7 +157,7 @@ const fatalError = defineCauseDetector({
 const otherError = defineCauseDetector({
   kind: "unknown",
   priority: "error",
-  detect(analysis): ErrorDetection[] {
+  detect(analysis): DetectedLoggedError[] {
     if (
       analysis.tenures.some(({ startMs }) => startMs !== -Infinity) ||
       analysis.faults.some(
@@ -190,4 +193,4 @@ const otherError = defineCauseDetector({
   ...errorTexts,
 });
 
-export const errorCauses = [crashLoop, fatalError, otherError];
+export const errorCauseDetectors = [crashLoop, fatalError, otherError];

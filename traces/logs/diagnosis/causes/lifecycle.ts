@@ -13,10 +13,10 @@ import { beginsWithFirstStart } from "../../history/observations.ts";
 import { groupToMap } from "../../../util/group.ts";
 import { createSafeAdvice } from "../advice.ts";
 import {
-  combineFaultsIntoDetection,
+  combineFaultPeriods,
   chooseSingularOrPlural,
   defineCauseDetector,
-  groupFaultsIntoDetections,
+  groupConcurrentFaultPeriods,
   createDetectionInOutage,
   sortMemberIdsByName,
 } from "../cause.ts";
@@ -100,13 +100,13 @@ const memberDown = defineCauseDetector({
       ({ reason }) => reason !== "removed" && reason !== "sealed",
     );
     const rolling = findRollingRestarts(periods, analysis);
-    const others = groupFaultsIntoDetections(
+    const others = groupConcurrentFaultPeriods(
       periods.filter((period) => !rolling.some((run) => run.includes(period))),
       analysis,
     );
     return [
       ...rolling.map((run) => ({
-        ...combineFaultsIntoDetection(run, analysis),
+        ...combineFaultPeriods(run, analysis),
         reason: "rollingRestart" as const,
       })),
       ...others.map((found) => {
@@ -236,7 +236,7 @@ const sealed = defineCauseDetector({
           other.member === seal.member &&
           intervalsOverlap(other, seal, analysis.electionMs),
       );
-    return groupFaultsIntoDetections(
+    return groupConcurrentFaultPeriods(
       periods.filter(
         (period) => period.reason === "sealed" && (isIntervalOngoing(period) || !isRestart(period)),
       ),
@@ -299,4 +299,4 @@ const bootstrap = defineCauseDetector({
   ],
 });
 
-export const lifecycleCauses = [memberDown, sealed, bootstrap];
+export const lifecycleCauseDetectors = [memberDown, sealed, bootstrap];

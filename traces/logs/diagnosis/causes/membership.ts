@@ -9,14 +9,14 @@ import { groupToMap } from "../../../util/group.ts";
 import { createSafeAdvice } from "../advice.ts";
 import type { OperatorAdvice } from "../advice.ts";
 import {
-  combineFaultsIntoDetection,
+  combineFaultPeriods,
   chooseSingularOrPlural,
   defineCauseDetector,
   createDetectionFromLines,
   extendDetectionUntilRecovery,
 } from "../cause.ts";
 import type { CauseTextContext, CauseDetection } from "../cause.ts";
-import { findClusterIds } from "../data-safety.ts";
+import { findClusterIdsInMismatchErrors } from "../data-safety.ts";
 import { buildPeersFile } from "../peers-file.ts";
 import { detectLoggedErrors } from "./errors.ts";
 import { quorumSize } from "../../../../model/raft/node.ts";
@@ -49,7 +49,7 @@ const memberRemoved = defineCauseDetector({
         ({ evidence }) => !analysis.serverEvents("started").some((start) => start === evidence[0]),
       )
       .map((period) => {
-        const found = combineFaultsIntoDetection([period], analysis);
+        const found = combineFaultPeriods([period], analysis);
         const outages =
           found.outages?.filter(
             ({ previous }) => previous === null || previous.leader === period.member,
@@ -164,7 +164,7 @@ const clusterIdMismatch = defineCauseDetector({
   priority: "data",
   detect({ serverEvents, history }) {
     const lines = serverEvents("clusterIdMismatch");
-    const clusterIds = findClusterIds(history);
+    const clusterIds = findClusterIdsInMismatchErrors(history);
     const involved = [
       ...clusterIds.keys(),
       ...lines.flatMap(({ member, line }) =>
@@ -277,7 +277,7 @@ const neverBootstrapped = defineCauseDetector({
   ],
 });
 
-export const membershipCauses = [
+export const membershipCauseDetectors = [
   addressesChanged,
   loopbackAddress,
   memberRemoved,

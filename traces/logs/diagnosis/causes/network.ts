@@ -8,20 +8,20 @@ import type { MemberFaultPeriod } from "../../history/fault-period.ts";
 import { containsTime, isIntervalOngoing } from "../../history/intervals.ts";
 import { filterElectionEventsByKind, listEventsLoggedBy } from "../../history/observations.ts";
 import { groupToMap } from "../../../util/group.ts";
-import { classifyNetworkError, pickMostSpecificError } from "../../network-errors.ts";
-import type { NetworkError, NetworkReason, TlsProblem } from "../../network-errors.ts";
+import { classifyNetworkError, pickMostSpecificNetworkError } from "../../network-errors.ts";
+import type { LoggedNetworkError, NetworkErrorReason, TlsProblem } from "../../network-errors.ts";
 import { createSafeAdvice } from "../advice.ts";
 import type { OperatorAdvice } from "../advice.ts";
 import {
   chooseSingularOrPlural,
   defineCauseDetector,
-  groupFaultsIntoDetections,
+  groupConcurrentFaultPeriods,
   createDetectionFromLines,
   shortenErrorMessage,
 } from "../cause.ts";
 import type { CauseDetection } from "../cause.ts";
 
-const errorDescriptions: Record<Exclude<NetworkReason, "certificate">, string> = {
+const errorDescriptions: Record<Exclude<NetworkErrorReason, "certificate">, string> = {
   refused: "connections were refused",
   timeout: "connections timed out",
   noRoute: "there was no route",
@@ -31,7 +31,7 @@ const errorDescriptions: Record<Exclude<NetworkReason, "certificate">, string> =
   canceled: "requests were canceled",
 };
 
-function describeError(error: NetworkError | null): string {
+function describeError(error: LoggedNetworkError | null): string {
   if (error === null) return "the reason was not logged";
   if (error.reason === null) return shortenErrorMessage(error.text);
   if (error.reason !== "certificate") return errorDescriptions[error.reason];
@@ -75,7 +75,7 @@ const tlsAdvice: Record<TlsProblem, OperatorAdvice> = {
   ),
 };
 
-function adviseOnError(error: NetworkError | null, who: string): OperatorAdvice {
+function adviseOnError(error: LoggedNetworkError | null, who: string): OperatorAdvice {
   if (error?.reason === "certificate") return tlsAdvice[error.problem];
   if (error?.reason === "noSuchHost")
     return createSafeAdvice("fixNames", `Fix DNS, or the peer addresses of ${who}.`);
@@ -86,8 +86,8 @@ function detectNetworkFaults<Period extends MemberFaultPeriod>(
   periods: readonly Period[],
   analysis: LogAnalysis,
 ) {
-  return groupFaultsIntoDetections(periods, analysis).map((found) => {
-    const error = pickMostSpecificError(found.periods.map((period) => period.error ?? null));
+  return groupConcurrentFaultPeriods(periods, analysis).map((found) => {
+    const error = pickMostSpecificNetworkError(found.periods.map((period) => period.error ?? null));
     return {
       ...found,
       error,
@@ -224,7 +224,7 @@ const rejectedConnections = defineCauseDetector({
         error: classifyNetworkError(event.line.event.error),
       }))
       .filter(({ error }) => error.reason === "certificate");
-    const error = pickMostSpecificError(rejections.map((rejection) => rejection.error));
+    const error = pickMostSpecificNetworkError(rejections.map((rejection) => rejection.error));
     if (
       error?.reason !== "certificate" ||
       faults.some((fault) => fault.error?.reason === "certificate")
@@ -289,7 +289,7 @@ const clockDrift = defineCauseDetector({
   advise: () => [createSafeAdvice("fixClock", "Synchronize the clocks of all members with NTP.")],
 });
 
-export const networkCauses = [
+export const networkCauseDetectors = [
   partition,
   unreachable,
   unheardLeader,

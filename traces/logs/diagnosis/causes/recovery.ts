@@ -67,4 +67,4 @@ const forcedRecovery = defineCauseDetector({
   },
 });
 
-export const recoveryCauses = [forcedRecovery];
+export const forcedRecoveryCauseDetectors = [forcedRecovery];

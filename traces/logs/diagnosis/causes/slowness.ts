@@ -9,7 +9,7 @@ import { createSafeAdvice } from "../advice.ts";
 import {
   chooseSingularOrPlural,
   defineCauseDetector,
-  groupFaultsIntoDetections,
+  groupConcurrentFaultPeriods,
   createDetectionFromLines,
 } from "../cause.ts";
 import type { CauseDetection } from "../cause.ts";
@@ -42,7 +42,7 @@ const processPaused = defineCauseDetector({
   kind: "processPaused",
   priority: "trigger",
   detect: (analysis) =>
-    groupFaultsIntoDetections(
+    groupConcurrentFaultPeriods(
       listPauses(analysis).filter(({ reason }) => reason === "silent"),
       analysis,
     ).map((found) => addOutagesOnResume(found, analysis)),
@@ -147,4 +147,4 @@ const slowRequests = defineCauseDetector({
   ],
 });
 
-export const slownessCauses = [processPaused, slowMember, slowRequests];
+export const slownessCauseDetectors = [processPaused, slowMember, slowRequests];

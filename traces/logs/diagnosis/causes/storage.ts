@@ -114,4 +114,4 @@ const quotaExceeded = defineCauseDetector({
   ],
 });
 
-export const storageCauses = [dataCorrupt, dataDiverged, logLost, diskFull, quotaExceeded];
+export const storageCauseDetectors = [dataCorrupt, dataDiverged, logLost, diskFull, quotaExceeded];

@@ -163,7 +163,7 @@ const noFault = defineCauseDetector({
   ],
 });
 
-export const unexplainedCauses = [
+export const unexplainedCauseDetectors = [
   unexplainedOutage,
   unexplainedCampaigns,
   failedSnapshots,
