@@ -1,6 +1,6 @@
 /**
- * Derives the result and the trace of each progress property (a liveness property or a worst case)
- * from the analysis of a state graph.
+ * Derives the result and the trace of each progress property (a liveness property or a worst-case
+ * metric) from the analysis of a state graph.
  */
 
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
@@ -40,8 +40,9 @@ export interface ResultWithTrace {
 }
 
 /**
- * Evaluates a progress property for the requested configuration. The findings may come from a
- * search on a stricter network.
+ * Evaluates a progress property from the findings of `search`. The result is reported under
+ * `searchConfig`, the configuration that the user requested, although `search` may have used a
+ * stricter network.
  */
 export function evaluateProgressProperty(
   property: ProgressProperty,

@@ -38,8 +38,8 @@ export function findInvariantVacuity(
 }
 
 /**
- * Downgrades worst cases and "holds" verdicts to vacuous or unknown if the state graph does not
- * justify them. Violations are not changed.
+ * Downgrades the finite worst-case values and "holds" verdicts of progress properties to vacuous or
+ * unknown if the state graph does not justify them. Violations are not changed.
  */
 export function withholdVacuousProgress(
   progress: ProgressFindings,
@@ -81,8 +81,9 @@ function findWithheldVerdict(
       reason: "all members can be down at once, and no time passes while they are",
     };
   }
-  // A partitioned member that has used up `soloCampaigns` cannot tick, and bounded skew then stops
-  // every other clock. Unless the partition heals, this can hide violations.
+  // A partitioned member cannot tick once it reaches `soloCampaigns`, the limit on its campaigns.
+  // Because clock skew is bounded, the other members then stop ticking too. Unless the partition
+  // heals, this can hide violations.
   const { budgets, targets, unlimitedFaults, cluster = [] } = setup.scenario;
   const isolated = cluster.flatMap(({ condition }, i) => (condition === "isolated" ? [i + 1] : []));
   const hasEnoughHeals =
@@ -106,7 +107,7 @@ function findWithheldVerdict(
 
 /**
  * Tests whether the cluster can reach a state from which time never advances. No timeout expires
- * there, so any leader would appear to be stable.
+ * after such a state, so any leader would appear to be stable.
  */
 function hasTimelock({ graph }: ClusterSearchResult): boolean {
   if (graph === null) return false;
@@ -115,8 +116,8 @@ function hasTimelock({ graph }: ClusterSearchResult): boolean {
 }
 
 /**
- * Returns the notes to print if timer expirations are limited by a budget instead of being driven
- * by clocks. Returns an empty list for any other model.
+ * Returns the caveats to print with a verdict if timer expirations are limited by a budget instead
+ * of being driven by clocks. Returns an empty list for any other model.
  */
 export function listTimeoutBudgetCaveats({
   scenario: { budgets },

@@ -47,8 +47,8 @@ interface Network {
 }
 
 /**
- * The options for the networks on which ticks are counted. These networks have far more states, so
- * they are limited to one read and a short election timeout.
+ * The options shared by the timed network models, which count ticks. These models have far more
+ * states than the asynchronous one, so they are limited to one read and a short election timeout.
  */
 const timedOptions = { scenario: "reads", electionTick: 3, reads: 1, readRetries: 0 } as const;
 

@@ -1,6 +1,6 @@
 /**
- * `quorate export` converts a trace to another format, and `quorate replay` verifies it against the
- * model.
+ * Implements `quorate export`, which converts a trace to another format, and `quorate replay`,
+ * which verifies a trace against the model.
  */
 
 import type { Trace } from "../../traces/schema/documents.ts";

@@ -17,7 +17,7 @@ const nsPerMs = 1e6;
 export class DrillClusterError extends Error {}
 
 /**
- * How long the logs must show no election for a leader to count as stable, in election timeouts. A
+ * A leader counts as stable once no election has been logged for this many election timeouts. A
  * member without a leader would campaign within that time.
  */
 const quietTimeouts = 2;
@@ -45,8 +45,8 @@ interface FaultContext {
 }
 
 /**
- * Waits for a stable leader, injects the fault and measures the recovery. It may be called
- * repeatedly on the same cluster.
+ * Waits for a stable leader, injects the fault and measures the recovery. This function may be
+ * called repeatedly on the same cluster.
  *
  * @throws DrillClusterError if the cluster does not recover.
  */
@@ -143,8 +143,8 @@ async function healFault({
   await waitForStableLeader(cluster, settings);
   const restartLine = findRestartLine();
   if (restartLine === undefined) return healed;
-  // In the model, peers connect immediately. From 3.1.13 on, a server advances its timer only after
-  // they connect, so the measurement starts when the timer is advanced.
+  // In the model, peers connect immediately. Since etcd 3.1.13, a restarted server advances its
+  // election timer only after they connect, so the measurement starts when the timer is advanced.
   const tickAdvance = serverEvents.findLast(
     ({ kind, member }) => kind === "tickAdvance" && member === follower,
   );

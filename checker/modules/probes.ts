@@ -19,21 +19,23 @@ interface TermsAndIndexes {
 }
 
 /**
- * The minimum length of a long gap. Probes resize only long gaps. Normalization sets long
- * gaps to about 2^20 and leaves short ones unchanged.
+ * The length from which a gap (the distance between two adjacent terms or indexes) counts as long.
+ * Normalization sets long gaps to about 2^20 and leaves short ones unchanged. Probes resize only
+ * long gaps.
  */
 const minLongGap = 1000;
 /** The shortest distance that normalization replaces by a long gap. */
 const shortestGap = 3;
 const hugeGap = 2 ** 33;
 /**
- * The maximum number of probes per transition that are derived from a module's constants. If there
- * are more, each transition uses a different sample.
+ * The maximum number of probes per transition that are derived from the integer constants in a
+ * variant module's source. If there are more, each transition uses a different sample.
  */
 const maxConstantProbes = 32;
 
 /**
- * Lists other values that the terms and indexes of a normalized transition may represent.
+ * Returns the probes for a transition: a sample of the concrete values that its normalized terms
+ * and indexes may represent.
  *
  * @param minTerm - The minimum value of the first term. If that term is 0, it is never shifted.
  * @param seed - Selects the probes, so that they vary between transitions.
@@ -86,12 +88,13 @@ export function sampleDenormalizedTermsAndIndexes(
 }
 
 /**
- * For each value and each pair of points, lengthens one long gap between the two points so that
- * their distance equals the value. The first point is 0, so this also places each point at each of
- * the values.
+ * Returns copies of `shortest`, a sorted list of terms or indexes, in which two elements differ by
+ * exactly one of `values`. Each copy is made by lengthening one long gap between the two elements.
+ * The first element is 0, so the copies also include those in which an element equals one of
+ * `values`.
  *
- * @param normalized - The points before resizing, which determine which gaps are long.
- * @param shortest - The same points with the shortest possible gaps.
+ * @param normalized - The elements before resizing, which determine which gaps are long.
+ * @param shortest - The same elements with the shortest possible gaps.
  */
 function stretchToValues(
   normalized: readonly number[],

@@ -1,4 +1,4 @@
-/** Formats tables for terminals and as CSV, and builds the table of a comparison. */
+/** Formats tables for terminals and as CSV, and builds the tables of `quorate compare`. */
 
 import type { VariantComparisonRow, WorstCaseValue } from "../../traces/schema/documents.ts";
 import { describeNetworkModel, describeTimerSettings } from "../check/describe-network.ts";

@@ -1,6 +1,7 @@
 /**
- * Distributes a sweep over machines with BullMQ, which reassigns a job if its worker dies. Each
- * source version has its own queue, so a sweep never mixes results of two versions.
+ * Distributes the jobs of a sweep across machines with BullMQ, which reassigns a job if its worker
+ * dies. Each version of quorate's source code has a separate queue, so a sweep never mixes results
+ * from different versions.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -19,7 +20,7 @@ import type { JobExecutor, JobOutcome } from "./threads.ts";
 interface QueueOptions {
   /** The Redis URL, such as redis://:PASSWORD@HOST:PORT/DB. */
   readonly url: string;
-  /** The version of the sources, which names the queue. */
+  /** The version of quorate's source code, which is used as the queue name. */
   readonly sourceVersion: string;
   readonly log: (text: string) => void;
 }
@@ -96,7 +97,10 @@ export const createRedisQueueExecutor =
     }
   };
 
-/** Validates a result from Redis, which is untrusted, against its schema and the job's variant. */
+/**
+ * Validates an untrusted result from Redis. If the result does not match the schema or belongs to a
+ * different variant than the job, an error outcome is returned.
+ */
 export function validateJobOutcome(
   { setup }: Pick<AnalysisJob, "setup">,
   returned: unknown,
@@ -167,13 +171,16 @@ const waitForAbort = (signal: AbortSignal): Promise<void> =>
     else signal.addEventListener("abort", () => resolve(), { once: true });
   });
 
-/** Returns connection options with which commands are retried until Redis is reachable. */
+/** Returns connection options that make the client retry commands until Redis is reachable. */
 const connectionOptions = (url: string) => ({
   connection: { url, maxRetriesPerRequest: null, retryStrategy: () => 1_000 },
   prefix: "quorate",
 });
 
-/** Logs each disconnection and reconnection once, although the client emits an error per retry. */
+/**
+ * Logs each disconnection and reconnection. The client emits an error on every retry, so repeated
+ * errors are suppressed.
+ */
 function logConnectionChanges(client: BullMQ.QueueBase, log: (text: string) => void): void {
   let isDisconnected = false;
   client.on("error", ({ message }: Error) => {

@@ -1,4 +1,4 @@
-/** The entry point of a worker thread that runs jobs and reports their progress. */
+/** The entry point of a worker thread that runs the jobs of a sweep and reports their progress. */
 
 import { parentPort, workerData } from "node:worker_threads";
 

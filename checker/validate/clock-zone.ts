@@ -1,8 +1,8 @@
 /**
- * A set of assignments to a few time variables, represented by an upper bound on each pairwise
- * difference. This is the difference bound matrix of timed automata (Dill, 1989). The bounds are
- * always kept in canonical form (as tight as possible), so emptiness and inclusion can be tested by
- * comparing entries.
+ * Represents a zone, which is a set of assignments to time variables, by an upper bound on the
+ * difference of each pair of variables. This is the difference bound matrix of timed automata
+ * (Dill, 1989). The bounds are always kept in canonical form (as tight as possible), so emptiness
+ * and inclusion can be tested by comparing entries.
  */
 export class DifferenceBoundMatrix {
   private readonly size: number;
@@ -49,7 +49,7 @@ export class DifferenceBoundMatrix {
     return value;
   }
 
-  /** Lets variable `a` increase by any amount. */
+  /** Removes the upper bounds on variable `a`, so that it may increase by any amount. */
   advance(a: number): void {
     for (let b = 0; b < this.size; b += 1) {
       if (b !== a) this.bounds[a * this.size + b] = Infinity;

@@ -55,13 +55,15 @@ export interface EpisodeMember extends MemberSeenInLogs {
   /** The state shown by the member's earlier lines. */
   readonly stateBefore: LoggedMemberState;
   /**
-   * The Raft lines that this member logged when it restarted. It is empty unless that restart
+   * The Raft lines that this member logged when it restarted. The list is empty unless that restart
    * begins the episode.
    */
   readonly restartLines: readonly ExpectedLogLine[];
-  /** Whether the episode is followed in this member's log by more lines, a restart, or nothing. */
+  /** What follows the episode in this member's log: more lines, a restart, or nothing. */
   readonly followedBy: "lines" | "restart" | "nothing";
-  /** The offset to add to this member's timestamps to get the reference member's time. */
+  /**
+   * The offset to add to this member's timestamps to convert them to the common reference clock.
+   */
   readonly clockOffset: { readonly estimateMs: number; readonly errorMs: number };
 }
 
@@ -86,8 +88,8 @@ const triggerKinds = new Set(["startingElection", "quorumNotActive", "startedEle
 const maxClockErrorMs = 1000;
 
 /**
- * The gap between two log lines after which any election line may start a new episode. After a
- * shorter gap, a line such as a late vote response still belongs to the preceding episode.
+ * If the logs are silent for longer than this, any election line can start a new episode. After a
+ * shorter silence, a line such as a late vote response still belongs to the preceding episode.
  */
 const quietMs = 5000;
 
@@ -127,8 +129,9 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
       ({ term, lead = "0" }) => lead !== "0" && lead === states[0]?.lead && term === latestTerm,
     );
   };
-  // A voter's line about a pre-vote or a lease lacks the request's term, so with coarse timestamps
-  // it can be sorted before the campaign that caused it. The episode must then begin at that line.
+  // When a voter handles a pre-vote or ignores a request because of its lease, it does not log the
+  // request's term. With coarse timestamps, that line can therefore be sorted before the campaign
+  // that caused it. The episode must then begin at that line.
   const precedesItsRequest = ({ kind, fields }: ExpectedLogLine, ms: number | null): boolean => {
     if (ms === null || (fields["type"] !== "MsgPreVote" && kind !== "leaseNotExpired"))
       return false;
@@ -201,8 +204,8 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
         !previousPrecededRequest &&
         membersAgreeOnLeader()
       ) {
-        // From etcd 3.5 on, a transfer prints two lines of `triggerKinds` in one step. Keep them in
-        // the same episode.
+        // Since etcd 3.5, a leadership transfer logs two lines in one step that are both in
+        // `triggerKinds`. Keep them in the same episode.
         if (current[i]!.lines.at(-1)?.kind !== "startedElectionForTransfer") finishEpisode();
       }
       previousPrecededRequest = precedesRequest;

@@ -151,7 +151,8 @@ function locateMatchedLines({ members }: LogEpisode, nodes: readonly GuidedSearc
 }
 
 /**
- * Returns the smallest fault budgets and the strictest network that allow a sequence of actions.
+ * Returns the setup with the smallest fault budgets and the strictest network that allows
+ * `actions`, together with the steps that the actions produce in that setup.
  */
 function findStrictestSetup(
   variant: RaftVariant,

@@ -20,9 +20,9 @@
  *     If the response can be lost, through message loss or a partition, it must have no effect at
  *     all, because a loss leaves `recentActive` unchanged.
  *  3. With delay 0: a granted pre-vote at a member that is not a pre-candidate. The message carries
- *     a higher term but does not raise the member's. Only a tick can make the member a
- *     pre-candidate, and no tick can come first. If another message raises the term, this one is
- *     ignored.
+ *     a higher term but does not change the member's term. Only a tick can make the member a
+ *     pre-candidate, and no tick can come first. If another message raises the term, the pre-vote
+ *     is still ignored.
  *
  * After a restart, etcd fast-forwards the election timer (the tick advance). The delay bound does
  * not apply to those ticks, so only case 1 holds while a member has a tick advance pending.

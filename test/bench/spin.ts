@@ -98,7 +98,10 @@ function buildSpin(parameters: ElectionBenchmarkName, directory: string): void {
   runProgram("gcc", [...exact, ...model, "-w", "-o", "pan", "pan.c"], directory);
 }
 
-/** Runs Spin. Its initialization adds one state and two transitions, which are subtracted. */
+/**
+ * Runs Spin's verifier. The returned counts exclude the state and the two transitions that Spin's
+ * initialization adds.
+ */
 function measureSpin(parameters: ElectionBenchmarkName, directory: string): Measurement {
   const tableBits = Math.ceil(Math.log2(electionBenchmarkReferenceCounts[parameters].states)) + 1;
   const { stdout, stderr } = runProgram(

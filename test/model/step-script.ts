@@ -3,8 +3,8 @@
  * block is followed by `----` and its expected output: the members' log lines and the messages that
  * they send.
  *
- *   cluster 3.1 electionTick=3    Creates an empty cluster: 3.1, 3.4 or a non-etcd variant.
- *                                 Any rule can be overridden.
+ *   cluster 3.1 electionTick=3    Creates a new cluster of etcd 3.1, 3.4 or a non-etcd variant.
+ *                                 NAME=VALUE arguments override the fields of `RaftRules`.
  *   member 2 term=2 log=1,2,2     Sets the persistent state. `log` lists each entry's term.
  *   timeout 1                     Ticks member 1 until it campaigns.
  *   tick 1 5                      Ticks member 1 five times. The default is once.
@@ -12,8 +12,8 @@
  *   deliver all                   Delivers messages until none is left.
  *   drop 1->2 append              Drops the oldest matching message.
  *   propose 1                     Proposes an entry at member 1.
- *   transfer 1 2                  Requests a leadership transfer to member 2 at member 1.
- *   restart 1 4                   Restarts member 1 with a tick advance of 4.
+ *   transfer 1 2                  Asks member 1 to transfer the leadership to member 2.
+ *   restart 1 4                   Restarts member 1 and advances its election timer by 4 ticks.
  *   read 1 a                      Sends a ReadIndex request with the ID "a" to member 1.
  *   show 1                        Prints the state of member 1.
  *

@@ -105,8 +105,8 @@ async function findKills(bundleUrl: string, index: number, label: string): Promi
 }
 
 /**
- * Runs a test file with all surviving mutants enabled together. A test that kills none of them
- * therefore needs to run only once.
+ * Runs a test file with all surviving mutants enabled together, so that a test that kills none of
+ * them runs only once. If a test fails, `findKills` determines which mutants caused it.
  */
 async function runFile(file: string): Promise<void> {
   const bundleUrl = pathToFileURL(resolveMutationTestBundlePath(directory, file)).href;

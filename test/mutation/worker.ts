@@ -70,7 +70,8 @@ for (const name of ["spawn", "spawnSync", "execFile", "execFileSync", "fork"] as
     throw new Error("Tests cannot start child processes during mutation testing.");
   }) as never;
 }
-// A thread would also load the original sources, and its unmutated results would cause false kills.
+// A thread would also load the original sources, and a mismatch with its results would be counted
+// as a killed mutant.
 workerThreads.Worker = function () {
   throw new Error("Tests cannot start threads during mutation testing.");
 } as never;

@@ -1,7 +1,8 @@
 /**
- * Builds model values for unit tests. By default, member 1 of 3 follows member 2 in term 5 under
- * the rules of etcd 3.4, with an election timeout of 5 ticks. Its log holds entries 1 to 3 from
- * term 4, which are committed, and entries 4 to 6 from term 5.
+ * Builds model values for unit tests. By default, the cluster has three members, and member 1
+ * follows member 2 in term 5 under the rules of etcd 3.4, with an election timeout of 5 ticks. The
+ * log of member 1 holds entries 1 to 3 from term 4, which are committed, and entries 4 to 6 from
+ * term 5.
  */
 
 import { omit, pick } from "es-toolkit";
@@ -40,7 +41,10 @@ export type ScenarioFixtureOverrides = FixtureOverrides<Omit<Scenario, "budgets"
   budgets?: FixtureOverrides<Scenario["budgets"]>;
 };
 
-/** Builds a variation of the rejoin scenario, which has no faults. */
+/**
+ * Builds a scenario by overriding fields of the built-in `rejoin` scenario, which injects no
+ * faults.
+ */
 export function buildScenario(fields: ScenarioFixtureOverrides = {}): Scenario {
   const rejoin = builtInScenarios.find(({ name }) => name === "rejoin")!;
   return { ...rejoin, ...fields, budgets: { ...rejoin.budgets, ...fields.budgets } } as Scenario;

@@ -8,7 +8,10 @@ import { gunzipSync } from "node:zlib";
 
 /** The logs and the observed outcome of one run of a three-member cluster. */
 export interface RecordedClusterRun {
-  /** The version, timing and options, such as `3.1.4-300x1500-run1`. */
+  /**
+   * The name of the run, such as `3.1.4-300x1500-run1`. It includes the etcd version, and the
+   * heartbeat interval and election timeout in milliseconds.
+   */
   readonly name: string;
   /**
    * The log files. `MEMBER.log` is etcd's raw output, and `MEMBER.journal` has the same lines in

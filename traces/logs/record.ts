@@ -20,20 +20,20 @@ export interface LogRecord {
   /** The parsed hashicorp/raft line, or null for an etcd line. */
   readonly hashicorp: HashicorpLine | null;
   readonly pid: number | null;
-  /** The pod, container or host, if one is named. */
+  /** The pod, container or host that the line came from, or null if the line does not name it. */
   readonly origin: string | null;
   /** The ID of the member that wrote the line, or null if the line does not identify it. */
   readonly owner: string | null;
-  /** The Raft group, for databases that run several in one process. */
+  /** The line's Raft group, or null. Some databases run several groups in one process. */
   readonly group: string | null;
   /**
    * The position of the line in the server's fixed sequence of startup lines, or null if it is not
    * a startup line. A stage that repeats or decreases indicates a restart.
    */
   readonly stage: number | null;
-  /** The etcd release that the line's format implies, such as "3.5", or null. */
+  /** The etcd release, such as "3.5", or null if the line's format does not identify it. */
   readonly family: string | null;
-  /** See `CommonLogLineFields.inferred`. */
+  /** Whether the line was inferred from the logs of other members rather than read from a file. */
   readonly inferred?: boolean;
 }
 

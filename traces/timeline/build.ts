@@ -117,8 +117,8 @@ export function buildTraceTimeline(
         ? summarizeTimelineEvents(events)
         : `${describeTraceAction(step, current, nameOf)}.`;
     const lines = log.map((text) => ({ text, location: null }));
-    // If timers are "free", they can expire at any step, so the tick count cannot be converted to a
-    // time.
+    // With `timers: "free"`, the model has no clocks and a timer can expire at any step, so the
+    // tick count cannot be converted to a time.
     const tickTimeMs = trace.network.timers === "free" ? null : tick * tickMs;
     const timeMs = trace.history?.stepTimesMs[i] ?? tickTimeMs;
     const timelineStep = {

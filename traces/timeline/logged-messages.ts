@@ -12,7 +12,7 @@ import type { ParsedRaftLine } from "../logs/etcd/raft-lines.ts";
 import { isRaftHistoryEvent } from "../logs/history/causal-order.ts";
 import type { HistoryEvent, CausallyOrderedEvents } from "../logs/history/causal-order.ts";
 
-/** The log lines that one step printed. */
+/** The log lines that a member printed while handling one tick or message. */
 export type LogLinesOfStep = readonly [HistoryEvent, ...HistoryEvent[]];
 
 interface LoggedMessage {
@@ -23,11 +23,11 @@ interface LoggedMessage {
   readonly isIgnored: boolean;
 }
 
-/** The message that triggers a step. */
+/** A received message, with the step that sent it. */
 export interface LoggedMessageReceipt extends LoggedMessage {
   /** The index of the sending step, or null if no step can be identified. */
   readonly sendStep: number | null;
-  /** True if no line records the send. etcd logs only the sending of vote requests and votes. */
+  /** True if no line records the send. etcd logs a send only for vote requests and responses. */
   readonly isSendInferred: boolean;
 }
 
@@ -51,13 +51,13 @@ interface PendingStep {
  * timestamps with a resolution of one second.
  */
 const pairingWindowMs = 1000;
-/** The number of the sender's upcoming steps that are searched for a send. */
+/** How many of the sender's upcoming steps are searched for the one that sent a message. */
 const maxLookahead = 8;
 
 /**
  * Orders steps so that every message is sent before it is received. The order of each member's
- * steps and the edges in `sentBy` are preserved. A step that receives a message is moved no later
- * than necessary.
+ * steps and the edges in `sentBy` are preserved. A step that receives a message is delayed only as
+ * far as necessary.
  */
 export function orderStepsCausally(
   groups: readonly LogLinesOfStep[],

@@ -131,7 +131,10 @@ interface StripProps {
   readonly scale: TimeScale;
 }
 
-/** Draws the leader of each period. Periods without a leader are red and show their duration. */
+/**
+ * Draws a bar for each leadership period, labeled with the leader's name. Periods without a leader
+ * are red and show their duration.
+ */
 function LeaderStrip({
   timeline,
   scale,
@@ -170,7 +173,7 @@ function LeaderStrip({
   );
 }
 
-/** Draws a bracket under each of the two iterations of a lasso's cycle. */
+/** Draws a bracket under each of the two iterations of the cycle in a liveness counterexample. */
 function CycleStrip({ timeline: { loop }, scale: { positions } }: StripProps) {
   if (loop === null) return null;
   const boundary = (iteration: number): number =>
@@ -261,17 +264,13 @@ function placeIcons(
     for (const { index: step, events } of steps) {
       const position = scale.positions[step] ?? -1;
       if (position < 0 || !events.some((event) => event.kind === kind)) continue;
-      const neighbour = groups.find(
+      const neighbor = groups.find(
         (group) =>
           Math.abs(group.position - position) < (iconSpacing * (group.kinds.length + 1)) / 2,
       );
-      if (neighbour === undefined) groups.push({ kinds: [kind], position, step });
-      else if (
-        pairedKinds.has(kind) &&
-        neighbour.kinds.length === 1 &&
-        neighbour.kinds[0] !== kind
-      ) {
-        neighbour.kinds.splice(step <= neighbour.step ? 0 : 1, 0, kind);
+      if (neighbor === undefined) groups.push({ kinds: [kind], position, step });
+      else if (pairedKinds.has(kind) && neighbor.kinds.length === 1 && neighbor.kinds[0] !== kind) {
+        neighbor.kinds.splice(step <= neighbor.step ? 0 : 1, 0, kind);
       }
     }
   }

@@ -30,7 +30,7 @@ export interface ReportPageOptions {
   readonly title?: string;
   readonly description?: string;
   readonly links?: readonly PageLink[];
-  /** The path of the trace's JSON file, for the replay command. */
+  /** The path of the trace's JSON file. The page includes it in the suggested replay command. */
   readonly jsonPath?: string;
 }
 
@@ -40,8 +40,8 @@ export interface PageLink {
 }
 
 /**
- * Builds the data for a page that shows logs. It contains the diagnosis and the steps that were
- * reconstructed from the logs.
+ * Builds the data for a page that shows logs. The data consists of the diagnosis and the steps that
+ * were reconstructed from the logs.
  */
 export function buildLogPageData(
   history: LogHistory,
@@ -94,7 +94,7 @@ export function findStepForLogLine(
 
 export interface PageHeaderData {
   readonly title: string;
-  /** The paragraphs below the title. A label may be empty. */
+  /** The paragraphs below the title. `label` is empty if a paragraph has no label. */
   readonly paragraphs: readonly { readonly label: string; readonly text: string }[];
   /** A line that identifies the source of the data. */
   readonly subtitle: string;

@@ -15,15 +15,24 @@ import { memoizeByObject } from "../../../model/memoize.ts";
 
 /** Builds the Markov chains of one cluster, one for each order in which the members tick. */
 export interface MarkovChainBuilder {
-  /** Builds the chain for one tick order. `isTruncated` means that it exceeded the state limit. */
+  /**
+   * Builds the chain for one tick order. `isTruncated` is true if the chain exceeded the state
+   * limit.
+   */
   readonly build: (order: readonly number[]) => MarkovChain & { readonly isTruncated: boolean };
-  /** Returns the bounds that canonicalization hit. If there are any, probabilities are inexact. */
+  /**
+   * Returns the names of the model bounds that were exceeded while canonicalizing states. If there
+   * are any, the probabilities are approximate.
+   */
   readonly boundHits: () => readonly string[];
   /** Returns the message of the first panic in the chains built so far, or null. */
   readonly firstPanic: () => string | null;
 }
 
-/** Creates a builder that shares tick outcomes between orders and limits the size of each chain. */
+/**
+ * Creates a builder that expands at most `maxStates` states per chain. The outcomes of each tick
+ * are cached and shared between the chains.
+ */
 export function createMarkovChainBuilder(
   cluster: ClusterTransitionSystem,
   maxStates: number,
@@ -112,9 +121,9 @@ function averageTransitions(a: MarkovTransition, b: MarkovTransition): MarkovTra
 }
 
 /**
- * Builds the chain of all reachable states. Its goals are the stable states: those from which every
- * execution keeps a leader with a quorum and has no election or step-down. Failed campaigns do not
- * end stability.
+ * Builds the chain of all reachable states. The goal states are the stable ones, from which every
+ * execution keeps a leader with a quorum and has no election or step-down. A state can be stable
+ * even if failed campaigns follow it.
  */
 function buildChain(
   initial: number,
@@ -150,9 +159,9 @@ interface CanonicalStateTable {
   /** Returns the ID of a state's canonical form. */
   readonly idOfState: (members: readonly Member[]) => number;
   readonly membersOf: (state: number) => readonly Member[];
-  /** Returns the bound that canonicalizing this state hits, or null. */
+  /** Returns the name of the bound that is exceeded when this state is canonicalized, or null. */
   readonly boundHitOf: (members: readonly Member[]) => string | null;
-  /** Lists every bound that canonicalization has hit so far. */
+  /** Returns the names of all bounds that have been exceeded so far. */
   readonly boundHits: () => readonly string[];
 }
 

@@ -1,8 +1,8 @@
 /**
- * Explores a cluster until it is stable, in tick rounds: in each round, every member ticks once, in
- * a random order. A state consists of an untimed state (see timer-abstraction.ts) and the timers at
- * the end of a round. Symmetric states are merged, and rounds in which timers only advance are
- * skipped.
+ * Builds the Markov chain of a cluster's recovery to a stable leader. Time advances in tick rounds,
+ * in each of which every member ticks once, in a random order. A state consists of an untimed state
+ * (see timer-abstraction.ts) and the timers at the end of a round. Symmetric states are merged, and
+ * rounds in which timers only advance are skipped.
  */
 
 import type { StateGraph } from "../../explore/graph.ts";
@@ -21,10 +21,10 @@ export const stableStateId = 1;
 /** The target of edges to unexplored states. */
 const unexploredStateId = 2 ** 31 - 1;
 
-/** A state graph in which each edge takes one or more tick rounds and has a probability. */
+/** A state graph in which each edge spans one or more tick rounds and has a probability. */
 export interface TickRoundGraph {
   readonly graph: StateGraph;
-  /** For each state, the number of rounds that its edges take. */
+  /** For each state, the number of tick rounds that each of its outgoing edges spans. */
   readonly lengths: readonly number[];
   /** The probability of each edge. */
   readonly probabilities: readonly number[];
@@ -161,9 +161,9 @@ export class RandomTickOrderExplorer {
   }
 
   /**
-   * Lets each member that has not ticked in this round tick next with equal probability. Stable and
-   * unexplored outcomes are added to `successors`, because the rest of the round cannot change
-   * them.
+   * Extends a partial round by one tick. Each member that has not yet ticked in this round is
+   * equally likely to tick next. Stable and unexplored outcomes are added to `successors`, because
+   * the rest of the round cannot change them.
    */
   #tick(packed: number, ticked: number, probability: number, successors: StateDistribution): void {
     const { unpack, pack, idleTicks, afterIdle, forEachOutcome } = this.#table;
@@ -202,7 +202,7 @@ export class RandomTickOrderExplorer {
     }
   }
 
-  /** Returns the ID of a state at the end of a round, which it shares with all symmetric states. */
+  /** Returns the ID of a state at the end of a round. Symmetric states have the same ID. */
   #internState(untimed: number, codes: readonly number[]): number {
     if (this.#isStable(untimed, codes, 0)) return stableStateId;
     const { pack } = this.#table;
@@ -330,8 +330,8 @@ const createPacking = (
 });
 
 /**
- * Assigns a code to every valid timer. Its timeout lies in [electionTick, 2 * electionTick) and has
- * not elapsed.
+ * Assigns a code to every valid timer. A timer is valid if its timeout lies in [electionTick, 2 *
+ * electionTick) and has not yet expired.
  */
 function enumerateTimers(
   electionTick: number,
@@ -360,7 +360,7 @@ function enumerateTimers(
 
 /**
  * Returns a memoized function that lists the outcomes of a tick. `regionBits` holds each member's
- * timer region in two bits.
+ * {@link TimerRegion} in two bits.
  */
 function createOutcomeCache(
   abstraction: UntimedStateSpace,

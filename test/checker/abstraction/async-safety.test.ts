@@ -1,6 +1,7 @@
 /**
- * Tests the verdicts, counterexamples and assumptions of the term-by-term search (see
- * term-search.ts), and its use by `check`.
+ * Tests the term-by-term search (see term-search.ts), an abstraction that verifies safety on an
+ * asynchronous network. The tests cover its verdicts, counterexamples and assumptions, and its use
+ * by `check`.
  */
 
 import assert from "node:assert/strict";
@@ -65,7 +66,7 @@ test("rejects maxEntries together with a scenario, where it has no effect", asyn
   );
 });
 
-test("reports unknown and also runs the exact search if the rules break an assumption", async () => {
+test("reports unknown and falls back to a concrete search if the rules break an assumption", async () => {
   const { checks, results } = await check(
     { variant: "mutant:pre-vote-changes-term", network: "async" },
     { maxStates: 50 },
@@ -190,13 +191,13 @@ const assumptionViolations: Record<TermByTermAssumptionName, StepFunction> = {
 
 for (const [assumption, violatingStep] of Object.entries(assumptionViolations)) {
   const declareTest = assumption === "finiteState" ? slowTest : test;
-  declareTest(`detects a step function that breaks ${assumption}`, async () => {
+  declareTest(`detects a step function that breaks the ${assumption} assumption`, async () => {
     const { isVerified, brokenAssumption } = await search({ step: violatingStep });
     assert.deepEqual([isVerified, brokenAssumption], [false, assumption]);
   });
 }
 
-/** Bugs that appear only in the states or messages that the abstraction erases. */
+/** Bugs that depend on fields or messages that the abstraction discards. */
 const hiddenBugs: Record<string, StepFunction> = {
   "a heartbeat commits entries that were sent but not acknowledged"(node, input, rules) {
     const progress = node.progress.map((peer) => ({ ...peer, match: decrementIndex(peer.next) }));

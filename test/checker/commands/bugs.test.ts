@@ -41,7 +41,7 @@ for (const bug of knownBugs) {
   });
 }
 
-test("a half-persisted vote loses a committed entry but preserves ElectionSafety", async () => {
+test("a partially persisted vote violates LeaderCompleteness but preserves ElectionSafety", async () => {
   const bug = knownBugs.find(({ name }) => name === "hashicorp-661-torn-vote");
   assert.ok(bug !== undefined && typeof bug.start === "object");
   const start = { ...bug.start, budgets: { restarts: 1 }, targets: ["sn-2"] };

@@ -90,7 +90,10 @@ function parseCommands(text: string): readonly Command[] {
   return commands;
 }
 
-/** Joins the lines of one message. Since 3.6, a snapshot or several entries take several lines. */
+/**
+ * Joins the lines of one message. Since etcd 3.6, a message with a snapshot or with several entries
+ * spans multiple lines.
+ */
 const joinContinuationLines = (lines: readonly string[]): readonly string[] =>
   lines
     .join("\n")
@@ -108,7 +111,7 @@ const isLogLine = (text: string): boolean =>
   /^(DEBUG|INFO|WARN|ERROR) |^raft proposal dropped$/.test(text);
 const isMessage = (text: string): boolean => /^(dropped: )?\d+->\d+ Msg/.test(text);
 
-/** Strips entry payloads, and two fields that only 3.6 prints. */
+/** Strips entry payloads, and two fields that only etcd 3.6 prints. */
 const normalizeLine = (text: string): string =>
   text
     .replace(/(\d+\/\d+) Entry\w+[^,\]]*/g, "$1")
@@ -149,7 +152,7 @@ interface Server {
   readonly stepsDownOnRemoval: boolean;
   readonly ignoresForgetLeader: boolean;
   unsentMessages: readonly Message[];
-  /** Events that 3.6 logs only after it has persisted its own vote. */
+  /** Events that an etcd 3.6 member logs only after it has persisted its own vote. */
   deferredEvents: readonly RaftEvent[];
 }
 
@@ -353,7 +356,7 @@ class SimulatedCluster {
   #processReady(id: number): boolean {
     const server = this.#getServer(id);
     const { node, unsentMessages, deferredEvents } = server;
-    // From 3.6 on, responses are sent after the disk write.
+    // Since etcd 3.6, responses are sent after the disk write.
     const deferredTypes = this.#version.ownVote === "afterRequests" ? responseTypes : [];
     const isDeferred = ({ type }: Message): boolean => deferredTypes.includes(type);
     const sent = [

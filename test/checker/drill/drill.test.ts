@@ -144,7 +144,7 @@ test("accepts runs that the model allows", () => {
   assert.deepEqual(listFailedChecks([quietRun], quietModel, { ...settings, preVote: true }), []);
 });
 
-test("fails the corresponding check for a run that the model does not allow", () => {
+test("reports which check failed for a run that the model does not allow", () => {
   const cases: readonly (readonly [string, Partial<DrillRunMeasurements>])[] = [
     ["the leader is replaced", { elections: 0 }],
     ["step-downs: at most 1", { stepDowns: 2 }],
@@ -160,7 +160,7 @@ test("fails the corresponding check for a run that the model does not allow", ()
   }
 });
 
-test("fails the corresponding check for nonconforming logs", () => {
+test("reports which check failed for nonconforming logs", () => {
   const cases: readonly (readonly [string, Partial<DrillLogAnalysis>])[] = [
     ["every Raft line conforms to the model", { verdict: "nonconforming" }],
     ["every Raft line conforms to the model", { verdict: "unknown" }],
@@ -222,13 +222,13 @@ test("rejects recovery times with the wrong distribution even if each one is pos
   assert.deepEqual(
     listFailedChecks(runsOf({ 8: 7, 10: 13 }), model),
     [],
-    "the test should be skipped with only 20 runs",
+    "the distribution check should be skipped with only 20 runs",
   );
   const overloaded = runsOf({ 8: 60 }).map((sample) => ({ ...sample, hostOverloaded: true }));
   assert.deepEqual(
     listFailedChecks([...runsOf({ 10: 400 }), ...overloaded], model),
     [],
-    "the test should be skipped if many runs were excluded",
+    "the distribution check should be skipped if many runs were excluded",
   );
 });
 
@@ -256,7 +256,7 @@ interface RecordedRejoins {
   readonly ticks: Readonly<Record<string, number>>;
 }
 
-test("rarely rejects samples from the model's own distribution", (context) => {
+test("the Kolmogorov-Smirnov test rarely rejects samples from the model's own distribution", (context) => {
   const { odds } = model;
   assert.ok(odds !== null);
   const samples = fc.sample(
@@ -333,7 +333,7 @@ test("prints a row per setting and lists the failed checks", () => {
   assert.deepEqual(listFailedDrillChecks(drill), ["rejoin, etcd-3.4: check failed: example check"]);
 });
 
-test("prints the distribution of recovery times and the smallest detectable difference", () => {
+test("prints the distribution of recovery times and whether it differs significantly from the model", () => {
   const [row] = drill.rows;
   assert.ok(row !== undefined);
   const textOf = (runs: readonly DrillRunMeasurements[]): string =>
@@ -488,7 +488,10 @@ test("isolates a member in both directions until the partition heals", async (co
   assert.equal(await sendRequest(ports["one"], null), "one");
 });
 
-/** Opens a persistent connection. Each call sends a request, and returns null if it is closed. */
+/**
+ * Opens a persistent connection. The returned function sends a request over it and resolves to the
+ * response, or to null if the connection is closed.
+ */
 function openConnection(port: number | undefined): (from: string | null) => Promise<string | null> {
   const socket = connect(port ?? 0, "127.0.0.1");
   socket.on("error", () => undefined);
@@ -510,7 +513,7 @@ test("closes only the connections of a cut link", async (context) => {
   assert.deepEqual([await cut("1"), await other("3")], [null, "two"]);
 });
 
-test("closes an anonymous connection once it is used over a cut link", async (context) => {
+test("closes an anonymous connection once a request identifies it as belonging to a cut link", async (context) => {
   const { proxies, ports } = await startFakeMembers(context, ["two"]);
   proxies.breakLinks((from) => from === "1");
   const send = openConnection(ports["two"]);

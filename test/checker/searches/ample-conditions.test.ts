@@ -66,9 +66,9 @@ function findAmpleStep(
 }
 
 /**
- * Tests whether an action of the same member is exempt from the check, because it drops or
- * duplicates the message, or runs the tick advance first. ample-commutativity.test.ts covers these
- * actions.
+ * Tests whether an action of the receiving member is exempt from the commutativity check. An action
+ * is exempt if it drops or duplicates the message, or advances the election timer after a restart.
+ * ample-commutativity.test.ts covers these actions.
  */
 const isExempt = ({ kind }: ClusterAction): boolean =>
   ["lose", "duplicate", "crash", "isolate", "peersConnect"].includes(kind);
@@ -175,25 +175,25 @@ const grantedPreVote = buildMessage("MsgPreVoteResp", 1);
 
 const cases: readonly Case[] = [
   {
-    description: "a stale message that is ignored",
+    description: "a lower-term message that is ignored",
     message: buildMessage("MsgApp", -1),
     conditions: restrictive,
     expected: true,
   },
   {
-    description: "a stale message that changes the state",
+    description: "a lower-term message that changes the state",
     message: buildMessage("MsgApp", -1),
     step: changesState,
     expected: false,
   },
   {
-    description: "a stale message that causes a response",
+    description: "a lower-term message that causes a response",
     message: buildMessage("MsgApp", -1),
     step: { ...buildSilentStep(leader), sent: [appendResponse] },
     expected: false,
   },
   {
-    description: "a stale message that causes a panic",
+    description: "a lower-term message that causes a panic",
     message: buildMessage("MsgApp", -1),
     step: { ...buildSilentStep(leader), panic: "test panic" },
     expected: false,
@@ -332,7 +332,7 @@ test("a delivery is ample only under the preconditions of the soundness argument
   }
 });
 
-test("a response is not ample if a partition or tick advance can precede it", () => {
+test("a response is not ample if a partition or a restart's timer advance can precede it", () => {
   const message = buildMessage("MsgHeartbeatResp", 0);
   const isAmple = (partitions: number, pendingAdvanceTicks: number): boolean => {
     const searchConfig = { delay: 0 } as const;

@@ -1,4 +1,4 @@
-/** Compares each reduction with the unreduced search on random setups. */
+/** Compares each state-space reduction with the unreduced search on random model setups. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -152,7 +152,7 @@ async function computeCanonicalDepths(
 
 type Depths = Awaited<ReturnType<typeof computeCanonicalDepths>>;
 
-/** Returns the states that one search lacks or finds at a different depth than the other. */
+/** Returns the states that only one search finds, or that the two find at different depths. */
 function listDifferences(a: Depths, b: Depths): readonly string[] {
   const maxDepth = Math.min(a.completeDepth, b.completeDepth);
   const missing = ({ depths }: Depths, from: Depths): readonly string[] =>
@@ -188,7 +188,8 @@ const createUnnormalizedCluster = (setup: ModelSetup): ClusterTransitionSystem =
   );
 
 /**
- * Makes canonicalization unsound by clearing `lead`, which merges members with and without a lease.
+ * Makes canonicalization unsound by clearing `lead`, which merges followers that know a leader with
+ * followers that do not.
  */
 function withoutLeadField(cluster: ClusterTransitionSystem): ClusterTransitionSystem {
   const { canonical } = cluster;
@@ -215,7 +216,7 @@ function withoutLeadField(cluster: ClusterTransitionSystem): ClusterTransitionSy
   };
 }
 
-test("detects a canonical form that drops a field which a step reads", async () => {
+test("the depth comparison detects an unsound canonical form that drops the lead field", async () => {
   const setup = buildModelSetup("etcd-3.1.4", {
     budgets: zeroFaultBudgets,
     searchConfig: comparable,
@@ -229,7 +230,7 @@ test("detects a canonical form that drops a field which a step reads", async () 
   );
 });
 
-test("term normalization finds a mutant that reindexes old entries at the same depth", async () => {
+test("term normalization preserves violation depths for a mutant that truncates committed entries", async () => {
   const setup = buildModelSetup("mutant:truncates-committed-entries", {
     scenario: "figure-8",
     budgets: { ...zeroFaultBudgets, transfers: 1 },

@@ -1,6 +1,7 @@
 /**
- * Tests that permuting members commutes with every step and preserves every property that symmetry
- * reduction is used for.
+ * Tests the soundness of symmetry reduction. Permuting the members must commute with every step,
+ * and must preserve every property that is checked with the reduction. The orbit of a state is the
+ * set of all its permutations.
  */
 
 import assert from "node:assert/strict";
@@ -53,7 +54,10 @@ const scaleRuns = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
 const createSymmetricCluster = (setup: ModelSetup): ClusterTransitionSystem =>
   createTransitionSystemForSetup(withSearchOverrides(setup, { symmetry: true }));
 
-/** Describes the steps of a state without member IDs, applying `permute` to each target state. */
+/**
+ * Returns a sorted description of the steps from a state, for comparison with a permuted state. It
+ * omits which member takes each step, and applies `permute` to each target state.
+ */
 function describeSteps(
   cluster: ClusterTransitionSystem,
   state: State,

@@ -125,7 +125,7 @@ test("symmetry reduction does not swap two members if only one has a flapping li
   assert.deepEqual(await checkAndReplay(config, "StepDowns:0"), { "StepDowns:0": "holds" });
 });
 
-test("falls back to concrete terms when a normalized path is spurious", async () => {
+test("falls back to concrete terms when term normalization yields a spurious counterexample", async () => {
   const cluster = [member("mn-0"), member("mn-1", { term: 6 }), leader];
   const custom = scenario({
     extends: "leader-crash",
@@ -149,7 +149,7 @@ test("unlimited pauses make the recovery time unbounded", async () => {
   });
 });
 
-test("neither search nor replay counts ticks under a stable leader", async () => {
+test("TimeToStableLeader does not count ticks during which the leader is stable", async () => {
   const others = [member("mn-0"), member("mn-1", { condition: "down" })];
   const custom = scenario({ cluster: [...others, leader], electionTick: 3 });
   const config = { variant: "mutant:minority-quorum", scenario: custom, loss: 1 };
@@ -181,7 +181,7 @@ test("a custom scenario with membership changes stores the initial membership in
   for (const { node } of localStates) assert.deepEqual(node.log.base.membership, membership);
 });
 
-test("odds draw each member's timeout from its own range", () => {
+test("odds() respects per-member election timeouts", () => {
   const slow = { electionTick: 6 };
   const custom = scenario({ electionTick: 2, memberOverrides: { "mn-0": slow, "sn-2": slow } });
   const { distribution } = odds({ variant: "etcd-3.5", scenario: custom });
@@ -193,7 +193,7 @@ test("odds draw each member's timeout from its own range", () => {
   assert.ok(computeKsDistance(ticks, distribution) < computeMaxSamplingError(60, 1e6));
 });
 
-test("the leader is stable even if a member that cannot reach it campaigns forever", () => {
+test("odds() treats the leader as stable even if a member that cannot reach it campaigns forever", () => {
   const custom = scenario({ extends: "leader-crash", electionTick: 3, broken: ["mn-0--sn-2"] });
   assert.deepEqual(
     odds({ variant: "etcd-3.4", scenario: custom, crashes: 0, restarts: 0 }).distribution,
@@ -201,7 +201,7 @@ test("the leader is stable even if a member that cannot reach it campaigns forev
   );
 });
 
-test("odds are approximate if many entries would be sent one at a time", () => {
+test("odds() reports an approximation when a long log is replicated one entry at a time", () => {
   const [singleEntry, batched] = [true, false].map((oneEntryPerAppend) =>
     odds({ variant: "etcd-3.4", scenario: scenario({ electionTick: 2, oneEntryPerAppend }) }),
   );

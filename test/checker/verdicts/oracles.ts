@@ -64,7 +64,7 @@ export const oraclePropertyGroups: Readonly<Record<"safety" | "progress", Proper
     bounds: { maxCampaigns: 2 },
     off: { ...off, termNormalization: false },
   },
-  // Term normalization stays on, because a livelock has infinitely many states without it.
+  // Term normalization stays enabled, because a livelock has infinitely many states without it.
   progress: {
     properties: [
       "ElectionRounds",
@@ -154,8 +154,8 @@ export const createReducedVsUnreducedOracle =
   };
 
 /**
- * Creates an oracle that compares exact odds with a simulation. The sample size is increased until
- * the two either agree or differ significantly.
+ * Creates an oracle that compares the computed distribution of recovery times with a simulation.
+ * The sample size is increased until the two either agree or differ significantly.
  */
 export const createOddsOracle =
   (runs: number): DifferentialTestFunction =>
@@ -183,9 +183,9 @@ export const createOddsOracle =
   };
 
 /**
- * Asserts that `quorate links` agrees with `check`, and returns the number of results compared.
- * `links` allows the links of a healthy cluster to break after any tick round (one tick of every
- * member), so this function runs the search of `check` from each such state.
+ * Asserts that `quorate links` agrees with `quorate check`, and returns the number of results
+ * compared. `links` allows the links of a healthy cluster to break after any tick round (one tick
+ * of every member), so this function runs the search of `check` from each such state.
  */
 export async function assertLinksCommandAgreesWithCheck({
   variant,

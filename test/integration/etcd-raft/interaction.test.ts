@@ -1,7 +1,7 @@
 /**
  * Runs the interaction tests of etcd's Raft library on the model. Debian's golang-etcd-server-dev
- * provides those of 3.4. To add other versions, set QUORATE_RAFT_TESTDATA to a comma-separated list
- * such as `3.6:/path/to/raft/testdata`.
+ * provides the test files of etcd 3.4. To add other versions, set QUORATE_RAFT_TESTDATA to a
+ * comma-separated list such as `3.6:/path/to/raft/testdata`.
  */
 
 import assert from "node:assert/strict";

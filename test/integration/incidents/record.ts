@@ -20,8 +20,8 @@ const stableTimeouts = 6;
 /**
  * Runs a schedule on a new cluster and returns the recording.
  *
- * @throws UnreliableRecordingError if the run must be discarded. That decision never depends on
- *   the logs.
+ * @throws UnreliableRecordingError if the run must be discarded, for example because the machine
+ *   stalled. The contents of the logs never affect this decision.
  */
 export async function recordIncident(schedule: FaultInjectionSchedule): Promise<IncidentRecording> {
   const cluster = await createRealServerCluster(schedule);
@@ -60,7 +60,7 @@ class IncidentRun {
     let leader = await this.settle();
     if (client.service.length > 1)
       throw new UnreliableRecordingError("the service was interrupted before the first fault");
-    // Discard the stalls seen during the bootstrap, which affect no measurement.
+    // Ignore stalls during the bootstrap, because they do not affect any measurement.
     client.takeMaxStallMs();
     const startMs = Date.now();
     const faults: InjectedFault[] = [];

@@ -71,7 +71,7 @@ describe("file drop page", () => {
     await saved.page.close();
   });
 
-  test("shows one error for a file that is not a log, and still opens the next file", async () => {
+  test("shows an error for a file that is not a log, and can open another file afterward", async () => {
     const { page } = await getSharedPage();
     await drop(page, encodeFile("notes.txt", "This file\nis not a log.\n"));
     await page.waitForSelector("[role=alert]");
@@ -103,7 +103,7 @@ describe("file drop page", () => {
     );
     await drop(page, largeLog, encodeFile("incident.txt", text));
     await page.waitForSelector("progress");
-    // A blocked page could not update its progress bar.
+    // The progress bar can advance only if the main thread is not blocked.
     await page.waitForFunction(() => Number(document.querySelector("progress")?.value) > 0.1);
     await page.waitForSelector(".chart", { timeout: 120_000 });
     await waitForText(page, ".row", /mn-1 restarts/);

@@ -29,7 +29,10 @@ const livelockTrace = findCounterexample("etcd-3.1.4+no-check-quorum", "Eventual
 const tracePage = stepDownTrace.then(renderTracePage);
 const historyPage = once(renderIncidentLogPage);
 
-/** Returns the number of the step in which sn-2 steps down and mistakes mn-1 for the leader. */
+/**
+ * Returns the number of the step in which the leader, sn-2, steps down and mistakes the rejoining
+ * member, mn-1, for the new leader.
+ */
 async function findStepDownNumber(): Promise<number> {
   const { steps } = await stepDownTrace;
   return (

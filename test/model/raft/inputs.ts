@@ -9,7 +9,8 @@ import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
 import type { FixtureOverrides, Unbranded } from "../../support/builders.ts";
 
 /**
- * Applies an input to a node and returns the step result. `logged` lists the kinds of its events.
+ * Applies an input to a node and returns the step result, with an extra field, `logged`, that lists
+ * the kinds of the logged events.
  */
 export function applyInputToNode(
   node: FixtureOverrides<NodeState>,
@@ -32,7 +33,7 @@ export const deliverToNode = (
 ) => applyInputToNode(node, { kind: "deliver", message: buildMessage(type, fields) }, rules);
 
 /**
- * Ticks a node once. The election timeout expires if the tick reaches its shortest possible value.
+ * Ticks a node once. The randomized election timeout expires as early as possible.
  */
 export const tickOnce = (
   node: FixtureOverrides<NodeState>,

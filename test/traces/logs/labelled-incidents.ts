@@ -31,7 +31,7 @@ interface LabelledIncident {
   readonly logs: readonly { readonly name: string; readonly text: string }[];
 }
 
-/** Reads a Brotli-compressed JSON array of cases. */
+/** Reads a Brotli-compressed JSON array of labeled incidents. */
 export function readLabelledIncidents(file: string | URL): LabelledIncident[] {
   return JSON.parse(brotliDecompressSync(readFileSync(file)).toString()) as LabelledIncident[];
 }

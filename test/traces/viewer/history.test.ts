@@ -1,4 +1,7 @@
-/** Tests that timelines built from logs are causally ordered and contain every Raft line. */
+/**
+ * Tests that timelines built from logs are causally ordered and contain every Raft line. Most tests
+ * use the logs of the etcd 3.1.4 incident, whose members are named mn-0, mn-1 and sn-2.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";

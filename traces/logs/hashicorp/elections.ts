@@ -1,14 +1,14 @@
-/** Infers terms, elections and contact failures from the logs of all servers. */
+/** Infers terms, elections and contact failures from the logs of a hashicorp/raft cluster. */
 
 import { parseGoDurationMs } from "../../util/duration.ts";
 import { groupToMap } from "../../util/group.ts";
 import type { LogRecord } from "../record.ts";
 import type { HashicorpLine, HashicorpLineKind } from "./lines.ts";
 
-/** A record of a hashicorp/raft line. */
+/** A log record that was parsed as a hashicorp/raft line. */
 export type ParsedHashicorpRecord = LogRecord & { readonly hashicorp: HashicorpLine };
 
-/** A line, with a resolver for the IDs, addresses and names in it. */
+/** A log line, with a function that resolves the IDs, addresses and names in it to member IDs. */
 export interface HashicorpLineWithIdResolver {
   readonly record: ParsedHashicorpRecord;
   readonly resolveId: (text: string) => string;

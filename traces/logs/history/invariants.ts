@@ -26,7 +26,7 @@ export type ServerLogInvariantName =
   | "VoteForStaleLog"
   | "LogLost";
 
-/** The statement of each invariant. */
+/** A one-sentence description of each invariant, for use in reports. */
 export const serverLogInvariantDescriptions: Readonly<Record<ServerLogInvariantName, string>> = {
   ElectionSafety: "At most one leader is elected in a given term (Raft §5.2).",
   VoteOncePerTerm: "A member votes for at most one candidate in a term (Raft §5.2).",
@@ -37,7 +37,7 @@ export const serverLogInvariantDescriptions: Readonly<Record<ServerLogInvariantN
   LogLost: "A member's log contains every entry that it has acknowledged (Raft §5.3).",
 };
 
-/** A value that an invariant reads from a member's line. */
+/** A value, such as a term or a vote, together with the log line that it was extracted from. */
 interface LineValue<Value> {
   readonly member: MemberHistory;
   readonly line: RaftLogLine;
@@ -112,7 +112,7 @@ const collectValues = <Value>(
     return value === null ? [] : [{ member, line, value }];
   });
 
-/** The member that leads in a term, or that receives a vote in it. */
+/** A term and the member chosen in it, either as the leader or as the recipient of a vote. */
 interface Choice {
   readonly term: number;
   readonly member: string;
@@ -216,8 +216,8 @@ function checkLine(
  *
  * etcd logs "became candidate at term 3" when it takes the step, and persists the term afterwards
  * but before it sends messages (etcdserver/raft.go, `start`). A process that is killed in between
- * restarts at term 2. This applies only if the term change was the last step of a process that did
- * not shut down cleanly, and no peer received a message with that term.
+ * restarts at term 2. A term change counts as unpersisted only if it was the last step of a process
+ * that did not shut down cleanly, and no peer received a message with that term.
  */
 function findUnpersistedLines(
   member: MemberHistory,
@@ -247,7 +247,10 @@ function findUnpersistedLines(
   return unpersisted;
 }
 
-/** Returns the highest term that others received from the member, or 0. */
+/**
+ * Returns the highest term in any message that a peer received from `member`, or 0 if there is
+ * none.
+ */
 function findHighestTermReceivedFrom(
   member: MemberHistory,
   members: readonly MemberHistory[],
@@ -261,7 +264,7 @@ function findHighestTermReceivedFrom(
   return highest;
 }
 
-/** Tests whether the lines belong to one step and precede its write to disk. */
+/** Tests whether the lines all come from one Raft step and were logged before it was persisted. */
 function isOneUnpersistedStep([first, ...rest]: readonly RaftLogLine[]): boolean {
   if (first?.parsed.kind !== "becameCandidate" && first?.parsed.kind !== "becameFollower")
     return false;

@@ -1,4 +1,7 @@
-/** Extracts what one member's log shows, without comparing it with the other logs. */
+/**
+ * Extracts election events, leaderless periods and peer contacts from one member's log, without
+ * comparing it with the other logs.
+ */
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import { classifyNetworkError } from "../network-errors.ts";
@@ -85,8 +88,8 @@ export interface MemberLogSummary {
   readonly contacts: ReadonlyMap<string, readonly HistoryEvent[]>;
   readonly isVoter: boolean;
   /**
-   * True if the member runs hashicorp/raft and its log ends with it as a follower. That library
-   * does not log finding a leader, so the member may have one.
+   * True if the member runs hashicorp/raft and is a follower at the end of its log. That library
+   * logs nothing when a follower finds a leader, so the member may have one.
    */
   readonly isSilentFollower: boolean;
 }
@@ -327,8 +330,8 @@ export class MemberLogSummarizer implements MemberLogSummary {
 
   #closeIfSilent(nowMs: number): void {
     const interval = this.#openInterval;
-    // A hashicorp/raft server does not log its own promotion, so an apparent non-voter may
-    // campaign.
+    // A hashicorp/raft server does not log its own promotion, so a server that appears to be a
+    // non-voter may still campaign.
     const mayCampaign = this.isVoter || (this.isSilentFollower && !this.#isWaitingForPeers);
     if (interval === null || !mayCampaign) return;
     const lastMs = this.#lastRaftEvent?.timeMs ?? interval.startMs;

@@ -25,10 +25,10 @@ import type { ElectionEvent } from "./raft-events.ts";
 export interface LogObservations {
   readonly history: LogHistory;
   readonly profile: ProductProfile;
-  /** The election timeout from the logs, or the product's default. */
+  /** The election timeout in milliseconds, or the product's default if no log states it. */
   readonly electionMs: number;
   readonly order: CausallyOrderedEvents;
-  /** The time of the last line. */
+  /** The time of the last line in any log, in milliseconds. */
   readonly lastMs: number;
   /** The summary of each member that has a log, keyed by member ID. */
   readonly summaries: ReadonlyMap<string, MemberLogSummary>;
@@ -103,7 +103,9 @@ export function collectLogObservations(history: LogHistory): LogObservations {
 }
 
 /**
- * For each of a member's reports, records when it last heard from the peer and when it next did.
+ * Sets `lastContactMs` and `recoveredMs` on each of a member's {@link UnreachablePeerReport}s.
+ * These are the times of the member's last contact with the peer before the report, and of its
+ * first contact after it.
  */
 function setReportContactTimes(
   { member, reports, contacts }: MemberLogSummary,
@@ -155,7 +157,7 @@ export const listEventsLoggedBy = (
   member: string,
 ): readonly HistoryEvent[] => summaries.get(member)?.events ?? [];
 
-/** Returns true if the member's log begins with its very first start, without Raft state. */
+/** Tests whether the member's log begins with its first startup, when it had no Raft state yet. */
 export function beginsWithFirstStart({ raft, server }: MemberHistory): boolean {
   const start = raft.find(
     ({ parsed, process }) => process === raft[0]?.process && parsed.kind === "newRaft",

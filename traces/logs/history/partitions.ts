@@ -47,8 +47,8 @@ export function findPartitionedPeriods(
     const isQuorumLoss = sliceByTime(summary.electionEvents, startMs, startMs).some(
       ({ kind }) => kind === "lostQuorum",
     );
-    // Repeated votes also count: in a minority of two, one member may never campaign and only vote
-    // for the other.
+    // Repeated votes can also indicate a partition. In a minority of two, one member may never
+    // campaign and only vote for the other.
     const votes = filterElectionEventsByKind(
       "granted",
       sliceByTime(summary.electionEvents, startMs, endMs),
@@ -73,8 +73,8 @@ export function findPartitionedPeriods(
             intervalsOverlap(period, { startMs: report.timeMs, endMs: report.timeMs }, electionMs),
         ),
     );
-    // A member that has just started or resumed campaigns until the leader reconnects to it, so its
-    // campaigns alone do not indicate a partition.
+    // After a start or a pause, a member keeps campaigning until the leader reconnects to it, so
+    // its campaigns alone do not indicate a partition.
     const isReturning =
       interval.isStart ||
       wasPausedBeforeCampaign(interval, observations) ||
@@ -83,7 +83,8 @@ export function findPartitionedPeriods(
           period.startMs < startMs &&
           intervalsOverlap(period, { startMs, endMs: startMs }, 2 * electionMs),
       );
-    // The peers of a new member may still be starting, so errors must last longer to count.
+    // The peers of a new member may still be starting, so an error must last longer to indicate a
+    // partition.
     const isFirstStart = interval === summary.leaderless[0] && beginsWithFirstStart(summary.member);
     const minErrorMs = isFirstStart ? profile.reportDelayMs : electionMs;
     const lastingErrors = errors.filter(
@@ -129,7 +130,8 @@ const blockedReasons: ReadonlySet<NetworkErrorReason | null | undefined> = new S
 /**
  * Returns a line that shows a fault in the member's own network. The line shows either that the
  * member's host has no route at all, or that it gets no response from a host that is refusing
- * another member's connections at the same time. This test works even if neither side has a quorum.
+ * another member's connections at the same time. This check works even if neither side has a
+ * quorum.
  */
 function findOwnNetworkFault(
   { reports }: MemberLogSummary,
@@ -185,7 +187,8 @@ function wasPausedBeforeCampaign(
 }
 
 /**
- * Returns a line that shows that `other` had a working leader while the interval's member had none.
+ * Returns a log line that shows that `other` had a working leader while `interval.member` had none,
+ * or undefined if there is no such line.
  */
 function findLeaderWitness(
   other: MemberLogSummary,
@@ -206,7 +209,8 @@ function findLeaderWitness(
       (interruption) => interruption.startMs < span.endMs && interruption.endMs > span.startMs,
     );
 
-  // If `other` was unreachable before its log begins, its log is no evidence for that time.
+  // If `other` was unreachable before its log begins, the log cannot show whether it had a leader
+  // at that time.
   const wasUnreachable = (report: UnreachablePeerReport): boolean =>
     report.peer === other.member.id && report.recoveredMs > startMs;
   if (
@@ -257,8 +261,9 @@ function findLeaderWitness(
   ).find(({ peer, error, event, recoveredMs }) => {
     if (peer !== member) return false;
     if (profile.library === "etcd") return blockedReasons.has(error?.reason);
-    // A rejoining server may report through gossip that healthy servers have failed, which they
-    // soon refute. Ignore such a report if it was refuted before the interval began.
+    // A rejoining server may report through gossip that healthy servers have failed, and those
+    // servers soon refute the report. Ignore such a report if it was refuted before the interval
+    // began.
     const isGossip = error === null && event.line.event.kind === "peerInactive";
     return !isGossip || recoveredMs > startMs;
   });
@@ -292,7 +297,8 @@ function findLeaderWitness(
 }
 
 /**
- * Returns true if the member's own log shows that the others had a leader that it could not reach.
+ * Returns true if the member's own log shows that the rest of the cluster had a leader that the
+ * member could not reach.
  */
 function rejoinedExistingLeader(
   interval: LeaderlessInterval,

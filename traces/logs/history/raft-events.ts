@@ -46,7 +46,7 @@ export type ElectionEvent = { readonly member: string } &
         readonly voters: readonly string[];
         readonly learners: readonly string[];
       }
-    /** `text` completes a sentence that starts with the member's name. */
+    /** Any other notable event. `text` completes a sentence that starts with the member's name. */
     | { readonly kind: "note"; readonly text: string }
   );
 
@@ -63,7 +63,7 @@ export interface RaftLineContext {
   readonly lines: readonly ParsedRaftLine[];
   readonly lineIndex: number;
   readonly stateBefore: PartialMemberState;
-  /** The known leaders, as "TERM MEMBER". */
+  /** The elections that are known to have been won, each formatted as "TERM MEMBER". */
   readonly wonTerms: ReadonlySet<string>;
 }
 
@@ -260,7 +260,7 @@ function findHigherTermMessage(
   return before?.kind === "higherTerm" ? before.fields : null;
 }
 
-/** Interprets a change to follower. A member that is still leader at this point was deposed. */
+/** Interprets a "became follower" line. If the member was the leader, it has been deposed. */
 function interpretBecameFollower(
   newTerm: number,
   { member, lines, lineIndex, stateBefore: { role, term: known = newTerm } }: RaftLineContext,

@@ -10,7 +10,7 @@ interface ArchiveVisitor {
   readonly onError: (name: string, reason: string) => void;
 }
 
-/** The number of compressed and decompressed bytes so far, used to detect a zip bomb. */
+/** The number of bytes read and decompressed so far. Their ratio is used to detect a zip bomb. */
 interface ByteCounts {
   compressed: number;
   decompressed: number;
@@ -22,8 +22,8 @@ const maxCompressionRatio = 250;
 const maxNestingDepth = 6;
 
 /**
- * Creates a sink that passes a plain file to `visitor`, or each file inside it if it is a gzip, zip
- * or tar archive. Archives may be nested.
+ * Creates a sink that extracts a gzip, zip or tar archive and passes each file in it to `visitor`.
+ * Archives may be nested. Any other input is passed to `visitor` unchanged.
  */
 export function createArchiveExtractor(name: string, visitor: ArchiveVisitor): ByteSink {
   const counts: ByteCounts = { compressed: 0, decompressed: 0 };
@@ -256,7 +256,10 @@ export interface LineSink {
   readonly end: (warnings: readonly string[]) => void;
 }
 
-/** Longer lines are truncated. The limit is high because a JSON export may be a single line. */
+/**
+ * The maximum length of a line. Longer lines are truncated. The limit is high because a JSON export
+ * may be a single line.
+ */
 const maxLineBytes = 4 << 20;
 const newline = 10;
 

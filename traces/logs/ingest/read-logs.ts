@@ -1,5 +1,6 @@
 /**
- * Builds a history from streams of log data. It uses no Node.js API, so it also runs in a browser.
+ * Builds a {@link LogHistory} from streams of log data. This module uses no Node.js API, so it also
+ * runs in a browser.
  */
 
 import { sumBy } from "es-toolkit";
@@ -30,7 +31,7 @@ import { detectEtcdSettings, detectEtcdVersion } from "./versions.ts";
 
 /** A named stream that contains a log, a compressed log or an archive of logs. */
 export interface StreamedLogFile {
-  /** The name under which its lines are cited. */
+  /** The file name to use when citing lines from this stream. */
   readonly name: string;
   /** The content, in chunks of any size. */
   readonly chunks: Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>;
@@ -388,8 +389,8 @@ function listMembersWithoutLog(
 }
 
 /**
- * Infers the cluster size from the last configuration, the vote requests or the quorum, in that
- * order.
+ * Infers the cluster size from the last logged configuration. Falls back to the recipients of vote
+ * requests, and then to the logged quorum size. Returns null if none of these was logged.
  */
 function inferEtcdClusterSize(members: readonly MemberHistory[]): number | null {
   let configured = 0;

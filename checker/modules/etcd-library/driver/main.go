@@ -1,13 +1,13 @@
 // The driver steps real nodes of etcd's raft library. It reads one JSON request per line from file
-// descriptor 3 and writes one response per line to descriptor 4, so the library may print freely.
-// Responses are lines of the recordings that `quorate conform` reads.
+// descriptor 3 and writes one response per line to descriptor 4, so output from the library cannot
+// corrupt them. Responses use the line format of the recordings that `quorate conform` reads.
 //
 // A request with a config starts a trace from the given nodes and messages. A request with an
 // action takes one step of the current trace. If a request has both, the response describes only
 // the step. After each step the driver does what a server would do: it stores new entries, applies
 // committed ones, and puts outgoing messages in flight.
 //
-// In the library's directory, `driver verify` checks that all state of the library can be saved,
+// When run in the library's directory, `driver verify` checks that a node's state can be restored,
 // and `driver layout` prints the declarations that layout.txt lists.
 package main
 
