@@ -123,8 +123,8 @@ export const exportFormats: readonly CatalogEntry[] = traceExporters.map(toCatal
 /** The model to check: protocol rules, initial state, network, faults and bounds. */
 export interface ModelConfig extends ModelOptions {
   /**
-   * The maximum log length for the check of safety on any network, which runs only if no `scenario`
-   * is given. Default: 2.
+   * The maximum log length for the additional safety check on an arbitrary network (any delay,
+   * loss, duplication and reordering). That check runs only if no `scenario` is given. Default: 2.
    */
   readonly maxEntries?: number;
   /** A name from {@link variants}, the path of a module or JSON file, or the contents of either. */
@@ -270,7 +270,7 @@ export interface OddsConfig
   extends InitialStateOptions, Partial<FaultBudgets>, Pick<ModelConfig, "variant"> {
   /**
    * The durations, in seconds, for which to compute the probability that recovery takes at least
-   * that long. Default: [13].
+   * that long. Default: [13], the length of the etcd 3.1.4 incident that the README describes.
    */
   readonly atLeastSeconds?: readonly number[];
   /**
@@ -292,7 +292,7 @@ const validateOddsConfig = createOptionsValidator(
 );
 
 /**
- * Computes the distribution of the time to a stable leader on the sync network, like `quorate
+ * Computes the distribution of the time to a stable leader on a synchronous network, like `quorate
  * odds`.
  *
  * @param config - The variant, initial state and timing. All fault budgets must be 0.
@@ -351,7 +351,7 @@ const validateLogOptions = createOptionsValidator("options", {
  * @throws {@link UsageError} if a source cannot be read, or no source is a recognized log.
  * @example
  * ```ts
- * const history = await parseLogs(["mn-0.log", "mn-1.log", "sn-2.log"]);
+ * const history = await parseLogs(["etcd-1.log", "etcd-2.log", "etcd-3.log"]);
  * ```
  */
 export async function parseLogs(
@@ -378,7 +378,7 @@ export interface ExplainOptions {
 const validateExplainOptions = createOptionsValidator("options", { model: { type: "boolean" } });
 
 /**
- * Diagnoses a history, like `quorate explain`.
+ * Diagnoses an incident from parsed logs, like `quorate explain`.
  *
  * @param history - The result of {@link parseLogs}.
  * @param options - Whether to include the model's estimates.
@@ -425,7 +425,7 @@ const validateValidationOptions = createOptionsValidator("options", {
  * @param options - The variant, the time limit, and the election timeout if the logs do not state
  *   it.
  * @returns The validation report. If the history does not conform, the report includes the first
- *   impossible line and the rule that it breaks.
+ *   log line that no execution can produce, and the rule that it breaks.
  * @throws {@link UsageError} if an argument is invalid or the variant is unknown.
  * @example
  * ```ts

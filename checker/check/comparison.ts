@@ -181,7 +181,8 @@ const addSearchStatistics = (
 
 /**
  * Returns the recovery time distribution if it is exact for the row's network, and null otherwise.
- * Approximate results are omitted because the table cannot show their caveats.
+ * Approximate results are omitted because the table has no room to explain how they are
+ * approximate.
  */
 function computeExactOdds(setup: ModelSetup): RecoveryTimeOdds | null {
   const { network } = overrideSearchConfig(defaultSearchConfig, syncNetworkOverrides);

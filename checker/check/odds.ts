@@ -49,7 +49,7 @@ export interface OddsOptions {
 }
 
 /**
- * How long the cluster had no stable leader during the etcd 3.1.4 outage that is logged in
+ * How long the cluster had no stable leader during the etcd 3.1.4 incident that is logged in
  * test/traces/logs/samples/incident.txt.
  */
 export const rejoinIncidentOutageSeconds = 13;
@@ -101,7 +101,7 @@ export function resolveOddsModel(
   return setup;
 }
 
-/** @throws UsageError if the scenario has faults that a Markov chain cannot represent. */
+/** Throws a `UsageError` if the scenario has faults that a Markov chain cannot represent. */
 function assertOddsApply({ scenario }: ModelSetup): void {
   const faults = listFaultsWithoutProbability(scenario);
   if (faults.length === 0) return;
@@ -161,7 +161,7 @@ export function computeRecoveryTimeOdds(
   };
 }
 
-/** Describes how the solved system differs from the requested one. */
+/** Describes the simplifications that the Markov chain makes relative to the requested model. */
 function listSimplifications(setup: ModelSetup): string[] {
   const { oneEntryPerAppend, budgets, cluster = [] } = setup.scenario;
   const simplifications: string[] = [];
@@ -242,8 +242,7 @@ function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
     members === 3 &&
     options.maxStates === undefined &&
     hasUniformTimeout;
-  // All tick orders have about the same number of states, so the first one decides whether to
-  // scale.
+  // All tick orders have about the same number of states, so it is enough to check the first one.
   if (!mayScale || !builder.build(orders[0] ?? []).isTruncated)
     return solveAllOrders(builder, orders);
   const half = solveAllOrders(createBuilder(scalingBaseTicks / 2), orders);

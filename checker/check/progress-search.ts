@@ -21,18 +21,20 @@ export interface ProgressSearchResult extends FinishedSearch {
 
 /**
  * The number of states at which a growing graph is first analyzed. Exploring this many takes about
- * a second, so smaller graphs are analyzed only once complete, which yields shorter lassos.
+ * a second, so a smaller graph is analyzed only after it is complete. A complete graph yields
+ * shorter lassos (counterexamples that end in a cycle).
  */
 const firstCheckpointStates = 50_000;
 
 /**
- * Checkpoints are spaced geometrically, so together they cost about as much as the final analysis.
+ * Returns the number of states at which to analyze the graph next. These checkpoints are spaced
+ * geometrically, so together they cost about as much as the final analysis.
  */
 const nextCheckpoint = (states: number): number => states * (states < 1_000_000 ? 2 : 4);
 
 /**
- * The number of states up to which the search continues after finding a lasso in which the leader
- * never changes. A lasso with failed elections would be a clearer counterexample.
+ * If the search finds a lasso in which the leader never changes, it continues up to this many
+ * states to look for a lasso with failed elections, which is a clearer counterexample.
  */
 const livelockSearchStates = 1_000_000;
 
@@ -46,9 +48,10 @@ const requestedNetworkShare = 0.8;
 class AnalysisAborted extends Error {}
 
 /**
- * Analyzes the state graph of a setup. If a property remains undecided, searches again on a
- * stricter network without delay, reordering, loss or duplication. Every execution on that network
- * is also possible on the requested network, so a lasso found there is a valid counterexample.
+ * Explores and analyzes the state graph of a model. If a property remains undecided, searches again
+ * on a stricter network without delay, reordering, loss or duplication. Every execution on that
+ * network is also possible on the requested network, so a lasso found there is a valid
+ * counterexample.
  */
 export async function exploreAndAnalyzeProgress(
   setup: ModelSetup,

@@ -12,7 +12,8 @@ import { UsageError } from "../usage-error.ts";
  *
  * @param label - The name of the object in error messages.
  * @param formatName - Formats a field name for error messages.
- * @returns A function that throws `UsageError`, or returns its argument without undefined fields.
+ * @returns A function that throws `UsageError` if its argument is invalid, and otherwise returns a
+ *   copy without the undefined fields.
  */
 export function createOptionsValidator(
   label: string,

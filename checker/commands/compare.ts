@@ -221,7 +221,7 @@ async function runRowJobs(
 
 /**
  * Lists the searches that make up a row. A variant module is checked in a single job, so that its
- * searches share the transitions that have already been computed and audited.
+ * searches share the transitions that have already been computed and validated.
  */
 const listSearchesOfRow = ({ setup }: AnalysisJob): readonly string[] =>
   setup.variant.rules.module === undefined ? ["progress", "safety"] : ["compare"];
@@ -232,7 +232,8 @@ interface TimedResult {
 }
 
 /**
- * A search that reached a limit. The same search on a more permissive network would reach it too.
+ * A search that reached a resource limit. The same search on a more permissive network would reach
+ * that limit too, so it is skipped.
  */
 interface IncompleteSearch {
   readonly search: AnalysisJob;
@@ -408,6 +409,6 @@ function formatFooter(
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(1);
 
-/** Returns the command that checks safety alone, without the comparison's limits. */
+/** Returns a command line that checks only safety, without the comparison's search limits. */
 const toSafetyCommand = ({ command }: AnalysisJob): string =>
   `${command.replace(/^compare/, "check").replaceAll(/ --max-[\w-]+ \S+/g, "")} --property safety`;

@@ -89,7 +89,7 @@ export async function runExplainCommand(
   return computeExitCode(explanation);
 }
 
-/** Tests whether standard input is a pipe or a file. */
+/** Returns whether standard input is a pipe, a file or a socket. */
 function isPiped(): boolean {
   try {
     const input = fstatSync(0);
@@ -186,7 +186,7 @@ interface PredictionOptions {
   readonly episodes: boolean;
 }
 
-/** Explains a history and adds the model's predictions. */
+/** Diagnoses the parsed logs and adds the model's recovery time predictions. */
 export const explainHistoryWithOdds = (
   history: LogHistory,
   { gain, episodes }: PredictionOptions,

@@ -52,9 +52,9 @@ const maxSeconds = 60;
 /**
  * Predicts the outcome of a fault by exploring its scenario in the model.
  *
- * Worst cases assume that each message arrives before its receiver's next tick, as on loopback. The
- * recovery time distribution assumes a synchronous network, and is computed only for a restart
- * without PreVote.
+ * Worst cases assume that each message arrives before its receiver's next tick, as it does on a
+ * loopback interface. The recovery time distribution assumes a synchronous network, and is computed
+ * only for a restart without PreVote.
  */
 export async function predictDrillOutcome(
   fault: DrillFault,
@@ -112,15 +112,15 @@ function createWorstCaseLookup(
 }
 
 /**
- * How far a measured time may differ from the model's, in ticks, because real members do not tick
- * in phase.
+ * The allowed difference between a measured time and the model's prediction, in ticks. A tolerance
+ * is needed because real members do not tick in phase.
  */
 const toleranceTicks = 1;
 /** The probability below which a measurement is considered to contradict the model. */
 const minProbability = 1e-5;
 
 /**
- * The assumptions under which measurements are compared with the model, as the report lists them.
+ * The assumptions under which measurements are compared with the model. The report prints them.
  */
 export const drillComparisonAssumptions = [
   "Bounds assume that a message arrives before its receiver's next tick. Probabilities assume that it " +

@@ -18,7 +18,7 @@ export interface DrillFault {
    * network has healed.
    */
   readonly recovery: "restarts" | "heals" | "never";
-  /** Returns the model's scenario, as a name or as the contents of a file. */
+  /** Returns the equivalent scenario, as a built-in name or as the contents of a scenario file. */
   readonly scenario: (preVote: boolean, electionTick: number) => string | ScenarioFile;
 }
 
@@ -32,7 +32,10 @@ const header = {
   extends: "rejoin",
 } as const;
 
-/** Builds a scenario in which sn-2 leads and mn-1 is the affected follower. */
+/**
+ * Builds a three-member scenario with the default member names. The leader is named sn-2, and the
+ * follower that the fault affects is named mn-1.
+ */
 const createScenario = (follower: Partial<ScenarioFileMember>): ScenarioFile => {
   const member = { term: 5, log: [{ term: 5, last: 10 }], commit: 10 };
   const [bystander, leader] = [
@@ -49,11 +52,11 @@ const createPauseScenario = (pauseTicks: number): ScenarioFile => ({
   budgets: { partitions: 1 },
 });
 
-/** Returns a pause of half an election timeout, which is too short to cause a campaign. */
+/** Returns half an election timeout in ticks. A pause of this length does not cause a campaign. */
 const shortPauseTicks = (electionTick: number): number => Math.floor(electionTick / 2);
 /**
- * Returns a pause of two election timeouts. It exceeds every randomized timeout, so at least one
- * follower campaigns.
+ * Returns two election timeouts in ticks. A pause of this length exceeds every randomized timeout,
+ * so at least one follower campaigns.
  */
 const longPauseTicks = (electionTick: number): number => 2 * electionTick;
 

@@ -1,7 +1,8 @@
 /**
  * Implements the host side of the WebAssembly kernel. It interns local states, messages, shared
  * effects, shared states and observations as integers, and evaluates the transition system for the
- * kernel, which caches each result.
+ * kernel, which caches each result. system.ts defines these terms, and kernel/layout.ts describes
+ * the memory layout.
  */
 
 import { Interner } from "./interner.ts";
@@ -25,7 +26,7 @@ export class IdOverflowError extends Error {
   }
 }
 
-/** The number of properties is limited because the violated ones are reported as a 32-bit set. */
+/** The maximum number of properties. The set of violated properties must fit in a 32-bit mask. */
 const maxProperties = 30;
 
 /** Maps the counters of a transition list in the kernel's memory to their names. */
@@ -33,7 +34,7 @@ interface TransitionListNames {
   readonly address: number;
   /** The action kind of each transition. */
   readonly kinds: readonly string[];
-  /** One bound name for each transition that a bound prevented. */
+  /** For each transition that a bound excluded, the name of that bound. */
   readonly refused: readonly string[];
 }
 
@@ -383,9 +384,9 @@ export class WasmKernelHost<T extends SystemTypes> {
   }
 
   /**
-   * Removes an aborted batch from the counters. To measure what the batch added, this method
-   * repeats it (it aborts at the same point), and then subtracts both attempts. This avoids saving
-   * all counters before every batch.
+   * Undoes the counter increments of a batch of states whose expansion was aborted. To measure the
+   * increments, this method repeats the batch, which aborts at the same point, and then subtracts
+   * both attempts. This avoids saving all counters before every batch.
    */
   discountAbortedBatch(repeat: () => void): void {
     const before = this.readCounters();

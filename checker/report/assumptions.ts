@@ -287,7 +287,7 @@ export function formatAssumptions(assumptions: CheckAssumptions): string[] {
   return Object.entries(fields).flatMap(([label, text]) => (text ? formatField(label, text) : []));
 }
 
-/** The assumptions and reductions behind one row or column of a table. */
+/** The assumptions and reductions that apply to one row or column of a table. */
 export interface LabeledAssumptions {
   readonly label: string;
   readonly fields: Readonly<Record<string, string>>;

@@ -242,8 +242,8 @@ function formatNetworkNote({
 }
 
 /**
- * Returns a warning for each variant whose safety could not be verified on any network. The
- * warnings are printed next to the overall result.
+ * Returns a warning for each variant for which the check of safety on an arbitrary network produced
+ * no verdict. The warnings are printed next to the overall result.
  */
 function formatUnverified(sections: readonly CheckResultsForConfiguration[]): string[] {
   return sections
@@ -259,7 +259,10 @@ function formatConclusion(results: readonly PropertyResult[]): string {
   return terminalColors.bold(isViolated ? `${totals}.` : `${totals}. No violation found so far.`);
 }
 
-/** Lists the saved traces, one unwrapped path per line so that a terminal can open it. */
+/**
+ * Lists the paths of the saved traces, one per line. Paths are never wrapped, so that they remain
+ * clickable in a terminal.
+ */
 export function formatSavedTracePaths(
   results: readonly PropertyResult[],
   directory: string | null,

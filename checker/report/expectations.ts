@@ -53,7 +53,7 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
 }
 
 /**
- * Tests whether a verdict is the expected one. A property without an explicit expectation is
+ * Returns whether a verdict is the expected one. A property without an explicit expectation is
  * expected to hold. A safety invariant may also be vacuous, because few scenarios exercise all of
  * them.
  */
@@ -63,7 +63,7 @@ export function hasExpectedVerdict(result: PropertyResult): boolean {
   return verdict === "holds" || (verdict === "vacuous" && isSafetyResult(result));
 }
 
-/** Tests whether a result is about one of the built-in safety invariants. */
+/** Returns whether a result is about one of the built-in safety invariants. */
 export const isSafetyResult = ({ property }: PropertyResult): boolean =>
   findInvariant(property)?.kind === "safety";
 
@@ -73,7 +73,7 @@ export const combineVerdicts = (results: readonly Pick<PropertyResult, "verdict"
     results.some(({ verdict }) => verdict === candidate),
   ) ?? "vacuous";
 
-/** Tests whether a verdict neither verifies nor refutes its property. */
+/** Returns whether a verdict neither verifies nor refutes its property. */
 export const isInconclusiveVerdict = (verdict: Verdict): boolean =>
   verdict === "unknown" || verdict === "vacuous";
 

@@ -162,8 +162,9 @@ export async function runAnalysisJob(
 }
 
 /**
- * Names a directory after the network and timer settings. A trace's file name omits them, so jobs
- * that differ only in those settings would otherwise overwrite each other's traces.
+ * Returns a name for a job's trace directory that includes the network and timer settings. A
+ * trace's file name omits them, so jobs that differ only in those settings would otherwise
+ * overwrite each other's traces.
  */
 const traceDirectoryName = ({ searchConfig, scenario }: ModelSetup): string =>
   sanitizeFileName(
@@ -275,7 +276,7 @@ function expandMatrix({
   ];
 }
 
-/** Expands a range such as "3..20". Any other value is returned as a list of one. */
+/** Expands a range such as "3..20". Any other value is returned as a one-element list. */
 function expandRange(value: SweepParameterValue): readonly SweepParameterValue[] {
   const ends = typeof value === "string" ? /^(\d+)\.\.(\d+)$/.exec(value) : null;
   if (ends === null) return [value];

@@ -28,7 +28,7 @@ export interface MemberTransition {
   readonly readStates?: readonly ReadIndexResult[];
 }
 
-/** The effects of a step on clocks, budgets and channels. */
+/** The effects of a step on the clocks, the fault budgets and the message channels. */
 export interface StepEnvironmentEffects {
   readonly clock: SharedEffect["clock"];
   readonly spends: BudgetKind | null;
@@ -80,7 +80,7 @@ export function extractRaftStepEffects(
 }
 
 /**
- * Tests whether a step applied the member's own removal.
+ * Returns whether a step applied the member's own removal.
  *
  * Differs from etcd: in the model a removed member stops immediately, whereas etcd's server stops
  * one second later.
@@ -203,7 +203,9 @@ export const createEmptySharedEffect = (processIndex: number): SharedEffect => (
   inFlight: 0,
 });
 
-/** Returns an effect that spends one unit of a budget and removes messages from the channels. */
+/**
+ * Returns an effect that spends one unit of a fault budget and removes messages from the channels.
+ */
 export const createBudgetSpendingEffect = (
   processIndex: number,
   spends: BudgetKind,
@@ -229,8 +231,8 @@ export function crashMember(member: Member): Member {
 }
 
 /**
- * The model clears volatile state at the crash rather than at the restart, so that crashed members
- * with the same persistent state count as one state.
+ * The values of the volatile fields after a crash. The model clears them at the crash rather than
+ * at the restart, so that crashed members with the same persistent state count as one state.
  */
 const clearedVolatileState = {
   lead: noNode,

@@ -189,8 +189,8 @@ export interface Member {
   /** Whether the tick advance is in progress. The member takes no other step until it ends. */
   readonly advancing: boolean;
   /**
-   * The number of ticks spent waiting for peers to connect after a restart. It is bounded by the
-   * message delay.
+   * The number of ticks spent waiting for peers to connect after a restart. It never exceeds the
+   * maximum message delay.
    */
   readonly peerWaitTicks: number;
   readonly panic: string | null;
@@ -235,6 +235,7 @@ const createMemberKeyFunction = (
     serverReads: (serverReads) => serverReads && readStateKey(serverReads),
   });
 
+/** Returns a string that is equal for two members if and only if their states are equivalent. */
 export const memberKey: (member: Member) => string = createMemberKeyFunction(
   nodeStateKey,
   messageKey,
@@ -297,7 +298,10 @@ export const createMember = (node: NodeState): Member => ({
   inbox: [],
 });
 
-/** Tests whether this member's link state allows a message from `from` to `to`. */
+/**
+ * Tests whether a message can travel from `from` to `to`, considering only this member's isolation
+ * and the broken links that it stores.
+ */
 export const isLinkUp = (
   { node, isolated, broken = [] }: Member,
   from: NodeId,
@@ -415,4 +419,5 @@ export const observeMember = ({ node, up, panic }: Member): MemberObservation =>
   panic,
 });
 
+/** Tests whether a node believes that there is a leader, which may be the node itself. */
 export const knowsLeader = (node: NodeState): boolean => node.lead !== noNode;

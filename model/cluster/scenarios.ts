@@ -1,4 +1,8 @@
-/** The built-in scenarios. Each is an initial cluster and a set of allowed faults. */
+/**
+ * Defines the built-in scenarios. Each is an initial cluster and a set of allowed faults. Members
+ * are named after those of the etcd 3.1.4 incident (mn-0, mn-1 and sn-2), whose logs are in
+ * test/traces/logs/samples/incident.txt.
+ */
 
 import { createInitialEnvironment } from "./environment.ts";
 import type { ClusterEnvironment } from "./environment.ts";
@@ -26,7 +30,7 @@ export interface MemberIdentity {
   readonly id: string;
 }
 
-/** A cut link that names both of its members, unlike {@link BrokenLink}. */
+/** A broken link together with its source. {@link BrokenLink} names only the destination. */
 export interface FaultyLinkWithBothEnds extends BrokenLink {
   readonly from: NodeId;
 }
@@ -35,7 +39,7 @@ export interface FaultyLinkWithBothEnds extends BrokenLink {
 export interface LinkAndPauseFaultConfig {
   /** Links that are cut initially. They never heal unless they are also in `flappingLinks`. */
   readonly broken?: readonly FaultyLinkWithBothEnds[];
-  /** Links that the environment cuts and heals individually, within the budgets. */
+  /** Links that the environment cuts and heals individually, within the fault budgets. */
   readonly flappingLinks?: readonly FaultyLinkWithBothEnds[];
   /**
    * The length of a pause, in ticks. If set, the members in `targets` are paused instead of
@@ -69,7 +73,7 @@ export interface Scenario extends LinkAndPauseFaultConfig {
   readonly oneEntryPerAppend: boolean;
   /** The network to use unless the user chooses one. The default is the synchronous network. */
   readonly defaultNetwork?: "async";
-  /** Overrides of rules and settings for individual members, by member number. */
+  /** Rules and settings that differ for individual members, keyed by member number. */
   readonly memberOverrides?: Readonly<Record<number, MemberRuleOverrides>>;
   /** The steps of a member replacement. If absent, the membership is fixed. */
   readonly steps?: readonly MemberReplacementStep[];
@@ -101,8 +105,7 @@ const etcdDefaultTiming = { electionTick: 10, tickMs: 100 };
 const coarseTiming = { electionTick: 2, tickMs: 500 };
 
 /**
- * The term and timing of "the incident", which in this file means the etcd 3.1.4 outage in
- * test/traces/logs/samples/incident.txt.
+ * The term, timing and cluster size of the etcd 3.1.4 incident.
  */
 const incidentSettings = {
   term: 151,
@@ -227,7 +230,7 @@ const incidentMembers: readonly MemberIdentity[] = [
 
 /**
  * Returns the default member names and IDs. The first three come from the logs of the etcd 3.1.4
- * outage.
+ * incident.
  */
 export const defaultMemberIdentities = (members: number): readonly MemberIdentity[] =>
   incidentMembers.slice(0, members);
@@ -252,7 +255,7 @@ export const getScenarioClusterSettings = (scenario: Scenario): ClusterSettings 
   oneEntryPerAppend: scenario.oneEntryPerAppend,
 });
 
-/** Tests whether an operator changes the membership, or an initial log contains such a change. */
+/** Returns whether an operator changes the membership, or an initial log contains such a change. */
 export const scenarioHasMembershipChanges = ({ steps, cluster = [] }: Scenario): boolean =>
   steps !== undefined || cluster.some(({ log }) => log.some(({ change }) => change !== undefined));
 
@@ -261,7 +264,7 @@ interface InitialClusterState {
   readonly shared: ClusterEnvironment;
 }
 
-/** Returns the rules of each member, by process index. */
+/** Returns the rules of each member, with its overrides applied, in member order. */
 export const resolveMemberRules = (
   rules: RaftRules,
   { memberOverrides = {} }: Scenario,
@@ -316,13 +319,13 @@ function initialMembers(
 }
 
 /**
- * The last log indexes in the incident. `staleIndex` is that of the rejoining member mn-1, and
- * `freshIndex` is that of the other members.
+ * The last log indexes in the etcd 3.1.4 incident. `staleIndex` is that of the rejoining member
+ * mn-1, and `freshIndex` is that of the other members.
  */
 const staleIndex = 2602517;
 const freshIndex = 2603551;
 
-/** The initial leader is the third member, as in the etcd 3.1.4 outage. */
+/** The initial leader is the third member, as in the etcd 3.1.4 incident. */
 const leaderId = asNodeId(3);
 const rejoinerId = asNodeId(2);
 
@@ -483,8 +486,6 @@ export function listScenarioConfChanges(
   };
   return steps.map((step) => changes[step]);
 }
-
-/* Construction of the initial members. */
 
 /** The initial state of a member in a user's scenario. */
 export interface InitialMemberSpec {

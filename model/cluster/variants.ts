@@ -7,8 +7,8 @@ import type { MutationName, VersionRules } from "../raft/rules.ts";
 import type { ScenarioName } from "./scenarios.ts";
 
 /*
- * The etcd versions for which the model is tested against recordings of the real Raft library. Each
- * has the options that its server uses by default.
+ * For each of the following etcd versions, the model is tested against recordings of the real Raft
+ * library. The options are the defaults of that version's server.
  */
 
 /** The rules of etcd 3.1.4, whose server always enables CheckQuorum and never enables PreVote. */
@@ -225,8 +225,6 @@ function withOptions(
   ];
 }
 
-/* Patch releases. */
-
 interface PatchRuleChange {
   /** The number of the first patch release that has these rules. */
   readonly from: number;
@@ -286,7 +284,10 @@ const releases: Readonly<
   },
 };
 
-/** The highest patch number of each minor version that the table above is known to describe. */
+/**
+ * For each minor version, the latest patch release for which the table above is known to be
+ * correct.
+ */
 export const latestKnownPatchVersions: Readonly<Record<string, number>> = {
   "3.1": 20,
   "3.2": 32,
@@ -321,7 +322,7 @@ export function findReleaseVariant(name: string): RaftVariant | null {
 
 export const leaseReadsSuffix = "+lease-reads";
 
-/** Returns the variant with lease-based reads, which etcd's server does not use. */
+/** Returns a copy of a variant with lease-based reads enabled. etcd's server does not use them. */
 export const withLeaseReads = <Variant extends RaftVariant>(variant: Variant): Variant => ({
   ...variant,
   name: `${variant.name}${leaseReadsSuffix}`,
@@ -339,7 +340,10 @@ interface MutantVariant extends RaftVariant {
   readonly scenario: ScenarioName;
 }
 
-/** Most mutants run without CheckQuorum or a tick advance, so that neither can mask their bug. */
+/**
+ * The rules on which most mutants are based. CheckQuorum and the initial tick advance are disabled,
+ * so that neither can mask the bug.
+ */
 const mutantBaseRules: VersionRules = { ...etcd34Rules, checkQuorum: false, restartTicks: "none" };
 
 function mutant(

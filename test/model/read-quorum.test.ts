@@ -51,8 +51,8 @@ test("a response to a numbered heartbeat confirms only the reads up to that sequ
 });
 
 /**
- * The shortest execution that reproduces etcd#20418. Replaying it is much faster than searching for
- * it.
+ * The shortest execution that reproduces the stale read in etcd#20418. Replaying it is much faster
+ * than searching for it.
  */
 const staleReadSteps = [
   "1 read",

@@ -44,7 +44,10 @@ interface SourceFile {
   readonly mutate: true | Range[];
 }
 
-/** The part of Stryker that we use, declared here so that types check without installing it. */
+/**
+ * The part of Stryker's API that we use. It is declared here so that type checking does not require
+ * Stryker to be installed.
+ */
 interface Stryker {
   Instrumenter: new (logger: object) => {
     instrument(

@@ -45,7 +45,10 @@ export const computeGoldenVariantComparison = async ({
 }: GoldenComparison): Promise<VariantComparison> =>
   parseComparison(await runCommand(["compare", ...args, "--format", "json", "--quiet"]), name);
 
-/** Returns a command's output. Exit code 3 is allowed, as a table may have unknown cells. */
+/**
+ * Returns a command's output. Exit code 3 is allowed, because some verdicts in a comparison may be
+ * unknown.
+ */
 async function runCommand(args: readonly string[]): Promise<string> {
   const { code, out, err } = await runQuorate(...args);
   if (code !== 0 && code !== 3) throw new Error(`${args.join(" ")}: exit code ${code}\n${err}`);

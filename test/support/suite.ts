@@ -1,4 +1,7 @@
-/** Lets a test file have both fast and slow cases. A file that imports this runs in both suites. */
+/**
+ * Lets a test file have both fast and slow cases. A test file that imports this module runs in both
+ * the fast and the slow suite.
+ */
 
 import test from "node:test";
 import type { TestContext } from "node:test";

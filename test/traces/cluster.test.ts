@@ -1,3 +1,5 @@
+/** Tests recording, replaying and exporting traces of the cluster model. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -116,7 +118,7 @@ test("the Markdown export of a rejoin trace matches its golden file", () => {
   assertMatchesGolden("rejoin-walk.md", formatTraceAsMarkdown(rejoin));
 });
 
-test("rejects a trace whose rules, scenario or configuration were edited", () => {
+test("replay rejects a trace whose rules, scenario or configuration were edited", () => {
   const edits: readonly Partial<Setup>[] = [
     { rules: { ...rejoin.rules, higherTermLead: "leadersOnly" } },
     { rules: { ...rejoin.rules, wording: "3.4" } },

@@ -1,3 +1,5 @@
+/** Tests how parseQuorateDocument handles malformed and malicious JSON input. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 

@@ -1,8 +1,8 @@
 /** Classifies the connection errors of Go's `net` and `crypto/tls` packages. */
 
 /**
- * The reasons and their patterns, most specific first. If a peer fails in several ways, the
- * earliest reason in this list is reported.
+ * The reasons for which a connection can fail, and the patterns that identify them, most specific
+ * first. If a peer fails in several ways, the earliest reason in this list is reported.
  */
 const reasonPatterns = [
   [
@@ -29,7 +29,7 @@ const tlsPatterns = [
   ["notYetValid", /is before/],
   ["expired", /is after|has exp/],
   ["keyUsage", /key usage/],
-  // Only peer connections are checked against the DNS names in the caller's certificate.
+  // Only peer connections are checked against the DNS names in the client certificate.
   ["wrongPeerName", /any of DNSNames/],
   ["wrongName", /match any|valid for|doesn't contain/],
 ] as const;

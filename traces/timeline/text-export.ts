@@ -144,7 +144,8 @@ function describeCycle({ loop, steps, initial }: ExecutionTimeline): string | nu
 }
 
 /**
- * Formats the log output of a trace as lines such as `tick 12 mn-0: ID became leader at term 152`.
+ * Formats the log output of a trace. Each line is prefixed with the tick and the member's name, as
+ * in `tick 12 mn-0: 4bc7141c11bf71da became leader at term 152`.
  */
 export const formatTraceAsLogLines = (trace: Trace): string =>
   buildTraceTimeline(trace)

@@ -7,12 +7,15 @@
 type GoFiles = ReadonlyMap<string, string>;
 
 /**
- * The files whose code never runs, because the driver steps a `RawNode` from a given state and
- * never starts a `Node`.
+ * The files whose code never runs, because the Go driver (see driver/) steps a `RawNode` from a
+ * given state and never starts a `Node`.
  */
 const bypassedFiles = ["node.go", "bootstrap.go"];
 
-/** The packages that a patch may import. None of them offers a clock, randomness or input. */
+/**
+ * The packages that a patch may import. None of them is a source of time, randomness or external
+ * input.
+ */
 const purePackage =
   /^(bytes|errors|fmt|math|math\/bits|sort|strconv|strings|go\.etcd\.io\/etcd\/raft\/(confchange|quorum|raftpb|tracker))$/;
 
@@ -23,7 +26,10 @@ const commentOrLiteral = /\/\/.*|\/\*[^]*?\*\/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])
 const generatorDeclarations = /^type lockedRand struct[^]*?^var globalRand [^]*?^\}/m;
 const nondeterministicCode = /\b(?:globalRand|lockedRand|go|select)\b|\b(?:rand|time)\s*\./;
 
-/** Returns the first unsupported change as "FILE: problem", or null if there is none. */
+/**
+ * Compares a patched library with the original from the Debian package. Returns the first
+ * unsupported change as "FILE: problem", or null if there is none.
+ */
 export function findUnsupportedEtcdRaftPatch(library: GoFiles, packaged: GoFiles): string | null {
   const bypassed = bypassedFiles.find((path) => library.get(path) !== packaged.get(path));
   if (bypassed !== undefined)

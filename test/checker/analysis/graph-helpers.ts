@@ -38,8 +38,9 @@ export function listGraphEdges(graph: StateGraph): readonly LabelledEdge[] {
 }
 
 /**
- * Generates graphs like those of a search: every state is reachable from state 0, and states are
- * numbered in breadth-first order. An edge has each of `labelBits` with probability 1/3.
+ * Generates graphs with the same shape as those that the explorer builds: every state is reachable
+ * from state 0, and states are numbered in breadth-first order. An edge has each of `labelBits`
+ * with probability 1/3.
  */
 export function arbitraryStateGraph(
   maxStates: number,
@@ -87,7 +88,7 @@ export const arbitraryStateFlags = (states: number): fc.Arbitrary<Uint8Array> =>
 
 /**
  * Returns the reflexive transitive closure of the edges that `isIncluded` accepts, computed with
- * Warshall's algorithm. Edges to frontier states are ignored.
+ * Warshall's algorithm. Edges to frontier (unexpanded) states are ignored.
  */
 export function computeTransitiveClosure(
   states: number,

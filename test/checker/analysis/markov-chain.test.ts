@@ -1,4 +1,8 @@
-/** Tests the synchronous schedule, the Markov chains built from it, and the timer abstraction. */
+/**
+ * Tests the Markov chains that compute recovery times, and the abstraction of election timers that
+ * they use. The chains deliver all messages after each tick. A "tick round" is one tick of every
+ * member.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -105,7 +109,7 @@ test("a tick branches on whether the timeout expires, and delivers all resulting
   ]);
 });
 
-test("a free-running timer has a different distribution after contact with a leader", () => {
+test("the expiry probability of a free-running timer depends on whether the follower has a leader", () => {
   // With periods of 2 or 3 ticks, the timer expires after 2, 3 or 4 ticks in the ratio 2 : 2 : 1.
   assertApproximatelyEqual(
     [2, 3, 4].map((ticks) => computeFreeRunningExpiryProbability(ticks, 2)),
@@ -150,7 +154,7 @@ test("the first of two leaderless followers to time out wins the election", () =
   assert.deepEqual(builder.boundHits(), []);
 });
 
-test("a chain is truncated beyond its state limit, and only stable leaders are goals", () => {
+test("a chain is truncated at its state limit, and only states with a stable leader are goal states", () => {
   const build = (members: MemberFixtureOverrides[], maxStates: number) =>
     createMarkovChainBuilder(createCluster(members), maxStates).build([0, 1, 2]);
   assertFieldsEqual(build([leader, {}, {}], 2), {
@@ -191,7 +195,7 @@ test("merging the outcomes of a tick round preserves the expected counts", () =>
   }
 });
 
-test("the state table merges renumbered states and records the bounds that they hit", () => {
+test("the state table merges states that are equal after renumbering and records exceeded bounds", () => {
   const [a, b] = [buildMembers([{ term: 7 }]), buildMembers([{ term: 8 }])];
   const table = createCanonicalStateTable(createCluster([]));
   assert.deepEqual([a, b].map(table.idOfState), [0, 0]);
@@ -208,7 +212,7 @@ test("the state table merges renumbered states and records the bounds that they 
 
 const timer = (elapsed: number, timeout = 5, isOpen = true) => ({ elapsed, timeout, isOpen });
 
-test("timer regions preserve the effect of a tick on a timer", () => {
+test("ticking the representative of a timer's region has the same effect as ticking the timer", () => {
   assert.deepEqual(
     [3, 4, 5].map((elapsed) => classifyTimerRegion(timer(elapsed), 5, true)),
     ["belowElectionTick", "reachingElectionTick", "pastElectionTick"],
@@ -250,7 +254,7 @@ const createFactory =
       { symmetry: symmetry === "members" },
     );
 
-test("the table of abstract ticks agrees with concrete ticks", () => {
+test("the tick transition table yields the same outcomes as ticking the full model", () => {
   const timers = [
     timer(0),
     timer(4),
@@ -304,7 +308,7 @@ test("the table of abstract ticks agrees with concrete ticks", () => {
   }
 });
 
-test("a symmetry must preserve the links and must not move crashed members", () => {
+test("symmetries are the permutations that preserve broken links and leave crashed members in place", () => {
   const createAbstraction = (...members: MemberFixtureOverrides[]) =>
     createUntimedStateSpace(createFactory(members), buildMembers(members));
   assert.equal(createAbstraction({}, {}, {}).symmetries.length, 5);
@@ -463,7 +467,7 @@ test("without leases, an isolated leader is replaced at the first timeout", () =
   );
 });
 
-test("the table of abstract ticks caches each state and member separately", () => {
+test("the tick transition table computes the outcomes once per state and member", () => {
   let calls = 0;
   const abstraction: UntimedStateSpace = {
     ...createUntimedStateSpace(createFactory([]), []),

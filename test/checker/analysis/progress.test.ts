@@ -1,4 +1,4 @@
-/** Tests the progress properties on hand-built search results. */
+/** Tests the liveness and worst-case analyses on hand-built search results. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -43,7 +43,7 @@ const { campaign, stepDown, election, fault, time } = edgeLabelBits;
 const withLeader: MemberFixtureOverrides[] = [buildLeader(), {}, {}];
 const leaderless: MemberFixtureOverrides[] = [{}, {}, {}];
 
-/** Builds the result of a search that found these states and edges. */
+/** Builds a search result with the given states and edges. */
 function buildSearch(
   states: MemberFixtureOverrides[][],
   edges: LabelledEdge[],
@@ -197,7 +197,7 @@ test("a step-down is a disruption only if a stale member caused it", () => {
   );
 });
 
-test("the initial leader can be kept if a stable state is reachable without an election", () => {
+test("canStabilizeWithoutElection is true only if a stable state is reachable without an election", () => {
   const canKeep = (edges: LabelledEdge[], haveFaultsEnded = true) =>
     canStabilizeWithoutElection(
       buildSearch([withLeader, leaderless, withLeader], [[0, 1, 0], ...edges]),

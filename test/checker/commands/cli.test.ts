@@ -116,7 +116,7 @@ test("help lists the commands in groups and documents the exit codes", async () 
   );
 });
 
-test("a report is valid and deterministic apart from its timings", async () => {
+test("a JSON report matches its schema and is deterministic apart from its timings", async () => {
   const args = [
     "check",
     "etcd-3.4",

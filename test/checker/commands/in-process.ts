@@ -11,8 +11,8 @@ export interface CommandOutput {
 }
 
 /**
- * Runs a command and captures its output. Progress is not captured, so pass `--quiet` to suppress
- * it.
+ * Runs a command and captures its output. Progress messages are not captured. Pass `--quiet` to
+ * suppress them.
  */
 export async function runQuorate(...args: readonly string[]): Promise<CommandOutput> {
   const output = { out: "", err: "" };

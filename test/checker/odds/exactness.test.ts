@@ -16,7 +16,7 @@ import {
   sampleRecoveryTicks,
 } from "../verdicts/sample-recovery.ts";
 
-test("rejects a scenario with faults instead of ignoring them", async () => {
+test("odds rejects a scenario that allows faults", async () => {
   for (const [scenario, fault] of [
     ["leader-crash", /crashes/],
     ["partition", /partitions/],
@@ -52,16 +52,16 @@ test("after the leader's crash, the next election takes at least one timeout", (
   assert.equal(odds.distribution[0]?.[0], 3);
 });
 
-test("marks approximate figures and exits with 3", async () => {
+test("odds marks approximate results as such and exits with code 3", async () => {
   const { code, out } = await runQuorate("odds", "etcd-3.5", "--scenario", "figure-8");
   assert.equal(code, 3);
   assert.match(out, /approximate probability ~0 %\.\n {2}Not exact: /);
   assert.match(out, /^seconds +~0\.00/m);
 });
 
-test("models single-entry appends exactly when they affect the result", () => {
-  // The leader steps down while mn-0 is catching up, so mn-0 votes for mn-1 unless a single append
-  // has brought it up to date.
+test("the distribution is exact with oneEntryPerAppend and differs from the one with batched appends", () => {
+  // The leader steps down while the first member is still catching up. That member then votes for
+  // the rejoining member, unless one batched append has already brought it up to date.
   const setupWith = (oneEntryPerAppend: boolean): ModelSetup => {
     const base = createHigherTermRejoinScenario(1);
     const cluster = base.cluster!.map((member, i) => ({
@@ -85,7 +85,7 @@ test("models single-entry appends exactly when they affect the result", () => {
   assert.ok(computeKsDistance(sample, batched.distribution) > computeMaxSamplingError(runs, 200));
 });
 
-test("the expiry probabilities of a free-running timer match an enumeration", () => {
+test("computeFreeRunningExpiryProbability agrees with a brute-force enumeration", () => {
   for (const electionTick of [2, 3, 5]) {
     // Enumerate every period of the timer, and every tick of it at which the last heartbeat may
     // arrive. If fewer than electionTick ticks remain, the timer runs for one more period.

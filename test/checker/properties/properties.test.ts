@@ -56,7 +56,7 @@ const observe = (
 });
 const withLog = (log: string, commit = 0) => ({ log: buildLog(log), commit });
 
-test("every listed property is described and can be found by its name", () => {
+test("every property in the catalog has a description and can be looked up by name", () => {
   for (const listed of propertyCatalog) {
     const name = listed.name.replace(/:[kt]$/, ":12");
     const [invariant, progress] = [findInvariant(name), findProgressProperty(name)];
@@ -102,7 +102,7 @@ test("a bound in a property name is an integer of up to six digits", () => {
   });
 });
 
-test("a bounded counter is violated once it exceeds the bound", () => {
+test("a property that bounds a counter is violated once the counter exceeds the bound", () => {
   for (const [name, counter, singular, plural] of [
     ["ElectionRounds:0", "campaigns", /^1 election round was/, /^2 election rounds were/],
     ["StepDowns:0", "stepDowns", /1 time$/, /2 times$/],
@@ -178,7 +178,7 @@ test("each invariant is relevant exactly in the states that exercise it", () => 
   assert.ok(!linearizableReadsInvariant.relevant(observe([{}, { term: 6 }])));
 });
 
-test("a violated state invariant names the members and entries involved", () => {
+test("the violation message of a state invariant names the members and entries involved", () => {
   const check = ({ checkState }: ClusterInvariant, ...members: MemberFixtureOverrides[]) =>
     checkState!(observe(members)) ?? "holds";
   assert.match(check(electionSafetyInvariant, leader, {}, leader), /member 1.*member 3.*term 5/);
@@ -214,7 +214,7 @@ test("a violated state invariant names the members and entries involved", () => 
   );
 });
 
-test("a violated transition invariant reports the old and new values", () => {
+test("the violation message of a transition invariant includes the old and new values", () => {
   const check = ({ checkTransition }: ClusterInvariant, after: MemberFixtureOverrides) =>
     checkTransition!(
       observeMember(buildMember(leader)),
@@ -292,7 +292,7 @@ test("a leader's quorum consists of connected voters in its term", () => {
   );
 });
 
-test("every member that can reach the leader, even indirectly, must follow and catch up", () => {
+test("every member that can reach the leader, even indirectly, must follow it and replicate its log", () => {
   assertAcceptsAndRejects(
     (third: MemberFixtureOverrides) => isLeaderFollowedByAll(buildMembers([leader, {}, third])),
     {

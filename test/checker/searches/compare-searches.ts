@@ -1,4 +1,7 @@
-/** Compares the explorer with the naive search, and each reduction with the unreduced search. */
+/**
+ * Provides assertions that compare the explorer with a simple reference implementation
+ * (naive-search.ts), and each state-space reduction with the unreduced search.
+ */
 
 import assert from "node:assert/strict";
 
@@ -56,7 +59,11 @@ export async function assertExplorerMatchesNaiveSearch(
     properties: safetyProperties,
     ...limitTo(maxStates),
   });
-  assert.deepEqual(summarize(system, result), summarize(system, first), "without the graph");
+  assert.deepEqual(
+    summarize(system, result),
+    summarize(system, first),
+    "the results must not depend on keepsGraph",
+  );
 }
 
 /** Returns the results that must not depend on whether the search keeps its graph. */
@@ -115,8 +122,9 @@ const disabledReductions: readonly SearchConfigOverrides[] = [
 ];
 
 /**
- * Asserts that disabling each reduction changes no result. Returns the number of reductions that
- * were compared. A reduction is skipped if the graph is too large to explore without it.
+ * Asserts that the results stay the same when each reduction is disabled in turn. Returns the
+ * number of reductions that were compared. A reduction is skipped if the graph is too large to
+ * explore without it.
  */
 export async function assertReductionsPreserveResults(
   setup: ModelSetup,

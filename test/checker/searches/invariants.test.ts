@@ -1,5 +1,6 @@
 /**
- * Tests the safety properties on hand-built states, and checks their log comparison by brute force.
+ * Tests the safety properties on hand-built states. The helpers that they use to compare logs are
+ * tested against a brute-force implementation.
  */
 
 import assert from "node:assert/strict";
@@ -92,7 +93,7 @@ test("ElectionSafety is violated only by two leaders in the same term", () => {
   );
 });
 
-test("LeaderAppendOnly is violated by a leader whose log shrinks or changes in its term", () => {
+test("LeaderAppendOnly is violated if a leader removes or overwrites an entry during its term", () => {
   const property = invariants.leaderAppendOnlyInvariant;
   const before = { ...asLeader, term: 3, log: buildLog([1, 1, 3]) };
   assert.equal(
@@ -125,7 +126,7 @@ test("LogMatching is violated by logs that differ below an entry that they share
   );
 });
 
-test("LogMatching makes no assumption about compacted entries", () => {
+test("LogMatching ignores compacted entries, except for the term of the last one", () => {
   const property = invariants.logMatchingInvariant;
   assert.equal(
     checkMembers(property, { log: buildLog([1, 2, 3]) }, { log: buildLog([3], 2, 2) }),
@@ -172,7 +173,7 @@ test("LeaderCompleteness is violated by a leader that lacks a previously committ
   );
 });
 
-test("StateMachineSafety is violated by different entries that two members may apply", () => {
+test("StateMachineSafety is violated if two members commit different entries at the same index", () => {
   const property = invariants.stateMachineSafetyInvariant;
   const [a, b] = [{ log: buildLog([1, 1]) }, { log: buildLog([1, 2]) }];
   assert.equal(
@@ -196,7 +197,7 @@ test("VoteOncePerTerm is violated by a vote that changes or is forgotten within 
   assert.equal(checkStep(property, { term: 2, vote: 3 }, { term: 3, vote: 0 }), null);
 });
 
-test("TermMonotonic and CommitMonotonic are violated by a decrease", () => {
+test("TermMonotonic and CommitMonotonic are violated if the term or the commit index decreases", () => {
   assert.equal(
     checkStep(invariants.termMonotonicInvariant, { term: 3 }, { term: 2 }),
     "member 1 was in term 3 and is now in term 2",
@@ -225,7 +226,7 @@ test("CommittedEntriesSurvive is violated if a committed entry is removed or cha
   assert.equal(checkStep(property, before, { commit: 2, log: buildLog([1, 1]) }), null);
 });
 
-test("NoPanic is violated by a panic of the library", () => {
+test("NoPanic is violated if a member panics", () => {
   const panicked = { up: false, panic: "tocommit(3) is out of range" };
   assert.equal(
     checkMembers(invariants.noPanicInvariant, {}, panicked),
@@ -340,7 +341,7 @@ test("two logs are compared at exactly the indexes that both contain", (context)
   );
 });
 
-test("finds a property by name, including a parameterized one", () => {
+test("findInvariant looks up a property by name, with or without a parameter", () => {
   for (const property of safetyProperties) assert.equal(findInvariant(property.name), property);
   assert.equal(findInvariant("ElectionRounds:3")?.name, "ElectionRounds:3");
   assert.equal(findInvariant("StepDowns:0")?.name, "StepDowns:0");
@@ -360,7 +361,7 @@ test("finds a property by name, including a parameterized one", () => {
   assert.equal(new Set(propertyCatalog.map(({ name }) => name)).size, propertyCatalog.length);
 });
 
-test("a bound on a count is violated as soon as the count exceeds it", () => {
+test("ElectionRounds:N and StepDowns:N are violated as soon as the count exceeds N", () => {
   const buildState = (campaigns: number, stepDowns: number) => ({
     localStates: [],
     shared: { campaigns, stepDowns },

@@ -48,7 +48,7 @@ test("adjacent indexes stay adjacent, and every larger gap becomes a far gap", (
     assert.deepEqual(computeGaps([1, 1 + gap]), [1, far]);
 });
 
-test("an index inside a far gap hits a bound, but an index at the end of the gap does not", () => {
+test("isWithinFarGap is set for an index just before the end of a far gap, but not for one at its end", () => {
   const isHit = (positions: readonly number[]): boolean | undefined =>
     computeTermIndexRenumbering([buildSignature(5, positions)])?.isWithinFarGap;
   assert.equal(isHit([1, far]), true);
@@ -57,7 +57,7 @@ test("an index inside a far gap hits a bound, but an index at the end of the gap
   assert.equal(isHit([1, 400]), false);
 });
 
-test("only a far gap that shrank by exactly one entry is ambiguous", () => {
+test("two indexes may be adjacent only if the far gap between them shrank by exactly one entry", () => {
   const renumber = (positions: readonly number[], isNear: boolean) => {
     const numbering = computeTermIndexRenumbering(
       [buildSignature(5, positions)],
@@ -95,7 +95,8 @@ const updateNode = (
 });
 
 /**
- * Returns the initial state with every member at `term`, and a MsgVote of `staleTerm` in flight.
+ * Returns the initial state with every member at `term`, and a MsgVote with term `staleTerm` in
+ * flight.
  */
 function withStaleRequest(system: ClusterTransitionSystem, term: number, staleTerm: number): State {
   const [initial] = system.initial;
@@ -118,7 +119,7 @@ function withStaleRequest(system: ClusterTransitionSystem, term: number, staleTe
   return { ...initial, localStates };
 }
 
-test("a stale message's term stays above 0 and below the current term", () => {
+test("renumbering keeps a stale message's term above 0 and below the current term", () => {
   const system = createAsyncCluster();
   for (const [term, staleTerm] of [
     [155, 152],
@@ -134,7 +135,7 @@ test("a stale message's term stays above 0 and below the current term", () => {
   }
 });
 
-test("a leader's next index keeps its order relative to the last log index", () => {
+test("renumbering preserves the order of a peer's next index and the leader's last index", () => {
   const system = createAsyncCluster();
   const [initial] = system.initial;
   const leader = initial.localStates.findIndex(({ node }) => node.role === "leader");

@@ -1,4 +1,7 @@
-/** Compares the explorer with the naive search on randomly generated transition systems. */
+/**
+ * Compares the explorer with a simple reference implementation (naive-search.ts) on randomly
+ * generated transition systems.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -30,7 +33,7 @@ import { isSlowSuite } from "../../support/suite.ts";
 
 type State = RandomTransitionSystem["initial"][number];
 
-/** Runs `assertion` on random tables, with and without canonicalization. */
+/** Runs `assertion` on random transition tables, with and without canonicalization. */
 async function forRandomTables(
   context: TestContext,
   runs: number,
@@ -46,7 +49,10 @@ const listStates = (
   explored: SearchResult<State["localStates"][number], number>,
 ): readonly State[] => Array.from({ length: explored.states }, (_, id) => explored.stateAt(id));
 
-/** Returns the canonical key and the edge label of each naive successor of a state. */
+/**
+ * Returns the canonical key and the edge label of each successor of a state, as the naive search
+ * computes them.
+ */
 function listNaiveSuccessors(
   system: RandomTransitionSystem,
   state: State,
@@ -72,7 +78,7 @@ function countActions(
   return counts;
 }
 
-test("both searches agree on states, transitions, depth and bound hits", async (context) => {
+test("the explorer and the naive search report the same statistics", async (context) => {
   await forRandomTables(context, 120, async (tables, isReduced) => {
     const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system);
@@ -83,7 +89,7 @@ test("both searches agree on states, transitions, depth and bound hits", async (
   });
 });
 
-test("both searches agree when a state has two canonical forms", async (context) => {
+test("the explorer and the naive search agree when a state has two canonical forms", async (context) => {
   let affectedSystems = 0;
   await forRandomTables(context, 40, async (tables) => {
     const system = withAmbiguousCanonicalForm(createSystemFromTables(tables, true));
@@ -92,11 +98,11 @@ test("both searches agree when a state has two canonical forms", async (context)
     if (actual.transitions > runNaiveSearch(createSystemFromTables(tables, true)).transitions)
       affectedSystems += 1;
   });
-  context.diagnostic(`the second form added transitions in ${affectedSystems} systems`);
-  assert.ok(affectedSystems > 0, "the second form never added a transition");
+  context.diagnostic(`the second canonical form added transitions in ${affectedSystems} systems`);
+  assert.ok(affectedSystems > 0, "the second canonical form never added a transition");
 });
 
-test("both searches agree on the count of each action kind", async (context) => {
+test("the explorer and the naive search take each kind of action equally often", async (context) => {
   await forRandomTables(context, 40, async (tables, isReduced) => {
     const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system);
@@ -105,7 +111,7 @@ test("both searches agree on the count of each action kind", async (context) => 
   });
 });
 
-test("finds every state exactly once, in order of depth", async (context) => {
+test("the explorer finds every state exactly once, in order of depth", async (context) => {
   await forRandomTables(context, 40, async (tables, isReduced) => {
     const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system);
@@ -121,7 +127,7 @@ test("finds every state exactly once, in order of depth", async (context) => {
   });
 });
 
-test("the graph contains the naive successors of each state, in order", async (context) => {
+test("the graph lists the same successors as the naive search, in the same order", async (context) => {
   await forRandomTables(context, 40, async (tables, isReduced) => {
     const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system, { keepsGraph: true });
@@ -141,7 +147,7 @@ test("the graph contains the naive successors of each state, in order", async (c
   });
 });
 
-test("canonicalization merges exactly the states that differ by a phase shift", async (context) => {
+test("canonicalization merges exactly the states that are equal up to the toy system's phase symmetry", async (context) => {
   await forRandomTables(context, 40, async (tables) => {
     const [reduced, unreduced] = [
       createSystemFromTables(tables, true),

@@ -48,7 +48,8 @@ export const omitZeroCounts = (counts: Readonly<Record<string, number>>) =>
   pickBy(counts, (count) => count > 0);
 
 /**
- * Returns each worst case or its lower bound, and each liveness verdict, without their witnesses.
+ * Returns the worst-case values (or their lower bounds) and the liveness verdicts. The witness
+ * paths are omitted, so that the results of different searches can be compared.
  */
 export const pickProgressVerdicts = ({ worst, liveness }: ProgressFindings): unknown => [
   worst.map((finding) => [finding.name, finding.worst ?? finding.atLeast]),

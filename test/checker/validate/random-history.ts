@@ -31,7 +31,7 @@ interface SimulatedCluster {
 
 /**
  * Runs a new three-member cluster for `steps` random steps, with message loss, delay and
- * reordering.
+ * reordering, and returns its logs.
  */
 export function generateRandomClusterLogs(
   variant: string,
@@ -50,7 +50,8 @@ export function generateRandomClusterLogs(
 }
 
 /**
- * Runs five members for `steps` random steps, with restarts, membership changes and log compaction.
+ * Runs five members for `steps` random steps, with restarts, membership changes and log compaction,
+ * and returns their logs.
  */
 export function generateMembershipChangeLogs(
   variant: string,
@@ -125,7 +126,9 @@ export function createXorshiftRandom(seed: number): () => number {
   };
 }
 
-/** Creates a cluster in which the first three members vote. Any others have yet to join. */
+/**
+ * Creates a cluster in which the first three members are voters. Any others have not joined yet.
+ */
 function createCluster(variant: string, size: 3 | 5): SimulatedCluster {
   const { rules: version } = getVariantByName(variant);
   const processIndexes = Array.from({ length: size }, (_, processIndex) => processIndex);

@@ -1,4 +1,7 @@
-/** Model checks etcd's real raft library, unchanged and with one-line edits in a temporary copy. */
+/**
+ * Runs the model checker on etcd's real Raft library, both unmodified and with small patches
+ * applied to a temporary copy.
+ */
 
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -16,7 +19,7 @@ import {
 
 type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
 
-/** Returns the name of the variant that runs an edited copy of the library. */
+/** Applies the edits to a temporary copy of the library, and returns its variant name. */
 function patchLibrary(context: TestContext, ...edits: readonly Edit[]): string {
   const directory = mkdtempSync(join(tmpdir(), "raft-"));
   context.after(() => rmSync(directory, { recursive: true }));
@@ -124,13 +127,14 @@ for (const [name, edit, property, options] of bugs) {
       (await runCheckAndParseReport(library, checkOptions)).result(property).verdict,
       "violated",
     );
-    // A short election timeout alone could break liveness, so the model serves as a control.
+    // A short election timeout alone could break liveness, so check that the property holds without
+    // the bug.
     if (options.includes("--pre-vote"))
       assert.equal((await runCheckAndParseReport("etcd-3.4", checkOptions)).code, 0);
   });
 }
 
-test("a patch that adds a counter has the same odds as the equivalent module", async (context) => {
+test("a patch that adds a counter has the same recovery times as the equivalent variant module", async (context) => {
   const library = patchLibrary(
     context,
     [/type raft struct \{/, "$&\nlosses int"],

@@ -1,6 +1,6 @@
 /**
- * Kills the leader of a real cluster of each product, and checks the diagnosis of its logs. No
- * assertion depends on how fast the machine is.
+ * Kills the leader of a real etcd, Consul, Nomad or Vault cluster, and checks the diagnosis of its
+ * logs. No assertion depends on how fast the machine is.
  */
 
 import assert from "node:assert/strict";
@@ -22,8 +22,8 @@ const releases = [
 ] as const;
 
 /**
- * Records an incident. If the run is discarded, retries with twice the election timeout, which
- * makes it less sensitive to a busy machine.
+ * Records an incident. If the recording is unreliable, retries with twice the election timeout,
+ * which makes the cluster less sensitive to a busy machine.
  */
 async function recordWithRetries(
   schedule: FaultInjectionSchedule,

@@ -18,8 +18,8 @@ function parsePositiveInteger(text: string): number {
 const command = new Command("incidents:record")
   .argument("<directory>", "where to write the recordings")
   .option("--seed <n>", "the first seed (default: random)", parsePositiveInteger)
-  .option("--count <n>", "incidents to keep", parsePositiveInteger, 60)
-  .option("--jobs <n>", "clusters that run at once", parsePositiveInteger, 4)
+  .option("--count <n>", "number of incidents to record", parsePositiveInteger, 60)
+  .option("--jobs <n>", "number of clusters to run concurrently", parsePositiveInteger, 4)
   .parse();
 const {
   seed = randomInt(1, 1e8),

@@ -1,4 +1,7 @@
-/** Grades a diagnosis from `explain` against the ground truth. README.md defines the grades. */
+/**
+ * Grades a diagnosis from `quorate explain` against the ground truth of a recorded incident, that
+ * is, the injected faults and the measured outages. README.md defines the grades.
+ */
 
 import { explain, parseLogs } from "../../../checker/api.ts";
 import type { Diagnosis, Explanation } from "../../../traces/schema/explanation.ts";
@@ -35,6 +38,7 @@ const symptomKinds: readonly ReportedCause["kind"][] = [
   "falseLeadLivelock",
 ];
 
+/** Runs `explain` on the logs, skipping the search for a matching execution of the model. */
 export async function diagnoseLogsWithoutModel(
   logs: readonly RecordedLogFile[],
 ): Promise<Explanation> {
@@ -228,8 +232,8 @@ function gradeCause(
 
 /**
  * Compares a reported outage with the measured outages that followed the fault it is attributed to.
- * If the fault caused several, the longest and their total are graded `right`, and any other is
- * graded `unknown`.
+ * If the fault caused several outages, the reported duration is graded `right` if it matches the
+ * longest one or their total, and `unknown` if it matches one of the shorter ones.
  */
 function gradeDuration(
   outage: Diagnosis["outage"],

@@ -42,8 +42,8 @@ export const joinIntoLog = (
 });
 
 /**
- * Returns the log as it would be if the host's clock were `offsetMs` ahead. A timestamp without a
- * fraction is shifted by whole seconds.
+ * Returns the log as it would be if the host's clock were `offsetMs` ahead. A timestamp without
+ * fractional seconds is shifted by whole seconds.
  */
 export function shiftLogClock(
   { name, text: content }: RecordedLogFile,

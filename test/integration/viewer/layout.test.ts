@@ -92,7 +92,7 @@ describe("HTML report layout", () => {
   after(closeBrowser);
 
   for (const width of [1366, 390]) {
-    test(`the front page has verdicts and three timelines on one axis at ${width} px`, async () => {
+    test(`index.html shows the verdicts and three timelines with a common time axis at ${width} px`, async () => {
       const page = await openReport("index.html", width);
       assert.match(await page.innerText(".verdicts"), /livelock/);
       assert.equal(await page.evaluate("document.documentElement.scrollWidth"), width);

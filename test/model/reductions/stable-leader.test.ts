@@ -30,8 +30,8 @@ const createReduction = (
 ) => createStableLeaderReduction(buildRules(rules), buildSearchConfig(config), zeroFaultBudgets);
 
 /**
- * With a delay of 1, a follower waits up to 3 ticks for a heartbeat, and a round trip takes 4. Both
- * fit into the election timeout of 5 ticks, so the reduction applies.
+ * With a delay of 1, a follower waits up to 3 ticks for a heartbeat, and a round trip takes 4
+ * ticks. Both fit into the election timeout of 5 ticks, so the reduction applies.
  */
 const delayed = createReduction({ delay: 1 })!;
 const mayBeStable = (fields: MemberFixtureOverrides, reduction = delayed) =>
@@ -41,7 +41,7 @@ const findLeader = (members: MemberFixtureOverrides[], reduction = delayed) =>
 const heartbeat = buildInFlightMessage("MsgHeartbeat");
 const leader = buildLeader();
 
-test("applies only if heartbeats and their responses arrive within an election timeout", () => {
+test("the reduction applies only if heartbeats and their responses arrive within an election timeout", () => {
   assertAcceptsAndRejects((config: SearchConfigOverrides) => createReduction(config) !== null, {
     yes: [{}, { delay: "sync" }, { skew: 2 }, { loss: 2 }, { delay: 1, loss: 1 }],
     no: [{ dup: 1 }, { delay: "async" }, { skew: "async" }, { skew: 3 }, { loss: 3 }, { delay: 2 }],
@@ -207,7 +207,7 @@ test("a pre-candidate prevents stability only if it may still be granted a pre-v
   );
 });
 
-test("the representative of a stable cluster is fully replicated", () => {
+test("the state that represents a stable cluster has a fully replicated log", () => {
   const common = { term: 1, lead: 2, commit: 1, log: buildLog("1") };
   const peer = { match: 1, recentActive: true };
   assertFieldsEqual(delayed.createRepresentativeMember(0, 2).node, {
@@ -223,7 +223,7 @@ test("the representative of a stable cluster is fully replicated", () => {
   });
 });
 
-test("removing the timers marks a member as stable", () => {
+test("isInStableCluster recognizes a member whose timers were removed by withoutTimers", () => {
   const member = buildMember({ ...leader, electionElapsed: 3 });
   const stable = delayed.withoutTimers(member);
   const progress = [1, 2, 3].map((id) => buildPeerProgress(id, { recentActive: true }));

@@ -92,7 +92,8 @@ test("regenerates each recorded fault schedule from its seed", () => {
 });
 
 test("the scorer detects each kind of wrong or incomplete diagnosis", async () => {
-  // kv2, kv3 and kv5 were killed, which left kv1 and kv4 without a quorum for 31 s.
+  // In this recording, the members kv2, kv3 and kv5 were killed, which left kv1 and kv4 without a
+  // quorum for 31 s.
   const { truth, logs } = findRecording(1050);
   const explanation = await diagnoseLogsWithoutModel(logs);
   const { answer } = explanation;

@@ -142,7 +142,7 @@ function assertRoundTrip(
   }
 }
 
-test("formats voters in decimal and in ascending order", () => {
+test("formatRaftEvent prints voter IDs in decimal and in ascending order", () => {
   const formatId = (node: NodeId): string => ["60d0", "4bc7", "ff"][node - 1] ?? "";
   const voters = [1, 2, 3].map(asNodeId);
   const event: RaftEvent = {
@@ -157,7 +157,7 @@ test("formats voters in decimal and in ascending order", () => {
   );
 });
 
-test("rejects text that is not exactly a Raft line", () => {
+test("parseRaftLine returns null unless the whole text is a Raft log line", () => {
   const line = "4bc7 became leader at term 2";
   assert.notEqual(parseRaftLine(line), null);
   const others = ["", "peer 4bc7 became active", `${line} `, ` ${line}`, `G${line}`, `${line}x`];
@@ -166,9 +166,10 @@ test("rejects text that is not exactly a Raft line", () => {
   }
 });
 
+/** The IDs of the members mn-1 and sn-2 in the etcd 3.1.4 incident. */
 const [mn1, sn2] = ["8296553e8d2c027d", "60d080439b99d9ca"];
 
-test("parses the fields of lines from the etcd 3.1.4 outage", () => {
+test("parses the fields of lines from the etcd 3.1.4 incident", () => {
   assert.deepEqual(parseRaftLine(`${mn1} is starting a new election at term 151`), {
     kind: "startingElection",
     wordings: ["3.1", "3.4", "3.5"],

@@ -1,4 +1,4 @@
-/** Tests how log files are read, attributed to members, and rejected. */
+/** Tests how log files are read and attributed to members, and how invalid input is handled. */
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -176,7 +176,7 @@ test("ignores the errors of other programs in a host's journal", async () => {
   );
 });
 
-test("continues after a line whose fields are objects with a toString key", async () => {
+test("tolerates JSON log lines whose fields are objects that override toString", async () => {
   const keys = ["caller", "_PID", "SYSLOG_IDENTIFIER", "level", "@module", "@level"];
   const fields = Object.fromEntries(keys.map((key) => [key, { toString: 1 }]));
   const lines = [
@@ -190,7 +190,7 @@ test("continues after a line whose fields are objects with a toString key", asyn
   assert.deepEqual(sources[0]?.warnings, []);
 });
 
-test("recognizes failed health checks and reads in capnslog lines", async () => {
+test("recognizes failed health checks and failed reads in capnslog lines", async () => {
   const messages = [
     "etcdserver/api/etcdhttp: /health error; no leader (status code 503)",
     "etcdserver/api/etcdhttp: /health error; QGET failed context deadline exceeded",

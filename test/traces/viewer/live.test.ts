@@ -30,7 +30,7 @@ test("offers the trace's next step as a choice at every position", async () => {
   }
 });
 
-test("replays an execution that branches off a trace", async () => {
+test("an execution that branches off a trace can be replayed", async () => {
   const trace = await stepDownTrace;
   const request = { trace, after: 5, allowFaults: false, chosen: [0, 0, 0] };
   const response = listEnabledStepsAfterTracePrefix(request);

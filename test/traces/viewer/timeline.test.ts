@@ -82,7 +82,7 @@ test("shows that a deposed etcd 3.1.4 leader wrongly follows the rejoined member
   assert.equal(lane?.leads[0]?.value.isFalse, false);
 });
 
-test("the bands of a lane are contiguous and match the member's states", async () => {
+test("the colored bands in a member's lane are contiguous and match its term and role", async () => {
   const timeline = buildTraceTimeline(await stepDownTrace);
   for (const { name, bands } of buildSequenceDiagramLanes(timeline)) {
     assert.equal(bands[0]?.from, -1);
@@ -96,7 +96,7 @@ test("the bands of a lane are contiguous and match the member's states", async (
   }
 });
 
-test("a lasso ends with exactly two iterations of its cycle", async () => {
+test("the timeline of a lasso ends with exactly two iterations of its cycle", async () => {
   const trace = await livelockTrace;
   const { loop, steps } = buildTraceTimeline(trace);
   assert.ok(loop !== null && trace.loop !== undefined);
@@ -104,7 +104,7 @@ test("a lasso ends with exactly two iterations of its cycle", async () => {
   assert.equal(loop.from + 2 * loop.length, steps.length);
 });
 
-test("every step belongs to exactly one row", async () => {
+test("every step belongs to exactly one row of the step list", async () => {
   for (const timeline of [
     buildTraceTimeline(repeatTraceSteps(await stepDownTrace, 500)),
     buildTraceTimeline(await livelockTrace),
@@ -123,7 +123,7 @@ test("every step belongs to exactly one row", async () => {
   }
 });
 
-test("searches log lines case-insensitively", async () => {
+test("findStepsContainingText searches log lines case-insensitively", async () => {
   const timeline = buildTraceTimeline(await stepDownTrace);
   const matches = findStepsContainingText(timeline, "LEASE IS NOT EXPIRED");
   assert.ok(matches.length > 0);
@@ -154,7 +154,7 @@ test("the colors of neighboring terms are distinguishable with each color vision
   }
 });
 
-test("shows invisible and bidirectional characters as code points", () => {
+test("escapeInvisibleCharacters replaces control and bidirectional characters with code points", () => {
   assert.equal(escapeInvisibleCharacters("a\u0000b\u202ec\nd"), "a⟨U+0000⟩b⟨U+202E⟩c⟨U+000A⟩d");
   assert.equal(escapeInvisibleCharacters("plain, é, 日本"), "plain, é, 日本");
 });

@@ -28,7 +28,7 @@ const detectors = [
   ...unexplainedCauseDetectors,
 ];
 
-/** An unexplained leader change that is shorter than this ranks below every known fault. */
+/** An outage with an unknown cause ranks below every known fault if it is shorter than this. */
 const minOutageMs = 1000;
 
 /**

@@ -53,8 +53,8 @@ const formatSortedIds = (nodes: readonly NodeId[], formatId: NodeIdFormatter): r
     .toSorted((a, b) => (hexToBigInt(a) < hexToBigInt(b) ? -1 : 1));
 
 /**
- * Converts a list of IDs to hexadecimal. They are logged in decimal before etcd 3.7, so the list is
- * assumed to be decimal unless it contains a letter.
+ * Converts a list of IDs to hexadecimal. Before 3.7, etcd logs these lists in decimal, so the list
+ * is assumed to be decimal unless it contains a letter.
  */
 const parseIds = (text: string): readonly string[] =>
   text === ""
@@ -70,8 +70,8 @@ const changeNames: { readonly [Kind in ConfChange["kind"]]: string } = {
 const fieldKinds = {
   hex: defineField("[0-9a-f]{1,16}", formatHexId, (text) => text),
   /**
-   * A decimal number. The limit of 15 digits keeps it a safe integer, and real counters are
-   * shorter.
+   * A decimal number. It is limited to 15 digits so that it is a safe integer. Real terms and
+   * indexes are much shorter.
    */
   dec: defineField("\\d{1,15}", (count: number) => String(count), Number),
   hexList: defineField(
@@ -101,10 +101,11 @@ const fieldKinds = {
       `{${changeNames[name]} ${hexToBigInt(formatId(member))} [] 0 []}`,
     (text) => text,
   ),
-  /** An optional count, with its leading space. etcd omits the count from 3.6 on. */
+  /** An optional count, including its leading space. etcd 3.6 and later omit the count. */
   orCount: defineField("(?: \\d+)?", (count: number) => ` ${count}`, Number),
   /**
-   * The first index that is not persisted. Newer etcd versions print additional fields after it.
+   * The first log index that has not been persisted. Newer etcd versions print additional fields
+   * after it.
    */
   offset: defineField(
     "[^\\]]*",

@@ -60,12 +60,13 @@ export const findLogEventAtOrAfter = ({ order }: LogObservations, timeMs: number
   findFirstAfterTime(order.all, timeMs) ??
   order.all.at(-1)!;
 
-/** In logs that span more than this, a time of day alone would be ambiguous. */
+/** If the logs span more than this, times are printed with their date to avoid ambiguity. */
 const maxSpanWithoutDatesMs = 12 * 3_600_000;
 
 /**
- * Formats a time as HH:MM:SS on the clock of the line nearest to `anchorMs`, with the date if the
- * logs are long. Returns null if that line has no timestamp.
+ * Formats a time as HH:MM:SS using the clock and time zone of the first log line at or after
+ * `anchorMs`. The date is included if the logs span more than 12 hours. Returns null if that line
+ * has no timestamp.
  */
 export function formatLogTimeOfDay(
   observations: LogObservations,

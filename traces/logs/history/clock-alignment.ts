@@ -12,7 +12,7 @@ import { maxBy, median } from "es-toolkit";
 import { groupToMap } from "../../util/group.ts";
 import type { LogTimestamp } from "./history.ts";
 
-/** A log line whose event other members log too. */
+/** A log line that describes an event that other members also log. */
 export interface ClockAlignmentEvent {
   readonly member: string;
   /**
@@ -34,7 +34,10 @@ export const sharedEventToleranceMs = 600;
 /** Only this many lines per member and key are paired, which bounds the work for a long log. */
 const maxLinesPerKey = 20;
 
-/** The offset that one pair of lines suggests for the member that wrote the line at `ownMs`. */
+/**
+ * A member's clock offset, as estimated from one pair of lines. `ownMs` is the timestamp of that
+ * member's line.
+ */
 interface OffsetSample {
   readonly offsetMs: number;
   readonly ownMs: number;
@@ -43,7 +46,7 @@ interface OffsetSample {
 }
 
 /**
- * Returns the milliseconds to add to each member's timestamps to put them on the clock of the
+ * Returns the milliseconds to add to each member's timestamps to align them with the clocks of the
  * majority. Members whose offset cannot be determined are omitted.
  */
 export function estimateOffsetsFromAlignmentEvents(
@@ -125,7 +128,7 @@ function measureSupport(samples: readonly OffsetSample[]): number {
   return support;
 }
 
-/** Only this many of the latest samples are tried as the offset. */
+/** The maximum number of samples that are tried as the offset. The latest samples are preferred. */
 const maxCandidateOffsets = 200;
 
 /**

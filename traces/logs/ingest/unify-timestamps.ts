@@ -6,7 +6,8 @@ import type { CommonLogLineFields, LogTimestamp, MemberHistory } from "../histor
 import type { ParsedLogFile } from "../record.ts";
 
 /**
- * A year has 366 days here, because timestamps without a year are parsed as dates in a leap year.
+ * The length of a year. It has 366 days, because timestamps without a year are parsed as dates in a
+ * leap year.
  */
 const yearMs = 366 * 86_400_000;
 
@@ -39,7 +40,7 @@ export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly Parsed
 /**
  * Fills in missing time zones from the same member's other lines or, failing that, from the lines
  * of another member. Timestamps with and without a zone are mixed when an upgrade switches etcd to
- * zap.
+ * the zap logger.
  */
 export function assignMissingTimeZones(
   members: readonly MemberHistory[],

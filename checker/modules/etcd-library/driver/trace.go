@@ -37,8 +37,8 @@ type node struct {
 // A disk is a MemoryStorage that reports the configuration even before the first snapshot.
 type disk struct {
 	*raft.MemoryStorage
-	// base is the configuration at the compaction point, and conf is the applied one. changes
-	// records the configuration after each applied change.
+	// base is the configuration at the compaction point, and conf is the one at the applied index.
+	// changes records the configuration after each applied change.
 	base    pb.ConfState
 	conf    pb.ConfState
 	changes []pb.SnapshotMetadata
@@ -80,7 +80,7 @@ func (d *disk) compact(index uint64) error {
 	return d.Compact(index)
 }
 
-// newTrace restores the nodes and messages of a header.
+// newTrace creates a trace with the initial nodes and in-flight messages that start describes.
 func newTrace(start header) (*trace, error) {
 	if start.Raft != libraryVersion {
 		return nil, fmt.Errorf("unsupported raft version %q; expected %q", start.Raft, libraryVersion)
@@ -100,7 +100,8 @@ func newTrace(start header) (*trace, error) {
 		}
 		initial = append(initial, saved)
 	}
-	// The response contains the state that was read back, so that the client can check the restore.
+	// The response contains the state that was read back, so that the client can verify that it was
+	// restored correctly.
 	t.header.Initial = initial
 	for i, m := range start.InFlight {
 		decoded, err := m.decode()
@@ -268,7 +269,8 @@ func (t *trace) send(m pb.Message) int {
 	return t.lastID
 }
 
-// runAction performs one action, and returns an actionLine or a refusal.
+// runAction performs one action, and returns an actionLine with its outcome, or a refusal if the
+// action is invalid.
 func (t *trace) runAction(a action) response {
 	t.steps++
 	switch a.Type {
@@ -372,8 +374,8 @@ func (t *trace) runOnNode(a action, act func(*node) error) response {
 	return line
 }
 
-// recordStep calls act and stores the outcome in line, including any panic of the library. It
-// returns the error of act and the error of the driver separately.
+// recordStep calls act and stores the outcome in line, including any panic of the library. stepErr
+// is the error that act returned, and driverErr is a failure of the driver itself.
 func (t *trace) recordStep(n *node, line *actionLine, holds bool, act func(*node) error) (stepErr, driverErr error) {
 	defer func() {
 		if cause := recover(); cause != nil {

@@ -133,7 +133,8 @@ const unreachable = defineCauseDetector({
     ).map((found) => ({
       ...found,
       peers: found.members,
-      // A partitioned member keeps logging, so silence suggests that it was paused or down instead.
+      // A partitioned member keeps logging, so a member that logs nothing was more likely paused or
+      // down.
       isSilent:
         found.error?.reason !== "certificate" &&
         found.periods.every(
@@ -270,7 +271,9 @@ const rejectedConnections = defineCauseDetector({
   advise: ({ error }) => [tlsAdvice[error.problem]],
 });
 
-/** If no connection is rejected for this long, the caller is assumed to have stopped retrying. */
+/**
+ * If no connection is rejected for this long, the remote side is assumed to have stopped retrying.
+ */
 const maxRetryIntervalMs = 300_000;
 
 const clockDrift = defineCauseDetector({
