@@ -16,7 +16,7 @@ import { printTestResults } from "./support/reporter.ts";
 
 const testDirectory = fileURLToPath(new URL(".", import.meta.url));
 
-/** Returns the suites that run a test file, given its path relative to this directory. */
+/** Returns the suites to which a test file belongs, given its path relative to this directory. */
 function listSuites(file: string): readonly string[] {
   if (file.startsWith("integration")) return ["integration"];
   if (file.endsWith(".slow.test.ts")) return ["slow"];

@@ -1,8 +1,8 @@
 /**
- * Turns a violation in the abstraction of `term-search.ts` into a concrete execution, with real
- * timers and flow control. It runs one best-first search per term, guided by distances in the
- * abstract graph. This search can miss an execution that exists, so the verdict is unknown if it
- * fails.
+ * Turns a violation that `term-search.ts` found in its abstract model into a concrete execution,
+ * with real timers and flow control. It runs one best-first search per term, guided by distances in
+ * the abstract graph. The search is not exhaustive, so the verdict is unknown if it finds no
+ * execution.
  */
 
 import { messageKey, createStateInterners } from "../../model/cluster/member.ts";
@@ -36,7 +36,7 @@ export type CounterexampleScheduleAction =
 /** Describes the state in which one term of the counterexample must end. */
 interface CounterexampleTermGoal {
   readonly boundary: TermBoundaryState;
-  /** The positions of the members that may campaign. */
+  /** The members that may campaign, as indexes into `boundary.replicas`. */
   readonly candidates: readonly number[];
   /**
    * The distance to the goal in abstract transitions, by state key. A state that is missing here
@@ -100,8 +100,8 @@ export function planCounterexampleGoalPerTerm(
 }
 
 /**
- * The number of additional states to examine after the first goal state, because that state may be
- * spurious.
+ * The number of additional states to examine after the first goal state, because that state may
+ * have no concrete counterpart.
  */
 const statesAfterGoal = 200;
 
@@ -144,7 +144,10 @@ function measureDistances(goals: ReadonlySet<AbstractStateInTerm>): Map<string, 
 
 interface Execution {
   readonly nodes: readonly NodeState[];
-  /** Messages stay in flight after delivery, because the network may duplicate them. */
+  /**
+   * The messages in the network. A message stays in this list after delivery, because the network
+   * may duplicate them.
+   */
   readonly inFlight: readonly Message[];
   readonly schedule: readonly CounterexampleScheduleAction[];
   readonly lastSent: readonly Message[];
@@ -233,7 +236,8 @@ export class CounterexampleConcretizer {
         if (distance === 0 && goal.minCommits?.every((commit, i) => nodes[i]!.commit >= commit))
           return next;
 
-        // Ignoring idle followers and older messages avoids trying every interleaving of followers.
+        // The deduplication key omits older messages and most of the state of followers that took
+        // no part in this step. Otherwise, the search would try every interleaving of followers.
         const isIdle = (node: NodeState): boolean =>
           node.role === "follower" && node.id !== step.member;
         const summaries = nodes.map((node) =>
@@ -249,7 +253,8 @@ export class CounterexampleConcretizer {
   }
 
   /**
-   * Brings every member into the term and restarts it, so that no lease blocks the next election.
+   * Delivers a pending vote request to each member so that it advances to `term`. Then restarts
+   * every member, so that no leader lease blocks the next election.
    */
   #endTerm(execution: Execution, term: number): Execution {
     const steps: CounterexampleScheduleAction[] = [];

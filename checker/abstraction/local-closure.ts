@@ -1,6 +1,8 @@
 /**
- * Computes the transitions of a single member within one term, for `term-search.ts`. Nodes,
- * messages and sets of them are interned, so each transition is computed and checked only once.
+ * Computes the closure of a single member, which is the set of states that it can reach within one
+ * term given a set of incoming messages. `term-search.ts` combines the closures of all members.
+ * Nodes, messages and sets of them are interned, so each transition is computed and checked only
+ * once.
  */
 
 import { listFreeTimerExpiryChoices } from "../../model/cluster/free-timers.ts";
@@ -86,15 +88,18 @@ interface LocalTransition {
   readonly target: number;
   readonly sent: readonly number[];
   /**
-   * The ID of a new leader's observation, present only if its first entry exceeds the bound on log
-   * length. The invariants are checked on this observation, but the leader's successors are not
-   * explored.
+   * The ID of the observed state of a new leader. It is present only if the entry that the leader
+   * appends on election exceeds the bound on log length. The invariants are checked on this state,
+   * but its successors are not explored.
    */
   readonly overflow?: number;
   readonly violated: InvariantBitmask;
 }
 
-/** This limit stops the search if the step function has an unbounded counter. */
+/**
+ * The maximum number of nodes in one closure. This limit stops the search if the step function
+ * keeps an unbounded counter.
+ */
 const maxNodesPerClosure = 5000;
 
 /** A placeholder for the shared state, which the safety invariants never read. */
@@ -159,7 +164,7 @@ export class MemberReachableStatesCache {
 
   /**
    * Returns the ID of a node's core: its log and, unless the search has a single leader, its vote.
-   * The search keeps nodes with different cores apart and merges the rest.
+   * The search merges nodes that have the same core into one abstract state.
    */
   coreOf({ log, vote }: Pick<NodeState, "log" | "vote">): number {
     return this.#coreIds.idOf(`${this.isSingleLeader ? noNode : vote} ${logEntriesKey(log)}`);
@@ -224,7 +229,7 @@ export class MemberReachableStatesCache {
     },
   );
 
-  /** Splits the messages sent by the member at a position into one set per receiver. */
+  /** Splits the messages that the member with index `position` sent into one set per receiver. */
   readonly route = memoizeByIds((sent: InternedSetId, position): readonly InternedSetId[] => {
     const { members } = this.protocol.rules;
     const messages = this.sets.elements(sent).map((id) => this.#messages[id]!);
@@ -337,7 +342,10 @@ export class MemberReachableStatesCache {
     return this.#record(source, input, this.protocol.step(this.#nodes[source]!, input));
   }
 
-  /** Checks and interns a step. Returns null if there is nothing to explore or check. */
+  /**
+   * Checks a step against the invariants and the search's assumptions, and interns its result.
+   * Returns null if there is nothing to explore or check.
+   */
   #record(source: number, input: NodeInput, step: RaftStepResult): LocalTransition | null {
     const { protocol, isSingleLeader } = this;
     const before = this.#nodes[source]!;

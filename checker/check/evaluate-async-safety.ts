@@ -43,9 +43,10 @@ export function createAsyncNetworkSetup(
 }
 
 /**
- * Checks safety on any network. If the rules violate an assumption of the search, the verdict of
- * every invariant is unknown. The search can find violations in a variant module but cannot verify
- * it, so the section has no results if a module's search completes without a violation.
+ * Checks the safety invariants under arbitrary message delay, loss, duplication and reordering. If
+ * the rules violate an assumption of the search, the verdict of every invariant is unknown. The
+ * search can find violations in a variant module but cannot verify it, so no verdicts are reported
+ * for a module if the search completes without a violation.
  *
  * @returns The report section, and whether the search's soundness argument applies to the variant.
  */

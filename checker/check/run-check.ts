@@ -1,8 +1,9 @@
 /**
- * Plans and runs a check. Two searches of over-approximations run first, if they apply: the
- * term-by-term search for safety on any network (evaluate-async-safety.ts) and the proof that an
- * absent member cannot disrupt the leader (evaluate-absent-member.ts). The remaining properties are
- * checked by the exact search, an explicit-state search of the scenario (evaluate.ts).
+ * Plans and runs a check. Where they apply, two searches that over-approximate the protocol run
+ * first: the term-by-term search for safety on any network (evaluate-async-safety.ts) and the proof
+ * that an absent member cannot disrupt the leader (evaluate-absent-member.ts). The remaining
+ * properties are checked by the exact search, an explicit-state search of the scenario
+ * (evaluate.ts).
  */
 
 import type { Trace } from "../../traces/schema/documents.ts";
@@ -50,13 +51,14 @@ const defaultMaxEntries = 2;
 const timingOptions = ["tickMs", "electionTick", "electionTimeout"];
 
 /**
- * The options with which the term-by-term search can replace the exact one. Any other option sets
- * faults, bounds or reductions, which only the exact search supports.
+ * The term-by-term search can replace the exact search only if all given options are in this list.
+ * Any other option sets faults, bounds or reductions, which only the exact search supports.
  */
 const asyncSafetyOptions = ["network", "delay", "members", "preVote", ...timingOptions];
 
 /**
- * Resolves the options of `check`. Without a scenario, safety is also checked on any network.
+ * Resolves the options of `check` and selects the searches to run. If no scenario is given, the
+ * plan includes the term-by-term search for safety on any network.
  *
  * @param properties - The properties to check, or null for the default properties.
  * @throws UsageError if an option is invalid or has no effect.
@@ -122,7 +124,8 @@ export async function runCheck(
       share,
       write,
     );
-    // The exact search of an unsafe protocol may be infinite, and could not change the verdict.
+    // After a violation, skip the exact search for safety. It might not terminate on an unsafe
+    // protocol, and it could not change the verdict.
     const isViolated = section.counterexamples.length > 0;
     if (isViolated && !asyncSafety.replacesExact) {
       const { name } = setup.scenario;

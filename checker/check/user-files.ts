@@ -342,8 +342,8 @@ function rejectBuiltInName(
 /* Properties. */
 
 /**
- * Resolves property names, groups, module paths and property objects. Returns null if there are
- * none.
+ * Loads the properties to check. Each entry is the name of a built-in property or group, the path
+ * of a module, or a property object. Returns null if `given` is empty.
  */
 export async function loadProperties(
   given: readonly (string | UserProperty)[],
@@ -447,7 +447,7 @@ async function importModule(path: string): Promise<Readonly<Record<string, unkno
 }
 
 /**
- * Checks the shape of a user's property.
+ * Checks that `value` is a valid user-defined property, and returns it.
  *
  * @throws UsageError, prefixed with `where`, if it is invalid.
  */

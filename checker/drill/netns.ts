@@ -1,9 +1,10 @@
 /**
- * Gives each member a network namespace, connected to one bridge by a veth pair. TCP then behaves
- * as it does in a real partition or reboot. This needs Linux with user namespaces, but not root.
+ * Runs each server of `quorate drill` in a separate network namespace, which a veth pair connects
+ * to a shared bridge. TCP then behaves as it does in a real partition or reboot. This needs Linux
+ * with user namespaces, but not root.
  *
- * Each namespace is held by a process that exits when its standard input closes, so none outlives
- * the drill.
+ * Each namespace is kept alive by a process that exits when its standard input closes, so no
+ * namespace outlives the drill.
  */
 
 import { execFile, spawn } from "node:child_process";
@@ -20,7 +21,8 @@ export interface NamespaceNetwork extends DrillNetwork {
   readonly addressOf: (member: string) => string;
   readonly commandOn: (member: string, command: readonly string[]) => readonly string[];
   /**
-   * Wraps `command` so that it runs on the bridge, from where it reaches every connected member.
+   * Wraps `command` so that it runs in the bridge's namespace, where it can reach every connected
+   * member.
    */
   readonly commandOnBridge: (command: readonly string[]) => readonly string[];
   /**

@@ -29,8 +29,9 @@ interface FoundViolation<LocalState, Shared> {
 }
 
 /**
- * The batch size after a batch in which many queries missed the kernel's cache. Such queries are
- * slow, so a full batch would take about a second and delay interrupts.
+ * The reduced batch size, which is used if the previous batch had many misses in the kernel's
+ * cache. Each miss is a slow call into JavaScript, so a full batch could take about a second and
+ * delay the response to an interrupt.
  */
 const smallBatchSize = 256;
 
@@ -97,7 +98,7 @@ export class BreadthFirstSearch<T extends SystemTypes> {
     return this.stateCount - this.expanded;
   }
 
-  /** Whether a level is complete and the next one has not begun. */
+  /** Whether all states at one depth have been expanded, and none at the next depth. */
   get isLevelDone(): boolean {
     return this.expanded === this.#levelStart;
   }
@@ -116,8 +117,9 @@ export class BreadthFirstSearch<T extends SystemTypes> {
   }
 
   /**
-   * Expands one batch of frontier states from the current level. If an ID overflows, it widens the
-   * packed states instead, and the next call repeats the batch.
+   * Expands one batch of frontier states from the current level. If an interned ID no longer fits
+   * in its bit field, this repacks all states with wider fields instead, and the next call repeats
+   * the batch.
    */
   advance(): void {
     const batchSize =
@@ -209,7 +211,8 @@ export class BreadthFirstSearch<T extends SystemTypes> {
   }
 
   /**
-   * Moves all states to a kernel with wider IDs. State IDs, edges and cached queries stay valid.
+   * Starts a new kernel with the given bit layout, and repacks all states for it. State IDs, edges
+   * and cached queries stay valid.
    */
   #repack(bitLayout: StateBitLayout): void {
     this.#kernel.clearVisitedSet();

@@ -23,11 +23,14 @@ interface SuccessorStep<T extends SystemTypes> {
 
 export interface StateSuccessors<T extends SystemTypes> {
   readonly steps: readonly SuccessorStep<T>[];
-  /** One bound name for each step that a bound prevented. */
+  /** The names of the search bounds that blocked a step, with one entry per blocked step. */
   readonly refused: readonly string[];
 }
 
-/** Lists every step from a state, by process and then in the system's order. */
+/**
+ * Lists every step from a state. Steps are ordered by process index, and then in the order that
+ * `system.transitions` returns them.
+ */
 export function computeSuccessors<T extends SystemTypes>(
   system: TransitionSystem<T>,
   state: StateOf<T>,
@@ -44,8 +47,9 @@ export function computeSuccessors<T extends SystemTypes>(
 }
 
 /**
- * Returns one step for each combination of outcomes of a transition's messages. It appends the name
- * of each bound that is hit to `refused`.
+ * Applies a transition and sends its messages. The arrival of a message can have several outcomes,
+ * so this returns one step for each combination of outcomes. It appends the name of each bound that
+ * is hit to `refused`.
  */
 export function applyTransition<T extends SystemTypes>(
   system: TransitionSystem<T>,

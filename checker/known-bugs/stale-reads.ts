@@ -1,4 +1,4 @@
-/** Bugs in which a client reads stale data. */
+/** Defines the known etcd bugs in which a client reads stale data. */
 
 import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
 import type { KnownBug } from "./known-bug.ts";

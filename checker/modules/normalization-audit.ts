@@ -1,5 +1,6 @@
 /**
- * Checks the assumptions of term normalization (model/reductions/canonical.ts) on a transition.
+ * Checks that a step of a variant module satisfies the assumptions of term normalization (see
+ * model/reductions/canonical.ts).
  *
  * A normalized state represents all states that differ from it by a shift of the terms, by the
  * length of long gaps between terms or indexes, or by the way entries are divided among old terms.
@@ -35,7 +36,7 @@ import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.
  * search without that reduction.
  */
 export class TermNormalizationError extends VariantModuleContractError {
-  /** A description of the violation, such as "the module goes back to an earlier term". */
+  /** A description of the violation, such as "the module decreases the term". */
   readonly reason: string;
 
   constructor(file: string, reason: string, call: StepFunctionCall) {
@@ -80,7 +81,8 @@ export function auditTermNormalization(
   const terms = listDistinctNumbersInFields([node, input], termFieldNames);
   const oldTerms = terms.filter((value) => value < minLiveTerm);
   const liveTerms = terms.filter((value) => value >= minLiveTerm);
-  // Old terms get even numbers, which leaves room to split each of them in two.
+  // A term is "old" if it is below the terms of both the node and the message, and "live"
+  // otherwise. Old terms are renumbered to even numbers, which leaves room to split each in two.
   const minTerm = Math.max(initialTerm, 2 * oldTerms.length - 1);
   const probes = sampleDenormalizedTermsAndIndexes(
     { terms: liveTerms, indexes },
@@ -114,8 +116,8 @@ export function auditTermNormalization(
       sent: renumbered.sent.map(split.message),
     };
     const isSame = stepResultKey(actual) === stepResultKey({ ...expected, events: result.events });
-    // The probe must not read more draws than the original call, because the search would not
-    // explore the values of the extra draws.
+    // The repeated step must not read more random timeouts than the original call, because the
+    // search would not explore the values of the extra timeouts.
     if (isSame && actual.drawn <= result.drawn) continue;
     const difference = describeFirstDifference({ ...actual, events: [] }, expected);
     const reason = `the module depends on the values of terms or indexes (at term ${probe.node.term}, ${difference})`;

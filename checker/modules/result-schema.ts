@@ -162,8 +162,8 @@ const validatorsBySize: ValidateFunction<RaftStepResult>[] = [];
 const forwardedTypes: readonly MessageType[] = ["MsgProp", "MsgTransferLeader", "MsgReadIndex"];
 
 /**
- * Describes the first problem in the result of a step from `before`, or returns null if it is
- * valid.
+ * Describes the first problem in the result of a step, or returns null if the result is valid.
+ * `before` is the node that was passed to the step.
  */
 export function findStepResultProblem(
   result: unknown,

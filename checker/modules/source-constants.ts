@@ -1,5 +1,6 @@
 /**
- * Finds the numeric constants in a variant module that it may compare with a term or a log index.
+ * Extracts the numeric constants from the source of a variant module. A module that compares a term
+ * or a log index with a constant makes term normalization unsound, so the audit in
  * normalization-audit.ts repeats steps with these values to detect such comparisons.
  */
 
@@ -8,8 +9,8 @@ export interface TermAndIndexConstants {
   readonly terms: readonly number[];
   readonly indexes: readonly number[];
   /**
-   * A common multiple of the constants, or null if the code does not use the `%` operator. Adding
-   * it to a value that is too small to probe preserves the value's remainders.
+   * A common multiple of the constants, or null if the code does not use the `%` operator. The
+   * audit adds it to values that are too small to test, which leaves their remainders unchanged.
    */
   readonly period: number | null;
 }
@@ -25,7 +26,7 @@ const indexName = /applied|commit|hint|index|inflights|last|match|next|snapshot/
 const maxConstant = 2 ** 45;
 
 /**
- * Returns the integer constants of JavaScript or Go code, together with their neighbors.
+ * Returns n - 1, n and n + 1 for each integer constant n in JavaScript or Go source code.
  *
  * @param values - Values that the code has computed while loading. Only numbers are used.
  */

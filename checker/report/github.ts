@@ -1,4 +1,4 @@
-/** Formats a report as GitHub Actions annotations. */
+/** Formats the report of `quorate check` as GitHub Actions annotations. */
 
 import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
 import { formatCheckConfigurationSummary } from "./assumptions.ts";

@@ -24,7 +24,10 @@ interface ResultCache {
 const defaultCacheDirectory = (): string =>
   join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quorate", "sweeps");
 
-/** Opens the cache of one source version. Results of other versions are ignored. */
+/**
+ * Opens the result cache for the version of quorate that `sourceVersion` identifies. Results that
+ * other versions computed are ignored.
+ */
 export function openResultCache(
   directory: string = defaultCacheDirectory(),
   sourceVersion: string,

@@ -7,7 +7,9 @@
 
 type WorkerName = `${string}-worker`;
 
-/** True under tsx, and false in the installed package. */
+/**
+ * Whether quorate is running from its TypeScript source under tsx, rather than from the package.
+ */
 export const isRunningFromSource = import.meta.url.endsWith(".ts");
 
 /** Returns the URL to pass to `new Worker`, for a name such as "sweep/sweep-worker". */

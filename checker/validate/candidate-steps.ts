@@ -92,7 +92,7 @@ export function listCandidateStepsForLogLine(
 }
 
 /**
- * The kinds of line that do not contain the member's term. They concern membership and snapshots.
+ * The kinds of membership and snapshot lines, which do not contain the member's term.
  */
 const termlessKinds = new Set([
   "switchedConfiguration",
@@ -101,7 +101,10 @@ const termlessKinds = new Set([
   "tookSnapshot",
 ]);
 
-/** Returns the member's term at a line, looking ahead if the line does not contain it. */
+/**
+ * Returns the member's term at a line, using the following lines if that line does not contain it.
+ * Returns undefined if the term cannot be inferred.
+ */
 function inferTermAt(lines: readonly ExpectedLogLine[], lineIndex: number): number | undefined {
   if (termlessKinds.has(lines[lineIndex]?.kind ?? "")) return undefined;
   const next = lines.slice(lineIndex, lineIndex + maxLinesPerStep);
@@ -250,7 +253,7 @@ function listStepsForLine(
     case "tally":
       return [
         ...listDecidingVoteSteps(evidence.tally, term, isPreVote, context),
-        // From etcd 3.6 on, the candidate's own vote also prints a tally.
+        // Since etcd 3.6, the candidate's own vote also prints a tally.
         ...(isPreVote ? [createTimeoutStep(term, context)] : listCandidacySteps(term, context)),
       ];
     case "becameLeader":

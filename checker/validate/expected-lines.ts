@@ -9,11 +9,11 @@ import type {
   RaftLogLine,
 } from "../../traces/logs/history/history.ts";
 
-/** A log line that the model must print. */
+/** A line of a real log, which the model must reproduce for validation to succeed. */
 export interface ExpectedLogLine {
   readonly line: RaftLogLine;
   readonly kind: string;
-  /** The parsed fields, in which members are hexadecimal IDs. */
+  /** The parsed fields of the line. Fields that refer to a member hold its hexadecimal ID. */
   readonly fields: Readonly<Record<string, unknown>>;
   /** Whether this is the first validated line since the server process started. */
   readonly beginsProcess: boolean;
@@ -36,8 +36,9 @@ export interface MemberSeenInLogs {
 }
 
 /**
- * The kinds of line about terms, votes, leaders, restarts, membership and snapshots. The remaining
- * kinds concern replication or leadership transfer, or are debug output.
+ * The kinds of log line that are validated. They cover terms, votes, leaders, restarts, membership
+ * and snapshots. The remaining kinds concern replication or leadership transfer, or are debug
+ * output.
  */
 export const validatedLineKinds: ReadonlySet<string> = new Set([
   "becameFollower",
@@ -152,8 +153,8 @@ export const getStringLogField = (
 
 /*
  * Membership is inferred from configuration lines and from the recipients of vote requests. A
- * change is a separate step, because the server applies entries outside Raft's Step (node.go
- * `ApplyConfChange`).
+ * membership change is matched as a separate step, because the server applies entries outside
+ * Raft's Step (node.go `ApplyConfChange`).
  */
 
 /** Returns the membership in a "switched to configuration" line. */
@@ -244,9 +245,9 @@ export function withMembership(node: NodeState, membership: Membership | undefin
 }
 
 /**
- * Adds to a node's log a committed but unapplied change that results in the membership `to`. If
- * that takes more than one change, the server log must lack the lines for the earlier changes, and
- * `isKnown` is false.
+ * Returns a node whose log ends in a committed but unapplied change that results in the membership
+ * `to`. `isKnown` is false if reaching `to` takes more than one change, which means that the lines
+ * for the earlier changes are missing from the server's log.
  */
 export function withPendingConfChange(
   node: NodeState,

@@ -21,7 +21,10 @@ import type { MemberTransition } from "./member-transition.ts";
  * checker/explore/system.ts, which documents the common fields.
  */
 export interface ClusterTransitionSystem {
-  /** Never set at run time. The explorer's generic functions infer their types from this field. */
+  /**
+   * A type-only field that is never set at run time. The explorer's generic functions infer their
+   * type arguments from it.
+   */
   readonly types?: {
     readonly localState: Member;
     readonly shared: ClusterEnvironment;
@@ -49,7 +52,10 @@ export interface ClusterTransitionSystem {
   ) => ReturnType<typeof applySharedEffect>;
   readonly view: (environment: ClusterEnvironment) => number;
   readonly receive: (processIndex: number, member: Member, message: Message) => MemberReceiveResult;
-  /** Maps equivalent states to one representative. It is null if no such reduction applies. */
+  /**
+   * Maps equivalent states to one representative. It is null if no reduction that merges equivalent
+   * states applies.
+   */
   readonly canonical: ClusterCanonicalizer | null;
   readonly observe: (processIndex: number, member: Member) => MemberObservation;
   readonly observeShared: (environment: ClusterEnvironment) => EnvironmentObservation;
@@ -88,7 +94,7 @@ export interface CanonicalStateRelabelling {
   readonly boundHit: string | null;
   /** The new index of each process. If absent, processes keep their indexes. */
   readonly processIndexes?: readonly number[];
-  /** If the canonical form is ambiguous, the relabeling to the second candidate. */
+  /** A second relabeling, which is present if the state has two possible canonical forms. */
   readonly alternative?: CanonicalStateRelabelling;
   readonly applyShared?: (environment: ClusterEnvironment) => ClusterEnvironment;
 }

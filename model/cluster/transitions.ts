@@ -101,7 +101,10 @@ export function listMemberTransitions(
   };
 }
 
-/** Returns one transition for each possible draw of the step's timeouts. */
+/**
+ * Runs a Raft step, and returns one transition for each combination of random timeouts that the
+ * step can draw.
+ */
 function expandStep(
   processIndex: number,
   member: Member,
@@ -177,8 +180,8 @@ function chargeSoloCampaign(transition: MemberTransition): MemberTransition {
 }
 
 /**
- * Lists the transitions for the next tick by which a restarted member's timer is fast-forwarded.
- * The member takes no other step until all of these ticks are done.
+ * Lists the transitions for the next fast-forward tick. After a restart, etcd advances the election
+ * timer by several ticks, and the member takes no other step until all of them are done.
  */
 function listTickAdvances(
   processIndex: number,
@@ -197,8 +200,9 @@ function listTickAdvances(
 }
 
 /**
- * Returns the values of `fires` to explore. Both values are returned if the random timeout has not
- * been drawn yet and could expire either on this tick or later.
+ * Returns the values to explore for a tick's `fires` flag, which chooses whether the election
+ * timeout expires. Both values are returned if the random timeout has not been drawn yet and could
+ * expire either on this tick or later.
  */
 function listExpiryChoices(
   { node }: Member,
@@ -265,9 +269,9 @@ function listLosses(
 
 /**
  * Lists the proposals, leader transfers, membership changes and reads that a member can receive.
- * With built-in rules, proposals need a known leader and transfers go to the leader. A variant
- * module may handle requests that the built-in rules drop or forward, so with a module they are
- * enabled at every member.
+ * With the built-in rules, proposals are enabled only at a member that has a known leader, and
+ * transfers only at the leader. A variant module may handle requests that the built-in rules drop
+ * or forward, so with a module they are enabled at every member.
  */
 function listClientRequests(
   processIndex: number,
@@ -315,7 +319,9 @@ function listClientRequests(
   ];
 }
 
-/** Lists client reads and the server's retries. */
+/**
+ * Lists the transitions that send a ReadIndex request, either for a new client read or as a retry.
+ */
 function listReadRequests(
   processIndex: number,
   member: Member,
@@ -427,7 +433,10 @@ function listFaults(
   ];
 }
 
-/** Cuts or heals the member's flapping links. Messages already in flight still arrive. */
+/**
+ * Lists the transitions that cut or heal the member's flapping links. Messages already in flight
+ * still arrive.
+ */
 function listLinkFaults(
   processIndex: number,
   member: Member,

@@ -54,8 +54,8 @@ export interface NodeState {
   readonly timeout: number;
   readonly timeoutOpen: boolean;
   /**
-   * The upper bound of an undrawn timeout, in ticks. It is set only if a variant module changes
-   * etcd's bound.
+   * The upper bound of an undrawn timeout, in ticks. It is set only if a variant module overrides
+   * the bound that etcd uses.
    */
   readonly maxTimeout?: number;
   /** The volatile state of a variant module. It is absent while it has its initial value. */
@@ -81,7 +81,7 @@ export interface NodeState {
   readonly reads?: ReadIndexQueue;
 }
 
-/** The state of read_only.go, and `pendingReadIndexMessages` of raft.go. */
+/** A leader's queue of ReadIndex requests (read_only.go; raft.go `pendingReadIndexMessages`). */
 export interface ReadIndexQueue {
   /** Reads that await confirmation by a quorum, oldest first. */
   readonly pending: readonly PendingRead[];
@@ -97,7 +97,7 @@ export interface ReadIndexQueue {
 export interface ReadRequest {
   /** The ID that the requesting server assigned. */
   readonly context: string;
-  /** The requester, or `noNode` for the member's own server. */
+  /** The member that forwarded the request, or `noNode` if the request is local. */
   readonly from: NodeId;
 }
 
@@ -110,8 +110,6 @@ export interface PendingRead extends ReadRequest {
   /** The read's sequence number, or 0 if heartbeats carry request IDs. */
   readonly number: number;
 }
-
-/* The log is run-length encoded by term, so its size does not depend on the number of entries. */
 
 /**
  * Consecutive entries of one term, from the end of the previous run up to and including index
@@ -142,11 +140,17 @@ export interface Membership {
 export interface CompactionPoint {
   readonly term: Term;
   readonly last: LogIndex;
-  /** If absent, all members are voters and the membership is fixed. */
+  /**
+   * The membership at this entry. If it is absent, all members are voters and the membership is
+   * fixed.
+   */
   readonly membership?: Membership;
 }
 
-/** A Raft log. `base` is the position just before the first entry (etcd's compaction point). */
+/**
+ * A Raft log. It is run-length encoded by term, so its size does not depend on the number of
+ * entries. `base` is the position just before the first entry (etcd's compaction point).
+ */
 export interface RaftLog {
   readonly base: CompactionPoint;
   /**

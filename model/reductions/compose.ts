@@ -1,4 +1,7 @@
-/** Combines the reductions that are both requested and applicable. */
+/**
+ * Applies state-space reductions to a cluster. A reduction is applied only if the search
+ * configuration requests it and it is sound for the cluster (see registry.ts).
+ */
 
 import { createUnreducedCluster } from "../cluster/cluster.ts";
 import { createTimerValueCanonicalizer } from "../cluster/free-timers.ts";
@@ -150,7 +153,7 @@ function withProgressAbstraction(
   });
 }
 
-/** Applies `normalize` to each member that a step changes. */
+/** Returns a cluster that applies `normalize` to a member's new state after each of its steps. */
 function withNormalizedMembers(
   cluster: ClusterTransitionSystem,
   normalize: (processIndex: number, member: Member) => Member,

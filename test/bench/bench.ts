@@ -1,7 +1,7 @@
 /**
- * Measures the CPU time and peak memory of typical checks, each in a separate process. See `npm run
- * bench -- --help` for the options. CPU time varies with the machine and its load, so compare with
- * a baseline measured in the same run.
+ * Measures the CPU time and peak memory of typical checks, each in a separate process. CPU time
+ * varies with the machine and its load, so compare with a baseline measured in the same run. For
+ * the options, see `npm run bench -- --help`.
  */
 
 import { spawnSync } from "node:child_process";

@@ -11,7 +11,7 @@ const singleServer = { scenario: "replace-member", members: 2, crashes: 0 };
 
 /**
  * Returns the verdicts of EventuallyStableLeader and StableLeaderReachable for a sequence of
- * changes.
+ * membership changes.
  */
 async function checkLiveness(
   changes: readonly MemberReplacementStep[],

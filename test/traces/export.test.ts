@@ -1,3 +1,5 @@
+/** Tests the export of traces as log lines and as Markdown. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -42,7 +44,7 @@ test("describes a lost message", () => {
   );
 });
 
-test("includes every step in exactly one summary, and no log lines in routine summaries", () => {
+test("summarizeStepRanges covers each step once, and never marks a step with log lines as routine", () => {
   const { steps } = buildTraceTimeline(toyLassoTrace);
   const summaries = summarizeStepRanges(buildTraceTimeline(toyLassoTrace));
   const covered = summaries.flatMap(({ firstStep, lastStep }) =>
@@ -58,7 +60,7 @@ test("includes every step in exactly one summary, and no log lines in routine su
 
 const nameWithMarkup = "_a_*b*`c`<script>[x](y)#|\\ ${z}";
 
-/** Renames mn-0 and inserts a code fence into a log line. */
+/** Renames the member "mn-0" and inserts a code fence into a log line. */
 function renameMember(trace: Trace, name: string): Trace {
   const text = JSON.stringify(trace).replaceAll('"mn-0"', JSON.stringify(name));
   const parsed = parseQuorateDocument(

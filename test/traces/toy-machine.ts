@@ -1,7 +1,7 @@
 /**
- * Defines a toy three-member state machine that does not use the Raft model. mn-0 campaigns when
- * its timer expires, wins every vote, and steps down two ticks later. This repeats forever with
- * increasing terms.
+ * Defines a toy three-member state machine, so that traces can be tested without the Raft model.
+ * The first member campaigns when its timer expires, wins every vote, and steps down two ticks
+ * later. This repeats forever with increasing terms.
  */
 
 import { createHash } from "node:crypto";

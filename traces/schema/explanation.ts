@@ -176,8 +176,9 @@ const member = strictObject({
 });
 
 /**
- * The fields that all events of a member share. `atMs` is the time since the episode began,
- * corrected for clock skew, or null if the logs have no timestamps.
+ * The fields that are common to the events of an episode, such as campaigns and step-downs. `atMs`
+ * is the time since the episode began, corrected for clock skew, or null if the logs have no
+ * timestamps.
  */
 const memberEventFields = { member: text, term: number, ...locationFields, atMs: amountOrNull };
 const campaign = strictObject({ ...memberEventFields, trigger: oneOf("timeout", "transfer") });
@@ -293,8 +294,8 @@ const clockDifference = strictObject({
   member: text,
   reference: text,
   /**
-   * The offset that converts the member's timestamps to the reference member's clock when it is
-   * added to them, or null if it is unknown.
+   * The offset to add to the member's timestamps to convert them to the reference member's clock,
+   * or null if it is unknown.
    */
   offsetMs: amountOrNull,
   uncertaintyMs: amountOrNull,
@@ -303,7 +304,7 @@ const clockDifference = strictObject({
 });
 export type ExplainedClockOffset = InferReadonly<typeof clockDifference>;
 
-/** The result of checking one invariant on the history. */
+/** The result of checking one invariant against the logs. */
 const check = strictObject({
   name: Type.Unsafe<ServerLogInvariantName>(text),
   description: text,
@@ -367,7 +368,8 @@ export const explanationSchema = createDocumentSchema(
      */
     unparsed: list(strictObject({ ...locationFields, text, message: text })),
     /**
-     * True if every episode has a cause. Otherwise `missing` lists the information that is lacking.
+     * True if the logs were fully analyzed and were sufficient to explain every outage. Otherwise,
+     * `missing` lists the reasons why the diagnosis is incomplete.
      */
     complete: flag,
     missing: list(text),

@@ -1,4 +1,4 @@
-/** Writes documents atomically and chooses their file names. */
+/** Writes quorate's JSON documents, such as traces and reports, and chooses their file names. */
 
 import { createHash, randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";

@@ -65,7 +65,8 @@ export function summarizeStepRanges(timeline: ExecutionTimeline): readonly StepR
 }
 
 /**
- * The maximum time between two steps from logs that can be summarized together as cause and effect.
+ * In a timeline built from logs, two steps are summarized together as cause and effect only if they
+ * are at most this far apart.
  */
 const maxLogEffectDelayMs = 1000;
 
@@ -162,8 +163,8 @@ const isSuperseded = (event: TimelineEvent, events: readonly TimelineEvent[]): b
   events.findLast(({ kind, member }) => kind === event.kind && member === event.member) !== event;
 
 /**
- * Returns true if the event need not be mentioned, because it is a vote for, or a switch to, a
- * leader whose election is also in `events`.
+ * Returns true if the event need not be mentioned, because it only shows a member voting for or
+ * following a leader whose election is also in `events`.
  */
 function isImplied(event: TimelineEvent, events: readonly TimelineEvent[]): boolean {
   const elected = events.filter(({ kind }) => kind === "elected").map(({ member }) => member);

@@ -139,8 +139,7 @@ function formatOdds({ meanMs, p99Ms }: RecoveryTimeEstimate): string {
 }
 
 /**
- * The maximum number of evidence lines that are expanded by default. A longer list is initially
- * collapsed.
+ * A list of evidence with more lines than this is initially collapsed.
  */
 const maxExpandedEvidence = 3;
 

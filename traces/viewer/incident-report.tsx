@@ -46,7 +46,7 @@ export interface IncidentReport {
   }[];
   /** The model execution that reproduces the log, or null if none was found. */
   readonly matching: IncidentReportTrace | null;
-  /** The worst case with PreVote, or null if the search was incomplete. */
+  /** The worst-case execution with PreVote enabled, or null if the search was incomplete. */
   readonly preVote: IncidentReportTrace | null;
   /** Traces that are linked but not drawn on the front page. */
   readonly otherTraces: readonly IncidentReportTrace[];

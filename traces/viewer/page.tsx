@@ -68,7 +68,8 @@ export async function writeIncidentReport(
 }
 
 /**
- * Renders quorate.html, which opens logs and traces locally and offers `example` as a sample log.
+ * Renders quorate.html, a page on which the user can open local logs and traces. The page offers
+ * `example` as a sample log.
  */
 export const renderFileDropPage = (example: {
   readonly name: string;

@@ -131,7 +131,7 @@ function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
 export const computeLaneCentreX = ({ gutter, lane }: DiagramGeometry, index: number): number =>
   gutter + lane * (index + 0.5);
 
-/** Draws a bracket for each iteration of a lasso's cycle. */
+/** Draws a bracket for each iteration of the cycle, if the trace ends in one. */
 function Cycle({ timeline: { loop }, geometry, y, from, to }: DrawingProps) {
   if (loop === null) return null;
   const x = geometry.isNarrow ? 3 : 4;

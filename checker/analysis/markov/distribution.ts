@@ -79,8 +79,8 @@ export function computeQuantileTicks(
 }
 
 /**
- * Returns the probability of at least `minTicks` ticks. It includes the executions that never
- * stabilize or were truncated, so it is an upper bound if any were truncated.
+ * Returns the probability that recovery takes at least `minTicks` ticks. It includes the executions
+ * that never stabilize or were truncated, so it is an upper bound if any were truncated.
  */
 export const computeTailProbability = (
   { pairs, neverStableProbability, truncatedProbability }: SparseRecoveryDistribution,
@@ -140,13 +140,14 @@ export function computeRelativeDifferenceOfMeans(
 }
 
 /**
- * An absorbing Markov chain in which each step is a tick round, in which every member ticks once.
+ * An absorbing Markov chain. Each step is one tick round, in which every member ticks once. The
+ * absorbing (goal) states are those with a stable leader.
  */
 export interface MarkovChain {
   readonly initial: number;
-  /** The transitions of each state. A non-goal state without any is unexplored. */
+  /** The outgoing transitions of each state. A non-goal state with no transitions is unexplored. */
   readonly transitions: readonly (readonly MarkovTransition[])[];
-  /** Flags the absorbing states. */
+  /** Whether each state is a goal. */
   readonly isGoal: readonly boolean[];
 }
 
@@ -285,7 +286,8 @@ function computeNoElectionProbabilities(
   { first, to, probability, isElection }: FlatChain,
 ): Float64Array {
   const noElectionProbability = Float64Array.from(isGoal, (goal) => (goal ? 1 : 0));
-  // Iterate from below, so that unconverged probability counts as truncated, not as stable.
+  // The values start at 0 and only increase. If the iteration stops before it converges, the
+  // missing probability is therefore reported as truncated rather than as stable.
   for (
     let pass = 0, change = 1;
     pass < maxRounds && change > negligibleProbability / 1000;

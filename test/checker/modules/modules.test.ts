@@ -194,7 +194,7 @@ test("rejects unsupported ways of specifying or configuring a module", () => {
   );
 });
 
-test("etcd-library lists the packages to install if Go is missing", (context) => {
+test("the etcd-library variant reports which packages to install if Go is missing", (context) => {
   const path = process.env["PATH"];
   context.after(() => void (process.env["PATH"] = path));
   process.env["PATH"] = directory;
@@ -267,7 +267,7 @@ for (const [name, body] of Object.entries(valueDependencies)) {
   });
 }
 
-test("a module reads the pendingConfIndex that the built-in rules have set", async () => {
+test("a module can read the pendingConfIndex that the built-in rules have set", async () => {
   const file = writeModule("if (node.pendingConfIndex > 0) return { ...r, panic: 'pending' }");
   const { result } = await runCheckAndParseReport(
     file,
@@ -277,7 +277,7 @@ test("a module reads the pendingConfIndex that the built-in rules have set", asy
   assert.equal(result("NoPanic").reductions.termNormalization, true);
 });
 
-test("changes a job's ID when a file imported by its module changes", () => {
+test("changes a sweep job's ID when a file imported by its module changes", () => {
   const file = writeModule(
     "if (isMute) return { ...r, sent: [] }",
     "import { isMute } from './flag.ts';",
@@ -395,7 +395,7 @@ slowTest("a module that votes twice fails the default check", async () => {
   );
 });
 
-slowTest("simulate finds the bug of a module", async () => {
+slowTest("simulate finds the bug in the eager-commit example module", async () => {
   const { code, out } = await runQuorate(
     "simulate",
     resolveExampleVariantPath("eager-commit.variant.ts"),
@@ -462,7 +462,7 @@ for (const [budget, condition] of [
   });
 }
 
-test("explores every value of a draw that is read through its property descriptor", () => {
+test("explores every random timeout even if a module reads input.draws through a property descriptor", () => {
   const file = writeModule(
     "if (input.kind === 'propose') return set({ timeout: 2 * Object.getOwnPropertyDescriptor(input.draws, 0).value })",
   );

@@ -199,7 +199,7 @@ test("the Markov chain gives the same distribution with eager and lazy timeouts"
   }
 });
 
-test("the expiry probabilities make every timeout equally likely", () => {
+test("computeTimeoutExpiryProbability yields a uniform distribution of timeouts", () => {
   const electionTick = 7;
   let survivalProbability = 1;
   for (let timeout = electionTick; timeout < 2 * electionTick; timeout += 1) {
@@ -249,7 +249,8 @@ function simulateExecution(
 
 /**
  * Asserts that a sample mean is within five standard errors of the expected value. A correct
- * implementation fails this for about one seed in a million, and the seed is fixed.
+ * implementation would fail this check for about one seed in a million. The seed is fixed, so the
+ * test is deterministic.
  */
 function assertMeanAgrees(name: string, values: readonly number[], expected: number): void {
   const sampleMean = mean(values);

@@ -88,7 +88,7 @@ test("replay reports the violating step and lists what it did not check", async 
   assert.match((await replay(context, readExample("prevote"))).out, /Not checked: the verdict/);
 });
 
-test("replay rejects a history that contradicts the steps", async (context) => {
+test("replay rejects a trace whose recorded log lines or times contradict its steps", async (context) => {
   const trace = readExample("incident");
   const history = trace.history!;
   for (const [edit, expected] of [

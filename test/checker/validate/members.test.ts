@@ -1,7 +1,7 @@
 /**
- * Validates the Raft lines of a real etcd 3.4.23 cluster with membership changes. In the recording,
- * a learner receives a snapshot, is promoted and becomes the leader of four voters. A fifth member
- * is then added, and finally the leader and a follower are removed.
+ * Tests `validate` on the logs of a real etcd 3.4.23 cluster that goes through membership changes.
+ * In the recording, a learner receives a snapshot, is promoted and becomes the leader of four
+ * voters. A fifth member is then added, and finally the leader and a follower are removed.
  */
 
 import assert from "node:assert/strict";

@@ -82,7 +82,7 @@ function simulateLastElection(
   const order = members
     .map((_, processIndex) => [random(), processIndex] as const)
     .sort(([a], [b]) => a - b);
-  let [now, last, lastChange] = [1, 0, 0];
+  let [now, lastElection, lastChange] = [1, 0, 0];
   const sent: Message[] = [];
   const applyInput = (processIndex: number, input: InputWithoutDraws): void => {
     const member = members[processIndex];
@@ -96,7 +96,7 @@ function simulateLastElection(
       panic,
     } = stepNode(member.node, { ...input, draws }, rules);
     members[processIndex] = panic === null ? { ...member, node } : { ...member, up: false };
-    if (events.some(({ kind }) => kind === "becameLeader")) last = lastChange = now;
+    if (events.some(({ kind }) => kind === "becameLeader")) lastElection = lastChange = now;
     if (member.node.role === "leader" && node.role !== "leader") lastChange = now;
     if (panic === null) sent.push(...outgoing.filter(({ from, to }) => isLinkUp(member, from, to)));
   };
@@ -120,7 +120,7 @@ function simulateLastElection(
       applyInput(processIndex, { kind: "tick", fires: false });
       deliverAll();
     }
-    if (now - lastChange > quietTicks && hasLeaderWithQuorum(members)) return last;
+    if (now - lastChange > quietTicks && hasLeaderWithQuorum(members)) return lastElection;
   }
   return Infinity;
 }

@@ -49,7 +49,7 @@ async function waitFor(description: string, condition: () => boolean): Promise<v
 }
 
 for (const options of ["--fault rejoin", "--logger capnslog --pre-vote off --tick-advance on"]) {
-  test(`servers and model agree with ${options}`, (context) => {
+  test(`the real servers behave as the model predicts with ${options}`, (context) => {
     const args = [
       ...drillArguments,
       ...options.split(" "),
@@ -84,7 +84,7 @@ for (const signal of ["SIGTERM", "SIGKILL"] as const) {
   });
 }
 
-test("leaves no directory behind when it is killed before the first server starts", async (context) => {
+test("leaves no directory behind when the drill is killed before the first server starts", async (context) => {
   const directory = createDirectory(context);
   const script = `
     import { createDrillCluster } from "./checker/drill/servers.ts";

@@ -1,6 +1,7 @@
 /**
- * Hand-written schedules for protocol behavior that random walks do not reach. Each step has a
- * name, and "name.N" refers to the Nth message that the step sent, counting from 0.
+ * Hand-written schedules (sequences of ticks, proposals and deliveries) that are run on both the
+ * model and the etcd raft library. They cover behavior that random schedules do not reach. Each
+ * step has a name, and "name.N" refers to the Nth message that the step sent, counting from 0.
  */
 
 import { etcd34Rules } from "../../../model/cluster/variants.ts";
@@ -27,7 +28,7 @@ const deliver = (name: string, message: string): DriverScheduleStep => ({
   draws,
 });
 
-/** Delivers the first two messages of a step, to members 2 and 3. */
+/** Returns the steps that deliver the first two messages of the step `from` to members 2 and 3. */
 const deliverToBoth = (name: string, from: string): readonly DriverScheduleStep[] =>
   [2, 3].map((to) => deliver(`${name}${to}`, `${from}.${to - 2}`));
 /** Returns a copy of a step in which the member does not apply its committed entries. */

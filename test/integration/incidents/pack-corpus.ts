@@ -1,4 +1,7 @@
-/** Adds incidents to the corpus that `npm test` scores: `tsx pack-corpus.ts DIRECTORY…`. */
+/**
+ * Adds recorded incidents to the corpus on which `npm test` measures the accuracy of the log
+ * diagnosis. Usage: `tsx pack-corpus.ts DIRECTORY…`.
+ */
 
 import { addToIncidentCorpus, readIncidentRecording } from "./recording.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Tests the reductions that act on transitions, through the cluster that combines them. "Ample" is
- * defined in model/reductions/partial-order.ts, and "dead" in dead-messages.ts.
+ * Tests the reductions that prune transitions, as createReducedCluster combines them. An "ample"
+ * transition is one that can be explored instead of all others (see partial-order.ts), and a "dead"
+ * message is one that can never have an effect (see dead-messages.ts).
  */
 
 import assert from "node:assert/strict";
@@ -56,7 +57,7 @@ const oldVote = withMessage({}, "MsgVote", { term: 4 });
 const heartbeatResponse = withMessage(leader, "MsgHeartbeatResp");
 const lateGrant = withMessage({}, "MsgPreVoteResp", { term: 6 });
 
-test("a delivery is ample if it sends nothing and at most marks its sender active", () => {
+test("a delivery is ample if it has no effect other than marking the sender as active", () => {
   assertAcceptsAndRejects(hasAmple, {
     yes: [
       oldVote,
@@ -101,7 +102,7 @@ test("a delivery that panics or changes the member is never ample", () => {
   }
 });
 
-test("a response is not ample if a step that does not commute with it can come first", () => {
+test("delivering a response is not ample if a conflicting step can happen first", () => {
   assertAcceptsAndRejects(
     (config: SearchConfigOverrides) => hasAmple(heartbeatResponse, createCluster(config)),
     {
@@ -176,7 +177,7 @@ test("a message is dead if it can never have an effect", () => {
   });
 });
 
-test("a leader keeps responses if its log may grow or a read ID may be reused", () => {
+test("a response to a leader is not dead if the log may grow or a read ID may be reused", () => {
   const response = withMessage(activeLeader, "MsgHeartbeatResp", { context: "1.1" });
   const reusingIds: ScenarioFixtureOverrides = {
     memberOverrides: { 3: { repeatedRead: "sameId" } },

@@ -73,7 +73,7 @@ test("sort keys distinguish states, but do not depend on member IDs", () => {
   assert.deepEqual(keyOf({}).numbers, [0, 5, 6, 3]);
 });
 
-test("sorts each class by text, then by numbers, and leaves ties in place", () => {
+test("findSortingPermutation sorts interchangeable members by their keys, and leaves ties in place", () => {
   const key = (text: string, ...numbers: number[]) => ({ text, numbers });
   const sort = (...keys: MemberSortKey[]) => findSortingPermutation(keys, [[0, 1, 3]]);
   assert.deepEqual(sort(key("b", 1), key("c", 0), key("z"), key("a", 2)), [1, 3, 2, 0]);
@@ -82,7 +82,7 @@ test("sorts each class by text, then by numbers, and leaves ties in place", () =
   assert.throws(() => sort(key("a"), key("a")), /sort key/);
 });
 
-test("lists every permutation within the classes except the identity", () => {
+test("listSymmetryPermutations returns every permutation of interchangeable members except the identity", () => {
   assert.deepEqual(
     listSymmetryPermutations(5, [
       [0, 1],
@@ -93,7 +93,7 @@ test("lists every permutation within the classes except the identity", () => {
   assert.equal(listSymmetryPermutations(3, [[0, 1, 2]]).length, 5);
 });
 
-test("renames every reference to a member and restores the order of lists", () => {
+test("permuting members updates every member ID in the state and keeps lists sorted", () => {
   const build = (self: number, a: number, b: number) => {
     const peers = [a, b].sort();
     const request = { from: a, context: `${a}.1` };

@@ -4,7 +4,7 @@ import { check } from "../../../checker/api.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
 import { toTraceWithoutVerdict } from "../../../traces/viewer/exploration-panel.tsx";
 
-/** Finds a violation of a property in the default scenario, on a synchronous network. */
+/** Returns a trace that violates a property in the default scenario, on a synchronous network. */
 export async function findCounterexample(variant: string, property: string): Promise<Trace> {
   const { traces } = await check({ variant, delay: "sync" }, { properties: [property] });
   const trace = traces[property];

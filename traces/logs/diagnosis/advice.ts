@@ -1,7 +1,7 @@
 /**
  * Types for the actions that a diagnosis recommends to the operator. Advice to take a destructive
- * action must ask for a backup first. The types enforce this by requiring its message to begin with
- * "Copy".
+ * action must tell the operator to copy the data first. The types enforce this by requiring the
+ * message of such advice to begin with "Copy".
  */
 
 import type { AdviceActionKind } from "../../schema/explanation.ts";
@@ -20,7 +20,7 @@ export const createSafeAdvice = (
   message: string,
 ): OperatorAdvice => ({ kind, message });
 
-/** What an error message means, and what to do about it. */
+/** An explanation of a logged error, together with the recommended action. */
 export interface ErrorInterpretation {
   readonly message: string;
   readonly advice: readonly [NonDestructiveAdviceKind, string];

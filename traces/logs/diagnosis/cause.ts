@@ -31,7 +31,7 @@ export interface CauseDetection extends TimeInterval {
   readonly severity?: "fault" | "planned" | "warning" | "routine";
 }
 
-/** The log analysis, plus `who`: the formatted names of the members at fault. */
+/** The context for describing a cause. `who` holds the formatted names of the members at fault. */
 export type CauseTextContext = LogAnalysis & { readonly who: string };
 
 /**

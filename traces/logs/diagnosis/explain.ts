@@ -1,6 +1,6 @@
 /**
- * The entry point of log diagnosis. Combines the results of all analyses into an {@link
- * Explanation}.
+ * The entry point of log diagnosis. It runs all analyses of the logs and combines their results
+ * into an {@link Explanation}.
  */
 
 import type {
@@ -39,13 +39,16 @@ export interface DiagnosisOptions {
   /** The estimator that predicts the effect of the recommended action in the summary. */
   readonly effectModel?: RejoinRecoveryTimeEstimator | null;
   /**
-   * The estimator that predicts the recovery time before and after each remedy of each outage. This
-   * is slow, so pass null to skip it.
+   * The estimator that predicts the recovery time of each outage with and without each suggested
+   * remedy. These predictions are slow, so pass null to skip them.
    */
   readonly remedyModel: RejoinRecoveryTimeEstimator | null;
 }
 
-/** Diagnoses a history, and returns the document that every output format is rendered from. */
+/**
+ * Diagnoses the parsed logs of a cluster, and returns the document from which every output format
+ * is rendered.
+ */
 export function explainHistory(
   history: LogHistory,
   { remedyModel, effectModel = null }: DiagnosisOptions,
@@ -200,7 +203,7 @@ function listTimelines(analysis: LogAnalysis): Explanation["timelines"] {
   }));
 }
 
-/** Takes each setting from the first member that logs it. */
+/** Returns the cluster's settings, taking each one from the first member that logs it. */
 function collectSettings(analysis: LogAnalysis): ServerSettingsFromLogs {
   const find = <Key extends keyof LoggedServerSettings>(key: Key) =>
     analysis.history.members.find(({ settings }) => settings[key] !== null)?.settings[key] ?? null;

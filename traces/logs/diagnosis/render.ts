@@ -1,4 +1,4 @@
-/** Renders an explanation as terminal text or Markdown. */
+/** Renders the output of `quorate explain` as terminal text or Markdown. */
 
 import { createCitationFormatter } from "./citation.ts";
 import type { CitationFormatter } from "./citation.ts";
@@ -163,7 +163,7 @@ function buildReportParts(explanation: Explanation): readonly ReportPart[] {
   ];
 }
 
-/** How many violations of each invariant are shown. JSON output includes all of them. */
+/** The maximum number of violations to show per invariant. JSON output includes all of them. */
 const maxViolationsShown = 10;
 
 const formatEvidence =

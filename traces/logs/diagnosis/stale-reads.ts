@@ -10,8 +10,9 @@ import type {
 import { formatTimeOfDay } from "../history/timestamps.ts";
 
 /**
- * The first affected and first fixed patch of each version that retries ReadIndex with the same
- * request ID (etcd#20418). A delayed response can then let a deposed leader serve a read.
+ * Maps each etcd minor version to the patch releases that introduced and fixed etcd#20418. Affected
+ * releases retry ReadIndex with the same request ID, so a delayed response can allow a deposed
+ * leader to serve a read.
  */
 const affected: Readonly<Record<string, readonly [first: number, fixed: number]>> = {
   "3.4": [20, 42],
@@ -27,12 +28,15 @@ function findFixedRelease({ version, versionFrom }: MemberHistory): string | nul
   return isAffected ? `${minor}.${fixed}` : null;
 }
 
-/** etcd abandons a read after this long (`ReqTimeout`, with the default election timeout). */
+/**
+ * The time after which a read times out in etcd (`ReqTimeout`, with the default election timeout).
+ */
 const requestTimeoutMs = 7000;
 
 /**
- * Finds a ReadIndex retry shortly before a leader change, or returns null. Such a retry only
- * indicates a risk, because most such reads are correct or fail.
+ * Returns evidence that an affected member retried a ReadIndex request shortly before a leader
+ * change, or null if none did. This does not prove that a read was stale: most such reads either
+ * return current data or fail.
  */
 export function findStaleReadRisk({ members }: LogHistory): StaleReadEvidence | null {
   const found = members.flatMap((member) => {

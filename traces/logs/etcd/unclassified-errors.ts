@@ -20,7 +20,10 @@ const etcdTextLine = new RegExp(
     `(?:${packagePrefix})?(?<message>.+)`,
 );
 
-/** Matches words that indicate an error. Journal entries and old versions have no log level. */
+/**
+ * Matches words that indicate an error. Text lines are classified by keyword, because journal
+ * entries and the lines of old etcd versions have no log level.
+ */
 const errorKeywords = new RegExp(
   String.raw`\b(?:errors?|fail\w*|cannot|could(?: not|n't)|unable|unknown|invalid|bad|exceeded|EOF|refused|` +
     String.raw`timed out)\b`,

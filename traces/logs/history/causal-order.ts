@@ -1,6 +1,7 @@
 /**
- * Merges all members' lines into one order that respects happened-before, using message edges and
- * estimated clock offsets.
+ * Merges the log lines of all members into one sequence that respects the happened-before relation.
+ * The order is derived from the messages that members exchanged, and from their timestamps after
+ * correction for clock skew.
  */
 
 import { estimateClockSkew } from "./clock-skew.ts";
@@ -19,7 +20,7 @@ import type { SendReceiveEdge } from "./message-edges.ts";
 export interface HistoryEvent {
   readonly member: MemberHistory;
   readonly line: RaftLogLine | ServerLogLine;
-  /** The time on the reference clock, or null if it is unknown. */
+  /** The line's timestamp in milliseconds, corrected for clock skew, or null if it is unknown. */
   readonly ms: number | null;
   /** The event's index in the merged order. */
   readonly position: number;
@@ -49,12 +50,13 @@ export interface CausallyOrderedEvents {
   /** The lines of each member, in the same order as in `all`. */
   readonly byMember: ReadonlyMap<string, readonly HistoryEvent[]>;
   readonly clocks: ClockSkewEstimate;
-  /** Maps a line that received a message to the line that sent it. */
+  /** Maps a line that records the receipt of a message to the line that records its sending. */
   readonly senderByLine: ReadonlyMap<HistoryEvent["line"], RaftLogLine>;
 }
 
 /**
- * Orders all lines. Message edges take precedence, then timestamps, then the order within a file.
+ * Orders the lines of all members. The sending of a message is placed before its receipt. Other
+ * lines are ordered by timestamp, and ties are broken by their position in the file.
  */
 export function computeCausalOrder(history: LogHistory): CausallyOrderedEvents {
   const edges = findSendReceiveEdges(history);
@@ -70,8 +72,9 @@ export function computeCausalOrder(history: LogHistory): CausallyOrderedEvents {
 }
 
 /**
- * Pairs the line that received a message with the line that sent it. Among the possible sending
- * lines, it picks the latest one whose timestamp is not clearly after the receipt.
+ * Pairs the line that records the receipt of a message with the line that records its sending.
+ * Among the possible sending lines, it picks the latest one whose timestamp is not clearly after
+ * the receipt.
  */
 function findSendingLine(
   { from, to, sent, received }: SendReceiveEdge,
@@ -105,8 +108,8 @@ function buildQueue(member: MemberHistory, clocks: ClockSkewEstimate): readonly 
 }
 
 /**
- * Merges the members' queues. A line that receives a message is held back until the line that sent
- * the message has been placed.
+ * Merges the members' queues. A line that records the receipt of a message is held back until the
+ * line that records its sending has been placed.
  */
 function mergeQueues(
   queues: readonly (readonly QueuedLine[])[],
@@ -145,8 +148,8 @@ interface Candidate {
 }
 
 /**
- * Tests whether `a` goes before `b`. A line that is not waiting for its sender goes first. If all
- * lines are waiting, the logs contradict each other and timestamps decide.
+ * Tests whether `a` is ordered before `b`. A line that is not held back takes precedence. If all
+ * lines are held back, the logs contradict each other, and the lines are ordered by timestamp.
  */
 function isBefore(a: Candidate, b: Candidate): boolean {
   if (a.isReady !== b.isReady) return a.isReady;

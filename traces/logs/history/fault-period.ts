@@ -27,8 +27,8 @@ export type MemberFaultState =
       /** The time of the last line of a graceful shutdown. Until then, the member was stopping. */
       readonly exitMs?: number;
       /**
-       * The earliest possible time of the exit. Set only if no peer noticed the exit, in which case
-       * it happened between this time and `startMs`.
+       * The earliest possible time of the exit. It is set only if no peer detected the exit, in
+       * which case the exit happened between this time and `startMs`.
        */
       readonly earliestStartMs?: number;
     }

@@ -6,7 +6,7 @@
 import type { LogTimestamp } from "./history.ts";
 
 /**
- * The year assumed for a timestamp without a year. It is a leap year, so that 29 February is valid.
+ * The year assumed for a timestamp without a year. It is a leap year, so that February 29 is valid.
  */
 const placeholderYear = 1972;
 
@@ -135,7 +135,9 @@ function parseZoneOffsetMs(text: string): number {
   return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
 }
 
-/** Locales for month names. If two conflict, the earlier one wins. */
+/**
+ * The locales whose month names are recognized. If a name is ambiguous, the earlier locale is used.
+ */
 const languages =
   "en de fr es pt it ru uk pl nl cs sv da nb tr fi hu ro sk hr sl bg el et lv lt vi id ca".split(
     " ",
@@ -179,7 +181,10 @@ function buildMonthNames(): Map<string, number> {
 /** Tests whether a timestamp's year fits in four digits, which the formatting functions assume. */
 const isInRange = ({ ms }: LogTimestamp): boolean => ms > -62e12 && ms < 253e12;
 
-/** Formats the local time of day in whole seconds, or returns null if there is none. */
+/**
+ * Formats the local time of day as HH:MM:SS. Returns null if the timestamp is missing or is an
+ * uptime.
+ */
 export const formatTimeOfDay = (timestamp: LogTimestamp | null): string | null =>
   timestamp === null || timestamp.basis === "uptime"
     ? null

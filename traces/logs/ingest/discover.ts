@@ -18,8 +18,9 @@ interface LogLocation {
 const journalHours = 24;
 
 /**
- * Yields log locations under `root`, most likely first. Later locations may hold duplicates or
- * client logs, so read them only if the earlier ones have no etcd lines.
+ * Yields the locations under `root` that may hold etcd's logs, starting with the most likely. Later
+ * locations may hold duplicates or client logs, so read them only if the earlier ones have no etcd
+ * lines.
  */
 export function* discoverLocalLogs(root = "/"): Generator<LogLocation> {
   for (const directory of ["var/log/pods", "var/log/containers"].map((path) => join(root, path)))

@@ -28,7 +28,10 @@ interface MultilineJoiner {
   readonly joinedCount: () => number;
 }
 
-/** Creates a joiner that calls `emit` for each logical line, with the number of its first line. */
+/**
+ * Creates a joiner that calls `emit` for each logical line, passing the line number at which it
+ * starts.
+ */
 export function createMultilineJoiner(emit: LineHandler): MultilineJoiner {
   let fragments: PhysicalLine[] = [];
   let length = 0;
@@ -108,7 +111,7 @@ function joinFragments(fragments: readonly PhysicalLine[]): {
 
 const stripEmailQuote = (line: string): string => line.replace(/^(?:[>|] ?)+/, "");
 
-/** Matches a line that starts a new JSON object, after at most a plain prefix. */
+/** Matches a line that starts a new JSON object, optionally after a plain-text prefix. */
 const newObjectPattern = /^[^"{}]{0,300}\{\s*"/;
 
 /** Returns the brace state at the end of a line, or null if no object is open. */

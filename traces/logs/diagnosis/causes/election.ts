@@ -208,7 +208,10 @@ const rejoinerWithHigherTerm = defineCauseDetector({
   advise: advisePreVote,
 });
 
-/** Before etcd 3.3, a deposed leader treats the sender of the higher term as the new leader. */
+/**
+ * Detects a livelock in etcd before 3.3, where a leader that receives a response with a higher term
+ * mistakes the sender for the new leader and then ignores its vote requests.
+ */
 const falseLeadLivelock = defineCauseDetector({
   kind: "falseLeadLivelock",
   priority: "election",
