@@ -156,7 +156,7 @@ export async function runCli(
 }
 
 /**
- * The exit code of an internal error (EX_SOFTWARE), which differs from the exit code of every
+ * The exit code of an internal error (EX_SOFTWARE), chosen so that a crash cannot be mistaken for a
  * verdict.
  */
 const internalErrorExitCode = 70;

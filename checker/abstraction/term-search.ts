@@ -4,8 +4,9 @@
  * length of the logs is bounded. Membership changes, snapshots, transfers and reads are not
  * covered.
  *
- * The search over-approximates. If it finds no violation, the invariants hold. A suspected
- * violation counts only once `counterexample.ts` has found a real execution.
+ * The search over-approximates. If it finds no violation, the invariants hold. A violation may be
+ * spurious, so it is reported only after `counterexample.ts` has found a real execution that
+ * exhibits it.
  *
  * ## Soundness
  *
@@ -17,8 +18,8 @@
  *    lets it campaign at any time.
  * 2. **Term boundaries.** A member keeps only its log and commit index when it enters a term
  *    (`termEntry`). We call the logs and commit indexes of all members a *boundary*. With terms
- *    numbered by rank and members sorted, there are finitely many boundaries. Each also represents
- *    the boundaries with the same logs and lower commit indexes.
+ *    numbered by rank and members sorted, there are finitely many boundaries. Each boundary also
+ *    represents those with the same logs and lower commit indexes.
  * 3. **Within a term** the network is a growing set of messages, any timer may expire, and a leader
  *    may send any slice of its log (`appends`, `erasedState`). A state gives each member a *core*
  *    (its log and vote) and the set of its possible nodes with that core. States with equal cores
@@ -26,11 +27,11 @@
  * 4. **One leader.** If every transition passes `obeysVotingRules`, member 1 is the only leader,
  *    each member is renamed to member 1 in turn, and cores omit the vote. The other members still
  *    campaign, and their requests and votes are always in flight. The step in which one of them
- *    becomes leader is checked, but not followed. This verifies ElectionSafety rather than assuming
- *    it: an execution is covered up to the first step that elects a second leader in a term, so
- *    both leaders counted a majority, and some member granted two votes, which no checked
- *    transition does. If a transition fails the check, the search starts again and lets every
- *    member lead.
+ *    becomes leader is checked, but its successors are not explored. This verifies ElectionSafety
+ *    rather than assuming it: an execution is covered up to the first step that elects a second
+ *    leader in a term. Both leaders would have counted a majority, so some member would have
+ *    granted two votes, which the voting rules exclude. If a transition breaks those rules, the
+ *    search restarts and lets every member lead.
  * 5. **Invariants.** Transition invariants are checked on each local transition. State invariants
  *    relate two members, and read a member's role only if its term is the higher of the two. So
  *    they are checked in that term, on every pair of nodes.
@@ -73,7 +74,10 @@ export interface AbstractStateInTerm {
   suspected: InvariantBitmask;
 }
 
-/** The replicas at the start of a term, and how they were reached. */
+/**
+ * A boundary: the members' logs and commit indexes at the start of a term, and how they were
+ * reached.
+ */
 export interface TermBoundaryState {
   /**
    * The log and commit index of each member. `source` is the member's position in the previous
@@ -88,7 +92,8 @@ export interface TermBoundaryState {
 }
 
 /**
- * Explores one term. A state is yielded again, as the same object, whenever its sets have grown.
+ * Yields the abstract states that are reachable within one term. A state is yielded again, as the
+ * same object, whenever its sets have grown.
  */
 export function* exploreSingleTerm(
   local: MemberReachableStatesCache,

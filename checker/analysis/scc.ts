@@ -1,4 +1,4 @@
-/** Computes strongly connected components without recursion, in 16 bytes per state. */
+/** Computes strongly connected components without recursion, using 16 bytes of memory per state. */
 
 import type { StateGraph } from "../explore/graph.ts";
 
@@ -28,7 +28,8 @@ export interface SccDecomposition {
 /**
  * Finds the strongly connected components with Pearce's variant of Tarjan's algorithm ("A
  * space-efficient algorithm for finding strongly connected components", 2016). Edges to frontier
- * states are skipped, because those states have no known successors and cannot lie on a cycle.
+ * states, which the search found but did not expand, are skipped. Such states have no known
+ * successors and cannot lie on a cycle.
  */
 export function findSccs(
   graph: StateGraph,
@@ -140,7 +141,8 @@ class Tarjan {
         }
       }
       if (edge < end) {
-        // The edge is examined again after the return, to propagate its target's low link.
+        // This edge is examined again when the search backtracks, to propagate its target's low
+        // link.
         nextEdge[depth] = edge;
         depth += 1;
         from = target;
@@ -192,9 +194,9 @@ class Tarjan {
 }
 
 /**
- * Flags every state that can reach a flagged state, within the subgraph that the components cover
- * and along edges without a bit of `excludedLabels`. An excluded state also counts as a target if
- * it is flagged.
+ * Flags every state that can reach a flagged state within the subgraph that the components cover.
+ * Edges with any label in `excludedLabels` are ignored. An excluded state also counts as a target
+ * if it is flagged.
  *
  * Components are processed in reverse topological order, so the flags of their successors are
  * final. All states of one component reach each other and get the same flag.
@@ -241,8 +243,8 @@ function isFlaggedOrHasFlaggedSuccessor(
 }
 
 /**
- * Flags each state that has an edge which satisfies `isMatch` and has no bit of `excludedLabels`.
- * Edges to frontier states are included.
+ * Flags each state that has an edge which satisfies `isMatch`. Edges with any label in
+ * `excludedLabels` are ignored, but edges to frontier states are included.
  */
 export function flagStatesWithEdge(
   { states, starts, targets, edgeLabels }: StateGraph,

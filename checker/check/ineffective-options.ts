@@ -22,7 +22,7 @@ import type { ModelSetup } from "./setup.ts";
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.
  * Fault budgets inherited from a built-in scenario or a command's defaults are not checked. For
- * example, `--crashes 0` is valid even if the scenario's restart can then never occur.
+ * example, `--crashes 0` is valid even if it leaves the scenario's restart budget unusable.
  */
 export function rejectIneffectiveOptions(
   setup: ModelSetup,
@@ -92,7 +92,7 @@ export function findUnusableBudgets({
     unlimitedFaults = false,
   } = scenario;
   // Build the initial state without the variant module, which does not affect which members are up.
-  // The search checks later how the module handles a restart.
+  // Errors in the module's restart handling are reported later, by the search.
   const { module, ...rules } = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
   const members = createInitialState(rules, scenario, searchConfig).localStates;
   const targets = members.filter(({ node }) => scenario.targets.includes(node.id));
@@ -180,8 +180,8 @@ function canAnyMemberKnowLeader(
 }
 
 /**
- * Throws `UsageError` if the model cannot decide a property, because it has no client reads or does
- * not count time.
+ * Throws `UsageError` if a read property is requested for a scenario without client reads, or a
+ * progress property for a model that does not count time.
  */
 export function rejectUndecidableProperties(
   { scenario, searchConfig }: ModelSetup,

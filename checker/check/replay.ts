@@ -65,11 +65,12 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
       : cluster;
   const replayed = replayTraceSteps(trace, createUnreducedStateMachine(system));
   if (!replayed.ok) return replayed;
-  // A walk reports no result, so there is nothing more to verify.
+  // A trace of kind "walk" is a plain execution that reports no result, so there is nothing more to
+  // verify.
   if (trace.kind === "walk") return replayed;
   const name = trace.property;
   if (trace.kind !== "counterexample") {
-    const problem = findUnsupportedClaim(trace, system, replayed.states);
+    const problem = findResultMismatch(trace, system, replayed.states);
     return problem === null
       ? replayed
       : { ok: false, step: -1, error: `all steps are valid, but ${problem}.` };
@@ -108,10 +109,10 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
 /* Verification of lassos and worst-case witnesses. */
 
 /**
- * Checks that a lasso or worst-case witness demonstrates the result that it reports. Returns a
- * description of the discrepancy, or null if there is none.
+ * Checks that a lasso (a path that ends in a cycle) or a worst-case witness demonstrates the result
+ * that it reports. Returns a description of the discrepancy, or null if there is none.
  */
-function findUnsupportedClaim(
+function findResultMismatch(
   trace: Trace,
   cluster: ClusterTransitionSystem,
   states: readonly RecordableClusterState[],
@@ -122,13 +123,14 @@ function findUnsupportedClaim(
   const stepLabels = computeEdgeLabels(trace, cluster, states);
   if (trace.violatedAt !== undefined) return `a ${kind} has no single violating step (violatedAt)`;
   const { analysis } = property;
-  const claim = isLiveness(analysis)
+  const violationText = isLiveness(analysis)
     ? livenessViolationTexts[analysis]
     : describeUnboundedMetric(analysis);
   if (kind === "witness" && isLiveness(analysis)) {
     if (keepsTicking(cluster, states.at(-1) ?? cluster.initial[0]))
       return `a counterexample for ${name} must end in a cycle or a deadlock`;
-    const expected = analysis === "StableLeaderReachable" ? claim : timeDeadlockViolationText;
+    const expected =
+      analysis === "StableLeaderReachable" ? violationText : timeDeadlockViolationText;
     return reason === expected ? null : `the recorded reason should be "${expected}"`;
   }
   if (kind === "witness") {
@@ -155,12 +157,12 @@ function findUnsupportedClaim(
     cycleRefutes[property.analysis](cycle, cycleStates) ||
     // A cycle in which the leader never changes also refutes stability if that leader can still be
     // deposed after any number of iterations.
-    (stabilityFindings.includes(property.analysis) &&
+    (stabilityAnalyses.includes(property.analysis) &&
       canLeaderChange(cluster, states[loop] ?? cluster.initial[0]));
   if (!isRefuted) return `the cycle does not violate ${name}`;
   const keepsLeader =
     analysis === "EventuallyStableLeader" && !hasUnstableLeadership(cycle, cycleStates);
-  const expected = keepsLeader ? leaderNeverStableViolationText : claim;
+  const expected = keepsLeader ? leaderNeverStableViolationText : violationText;
   return reason === expected ? null : `the recorded reason should be "${expected}"`;
 }
 
@@ -241,14 +243,14 @@ const countDisruptions = (
   }).length;
 
 /**
- * Tests whether the cycle has an election, a step-down, or a state without a leader that has a
+ * Tests whether the cycle contains an election, a step-down, or a state in which no leader has a
  * quorum.
  */
 const hasUnstableLeadership: CycleCheck = (cycle, states) =>
   hasLabel(edgeLabelBits.election | edgeLabelBits.stepDown)(cycle) ||
   states.some(({ localStates }) => !hasLeaderWithQuorum(localStates));
 
-const stabilityFindings: readonly ProgressProperty["analysis"][] = [
+const stabilityAnalyses: readonly ProgressProperty["analysis"][] = [
   "TimeToStableLeader",
   "EventuallyStableLeader",
   "StableLeaderReachable",

@@ -1,6 +1,6 @@
 /**
- * Runs the explicit-state searches of one command on worker threads. Besides using several cores, a
- * worker can have a larger heap than Node gives the main thread, and it can be interrupted even
+ * Runs the explicit-state searches of one command on worker threads. This uses several cores. A
+ * worker can also have a larger heap than Node gives the main thread, and can be interrupted even
  * during a synchronous analysis.
  */
 
@@ -59,7 +59,7 @@ export function createSearchPool(size: number, signal: AbortSignal): SearchRunne
         isInterrupted: () => Atomics.load(interrupted, 0) === 1,
       };
       const { maxStates, maxSeconds } = splitRemainingSearchTime(context);
-      // A user's property is a function, which cannot be sent to a worker.
+      // A user-defined property is a function, which cannot be sent to a worker.
       const hasUserCode = requested.properties.some(({ kind }) => kind === "user");
       if (hasUserCode || maxSeconds === 0 || context.isInterrupted())
         return await runPlannedSearch(setup, requested, context);

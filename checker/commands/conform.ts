@@ -1,4 +1,6 @@
-/** `quorate conform`: compares the model with recordings of real etcd raft. */
+/**
+ * Implements `quorate conform`, which compares the model with recorded runs of etcd's Raft library.
+ */
 
 import {
   readNonBlankLines,

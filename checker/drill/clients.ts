@@ -34,7 +34,7 @@ type ClientRequest = Pick<ClientHistoryEntry, "process" | "f" | "member" | "isSe
 
 interface OperationRecorder {
   readonly history: readonly ClientHistoryEntry[];
-  /** Performs and records an operation. Returns its completion. */
+  /** Performs and records an operation. Returns the history entry of its completion. */
   readonly perform: (request: ClientRequest) => Promise<ClientHistoryEntry>;
 }
 

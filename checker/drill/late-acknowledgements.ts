@@ -1,7 +1,7 @@
 /**
- * Reproduces the model's shortest counterexample for etcd#20418 on real servers. No message is
- * forged, lost or reordered. The only faults are delaying messages to the leader and pausing the
- * leader.
+ * Reproduces the model's shortest counterexample for etcd#20418, a stale read caused by late
+ * heartbeat responses, on real servers. No message is forged, lost or reordered. The only faults
+ * are delaying messages to the leader and pausing the leader.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,4 @@
-/** Diagnoses the sample incident from its logs, and computes the recovery time with PreVote. */
+/** Diagnoses the etcd 3.1.4 incident from its logs, and computes the recovery time with PreVote. */
 
 import { explain, odds, parseLogs } from "quorate";
 

@@ -7,7 +7,10 @@ import * as layout from "./kernel/layout.ts";
  * but not including, `starts[s + 1]`.
  */
 export interface StateGraph {
-  /** The number of expanded states. A target at or above it is an unexpanded frontier state. */
+  /**
+   * The number of expanded states. An edge target greater than or equal to this number is a state
+   * that was found but not expanded.
+   */
   readonly states: number;
   readonly starts: Int32Array;
   readonly targets: Int32Array;
@@ -16,7 +19,7 @@ export interface StateGraph {
   readonly throwIfAborted?: () => void;
 }
 
-/** Accumulates the edges that the kernel emits. */
+/** Builds a {@link StateGraph} from the edges that the WebAssembly search kernel emits. */
 export class StateGraphBuilder {
   #edgeCount = 0;
   #stateCount = 0;

@@ -1,4 +1,7 @@
-/** Instantiates the WebAssembly kernel. kernel/kernel.ts documents its functions. */
+/**
+ * Instantiates the WebAssembly kernel that runs the inner loop of the search. See kernel/kernel.ts
+ * for its functions.
+ */
 
 import { inflateSync, strFromU8 } from "fflate";
 

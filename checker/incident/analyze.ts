@@ -62,7 +62,7 @@ export async function reproduceAndCheckRejoinIncident(
   signal: AbortSignal,
 ): Promise<Etcd314IncidentAnalysis> {
   const searchConfig = { delay: "sync" } as const;
-  // The timer settings of the scenario are those in the members' startup lines (etcd#9464).
+  // The default scenario uses the timer settings that the members logged at startup (etcd#9464).
   const original = buildModelSetup("etcd-3.1.4", { searchConfig });
   const [episode] = splitIntoEpisodes(history);
   if (episode === undefined) throw new Error("the incident's log contains no rejoin");

@@ -9,6 +9,7 @@ import type { ScenarioFileMember } from "../../traces/schema/documents.ts";
 import { staleReadBugs } from "./stale-reads.ts";
 import type { KnownBug, KnownBugScenario } from "./known-bug.ts";
 
+// The member names follow those in the logs of the etcd 3.1.4 incident (etcd#9464).
 const [a, b, c, d, e] = ["mn-0", "mn-1", "sn-2", "mn-3", "sn-4"];
 const entries = (last: number, term = 5): ScenarioFileMember["log"] => [{ term, last }];
 

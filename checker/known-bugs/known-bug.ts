@@ -11,13 +11,13 @@ export interface KnownBug {
   readonly description: string;
   /** The affected implementations and versions, with references. */
   readonly source: string;
-  /** The variant to which `rules` and the bug are added. */
+  /** The name of the base variant, to which `rules` and either `bug` or `fix` are applied. */
   readonly extends: string;
   /** The rule overrides that apply both with the bug and with the fix. */
   readonly rules?: Partial<VersionRules>;
   /** The rule overrides that introduce the bug. */
   readonly bug: Partial<VersionRules>;
-  /** The rules that replace `bug`, or null if Raft has no fix. */
+  /** The rule overrides that replace `bug` in the fixed version, or null if Raft has no fix. */
   readonly fix: Partial<VersionRules> | null;
   readonly fixDescription: string;
   /** The scenario that triggers the bug. */
@@ -34,6 +34,6 @@ export type KnownBugScenario =
   | ScenarioWithBase;
 
 /**
- * A scenario that extends a named built-in scenario. Scenarios without `extends` extend "rejoin".
+ * A scenario that extends a named built-in scenario. The default base scenario is "rejoin".
  */
 type ScenarioWithBase = Pick<ScenarioFile, "extends" | "budgets" | "electionTick">;

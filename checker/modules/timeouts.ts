@@ -17,7 +17,8 @@ import { stepResultKey } from "./step-call.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
 
 /**
- * The length of `input.draws`, which is the maximum number of timeouts that etcd draws in one step.
+ * The length of `input.draws`, which is an upper bound on the number of timeouts that etcd draws in
+ * one step.
  */
 const maxDraws = 4;
 

@@ -11,7 +11,7 @@ import type { Member, MemberObservation } from "../../model/cluster/member.ts";
 
 /**
  * Classifies an invariant by what it observes, which determines the reductions that are sound for
- * it. Do not infer this from the invariant's name.
+ * it. Callers must use this category rather than the invariant's name.
  */
 export type InvariantCategory = "safety" | "reads" | "counter" | "user";
 
@@ -84,7 +84,10 @@ export const leaderAppendOnlyInvariant: ClusterInvariant = {
     ),
 };
 
-/** Describes the entries up to `to` that a step removed or changed, or returns null. */
+/**
+ * Describes the entries up to index `to` that a step removed or changed. Returns null if there are
+ * none.
+ */
 function describeLostEntries(
   before: MemberObservation,
   after: MemberObservation,
@@ -333,7 +336,8 @@ function listTermRanges({ base, runs }: RaftLog): readonly TermRange[] {
 }
 
 /**
- * Returns the ranges that both logs contain, in ascending order, up to and including index `to`.
+ * Returns the index ranges that both logs contain, in ascending order, up to and including index
+ * `to`.
  */
 export function findLogOverlapsUpTo(a: RaftLog, b: RaftLog, to: number): readonly LogOverlap[] {
   const rangesOfB = listTermRanges(b);
@@ -372,7 +376,7 @@ export function isDisruptiveServer(members: readonly Member[], sender: number): 
   return suspect !== undefined && isStale(suspect) && connected.length >= quorum;
 }
 
-/** Tests whether a leader has two-way links to a majority in its term. */
+/** Tests whether some leader has two-way links to a majority of voters that are in its term. */
 export const hasLeaderWithQuorum = (members: readonly Member[]): boolean =>
   findLeaderWithQuorum(members) !== undefined;
 

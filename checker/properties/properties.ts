@@ -18,7 +18,7 @@ export const safetyProperties: readonly ClusterInvariant[] = [
   invariants.noPanicInvariant,
 ];
 
-/** A family of invariants that limit one of the environment's counters to k. */
+/** A family of invariants that bound the number of campaigns or step-downs by a parameter k. */
 interface CounterFamily {
   readonly name: "ElectionRounds" | "StepDowns";
   readonly description: string;
@@ -111,7 +111,10 @@ export const livenessPropertyNames = [
 ] as const;
 export type LivenessPropertyName = (typeof livenessPropertyNames)[number];
 
-/** The properties that `--property liveness` selects. One state graph decides all of them. */
+/**
+ * The properties that `--property liveness` selects. All of them are evaluated on the same state
+ * graph.
+ */
 export const livenessGroupPropertyNames: readonly string[] = [
   "EventuallyStableLeader",
   "StableLeaderReachable",
@@ -137,7 +140,9 @@ export interface ProgressProperty {
    * The analysis that decides the property.
    */
   readonly analysis: WorstCaseMetric | LivenessPropertyName;
-  /** The largest worst case that satisfies the property, or null if any finite value does. */
+  /**
+   * The upper limit on the worst-case value, or null if any finite value satisfies the property.
+   */
   readonly max: number | null;
 }
 

@@ -1,4 +1,4 @@
-/** Runs jobs on worker threads. Each search occupies one core. */
+/** Runs analysis jobs, either on the calling thread or on a pool of worker threads. */
 
 import { Worker } from "node:worker_threads";
 
@@ -45,7 +45,10 @@ interface ThreadOptions extends AnalysisJobOptions {
   readonly note?: (text: string) => void;
 }
 
-/** Creates an executor with `count` threads. When aborted, searches return partial results. */
+/**
+ * Creates an executor with `count` threads. If it is aborted, running searches return partial
+ * results.
+ */
 export const createThreadPoolExecutor =
   (count: number, options: ThreadOptions = {}): JobExecutor =>
   async (jobs, onOutcome, signal) => {

@@ -1,8 +1,8 @@
 /**
- * Derives the cluster's state at the start of an episode (see episodes.ts) from the logs. Fields
- * that the logs do not show default to those of a healthy cluster, in which every member follows
- * the leader and has the leader's log. A wrong default can make the search fail, but cannot cause a
- * false match.
+ * Derives the cluster's state at the start of an episode, which is the period from a restart or
+ * disruption until the members agree on a leader again (see episodes.ts). Fields that the logs do
+ * not show default to those of a healthy cluster, in which every member follows the leader and has
+ * the leader's log. A wrong default can make the search fail, but cannot cause a false match.
  */
 
 import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
@@ -33,7 +33,7 @@ export function deriveEpisodeInitialState(episode: LogEpisode): InitialMemberSpe
   const leaderId = latest.lead ?? "0";
   const terms = states.map(({ term }) => term ?? leaderTerm);
 
-  // Entries of a term whose leader is elected during the episode do not exist yet.
+  // If the leader of a term is elected during the episode, no entries of that term exist yet.
   const maxEntryTerm = leaderId === "0" ? Math.max(...terms) : leaderTerm;
   const logged = listLoggedLastEntries(episode).filter(({ term }) => term <= maxEntryTerm);
   const knownEnds = members.map(({ id }) => logged.find(({ member }) => member === id));
@@ -97,8 +97,8 @@ export function rewindBeforeLatestClientWrites(
 }
 
 /**
- * Lists the term and index of a member's last Raft entry wherever the episode's log lines mention
- * them. Values from restart lines come first.
+ * Lists every mention of a member's last Raft entry (its term and index) in the episode's log
+ * lines. Values from restart lines come first.
  */
 export function listLoggedLastEntries(
   episode: LogEpisode,

@@ -1,6 +1,6 @@
 /**
  * Checks whether the logs of a cluster conform to a variant of the model. They conform if the model
- * can print each member's log and the logs agree on votes and leaders.
+ * can produce each member's log and the logs agree on votes and leaders.
  */
 
 import { minBy, sumBy } from "es-toolkit";
@@ -31,7 +31,10 @@ interface ValidationTarget {
 interface MemberResult {
   readonly member: MemberSeenInLogs;
   readonly match: MemberLogMatchResult;
-  /** The first impossible line, or null if there is none or the time limit was reached first. */
+  /**
+   * The first line that the model cannot produce, or null if there is none or the time limit was
+   * reached first.
+   */
   readonly mismatch: Mismatch | null;
 }
 
@@ -43,7 +46,7 @@ interface Mismatch {
 
 /**
  * Checks a history against one variant. The verdict is "unknown" if `isTimeUp` stops the check
- * before it finds an impossible line.
+ * before it finds a line that the model cannot produce.
  */
 export function validateHistory(
   history: LogHistory,
@@ -155,7 +158,7 @@ function citeLine(
   return line === undefined ? null : { member: name, ...line.location, text: line.text };
 }
 
-/** Returns a note for each log that lacks lines, with the location of the first gap. */
+/** Returns a note for each log from which lines are missing, with the location of the first gap. */
 function describeMissingLines(results: readonly MemberResult[]): readonly string[] {
   return results.flatMap(({ member, match }) => {
     const count = match.lastStep?.state.missing ?? 0;
@@ -187,8 +190,9 @@ const defaultElectionTick = 10;
 const defaultTickMs = 100;
 
 /**
- * Returns the election timeout in ticks, from the logged settings or else etcd's default. If a
- * "lease is not expired" line reports more remaining ticks, that number is returned instead.
+ * Returns the election timeout in ticks, from the logged settings or else etcd's default. The
+ * remaining ticks in a "lease is not expired" line never exceed the timeout, so the result is at
+ * least the largest such value.
  */
 export function inferElectionTick({ members }: Pick<LogHistory, "members">): number {
   const logged = members.map(({ settings }) => settings);

@@ -79,7 +79,7 @@ export type ClusterAction =
       readonly member: NodeId;
       readonly link?: BrokenLink;
     }
-  /** A paused member misses one tick per "pause" action, until "resume". */
+  /** A process pause or its end. The member misses one tick for each "pause" action. */
   | { readonly kind: "pause" | "resume"; readonly member: NodeId }
   | {
       readonly kind: "restart";

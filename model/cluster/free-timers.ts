@@ -30,7 +30,10 @@ interface TimerExpiry {
   readonly spends: BudgetKind;
 }
 
-/** Lists the timers that can expire at a member, each with the budget that its expiry spends. */
+/**
+ * Lists the timers that can expire at a member, each with the budget that its expiry counts
+ * against.
+ */
 export function listFreeTimerExpiryChoices(
   member: Member,
   rules: RaftRules,

@@ -108,7 +108,10 @@ function applyReadResult(
   };
 }
 
-/** Tests whether the effect changes the clients' state. */
+/**
+ * Tests whether a step is visible to clients, because it advances the commit index, or starts or
+ * finishes a read.
+ */
 function changesClients(
   { committed, isInvoked, isFinished }: ClientReadEffect,
   before: Member,

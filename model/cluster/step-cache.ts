@@ -31,8 +31,9 @@ export interface StepCache {
     input: InputWithoutTimeoutDraws,
   ) => readonly StepOutcomeWithProbability[];
   /**
-   * Returns the probability that the election timeout of a variant module expires on the next tick,
-   * or 0 if the tick has no random outcome. Returns null for built-in rules.
+   * If the rules come from a user-supplied variant module, returns the probability that the node's
+   * election timeout expires on the next tick, or 0 if the tick has no random outcome. Returns null
+   * for built-in rules.
    */
   readonly expiryProbability: (node: NodeState) => number | null;
   /** Returns how many times the step function has run. */

@@ -10,7 +10,7 @@ export const asIndex = (value: number): LogIndex => value as LogIndex;
 export const asNodeId = (value: number): NodeId => value as NodeId;
 
 export const noNode = asNodeId(0);
-/** The term of a local message, which comes from the member's own server (raft.go `Step`). */
+/** The term of a local message, which does not come from a peer (see `Step` in raft.go). */
 export const noTerm = asTerm(0);
 export const noIndex = asIndex(0);
 

@@ -68,7 +68,8 @@ interface LocalView {
 }
 
 /**
- * Upper bounds on the time without a message from another member, in ticks. See the argument above.
+ * The timing parameters of the soundness argument at the top of this file. `loss` counts messages,
+ * and the other fields count ticks.
  */
 interface TimingBounds {
   readonly silence: number;
@@ -181,7 +182,8 @@ const followsInTime = ({ node }: Member, { silence }: TimingBounds): boolean =>
   node.electionElapsed + silence < node.timeout;
 
 /**
- * Tests whether the leader's message arrives before the member times out or wins an older election.
+ * Tests whether the leader's message arrives before the member times out or wins the election of an
+ * earlier term.
  */
 function receivesLeaderMessageInTime(
   { node, inbox }: Member,
@@ -228,7 +230,7 @@ function preservesTerm(message: Message, leaderTerm: number): boolean {
   return term <= leaderTerm || type === "MsgPreVote" || isGrant(message);
 }
 
-/** Tests whether the current leader or its follower may grant this pre-vote. */
+/** Tests whether a member, which is the leader or one of its followers, may grant this pre-vote. */
 function mayGrant(
   { node }: Member,
   { message, age }: InFlightMessage,

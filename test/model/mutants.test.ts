@@ -1,4 +1,7 @@
-/** Tests that each mutant violates its property, and that its base variant does not. */
+/**
+ * Tests that each mutant (a variant with a deliberate bug) violates the invariant that is expected
+ * to catch it, and that the same variant without the bug does not.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";

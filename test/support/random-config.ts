@@ -1,6 +1,6 @@
 /**
- * Generates random model configurations. Most fields are usually omitted, which keeps the state
- * space small and lets fast-check shrink a failure to the fields that matter.
+ * Generates random model configurations. Each optional field is set only rarely, which keeps the
+ * state space small and lets fast-check shrink a failure to the fields that matter.
  */
 
 import type { TestContext } from "node:test";
@@ -32,10 +32,13 @@ export interface RandomModelConfig extends ModelConfig {
   readonly scenario: ScenarioFile;
 }
 
+/** The default member names, which come from the etcd 3.1.4 incident. */
 export const memberNames = ["mn-0", "mn-1", "sn-2"] as const;
 const memberName = fc.constantFrom(...memberNames);
 
-/** Generates undefined `weight` times as often as a value. */
+/**
+ * Generates either `value` or undefined, with odds of 1 to `weight`.
+ */
 const rarely = <Value>(value: fc.Arbitrary<Value>, weight = 6): fc.Arbitrary<Value | undefined> =>
   fc.oneof({ arbitrary: fc.constant(undefined), weight }, { arbitrary: value, weight: 1 });
 
@@ -53,10 +56,13 @@ const ruleChange = (
     ),
   );
 
-/** Generates one rule with one of its values. */
+/** Generates an override that sets one rule to one of its allowed values. */
 const anyRuleChange = ruleChange({ ...requiredRuleDefinitions, ...optionalRuleDefinitions });
 
-/** Generates a release with a few rules changed, or with the rules of several releases mixed. */
+/**
+ * Generates a variant file for a release with a few rules changed, or with the rules of several
+ * releases mixed.
+ */
 export const arbitraryVariantFile = fc
   .tuple(
     fc.constantFrom("etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.1.4", "raft-basic"),
@@ -258,8 +264,8 @@ export async function assertForRandomSetups(
  * Runs a comparison on random inputs until `numRuns` of them have produced results to compare.
  * QUORATE_RUNS overrides that number.
  *
- * @param compare - Asserts agreement and returns the number of results compared; 0 discards the
- *   input.
+ * @param compare - Asserts agreement and returns the number of results compared. A result of 0
+ *   discards the input.
  */
 export async function runComparisonOnGeneratedInputs<Input>(
   context: TestContext,

@@ -1,3 +1,5 @@
+/** Tests that reports, comparisons, odds and variant files survive a round trip through JSON. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 

@@ -1,6 +1,6 @@
 /**
- * Records traces of the state machine in toy-machine.ts. It provides a lasso of the machine's
- * election cycle, and helpers that record other executions.
+ * Records traces of the state machine in toy-machine.ts. This module provides a lasso (a path that
+ * ends in a cycle) in which elections repeat forever, and helpers that record other executions.
  */
 
 import { defaultSearchConfig } from "../../model/cluster/config.ts";

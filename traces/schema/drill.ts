@@ -27,7 +27,7 @@ const logAnalysis = Type.Object({
   verdict: stringEnum("conforming", "nonconforming", "unknown"),
   raftLines: countSchema,
   unmatchedLines: countSchema,
-  /** The text of the first line that the model cannot print, or null if there is none. */
+  /** The first log line that no execution of the model can produce, or null if there is none. */
   firstImpossibleLine: nullableTextSchema,
   /** The number of Raft lines that could not be parsed. */
   unparsed: countSchema,

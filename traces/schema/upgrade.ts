@@ -29,7 +29,9 @@ const renamedRuleValues = new Map<unknown, string>([
   ["sleepsUntilLed", "hibernatesUntilLeaderMessage"],
 ]);
 
-/** Converts a version 1 variant name, such as "etcd-3.5-prevote" to "etcd-3.5+no-prevote". */
+/**
+ * Converts a version 1 variant name. For example, "etcd-3.5-prevote" becomes "etcd-3.5+no-prevote".
+ */
 export function upgradeLegacyVariantName(name: string): string {
   return name.replace(/(?<=\d)-(prevote|check-quorum)/, "+no-$1");
 }

@@ -28,7 +28,7 @@ interface StepListRow extends StepRangeSummary {
   readonly location: LogLineLocation | null;
   /**
    * The length of the idle period that precedes this row, or 0 if there was none. It is always 0
-   * for a trace.
+   * for a trace of the model, whose time is counted in ticks.
    */
   readonly idleMs: number;
 }
@@ -198,11 +198,9 @@ function useStepPositions(
 
 /** The distance from a row's edges to its first and last step, in pixels. */
 const inset = 13;
-/**
- * The height that a row reserves for each of its steps, and the maximum reserved heights, in
- * pixels.
- */
+/** The height that a row reserves for each of its steps, in pixels. */
 const stepHeight = 22;
+/** The maximum heights that a row reserves for its steps, in pixels. */
 const maxRowHeight = 340;
 const maxRoutineRowHeight = 64;
 

@@ -126,8 +126,8 @@ function findWorstCaseTicks({ graph, lengths }: TickRoundGraph): StabilizationTi
 const maxRounds = 10_000;
 const negligibleProbability = 1e-12;
 /**
- * The largest probability of truncation at which the mean is still reported. The mean ignores
- * truncated executions, so it would be misleading beyond this.
+ * The mean ignores executions that were not followed to their end. If their total probability
+ * exceeds this value, the mean would be misleading and is not reported.
  */
 const maxTruncatedProbability = 1e-3;
 
@@ -145,7 +145,10 @@ function summarizeDistribution(
   };
 }
 
-/** Propagates probability along the edges, one tick round at a time, until it is absorbed. */
+/**
+ * Propagates probability along the edges, one tick round at a time, until it reaches a stable
+ * state, an unexplored state, or a state that cannot stabilize.
+ */
 function computeDistribution({
   graph,
   lengths,
@@ -189,7 +192,7 @@ function computeDistribution({
   };
 }
 
-/** Flags the states that reach a stable or an unexplored state. */
+/** Flags the states that can reach a stable or an unexplored state. */
 function findStatesThatMayStabilize(graph: TickRoundGraph["graph"]): Uint8Array {
   const flags = flagStatesWithEdge(
     graph,
@@ -210,7 +213,7 @@ function findStatesThatMayStabilize(graph: TickRoundGraph["graph"]): Uint8Array 
  *   has a positive probability that all other timers expire in one tick round, those of h's
  *   neighbors last, and that h's timer then expires first. At that point no lease is active and h
  *   knows the highest term among its neighbors, so they elect it. With PreVote, no member disrupts
- *   h, as the worst cases that `quorate links` computes show.
+ *   h, which is confirmed by the finite worst cases that `quorate links` computes.
  */
 
 /** Returns the members that have two-way links to a majority, counting themselves. */
@@ -221,7 +224,7 @@ export const findQuorumConnectedMembers = (members: readonly Member[]): readonly
       : [],
   );
 
-/** Marks as down the members that cannot influence any possible leader, even indirectly. */
+/** Marks a member as down if its messages cannot reach any possible leader, even indirectly. */
 export function markMembersCutOffFromQuorumDown(members: readonly Member[]): readonly Member[] {
   const reached = new Set(findQuorumConnectedMembers(members));
   for (const from of reached) {

@@ -1,7 +1,8 @@
 /**
- * Implements the synchronous schedule. Time advances in tick rounds, in which every member ticks
- * once. After each tick, all messages are delivered in FIFO order before the next member ticks. No
- * faults occur, and a restarted member's peers connect immediately. Only the timeouts are random.
+ * Implements the synchronous schedule on which the Markov chain analyses are based. Time advances
+ * in tick rounds, in which every member ticks once. After each tick, all messages are delivered in
+ * FIFO order before the next member ticks. No faults occur, and a restarted member's peers connect
+ * immediately. Only the timeouts are random.
  */
 
 import { range, sumBy } from "es-toolkit";
@@ -21,7 +22,7 @@ export interface TickOutcome {
   readonly stepDowns: number;
 }
 
-/** A partial outcome, with the messages in flight in sending order. */
+/** An intermediate outcome. `queue` holds the undelivered messages in the order they were sent. */
 interface Branch extends TickOutcome {
   readonly queue: readonly Message[];
 }

@@ -45,7 +45,7 @@ import { UsageError } from "../../usage-error.ts";
 const libraryVersion = "3.4.23";
 
 /**
- * The largest gap between two log indexes of a state that is passed to the library unchanged. Term
+ * Gaps between the log indexes of a state are passed to the library unchanged up to this size. Term
  * normalization can produce logs with millions of entries, and the library stores every entry, so
  * larger gaps are reduced to `shortenedGap`.
  */
@@ -224,7 +224,7 @@ function parseResult(
     node,
     sent: (sent as readonly RecordedMessage[]).map((recorded) => {
       const message = fromRecordedMessage(recorded);
-      // The model records a snapshot's membership only where the membership can change.
+      // The model records a snapshot's membership only if the membership can change.
       const { membership: _, ...withoutMembership } = message;
       return before.applied === undefined ? withoutMembership : message;
     }),

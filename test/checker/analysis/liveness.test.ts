@@ -1,6 +1,7 @@
 /**
- * Tests the liveness checks on hand-built and random graphs. AG AF means that every execution from
- * every state reaches a good state, and AG EF that some execution does.
+ * Tests the liveness checks on hand-built and random graphs. The CTL formula AG AF means that every
+ * execution from every state reaches a good state. AG EF means that some execution from every state
+ * does.
  */
 
 import assert from "node:assert/strict";
@@ -62,7 +63,7 @@ test("ignores a cycle on which no time passes", () => {
   assert.deepEqual(result, { kind: "holds" });
 });
 
-test("ignores a cycle that needs a fault", () => {
+test("ignores a cycle that contains a fault", () => {
   const graph = buildGraphFromEdges(2, [
     [0, 0, time | fault],
     [0, 1, time],

@@ -56,7 +56,7 @@ test("check stops at its state limit or when aborted, and reports progress", asy
   assert.ok(reportedStates > 0);
 });
 
-/** Returns a counterexample in which mn-0 becomes leader. */
+/** Returns a trace in which the first member, mn-0, becomes leader. */
 async function findLeaderTrace(): Promise<quorate.Trace> {
   const neverLeads: quorate.UserProperty = {
     name: "NeverLeads",
@@ -70,13 +70,13 @@ async function findLeaderTrace(): Promise<quorate.Trace> {
   return trace;
 }
 
-test("replays a trace to the violating state", async () => {
+test("replay follows a trace to the violating state", async () => {
   const replayed = quorate.replay(quorate.parseTrace(JSON.stringify(await findLeaderTrace())));
   assert.ok(replayed.ok);
   assert.equal(replayed.states.at(-1)?.members[0]?.role, "leader");
 });
 
-test("rejects an edited trace and names the step", async () => {
+test("replay rejects an edited trace and names the step", async () => {
   const trace = await findLeaderTrace();
   const last = trace.steps.length - 1;
   const steps = trace.steps.map((step, i) => (i === last ? { ...step, log: ["nothing"] } : step));
@@ -87,7 +87,7 @@ test("rejects an edited trace and names the step", async () => {
   assert.throws(() => quorate.parseTrace("{}"), /format: expected "quorate-trace"/);
 });
 
-test("exports a trace as Markdown and as log lines", async () => {
+test("exportTrace renders a trace as Markdown and as log lines", async () => {
   const trace = await findLeaderTrace();
   const markdown = await quorate.exportTrace(trace, "md");
   assert.match(markdown, /mn-1/);
@@ -97,13 +97,13 @@ test("exports a trace as Markdown and as log lines", async () => {
   await assert.rejects(quorate.exportTrace(trace, "doc"), /unknown format "doc"\. Known: md/);
 });
 
-test("computes the mean recovery time of etcd 3.1.4 after a stale member rejoins", () => {
+test("odds computes the mean recovery time of etcd 3.1.4 after a stale member rejoins", () => {
   const odds = quorate.odds({ variant: "etcd-3.1.4", atLeastSeconds: [13] });
   assert.equal((((odds.meanTicks ?? 0) * odds.tickMs) / 1000).toFixed(2), "3.72");
   assert.equal(odds.atLeast?.[0]?.ticks, 44);
 });
 
-test("parses the same history from a file and from a string", async () => {
+test("parseLogs returns the same history from a file and from a string", async () => {
   const fromFile = await quorate.parseLogs([incident]);
   const text = readFileSync(incident, "utf8");
   const fromText = await quorate.parseLogs([{ name: incident, text }]);
@@ -119,7 +119,7 @@ test("parses the same history from a file and from a string", async () => {
   }
 });
 
-test("validates a history", async () => {
+test("validate accepts the log of the etcd 3.1.4 incident and infers its variant", async () => {
   const text = readFileSync(incident, "utf8").split("\n").slice(0, 60).join("\n");
   const history = await quorate.parseLogs([{ name: "excerpt.txt", text }]);
   const { validation } = quorate.validate(history);

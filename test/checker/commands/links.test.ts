@@ -15,7 +15,10 @@ import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { runQuorate } from "./in-process.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-/** A healthy cluster led by sn-2, with short timeouts and no faults. */
+/**
+ * A healthy cluster of the members mn-0, mn-1 and sn-2 (the leader), with short timeouts and no
+ * faults.
+ */
 const healthy: ScenarioFile = {
   format: "quorate-scenario",
   version: 2,
@@ -28,12 +31,12 @@ const healthy: ScenarioFile = {
 /** This limit suffices to find every livelock and to complete every other search in this file. */
 const maxStates = 60_000;
 
-async function checkChange(
+async function checkWithOverrides(
   variant: ModelConfig["variant"],
-  change: Partial<ScenarioFile>,
+  overrides: Partial<ScenarioFile>,
   properties: readonly string[],
 ): Promise<Readonly<Record<string, string | number>>> {
-  const scenario = { ...healthy, ...change } as ScenarioFile;
+  const scenario = { ...healthy, ...overrides } as ScenarioFile;
   const found = await check({ variant, scenario, delay: "sync" }, { properties, maxStates });
   for (const trace of Object.values(found.traces)) assert.ok(replay(trace).ok, trace.property);
   return Object.fromEntries(
@@ -42,8 +45,8 @@ async function checkChange(
 }
 
 test("a follower cut off from the leader campaigns forever, but cannot depose it", async () => {
-  const change = { broken: ["mn-0--sn-2"] };
-  const found = await checkChange("etcd-3.4", change, [
+  const overrides = { broken: ["mn-0--sn-2"] };
+  const found = await checkWithOverrides("etcd-3.4", overrides, [
     "StepDowns",
     "EventuallyStableLeader",
     "EventuallyFollowed",
@@ -55,35 +58,39 @@ test("a follower cut off from the leader campaigns forever, but cannot depose it
     EventuallyFollowed: "violated",
     ElectionRounds: "unbounded",
   });
-  assert.deepEqual(await checkChange("etcd-3.4", {}, ["EventuallyFollowed"]), {
+  assert.deepEqual(await checkWithOverrides("etcd-3.4", {}, ["EventuallyFollowed"]), {
     EventuallyFollowed: "holds",
   });
 });
 
 slowTest("one cut link livelocks basic Raft, but not Raft with PreVote and leases", async () => {
-  const change = { broken: ["mn-0--sn-2"] };
-  assert.deepEqual(await checkChange("raft-basic", change, ["StepDowns"]), {
+  const overrides = { broken: ["mn-0--sn-2"] };
+  assert.deepEqual(await checkWithOverrides("raft-basic", overrides, ["StepDowns"]), {
     StepDowns: "unbounded",
   });
-  assert.deepEqual(await checkChange("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
+  assert.deepEqual(await checkWithOverrides("etcd-3.4+prevote", overrides, ["StepDowns"]), {
+    StepDowns: 0,
+  });
 });
 
 slowTest("a flapping link deposes the leader only without PreVote", async () => {
-  const change = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
-  assert.deepEqual(await checkChange("etcd-3.4", change, ["StepDowns"]), {
+  const overrides = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
+  assert.deepEqual(await checkWithOverrides("etcd-3.4", overrides, ["StepDowns"]), {
     StepDowns: "unbounded",
   });
-  assert.deepEqual(await checkChange("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
+  assert.deepEqual(await checkWithOverrides("etcd-3.4+prevote", overrides, ["StepDowns"]), {
+    StepDowns: 0,
+  });
 });
 
-test("the direction of a one-way link failure matters", async () => {
+test("one-way link failures toward and away from the leader have different outcomes", async () => {
   const properties = ["Elections"];
-  const inboundBroken = await checkChange(
+  const inboundBroken = await checkWithOverrides(
     "etcd-3.4+prevote",
     { broken: ["mn-0->sn-2", "mn-1->sn-2"] },
     properties,
   );
-  const outboundBroken = await checkChange(
+  const outboundBroken = await checkWithOverrides(
     "etcd-3.4+prevote",
     { broken: ["sn-2->mn-0"] },
     properties,
@@ -100,7 +107,7 @@ test("a leader is replaced if its pause outlasts an election timeout", async () 
     budgets: { ...healthy.budgets, partitions: 1 },
   });
   const checkPause = async (ticks: number) =>
-    await checkChange("etcd-3.4+prevote", paused(ticks), ["StepDowns"]);
+    await checkWithOverrides("etcd-3.4+prevote", paused(ticks), ["StepDowns"]);
   assert.deepEqual(await checkPause(2), { StepDowns: 0 });
   assert.deepEqual(await checkPause(3), { StepDowns: 1 });
 });
@@ -110,23 +117,26 @@ test("applies per-member rules and timeouts", async () => {
   const properties = ["StepDowns:0"];
   const onFlappingMember = { ...flapping, memberOverrides: { "mn-0": { preVote: false } } };
   const onOtherMember = { ...flapping, memberOverrides: { "mn-1": { preVote: false } } };
-  assert.deepEqual(await checkChange("etcd-3.4+prevote", onFlappingMember, properties), {
+  assert.deepEqual(await checkWithOverrides("etcd-3.4+prevote", onFlappingMember, properties), {
     "StepDowns:0": "violated",
   });
-  assert.deepEqual(await checkChange("etcd-3.4+prevote", onOtherMember, properties), {
+  assert.deepEqual(await checkWithOverrides("etcd-3.4+prevote", onOtherMember, properties), {
     "StepDowns:0": "holds",
   });
   const slow = {
     broken: ["sn-2--mn-0", "sn-2--mn-1"],
     memberOverrides: { "mn-0": { electionTick: 8 } },
   };
-  const found = await checkChange("etcd-3.4+prevote", slow, ["Elections", "TimeToStableLeader"]);
+  const found = await checkWithOverrides("etcd-3.4+prevote", slow, [
+    "Elections",
+    "TimeToStableLeader",
+  ]);
   assert.deepEqual(found["Elections"], 1);
 });
 
 test("rejects a malformed link and shows an example", async () => {
   const checkLink = async (broken: string) =>
-    await checkChange("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
+    await checkWithOverrides("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
   await assert.rejects(
     checkLink("mn-0"),
     /"mn-0" is not a link; expected a form such as mn-0--mn-1/,
@@ -178,7 +188,7 @@ async function runLinksAndCompare(...args: readonly string[]): Promise<readonly 
   return rows;
 }
 
-test("checks every pattern of cut links, and matches samples from etcd's library", async () => {
+test("`quorate links` covers every pattern of cut links, and agrees with runs of etcd's library", async () => {
   const rows = await runLinksAndCompare("etcd-3.4", "etcd-3.4+prevote", "--one-way");
   assert.equal(rows.length, 2 * 36);
   const exact = rows.find(
@@ -205,7 +215,7 @@ test("marks an outcome as analytic when the state space is too large to confirm 
   );
 });
 
-test("rejects unsupported rules and suggests the equivalent check", async () => {
+test("`quorate links` rejects unsupported rules and suggests the equivalent `quorate check`", async () => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-links-"));
   const variantPath = join(directory, "once.json");
   const variant = { format: "quorate-variant", version: 2, name: "once", extends: "etcd-3.4" };
@@ -246,7 +256,7 @@ slowTest("five members elect the only member that reaches a majority", async () 
   assert.deepEqual([hub?.possibleLeaders, hub?.worst], [["sn-4"], 18]);
 });
 
-test("rejects a variant without CheckQuorum", async () => {
+test("`quorate links` rejects a variant without CheckQuorum", async () => {
   const { code, err } = await runQuorate("links", "raft-basic");
   assert.equal(code, 2);
   assert.match(err, /raft-basic does not use CheckQuorum/);

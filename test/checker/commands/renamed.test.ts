@@ -1,4 +1,4 @@
-/** Tests how obsolete names and files in format version 1 are upgraded or rejected. */
+/** Tests the handling of obsolete command-line names and of files in format version 1. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -6,7 +6,7 @@ import test from "node:test";
 import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { runQuorate } from "./in-process.ts";
 
-test("a renamed command, flag, variant or property is an error that gives the new name", async () => {
+test("rejects an obsolete name on the command line and suggests its replacement", async () => {
   const cases = {
     museum: "bugs",
     "check etcd-3.5-prevote": "etcd-3.5+no-prevote",
@@ -68,7 +68,7 @@ test("version 1 rule names and values are upgraded", () => {
   }
 });
 
-test("other version 1 documents are rejected", () => {
+test("version 1 trace files are rejected", () => {
   const result = parseQuorateDocument(
     "quorate-trace",
     '{ "format": "quorate-trace", "version": 1 }',

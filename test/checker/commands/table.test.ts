@@ -6,7 +6,7 @@ import { fitTableToWidth, formatTerminalTable } from "../../../checker/report/ta
 const head = ["variant", "ticks", "safety", "seconds, worst"];
 const rows = ["3", "4", "5"].map((ticks) => ["etcd-3.4", ticks, "holds", "∞"]);
 
-test("transposes a table with few rows", () => {
+test("fitTableToWidth transposes a wide table that has few rows", () => {
   assert.deepEqual(fitTableToWidth({ head, rows: rows.slice(1) }, 34), [
     {
       head: ["variant", "etcd-3.4", "etcd-3.4"],
@@ -19,7 +19,7 @@ test("transposes a table with few rows", () => {
   ]);
 });
 
-test("splits a wide table and repeats its key columns", () => {
+test("fitTableToWidth splits a wide table and repeats its key columns", () => {
   const parts = fitTableToWidth({ head, rows, keyColumns: 2 }, 34);
   assert.deepEqual(
     parts.map((part) => [part.head, part.rows[2]]),

@@ -74,7 +74,7 @@ async function findsViolation(
   return explored.violations[0] !== null;
 }
 
-test("finds a user property's violation that a reduction would hide", async () => {
+test("finds a violation of a user property that a reduction would hide", async () => {
   const { searchConfig } = buildModelSetup(syncRejoin.variant, {
     searchConfig: { delay: syncRejoin.delay },
   });
@@ -98,7 +98,7 @@ test("finds a user property's violation that a reduction would hide", async () =
   for (const result of results) assert.deepEqual(overrideSearchConfig(result), { ...full });
 });
 
-test("rejects an explicit reduction with a user property", async () => {
+test("rejects an explicitly requested reduction when checking a user property", async () => {
   const reductions = [{ termNormalization: true }, { por: true }, { symmetry: true }] as const;
   for (const reduction of reductions) {
     const config = { ...syncRejoin, delay: "sync", ...reduction } as const;
@@ -158,7 +158,7 @@ test("replay verifies the violation of a user property only if that property is 
   });
 });
 
-test("attributes an exception to the user's property", async () => {
+test("reports a user property that throws or returns an invalid value", async () => {
   const candidate = (members: readonly MemberView[]): boolean =>
     members.some(({ role }) => role === "preCandidate");
   const noMember = undefined as unknown as MemberView;
@@ -263,6 +263,7 @@ test("imports TypeScript and JavaScript property modules, and rejects invalid on
   await assert.rejects(importUserProperties(join(base, "none.ts")), /none\.ts: no such file/);
 });
 
+/** The built-in "rejoin" scenario, written out in full. mn-0, mn-1 and sn-2 are its members. */
 const rejoinCopy: ScenarioFile = {
   format: "quorate-scenario",
   version: 2,
@@ -289,7 +290,7 @@ const rejoinCopy: ScenarioFile = {
   ],
 };
 
-test("a custom copy of rejoin has the same states and results", async () => {
+test("a scenario file that copies the built-in rejoin scenario gives the same state count and results", async () => {
   const options = { properties: ["safety", "TimeToStableLeader", "StepDowns"] };
   const named = await check(syncRejoin, options);
   const { results, explorations, traces } = await check(

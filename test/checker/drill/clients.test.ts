@@ -1,4 +1,7 @@
-/** Tests the analysis of client histories and the message delayer, without servers. */
+/**
+ * Tests the client history analysis and the message delayer of `quorate drill`, without starting
+ * etcd servers.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";

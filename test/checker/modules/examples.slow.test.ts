@@ -11,7 +11,7 @@ const oneDown = resolveExampleVariantPath("one-down.json");
 const twoEqual = resolveExampleVariantPath("two-equal.json");
 const variantPath = (name: string): string => resolveExampleVariantPath(`${name}.variant.ts`);
 
-/** Returns the worst-case election rounds and ticks until a stable leader. */
+/** Returns the worst-case number of election rounds and of ticks until the leader is stable. */
 async function worstCase(variant: string, scenario: string, options = "--network sync") {
   const { result } = await runCheckAndParseReport(
     variant,
@@ -21,7 +21,7 @@ async function worstCase(variant: string, scenario: string, options = "--network
   return [result("ElectionRounds").worst, result("TimeToStableLeader").worst];
 }
 
-test("keep-timer fixes the livelock in both scenarios, but loser-waits still livelocks when a member is down", async () => {
+test("the keep-timer variant fixes the livelock, but loser-waits still livelocks when a member is down", async () => {
   const { out } = await runQuorate(
     "compare",
     variantPath("keep-timer"),
@@ -48,13 +48,13 @@ test("keep-timer fixes the livelock in both scenarios, but loser-waits still liv
   );
 });
 
-test("priority livelocks when two members have equal logs, unless PreVote is enabled", async () => {
+test("the priority variant livelocks when two members have equal logs, unless PreVote is enabled", async () => {
   assert.deepEqual(await worstCase("etcd-3.4", twoEqual), [1, 9]);
   assert.deepEqual(await worstCase(variantPath("priority"), twoEqual), ["unbounded", "unbounded"]);
   assert.deepEqual(await worstCase(variantPath("priority"), twoEqual, "--pre-vote"), [1, 9]);
 });
 
-test("tie-break prevents the repeated split votes that are possible with PreVote alone", async () => {
+test("the tie-break variant prevents the repeated split votes that are possible with PreVote alone", async () => {
   assert.deepEqual(await worstCase("etcd-3.4+prevote", twoEqual, "--delay 1"), [
     "unbounded",
     "unbounded",
@@ -67,7 +67,7 @@ test("a cluster with a witness elects a leader unless only the witness has the l
   assert.deepEqual(await worstCase(variantPath("witness"), oneDown), [0, "unbounded"]);
 });
 
-test("eager-commit makes a follower panic, and guarded-commit is safe", async () => {
+test("the eager-commit variant makes a follower panic, but guarded-commit is safe", async () => {
   const options = "--scenario rejoin --loss 1 --pre-vote --election-tick 3 --property";
   assert.equal(
     (await runCheckAndParseReport(variantPath("eager-commit"), `${options} NoPanic`)).code,
@@ -79,6 +79,6 @@ test("eager-commit makes a follower panic, and guarded-commit is safe", async ()
   );
 });
 
-test("backoff bounds the recovery time after a rejoin", async () => {
+test("the backoff variant bounds the recovery time after a rejoin", async () => {
   assert.deepEqual(await worstCase(variantPath("backoff"), "rejoin"), [4, 23]);
 });

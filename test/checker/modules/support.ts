@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import type { CheckReport, PropertyResult } from "../../../traces/schema/documents.ts";
 import { runQuorate } from "../commands/in-process.ts";
 
-/** Returns the path of a file among the example variants. */
+/** Returns the absolute path of a file in checker/examples/variants. */
 export function resolveExampleVariantPath(name: string): string {
   return fileURLToPath(new URL(`../../../checker/examples/variants/${name}`, import.meta.url));
 }

@@ -1,3 +1,8 @@
+/**
+ * Tests the explorer on small systems whose state counts are known, either in closed form or from
+ * other model checkers (the REJOIN-T benchmark in toys/rejoin-t.ts).
+ */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -45,7 +50,7 @@ slowTest("the naive search also finds the reference counts of REJOIN-T 2 3 1 1",
   assert.deepEqual(explored.boundHits, naive.refused);
 });
 
-test("n counters up to m have (m+1)^n states and depth n*m", async () => {
+test("finds (m+1)^n states and depth n*m for n counters that count up to m", async () => {
   for (const [processCount, max] of [
     [1, 7],
     [2, 5],
@@ -112,7 +117,7 @@ test("a full cache of model results does not stop the search", () => {
   assert.deepEqual([search.stateCount, search.transitions], [9003, 18_003]);
 });
 
-test("passes a token by message to the next process", async () => {
+test("finds the expected counts for a token ring, whose processes communicate by messages", async () => {
   for (const [processCount, max] of [
     [2, 0],
     [3, 2],
@@ -142,7 +147,7 @@ function fibonacci(n: number): number {
 }
 const lucas = (n: number): number => fibonacci(n - 1) + fibonacci(n + 1);
 
-test("n dining philosophers have a Lucas number of states", async () => {
+test("the state count of n dining philosophers is the nth Lucas number", async () => {
   for (const processCount of [3, 4, 5, 8, 13]) {
     const explored = await exploreWithTestDefaults(createDiningPhilosophersSystem(processCount), {
       keepsGraph: true,
@@ -175,7 +180,7 @@ test("canonicalization makes an infinite graph finite", async () => {
   }
 });
 
-test("without canonicalization the same graph stops at the state limit", async () => {
+test("without canonicalization, the search of an infinite graph stops at the state limit", async () => {
   const unreduced = { ...createLockstepClocksSystem(3), canonical: null };
   const explored = await exploreWithTestDefaults(unreduced, {
     limits: { ...noSearchLimits, maxStates: 1000 },
@@ -252,7 +257,7 @@ test("stops once every property is violated, unless exploresAll is set", async (
   assert.equal(exhaustive.states, 401 ** 2);
 });
 
-test("throws on an undeclared bound", async () => {
+test("throws if a system hits a bound that it did not declare", async () => {
   await assert.rejects(
     () => exploreWithTestDefaults({ ...createDiningPhilosophersSystem(3), bounds: [] }),
     /does not declare the bound/,

@@ -47,7 +47,7 @@ async function forRandomTables(
   );
 }
 
-/** Returns a key that is equal for all permutations of a state. */
+/** Returns a key that is the same for all permutations of a state. */
 function computeOrbitKey(system: SymmetricTransitionSystem, state: State): string {
   const keys = listProcessPermutations(system.processCount).map((permutation) =>
     globalStateKey(system, applyRelabelling(state, createPermutationRelabelling(permutation))),
@@ -100,7 +100,7 @@ test("symmetry reduction finds exactly the orbits of the full search, at the sam
     reducedStates += (await exploreWithTestDefaults(reduced)).states;
   });
   context.diagnostic(`${states} states, ${reducedStates} with symmetry reduction`);
-  assert.ok(reducedStates < states, "symmetry reduction saved no states");
+  assert.ok(reducedStates < states, "symmetry reduction did not reduce the number of states");
 });
 
 type ToyProperty = InvariantProperty<string, number>;
@@ -171,7 +171,7 @@ const withoutPeerField = (system: SymmetricTransitionSystem): SymmetricTransitio
   },
 });
 
-test("detects a canonical form that drops a field which a step reads", async (context) => {
+test("detects a canonical form that drops a field on which transitions depend", async (context) => {
   let detected = 0;
   await forRandomTables(context, detectionRuns, async (tables) => {
     const [full, reduced] = [

@@ -29,7 +29,9 @@ function runOnLibrary(requests: readonly object[]): EtcdDriverResponse[] {
   }
 }
 
-/** Asserts that model and library agree on every step, and returns the library's recording. */
+/**
+ * Asserts that the model and the library agree on every step, and returns the library's recording.
+ */
 function assertAgreement(schedules: readonly DriverSchedule[]): EtcdDriverResponse[] {
   const requests = schedules.map(
     ({ start, steps, rules }) => convertScheduleToDriverRequests(start, steps, rules).lines,
@@ -72,14 +74,14 @@ test("the driver reproduces a recording that was made by an independent program"
   assert.deepEqual(runOnLibrary(recorded), recorded);
 });
 
-test("model and library agree on the hand-written schedules", () => {
+test("the model and the library agree on the hand-written schedules", () => {
   const recording = assertAgreement(handWrittenDriverSchedules);
   if (process.env["UPDATE"] === undefined) return;
   const text = recording.map((line) => `${JSON.stringify(line)}\n`).join("");
   writeFileSync(new URL("hand-written.jsonl.gz", recordings), gzipSync(text, { level: 9 }));
 });
 
-test("model and library agree on random walks with membership changes, snapshots and reads", () => {
+test("the model and the library agree on random walks with membership changes, snapshots and reads", () => {
   assertAgreement(
     Array.from({ length: 60 }, (_, seed) =>
       generateRandomDriverSchedule(seed, 150, seed % 2 === 0),

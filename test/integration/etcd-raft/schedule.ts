@@ -161,7 +161,7 @@ const takeDraws = (
 type NetworkStep = Extract<DriverScheduleStep, { readonly type: "drop" | "duplicate" }>;
 type NodeStep = Exclude<DriverScheduleStep, NetworkStep | { readonly type: "compact" }>;
 
-/** Tests whether an index is applied and still in the log. */
+/** Tests whether the entry at index `to` has been applied and is not yet compacted. */
 export const canCompactLogTo = (
   { log, commit, applied = commit }: NodeState,
   to: LogIndex,

@@ -1,6 +1,7 @@
-// This program reproduces the known bug hashicorp-661-torn-vote on the real library. The member
-// "behind" led term 4 with the vote of "voter". Then "gone" led term 5 and committed entry 3 on
-// "voter". Now "voter" campaigns, and crashes while it saves its own vote.
+// This program reproduces hashicorp/raft#661, in which a crash leaves a vote half written, on the
+// real library. The cluster has three members, named "behind", "voter" and "gone". First, "behind"
+// led term 4 with the vote of "voter". Then "gone" led term 5, committed entry 3 by replicating it
+// to "voter", and stopped. Now "voter" campaigns, and crashes while it saves its own vote.
 package main
 
 import (

@@ -139,7 +139,7 @@ test("an accepted append ends probing and frees space in the in-flight window", 
   assert.equal(respond(known, "MsgAppResp", { index: 5 }, etcd36Rules).peer.state, "probe");
 });
 
-test("after an ack, sends the commit index if the peer was paused or, in 3.6, lacks it", () => {
+test("sends the commit index after an ack if the peer was paused (in 3.6, if the peer lacks it)", () => {
   assertAcceptsAndRejects(
     ([peer, rules]: [FixtureOverrides<PeerProgress>, FixtureOverrides<RaftRules>?]) =>
       respond(buildLeader({}, { match: 5, ...peer }), "MsgAppResp", { index: 6 }, rules).sent
@@ -233,7 +233,7 @@ test("sends a snapshot to an active peer that needs compacted entries", () => {
   );
 });
 
-test("resumes replication after a snapshot is acknowledged or reported", () => {
+test("resumes replication after a snapshot is acknowledged or its status is reported", () => {
   const node = buildLeader(compacted, { state: "snapshot", match: 0, next: 1, pendingSnapshot: 5 });
   const recovered = { peer: { state: "replicate" }, logged: ["recoveredFromSnapshot"] };
   assertFieldsEqual(respond(node, "MsgAppResp", { index: 5 }), recovered);

@@ -21,6 +21,9 @@ import {
 } from "../../support/builders.ts";
 import type { MemberFixtureOverrides } from "../../support/builders.ts";
 
+/**
+ * The canonical length of a "far" gap between log indexes, whose exact length is discarded.
+ */
 const far = 2 ** 20;
 const leader = buildLeader();
 const safety = { abstraction: "safety", symmetry: true } as const;
@@ -163,7 +166,7 @@ test("a progress search keeps one state per stable leader", () => {
   );
 });
 
-test("commit indexes are discarded only for progress on lossless FIFO links before etcd 3.6", () => {
+test("discards commit indexes only in a progress search with lossless FIFO links and rules older than etcd 3.6", () => {
   assertAcceptsAndRejects(
     (config: SearchConfigOverrides) =>
       createCanonicalize(config)({}, {}, {}).nodes[0]!.commit === 0,
@@ -180,7 +183,7 @@ test("commit indexes are discarded only for progress on lossless FIFO links befo
   assert.notEqual(createCanonicalize(progress)(leader, { lead: 0 }).nodes[0]!.commit, 0);
 });
 
-test("an abstraction merges the terms of entries once no member can append in those terms", () => {
+test("safety and progress searches merge the terms of entries once no member can append in those terms", () => {
   for (const config of [progress, safety, { ...safety, symmetry: false }]) {
     assert.equal(createCanonicalize(config)({}, {}, {}).nodes[0]!.log.runs.length, 1);
     assert.equal(
@@ -214,7 +217,7 @@ test("symmetry sorts the members together with their clocks", () => {
   );
 });
 
-test("commit indexes break ties between members only for safety and reads", () => {
+test("symmetry breaks ties by commit index only in a safety search or if there are client reads", () => {
   const members = [4, 3, 5].map((commit) => ({ commit, lead: 0 }));
   assert.equal(
     createCanonicalize({ symmetry: true })(...members).relabelling!.processIndexes,
@@ -254,7 +257,7 @@ test("a safety search clears the timers of a stable cluster, and also its clocks
 const stale: MemberFixtureOverrides = { role: "preCandidate", lead: 0, log: buildLog("444") };
 const withPreVote = { rules: buildRules({ preVote: true }) };
 
-test("a safety search without delay cancels the pre-vote of a stale member", () => {
+test("a safety search without message delay cancels the pre-vote of a member with a stale log", () => {
   const reduce = (...args: Parameters<typeof createCanonicalize>) =>
     createCanonicalize(...args)({ lead: 0 }, { lead: 0 }, stale).nodes[2]!;
   assertFieldsEqual(reduce(safety, withPreVote), { role: "follower", term: 2 });
@@ -316,7 +319,7 @@ test("reports the farGap bound even when other reductions also apply", () => {
   );
 });
 
-test("members are sorted by their timers unless the cluster is stable", () => {
+test("symmetry sorts members by their timers unless the cluster is stable", () => {
   const members = [2, 1, 3].map((electionElapsed) => ({ electionElapsed, lead: 0 }));
   assert.deepEqual(createCanonicalize(safety)(...members).relabelling!.processIndexes, [1, 0, 2]);
 });

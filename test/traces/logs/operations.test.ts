@@ -52,7 +52,7 @@ test("does not report that a member recovered if it exited and was later removed
   assert.match(summary.otherFindings!, /^n1 and n3 exited .*, and were later removed/);
 });
 
-test("attributes an outage to the killed majority even if a slow disk sync occurs during it", async () => {
+test("attributes an outage to the loss of a majority of members even if a slow disk sync occurs during it", async () => {
   const { cause, actions } = await diagnose("etcd-slow-sync-without-quorum");
   assert.equal(cause.kind, "memberDown");
   assert.match(actions[0]!.message, /^Start n2 and n3 again/);
@@ -118,7 +118,7 @@ test("prints dates if the logs span several days", async () => {
   );
 });
 
-test("infers etcd 3.1 or 3.2 only if a leader follows the sender of a response", async () => {
+test("infers etcd 3.1 or 3.2 only if a deposed leader records the sender of a response as its leader", async () => {
   const [a, b] = ["aaaaaaaaaaaaaaaa", "bbbbbbbbbbbbbbbb"];
   const inferVersion = async (type: string) => {
     const lines = [

@@ -18,7 +18,7 @@ import type { RecordedClusterRun } from "../../support/recorded-clusters.ts";
  */
 const startupToleranceMs = 100;
 
-test("reports the same election events as were recorded on real clusters", async () => {
+test("explain reports the election events that were recorded on real clusters", async () => {
   for (const { name, logs, outcome } of readRecordedClusterRuns()) {
     for (const extension of [".log", ".journal"]) {
       const files = logs.filter((log) => log.name.endsWith(extension));

@@ -1,4 +1,4 @@
-/** Live mode: reports how the diagnosis of a growing log changes. */
+/** Tracks how the diagnosis changes while a log is still being written. */
 
 import { analyzeLogHistory, sanitizeToSingleLine } from "../history/analysis.ts";
 import type { LogHistory } from "../history/history.ts";
@@ -11,7 +11,7 @@ import { describeLeaderStatus } from "./summary.ts";
 
 /**
  * Returns a function that diagnoses the log so far. It returns a status line if the leader or the
- * latest finding has changed since its previous call, and null otherwise.
+ * detected faults have changed since the previous call, and null otherwise.
  */
 export function createLiveDiagnosisTracker(): (history: LogHistory) => string | null {
   let previousKey = "";

@@ -1,5 +1,6 @@
 /**
- * Uses the model to predict the recovery time of a rejoin before and after the recommended actions.
+ * Uses the model to predict how long a cluster takes to recover when a partitioned member rejoins,
+ * both with and without each recommended action.
  */
 
 import type {
@@ -147,8 +148,8 @@ export function predictPreVoteEffect(
 
 const minSamples = 3;
 /**
- * The estimated heartbeat interval is rounded to a multiple of this, as operators tend to configure
- * round values.
+ * The estimated heartbeat interval is rounded to a multiple of this value, because operators tend
+ * to configure round values.
  */
 const heartbeatStepMs = 50;
 

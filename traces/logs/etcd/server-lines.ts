@@ -1,4 +1,7 @@
-/** Parses etcd server lines about the process, its peers, its disk and its heartbeats. */
+/**
+ * Parses the lines that an etcd server logs about its process, its peers, its disk and its
+ * heartbeats.
+ */
 
 import { classifyFatalError } from "./fatal-errors.ts";
 import type {
@@ -296,7 +299,8 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     "rejected Raft message to mismatch member",
     /^(?<why>(?:streaming request ignored \(ID mismatch |rejected message to mismatch member ).*)/,
   ],
-  // Do not blame the peer: the line does not show which of the two hashes is correct.
+  // Do not attribute this error to the peer, because the line does not show which of the two hashes
+  // is correct.
   [
     ({ why = "" }) => failureEvent("hashMismatch")({ why }),
     "found different hash values from remote peer",
@@ -445,7 +449,7 @@ for (const [event, ...matchers] of eventTable) {
 }
 
 /**
- * This prefilter rejects most lines quickly. It must accept the lines that `eventTable` matches.
+ * A prefilter that rejects most lines quickly. It must accept every line that `eventTable` matches.
  */
 const serverLinePrefilter = new RegExp(
   "became|is unavailable|addrConn|CrashLoop|read index|removed member|^Starting |added member|initial cluster|TCP streaming|health check|clock difference|ignored|heartbeat|overloaded|sync duration|is unhealthy|Killed process|process exited|ExecStart=|roundtripping|operation timed out|failed because|\\.service (?:entered )?failed|\\.service: Failed|is un(?:healthy|reachable)|cluster is |database snapshot|^-- (?:Re)?[Bb]oot|error posting|could not (?:get|resolve) |removed peer|stopped peer|is stopped|" +

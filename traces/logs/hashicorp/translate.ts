@@ -32,7 +32,8 @@ const productsByRaftPort: ReadonlyMap<string, ServerProduct> = new Map([
 ]);
 
 /**
- * Returns the HashiCorp product that wrote most lines, or null if no line is from hashicorp/raft.
+ * Returns the HashiCorp product that wrote the most lines, or null if no line is from
+ * hashicorp/raft.
  */
 export function detectHashicorpProduct(logs: readonly ParsedLogFile[]): ServerProduct | null {
   const records = logs.flatMap((log) => log.records).filter(isHashicorpRecord);
@@ -119,8 +120,8 @@ function splitIntoStreams(records: Stream): Stream[] {
 
 /**
  * Gives each line without a timestamp the timestamp of the next line. Consul, Nomad and Vault print
- * their startup banner and their signal line without one. This also applies if the systemd journal
- * added a timestamp, because that is less precise.
+ * their startup banner and the line that reports a signal without a timestamp. If the systemd
+ * journal added one to such a line, it is replaced too, because it is less precise.
  */
 function fillTimestamps(records: Stream): Stream {
   const next = new Map<string | null, LogRecord>();
@@ -142,9 +143,9 @@ function fillTimestamps(records: Stream): Stream {
 const maxReorderMs = 2000;
 
 /**
- * Splits concatenated logs where time jumps backward. A jump counts if it occurs at a startup line
- * or goes back by more than half the duration of the preceding log. Other jumps are treated as
- * clock adjustments.
+ * Splits concatenated logs where time jumps backward. A jump starts a new stream if it occurs at a
+ * startup line or goes back by more than half the duration of the preceding log. Other jumps are
+ * treated as clock adjustments.
  */
 function splitAtTimeJumps(records: Stream): Stream[] {
   const streams: ParsedHashicorpRecord[][] = [[]];

@@ -19,7 +19,7 @@ export interface HashicorpClusterFacts {
 export interface HashicorpTranslationState extends HashicorpClusterFacts {
   readonly id: string;
   readonly lines: readonly HashicorpLineWithIdResolver[];
-  /** The Serf members that are servers. */
+  /** The members of the Serf gossip pool that are Raft servers rather than clients. */
   readonly servers: ReadonlySet<string>;
   readonly hasPreVote: boolean;
   /** The first address that the server logged for itself. */
@@ -35,6 +35,9 @@ export interface HashicorpTranslationState extends HashicorpClusterFacts {
   lostLeader: string | null;
   /** The kind of the latest line about the server's role, or null if there was none. */
   lastRoleKind: HashicorpLineKind | null;
-  /** Whether the server has ever had data. */
+  /**
+   * Whether an earlier line shows that the server had Raft state, such as a configuration or a
+   * known leader.
+   */
   hasHadData: boolean;
 }

@@ -22,9 +22,12 @@ export interface ClockOffset {
    * members use different timestamp formats.
    */
   readonly offsetMs: number | null;
-  /** Half the width of the possible range, or null if it is unbounded. */
+  /** Half the width of the range of possible offsets, or null if that range is unbounded. */
   readonly uncertaintyMs: number | null;
-  /** Whether no constant offset fits all messages, as after a clock adjustment. */
+  /**
+   * Whether the messages contradict every constant offset, which can happen after a clock
+   * adjustment.
+   */
   readonly isContradictory: boolean;
   /** Whether the logs rule out an offset of 0. */
   readonly skew: "detected" | "notDetected" | "unknown";
@@ -91,8 +94,8 @@ export function estimateClockSkew(
 }
 
 /**
- * Returns the offsets that shared events imply. For hashicorp/raft, they were already computed when
- * the logs were translated.
+ * Returns the offsets implied by events that several members log. For hashicorp/raft, they were
+ * already computed when the logs were translated.
  */
 function findAlignedOffsets({ product, members }: LogHistory): ReadonlyMap<string, number> {
   if (product === "etcd")
@@ -134,8 +137,8 @@ function listSharedEtcdEvents({ id: member, raft, server }: MemberHistory): Cloc
 }
 
 /**
- * Returns the timestamp format of most of a member's lines. Other formats cannot be compared with
- * it.
+ * Returns the most common timestamp format in a member's log. Timestamps in different formats
+ * cannot be compared.
  */
 function findMainBasis({ raft, server }: MemberHistory): TimestampCompleteness | null {
   const bases = (raft.length > 0 ? raft : server).flatMap(

@@ -1,4 +1,7 @@
-/** Time intervals on the common clock of a history (`HistoryEvent.timeMs`). */
+/**
+ * Helpers for time intervals and for lists sorted by time. All times are corrected for clock skew
+ * between members (see `HistoryEvent.timeMs`).
+ */
 
 export interface TimeInterval {
   /** The start time, or -Infinity if the interval began before the logs. */
@@ -34,11 +37,13 @@ function countUpTo(sorted: readonly Timed[], timeMs: number): number {
   return low;
 }
 
+/** Returns the first item that is later than `timeMs`. The items must be sorted by time. */
 export const findFirstAfterTime = <Item extends Timed>(
   sorted: readonly Item[],
   timeMs: number,
 ): Item | undefined => sorted[countUpTo(sorted, timeMs)];
 
+/** Returns the last item that is not later than `timeMs`. The items must be sorted by time. */
 export const findLastUpToTime = <Item extends Timed>(
   sorted: readonly Item[],
   timeMs: number,

@@ -1,5 +1,5 @@
 /**
- * Builds one timeline per member: when it was down, paused, partitioned or unreachable.
+ * Infers from the logs when each member was down, paused, partitioned or unreachable.
  *
  * The steps below use the strongest evidence first. Each fault period accounts for the connection
  * errors that it caused, so later steps see only the errors that are still unexplained:
@@ -121,6 +121,10 @@ function clipAtRemoval(
 /** A connection that is reopened within this time counts as a routine reconnection, not a fault. */
 const reconnectMs = 500;
 
+/**
+ * Returns the reports of unreachable peers, except those caused by startup or routine
+ * reconnections.
+ */
 function dropHarmlessReports({
   reports,
   summaries,
@@ -147,7 +151,8 @@ function dropHarmlessReports({
     if (lastContactMs === -Infinity)
       return recoveredMs === Infinity || !(newMembers.has(reporter) || newMembers.has(peer));
     if (timeMs - lastContactMs > profile.reportDelayMs) return true;
-    // Ignore a timeout so soon after a contact: the request was sent before that contact.
+    // Ignore a timeout that closely follows a successful contact with the peer, because the failed
+    // request was sent before that contact.
     if (profile.library === "hashicorp")
       return error?.reason !== "timeout" && (error?.reason !== "noRoute" || error.isLocal);
     // etcd's prober reports its latest result, which may predate a reconnection. Ignore such a
@@ -369,8 +374,8 @@ function inferPause(
   )
     return [];
   if (!isIntervalOngoing(period)) return [{ ...paused, certainty: "likely", durationMs: null }];
-  // hashicorp/raft logs no recovery if a follower answers again before a request times out. So
-  // unless a request has failed, assume that the pause has ended.
+  // hashicorp/raft logs no recovery if a follower answers again before a request times out. Unless
+  // a request has failed, we therefore assume that the pause has ended.
   if (resume === undefined && period.error !== null) return [];
   const endMs = Math.min(
     resume?.timeMs ?? Infinity,
@@ -379,6 +384,10 @@ function inferPause(
   return [{ ...paused, endMs, certainty: "likely", durationMs: null }];
 }
 
+/**
+ * Converts a run of otherwise unexplained reports into a period in which the state of the peer is
+ * unknown.
+ */
 function inferUnreachable(
   run: readonly UnreachablePeerReport[],
   observations: LogObservations,
@@ -446,8 +455,8 @@ function hasReporterWithLeader(
 export type MemberAvailability = "running" | "stopping" | MemberFaultPeriod["state"];
 
 /**
- * Returns a member's consecutive states. Outside its faults, a member is running once its log has
- * begun.
+ * Returns a member's states in chronological order. Outside its fault periods, a member is
+ * considered to be running from its first log line on.
  */
 export function buildMemberAvailabilityTimeline(
   member: string,
@@ -470,7 +479,7 @@ export function buildMemberAvailabilityTimeline(
   }
   const events = listEventsLoggedBy(observations, member);
   // A member counts as running after its last line only because no peer reports it as unreachable.
-  // That does not hold if some reports may refer to it under another ID.
+  // That inference is invalid if some reports may refer to the member under another ID.
   const mayBeUnidentified =
     !events.some(isRaftHistoryEvent) &&
     faults.some((fault) => !observations.summaries.has(fault.member));

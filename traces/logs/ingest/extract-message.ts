@@ -31,7 +31,7 @@ export interface ExtractedLogMessage {
   readonly hashicorp: HashicorpLine | null;
 }
 
-/** Tests whether a message was parsed. If not, it is a Raft line in an unknown format. */
+/** Tests whether a message was parsed. An unparsed message is a Raft line in an unknown format. */
 export const isRecognizedLogMessage = ({
   parsed,
   events,
@@ -44,7 +44,7 @@ export const isRecognizedLogMessage = ({
 export const isFullyRecognizedLogMessage = (message: ExtractedLogMessage): boolean =>
   isRecognizedLogMessage(message) && message.events[0]?.kind !== "unclassifiedError";
 
-/** The maximum nesting of objects within strings. */
+/** The maximum depth to which nested JSON values and JSON-encoded strings are searched. */
 const maxDepth = 12;
 
 /**
@@ -319,7 +319,9 @@ interface ParsedJsonObject {
   readonly end: number;
 }
 
-/** Parses the object at a position. Returns null if it is incomplete. */
+/**
+ * Parses the JSON object that starts at `offset`. Returns null if it is incomplete or malformed.
+ */
 function parseJsonObjectAt(text: string, offset: number): ParsedJsonObject | null {
   const escapedQuote = /^\{\s*(\\+"|""|&quot;|&#34;|“)/.exec(text.slice(offset, offset + 40))?.[1];
   if (escapedQuote !== undefined) {

@@ -1,4 +1,7 @@
-/** Reads a file line by line and classifies each line as Raft, server, unparsed or irrelevant. */
+/**
+ * Parses one log file. Each line is classified as a Raft library line, a server line, an
+ * unrecognized Raft line or noise.
+ */
 
 import { maxBy } from "es-toolkit";
 
@@ -31,7 +34,7 @@ export interface LogRecordBudget {
   readonly files: ParserState[];
 }
 
-/** The number of unrecognized Raft lines that a file's report quotes. */
+/** The maximum number of unrecognized Raft lines that a file's report quotes. */
 const maxUnknownExamples = 20;
 
 /** The parser's state for one file. */
@@ -45,7 +48,7 @@ interface ParserState {
     "lines" | "raft" | "server" | "noise" | "unknown" | "truncated" | "etcd" | "dropped",
     number
   >;
-  /** The member named by the latest section heading, or null. */
+  /** The member named by the latest section heading (such as `==> etcd-1.log <==`), or null. */
   heading: string | null;
 }
 
@@ -216,7 +219,7 @@ const etcdFailureKinds: ReadonlySet<string> = new Set([
   "changeRefused",
 ]);
 
-/** Counting stops after this many lines have identified the log as etcd's. */
+/** The cap on the count of etcd-specific lines. This many suffice to identify an etcd log. */
 const maxEtcdLineCount = 100;
 
 function processIrrelevantLine(state: ParserState, text: string): void {
@@ -230,7 +233,10 @@ function processIrrelevantLine(state: ParserState, text: string): void {
 
 const maxIrrelevantLineLength = 4000;
 
-/** Returns the member named by a section heading that a user or `tail` has added, or null. */
+/**
+ * Parses a section heading, such as those that `tail` prints between files. Returns the member that
+ * it names, or null.
+ */
 function parseHeading(text: string): string | null {
   const title = headingPatterns
     .map((pattern) => pattern.exec(text)?.[1])
@@ -341,7 +347,7 @@ function detectUnsupportedProgram(line: string): string | null {
   return unsupportedPrograms.find(({ pattern }) => pattern.test(line))?.name ?? null;
 }
 
-/** Lifecycle events are rare, so every one of them is kept. */
+/** Lifecycle events, which the sampler never drops because they are rare. */
 const unsampledEventKinds: ReadonlySet<string> = new Set([
   "version",
   "name",
@@ -412,7 +418,7 @@ function createSampler(keep: (record: LogRecord) => void): Sampler {
   return { add, pending, end };
 }
 
-/** Returns the sampling key of a repetitive line, or null for a rare one. */
+/** Returns the key by which the sampler groups a line, or null if the line must always be kept. */
 function samplingKeyOf({ parsed, events: [event], hashicorp }: ExtractedLogMessage): string | null {
   if (hashicorp !== null)
     return isRepetitiveHashicorpLine(hashicorp)

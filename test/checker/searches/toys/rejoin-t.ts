@@ -1,8 +1,8 @@
 /**
  * REJOIN-T is a benchmark model of the elections of etcd 3.1.4, with three nodes, discrete clocks,
- * bounded FIFO channels and message loss. TLC, Rumur and Spin agree on its exact counts. Each
- * process is a node with its inbound channels. The shared state holds the clocks and the number of
- * messages in flight.
+ * bounded FIFO channels and message loss. TLC, Rumur and Spin report the same state counts for it,
+ * which makes it a reference for the explorer. Each process is a node with its inbound channels.
+ * The shared state holds the clocks and the number of messages in flight.
  */
 
 import type {
@@ -26,7 +26,7 @@ export interface ElectionBenchmarkBounds {
 interface Node {
   readonly term: number;
   /**
-   * The index plus one of the node that received this node's vote, or 0 for none. `lead` uses the
+   * The 1-based index of the node that this node voted for, or 0 for none. `lead` uses the
    * same encoding.
    */
   readonly vote: number;

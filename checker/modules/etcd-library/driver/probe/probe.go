@@ -323,13 +323,13 @@ func restoreProgress(progress *tracker.Progress, saved ProbeProgress) error {
 // ProbeLead returns the node's current leader and term.
 func ProbeLead(rn *RawNode) (lead, term uint64) { return rn.raft.lead, rn.raft.Term }
 
-// ProbeTransfer is like RawNode.TransferLeader, but sets the message's To field as the recordings
-// do.
+// ProbeTransfer is like RawNode.TransferLeader, but sets the message's To field, to match the
+// recorded traces that the conformance tests replay.
 func ProbeTransfer(rn *RawNode, to uint64) error {
 	return rn.raft.Step(pb.Message{Type: pb.MsgTransferLeader, From: to, To: rn.raft.id})
 }
 
-// ProbeDraws is a rand.Source that makes the library draw chosen election timeouts, in ticks.
+// ProbeDraws is a rand.Source that lets the driver choose the election timeouts, in ticks.
 // Pending holds the next values, and Drawn records the values that the library has used.
 type ProbeDraws struct {
 	ElectionTick int
