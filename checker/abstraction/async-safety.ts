@@ -25,7 +25,10 @@ import { TermByTermSearch } from "./term-search.ts";
 import type { TermBoundaryState } from "./term-search.ts";
 
 export interface AsyncSafetyRequest {
-  /** A cluster with empty logs on an asynchronous network that reorders. Traces start from it. */
+  /**
+   * The setup from which counterexamples start: a cluster with empty logs, on an asynchronous
+   * network that reorders messages.
+   */
   readonly setup: ModelSetup;
   /**
    * The invariants for which to construct counterexamples. The search checks all safety invariants
@@ -48,7 +51,7 @@ export interface AsyncSafetyOutcome {
   readonly vacuous: readonly ClusterInvariant[];
   readonly brokenAssumption: TermByTermAssumptionName | null;
   readonly stopReason: SearchStopReason | null;
-  /** The largest number of terms on the path to a state. */
+  /** The depth of the search, measured in Raft terms rather than steps. */
   readonly depth: number;
   readonly states: number;
   readonly transitions: number;
@@ -154,8 +157,9 @@ function createProtocol(
 }
 
 /**
- * Searches for a real execution that confirms a suspected violation. It tries appends of unlimited
- * size first, then one entry per append, which Figure 8 of the Raft paper needs.
+ * Searches for a concrete execution that confirms a suspected violation. It first tries appends of
+ * unlimited size, and then one entry per append, which is needed to reproduce Figure 8 of the Raft
+ * paper.
  */
 function findTrace(
   request: AsyncSafetyRequest,

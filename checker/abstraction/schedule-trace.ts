@@ -1,4 +1,7 @@
-/** Records a schedule from `counterexample.ts` as a trace of the exact cluster model. */
+/**
+ * Replays a schedule, which is a list of actions found by `counterexample.ts`, in the concrete
+ * cluster model and records it as a trace.
+ */
 
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import { messageKey } from "../../model/cluster/member.ts";
@@ -18,7 +21,7 @@ import { maxTimeoutsWithoutOutput } from "./counterexample.ts";
 import type { CounterexampleScheduleAction } from "./counterexample.ts";
 
 /**
- * Runs a schedule in the exact model, with the fault budgets that it needs.
+ * Runs a schedule in the concrete model, with fault budgets that are large enough for the schedule.
  *
  * @returns The trace up to the first violation, or null if the model does not reach one.
  */
@@ -68,7 +71,10 @@ export function replayScheduleInExactModel(
   return null;
 }
 
-/** Tests whether a later step delivers the same message, so that the network must duplicate it. */
+/**
+ * Tests whether a later step delivers the same message, in which case the network must duplicate
+ * it.
+ */
 function isDeliveredAgain(
   schedule: readonly CounterexampleScheduleAction[],
   position: number,

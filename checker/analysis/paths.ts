@@ -1,4 +1,4 @@
-/** Shortest paths and short lassos in the state graph. */
+/** Finds shortest paths and short lassos (paths that end in a cycle) in the state graph. */
 
 import type { StateGraph } from "../explore/graph.ts";
 
@@ -73,7 +73,10 @@ const root = -1;
  */
 export class BfsPathFinder {
   readonly #graph: StateGraph;
-  /** For each state, the edge by which it was reached plus one, or `unvisited` or `root`. */
+  /**
+   * For each state, one plus the index of the edge by which it was reached. The values `unvisited`
+   * and `root` mark states without such an edge.
+   */
   readonly #parentEdges: Int32Array<ArrayBuffer>;
   readonly #queue: Int32Array<ArrayBuffer>;
 
@@ -84,8 +87,8 @@ export class BfsPathFinder {
   }
 
   /**
-   * Returns the shortest non-empty path that the visitor accepts, or null. Only its last state can
-   * be on the frontier. The result is deterministic.
+   * Returns the shortest non-empty path that the visitor accepts, or null. Only the last state of
+   * the path can be an unexpanded (frontier) state. The result is deterministic.
    */
   find(from: number, visitor: EdgeVisitor): GraphPath | null {
     if (from >= this.#graph.states) return null;
@@ -146,13 +149,16 @@ export class BfsPathFinder {
 /** Constraints on the cycle of a lasso. */
 export interface LassoSearchOptions {
   /**
-   * The label bits of excluded edges. They must match the bits that were excluded when
-   * `componentOf` was computed.
+   * The label bits of the edges that the cycle must avoid. They must match the bits that were
+   * excluded when the strongly connected components (`componentOf`) were computed.
    */
   readonly excludedLabels: number;
   /** The cycle must contain an edge that satisfies this predicate. */
   readonly isRequiredEdge: (edge: number, source: number) => boolean;
-  /** If possible, the required edge is one whose source satisfies this predicate. */
+  /**
+   * A required edge whose source state satisfies this predicate is preferred over other required
+   * edges.
+   */
   readonly isPreferred?: ((state: number) => boolean) | undefined;
 }
 
@@ -209,7 +215,8 @@ export function findShortLasso(
 }
 
 /**
- * Returns the shortest cycle that starts with an edge, or null if it is longer than `maxLength`.
+ * Returns the shortest cycle that starts with the given edge, or null if it is longer than
+ * `maxLength`.
  */
 function findCycleThroughEdge(
   graph: StateGraph,

@@ -13,7 +13,8 @@ import { createClusterForTrace, createUnreducedStateMachine } from "../check/con
 import type { TraceSetup } from "../check/concretize.ts";
 
 /**
- * Replays a prefix of a trace, takes the chosen steps, and lists the steps that are then enabled.
+ * Replays a prefix of a trace, takes the steps that the user has chosen, and lists the steps that
+ * are then enabled.
  *
  * @throws If the prefix does not replay or a chosen step is not enabled.
  */

@@ -158,8 +158,8 @@ export async function evaluateInvariants(
 ): Promise<InvariantSearchResult> {
   const cluster = createClusterForProperties(setup, properties);
   const label = `${setup.variant.name}, ${setup.scenario.name}`;
-  // A violation in the abstract state space may be spurious. Stop this search at the first one, and
-  // confirm it below without the abstraction.
+  // A violation in the abstract state space may be spurious. Stop this search at the first
+  // violation, and confirm it below without the abstraction.
   let isUnconfirmed = false;
   const explored = await exploreStateSpace(cluster, {
     properties,
@@ -231,9 +231,9 @@ const unreducedStateFactor = 8;
 const minUnreducedStates = 50_000;
 
 /**
- * Returns the shortest known violation of each property, or null. Partial-order reduction can add
- * needless steps, so if it was enabled, a second search with a state limit looks for shorter
- * violations without it.
+ * Returns the shortest known violation of each property, or null for a property that is not
+ * violated. Partial-order reduction can add unnecessary steps, so if it was enabled, a second
+ * search with a state limit looks for shorter violations without it.
  */
 async function findShortestViolations(
   search: FinishedSearch,

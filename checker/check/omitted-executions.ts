@@ -13,8 +13,8 @@ export const modelOmitsExecutionsMessage =
 const withheldVerdict = { verdict: "unknown", reason: "no violation in the model" } as const;
 
 /**
- * Tests whether some member has the timers of hashicorp/raft. They run in continuous time, which
- * the model's ticks only approximate; checker/README.md lists the differences.
+ * Tests whether any member uses hashicorp/raft's timers. They run in continuous time, which the
+ * model's ticks only approximate. See checker/README.md for the differences.
  */
 export function omitsRealExecutions({ variant, scenario }: ModelSetup): boolean {
   const rules = [variant.rules, ...Object.values(scenario.memberOverrides ?? {})];

@@ -111,8 +111,8 @@ const readWeight = 3;
 const biasFactors = [0.05, 0.3, 1, 1, 3] as const;
 
 /**
- * Yields random enabled steps until none is left. The seed determines the walk and its bias toward
- * certain kinds of action.
+ * Yields randomly chosen steps until no step is enabled. The seed determines the choices, and also
+ * biases the walk toward certain kinds of action.
  */
 export function* generateRandomWalk(
   machine: RecordableClusterModel,
@@ -205,8 +205,8 @@ const listIndexPairs = (count: number): readonly (readonly number[])[] =>
   ).flat();
 
 /**
- * The longest counterexample from which pairs of actions are removed. The number of pairs grows
- * quadratically with its length.
+ * The maximum length of a counterexample for which shrinking tries to remove pairs of actions. The
+ * number of pairs grows quadratically with the length.
  */
 const maxLengthForPairs = 40;
 

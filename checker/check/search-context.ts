@@ -25,7 +25,7 @@ export interface SearchContext {
   readonly progress: ProgressReporter;
   readonly nowMs: () => number;
   readonly isInterrupted: () => boolean;
-  /** Called for each violation while the search continues. */
+  /** Called as soon as a violation is found, while the search is still running. */
   readonly onViolation?: (property: string, depth: number) => void;
 }
 
@@ -68,8 +68,8 @@ export const computeWorkerResourceLimits = (): ResourceLimits => ({
 const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 48) * 2 ** 20;
 
 /**
- * The fraction of the heap limit at which a search stops. V8 collects garbage before using half of
- * the remaining headroom, so a heap this full is mostly live data.
+ * The fraction of the heap limit at which a search stops. V8 collects garbage before it has used
+ * half of the remaining headroom, so a heap this full consists mostly of live data.
  */
 const heapShare = 0.85;
 

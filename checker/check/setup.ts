@@ -63,14 +63,15 @@ export interface ModelSetup {
   readonly searchConfig: SearchConfig;
   /**
    * Whether the user explicitly enabled term normalization for a variant module. If so, a module
-   * that violates its assumptions causes an error instead of a search without normalization.
+   * that violates the assumptions of term normalization causes an error, instead of falling back to
+   * a search without it.
    */
   readonly requiresTermNormalization?: true;
 }
 
 /**
- * Model options with the budgets and the search configuration grouped. Omitted values come from the
- * scenario.
+ * The model options, with the fault budgets and the search configuration in nested objects. Omitted
+ * values come from the scenario.
  */
 export interface ModelSetupOptions
   extends
@@ -126,8 +127,8 @@ export function buildModelSetup(
       `${variant.name}: reads on the async network use a timer abstraction that is not verified for variant modules; use --network sync or --delay N.`,
     );
   }
-  // Reject client reads for hashicorp/raft, because they are not modeled. It is the only library
-  // with free-running timers.
+  // Reject client reads for hashicorp/raft, because they are not modeled. The library is identified
+  // by its free-running timers, which no other library has.
   const allRules = [variant.rules, ...Object.values(scenario.memberOverrides ?? {})];
   if (
     allRules.some(({ followerTimer }) => followerTimer === "freeRunning") &&

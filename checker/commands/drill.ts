@@ -195,7 +195,7 @@ export function listDrillServerSettings(
   }
   const values = (choice: Switch): readonly boolean[] =>
     choice === "both" ? [false, true] : [choice === "on"];
-  // Tick advance matters only for a member that restarts.
+  // etcd's --initial-election-tick-advance matters only for faults that restart a member.
   const hasOneTickAdvance = isOld || (recovery !== "restarts" && options.tickAdvance === "both");
   return values(isOld ? "off" : options.preVote).flatMap((preVote) =>
     values(hasOneTickAdvance ? "on" : options.tickAdvance)
@@ -210,7 +210,7 @@ export function listDrillServerSettings(
 
 /**
  * Runs the tasks and returns one report row for each. The model's predictions are computed after
- * the servers have stopped, so that the two do not compete for the CPU.
+ * the servers have stopped, so that the search does not compete with them for the CPU.
  */
 async function runDrillRows(
   tasks: readonly (DrillFaultAndSettings & { readonly name: DrillFaultName })[],
@@ -351,7 +351,7 @@ export function validateDrillTiming(heartbeatMs: number, electionMs: number): vo
 /**
  * Runs an etcd executable with `--version`, and returns its path and version.
  *
- * @throws UsageError if it cannot run or is unsupported.
+ * @throws UsageError if the executable cannot be run or its version is unsupported.
  */
 export function inspectEtcdBinary(path: string): EtcdBinary {
   const { error, status, stdout } = spawnSync(path, ["--version"], {

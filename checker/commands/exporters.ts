@@ -1,6 +1,6 @@
 /**
- * The formats of `export --to`. Each exporter imports its code on demand, because the command line
- * needs only names and descriptions at startup.
+ * Defines the output formats of `quorate export --to`. Each exporter imports its code on demand,
+ * because the command line needs only names and descriptions at startup.
  */
 
 import type { Trace } from "../../traces/schema/documents.ts";

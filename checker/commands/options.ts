@@ -166,7 +166,7 @@ export const addModelOptions = (command: Command): Command =>
   );
 
 /**
- * Adds the same options as {@link addModelOptions}, except that the options that `compare` can vary
+ * Adds the same options as {@link addModelOptions}, but those that `quorate compare` can vary
  * accept several values.
  */
 export const addMultiValueModelOptions = (command: Command): Command =>

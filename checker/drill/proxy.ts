@@ -1,6 +1,6 @@
 /**
- * The fallback network for systems without namespaces: a loopback TCP proxy in front of each
- * member.
+ * Implements the drill's fallback network for systems without network namespaces, by running a
+ * loopback TCP proxy in front of each member.
  *
  * All peers connect to a member at the same URL, so the proxy identifies the caller by the
  * `X-Server-From` header of etcd's Raft transport. To cut a link, it closes the link's connections
@@ -14,7 +14,10 @@ import { basename } from "node:path";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName, DrillNetwork } from "./network.ts";
 
-/** Receives bytes that member `from` streams to peer `toId`, and calls `send` to forward them. */
+/**
+ * Receives the bytes that the member named `from` streams to the peer with ID `toId`. It must call
+ * `send` to forward them.
+ */
 export type TrafficInterceptor = (
   from: string,
   toId: string | null,
@@ -45,8 +48,8 @@ export async function createProxyNetwork(
     breakLinks: async (member, other) => {
       const id = idOf(member);
       const otherId = other === null ? null : idOf(other);
-      // Isolation also drops anonymous connections, because etcd's health prober sends no member
-      // ID.
+      // When isolating a member, also drop connections from unidentified callers, because etcd's
+      // health prober sends no member ID.
       breakLinks((from, to) =>
         other === null
           ? from === null || from === id || to === member

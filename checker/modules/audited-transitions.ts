@@ -1,6 +1,7 @@
 /**
- * Converts the step function of a variant module into transitions for the explorer, and checks that
- * each transition is deterministic and compatible with term normalization.
+ * Converts the step function of a variant module (a user's modification of the protocol) into
+ * transitions for the explorer, and checks that each transition is deterministic and compatible
+ * with term normalization.
  */
 
 import { createHash } from "node:crypto";
@@ -37,8 +38,8 @@ import type {
 const maxCachedTransitions = 50_000;
 
 /**
- * Returns the cached transitions of a module. Each is checked for determinism and, if the search
- * normalizes terms, for the assumptions of that reduction.
+ * Creates the memoized transition functions of a module. Each transition is checked for determinism
+ * and, if the search uses term normalization, against the assumptions of that reduction.
  *
  * @param file - The module's file name, for error messages.
  */
@@ -76,16 +77,16 @@ export function createCheckedVariantTransitions(
       );
     }
     assertRepeatable(call);
-    // Hidden state may change too slowly for an immediate repeat to show it, so also repeat a much
-    // older call.
+    // A module may keep mutable state that changes too slowly for an immediate second call to
+    // detect, so also repeat a much older call.
     earlierCalls.push(call);
     assertRepeatable(earlierCalls[earlierCalls.length >> 1]!);
     if (normalizedFromTerm === null) return;
     try {
       auditTermNormalization(file, step, call, normalizedFromTerm, constants, seed);
     } catch (error) {
-      // The audit also fails if the module is nondeterministic, so check for that first, since it
-      // gives a more accurate error.
+      // A nondeterministic module also fails the audit. Check for nondeterminism before rethrowing,
+      // because that gives a more accurate error.
       for (let i = 0; i < 100; i++) assertRepeatable(call);
       throw error;
     }

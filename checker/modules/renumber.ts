@@ -1,4 +1,4 @@
-/** Changes the terms or log indexes in nodes, inputs, messages and events. */
+/** Renumbers the terms or log indexes in nodes, inputs, messages and events. */
 
 /** The fields that hold log indexes. */
 export const logIndexFieldNames: ReadonlySet<string> = new Set([
@@ -52,7 +52,10 @@ export function listDistinctNumbersInFields(value: unknown, fields: ReadonlySet<
   return [...numbers].sort((a, b) => a - b);
 }
 
-/** Moves ascending points so that the first is at `start` and each gap has a new length. */
+/**
+ * Maps a sorted list of numbers to a list that begins at `start`, and in which each gap between
+ * neighbors has the length `resize(gap)`.
+ */
 export function respaceSortedNumbers(
   points: readonly number[],
   start: number,

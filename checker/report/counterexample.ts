@@ -60,7 +60,10 @@ function describeLength({ steps, loop }: ExecutionTimeline): string {
   return loop.from === 0 ? cycle : `${formatCountWithNoun(loop.from, "step")}, then ${cycle}`;
 }
 
-/** Lists election events, faults and client requests, and optionally changes to logs. */
+/**
+ * Returns the rows for election events, faults and client requests, and optionally for changes to
+ * the Raft logs.
+ */
 function listEvents(timeline: ExecutionTimeline, isTimed: boolean, includesLogs: boolean): Row[] {
   const rows: Row[] = [];
   const addRow = (first: TimelineStep, last: TimelineStep, text: string): void => {

@@ -1,7 +1,7 @@
 /**
- * Checks whether the model can print one member's log, given arbitrary messages from its peers.
- * A log may lack a few lines that the model prints, so at each position the search keeps the states
- * that assume the fewest missing lines.
+ * Checks whether the model can produce one member's log output, given arbitrary messages from its
+ * peers. A log may lack a few lines that the model prints, so at each position the search keeps the
+ * states that assume the fewest missing lines.
  */
 
 import { stepNode } from "../../model/raft/step.ts";
@@ -31,8 +31,8 @@ interface MatchedStep {
   readonly state: InferredMemberState;
   readonly previous: MatchedStep | null;
   /**
-   * The mismatch at the first line that the step prints but the log lacks, or null if no line is
-   * missing.
+   * Describes the first line that the step prints but that is missing from the log. It is null if
+   * no line is missing.
    */
   readonly nearMiss: RejectedCandidateStep | null;
 }
@@ -79,13 +79,13 @@ interface SearchNode {
   readonly state: InferredMemberState;
   readonly lastStep: MatchedStep | null;
   /**
-   * Whether the last step is assumed not to have been persisted, in which case only a restart may
-   * follow.
+   * Whether the member is assumed to have crashed before it persisted the last step, in which case
+   * only a restart may follow.
    */
   readonly isUnpersisted?: boolean;
 }
 
-/** Finds the longest prefix of a member's log that the model can print. */
+/** Finds the longest prefix of a member's log that the model can produce. */
 export function matchMemberLogAgainstModel(
   member: MemberSeenInLogs,
   context: LogMatchContext,
@@ -340,8 +340,7 @@ function completeInput(input: MemberStepInput, node: NodeState): MemberStepInput
 interface LineMatch {
   readonly to: number;
   readonly missing: number;
-  /**
-   * The first event that the log lacks, or null if there is none. */
+  /** The first event that is missing from the log, or null if there is none. */
   readonly mismatchedEvent: RaftEvent | null;
   /** The index of the first line at which the log and the step disagree, or `to` if they agree. */
   readonly agreementEnd: number;

@@ -17,8 +17,8 @@ export const formatReportNote = (note: string): string =>
   wrapText(`Note: ${note}.`, "", "  ", 79).join("\n");
 
 /**
- * Formats the conformance verdict and, if the logs do not conform, the first line that the model
- * cannot print.
+ * Formats the conformance verdict and, if the logs do not conform, the first log line that the
+ * model cannot produce.
  */
 export function formatValidationReport(validation: LogValidationReport): string {
   const {
@@ -70,9 +70,11 @@ const stopReasons: Record<NonNullable<EpisodeMatchSummary["stopReason"]>, string
 };
 
 /**
- * Formats the result of searching for a trace that reproduces one episode (see episodes.ts).
+ * Formats the result of searching for a trace that reproduces one episode, which is the part of the
+ * logs from a restart or leader loss until the members agree on a leader (see episodes.ts).
  *
- * @param timerSource - The source of the heartbeat interval and the election timeout.
+ * @param timerSource - A description of where the heartbeat interval and the election timeout were
+ *   taken from.
  * @param files - The paths under which the trace was saved.
  */
 export function formatEpisodeReproduction(

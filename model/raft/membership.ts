@@ -1,7 +1,8 @@
 /**
- * Derives the membership from applied entries (Raft dissertation §4; etcd's confchange and
- * tracker). etcd differs here from the dissertation, in which a change takes effect as soon as it
- * is appended. The rule `changeTakesEffect` selects between the two behaviors.
+ * Derives the membership from the log (Raft dissertation §4; etcd's confchange and tracker
+ * packages). In etcd, a change takes effect when it is applied, whereas in the dissertation it
+ * takes effect as soon as it is appended. The rule `changeTakesEffect` selects between the two
+ * behaviors.
  */
 
 import { quorumSize } from "./node.ts";

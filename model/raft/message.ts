@@ -1,4 +1,4 @@
-/** Raft messages, as in raftpb. */
+/** Defines the Raft messages, which mirror those of etcd's raftpb package. */
 
 import type { CompactionPoint, Membership, NodeState, LogEntryRun } from "./node.ts";
 import type { LogIndex, NodeId, Term } from "./ids.ts";

@@ -34,11 +34,13 @@ export interface TermIndexSignature {
   /** The indexes that the numbering must cover. */
   readonly positions: readonly number[];
   /**
-   * The commit indexes. This and the following fields are empty unless `AbstractedLogDetail`
-   * selects them.
+   * The commit indexes. This field and the two below are empty unless the search discards
+   * additional details (see {@link AbstractedLogDetail}).
    */
   readonly commits: readonly number[];
-  /** The index that precedes each append that is in flight or is sent next. */
+  /**
+   * For each append that is in flight or will be sent next, the index that precedes its entries.
+   */
   readonly appends: readonly number[];
   /** The terms of leaders and candidates, in which new entries can still be appended. */
   readonly appending: readonly number[];
@@ -65,13 +67,16 @@ export interface TermIndexRenumbering {
   readonly mayBeNear: boolean;
 }
 
-/** The minimum length of a far gap between indexes. The exact length of a far gap is discarded. */
+/**
+ * The length from which a gap between indexes counts as far. Shorter gaps are near, and keep their
+ * exact length.
+ */
 const nearGap = 2;
 /** The canonical length of a far gap. It is so large that no near gap can grow to it. */
 const farGap = 2 ** 20;
 /** An upper bound on how much one step can shorten a far gap. */
 const maxShrink = 2 ** 10;
-/** The minimum length of a far gap between terms. */
+/** The length from which a gap between terms counts as far. */
 const nearTerms = 3;
 
 /** Serializes a signature. Members with the same effect on the numbering get equal strings. */
@@ -126,8 +131,8 @@ function parseSignature(text: string): TermIndexSignature {
 /**
  * Computes the numbering of a state, or returns null if it is already canonical.
  *
- * @param abstractsTerms - Also merges the terms of entries; see `AbstractedLogDetail`.
- * @param isNear - Treats a far gap that has shrunk as near; see `mayBeNear`.
+ * @param abstractsTerms - Whether to also merge the terms of entries (see `AbstractedLogDetail`).
+ * @param isNear - Whether to treat a far gap that has shrunk as a near gap (see `mayBeNear`).
  * @param hasClients - If true, the result is never null, because the indexes in the client history
  *   may still need renumbering.
  */
@@ -226,7 +231,7 @@ function termNumbers(
 
 interface CompressedNumbering {
   readonly numbers: ReadonlyMap<number, number>;
-  /** The amount by which each shortened far gap has shrunk. */
+  /** For each far gap that is shorter than `farGap`, the amount by which it has shrunk. */
   readonly shrunk: readonly number[];
 }
 
@@ -368,7 +373,8 @@ function nodePositions(node: NodeState, growsLogs: boolean): readonly number[] {
     // Include the index of the next entry, and a peer's `next` index after that entry is sent.
     ...withNext(last),
     ...(growsLogs ? [last + 2] : []),
-    // An append starts at `next - 1`. `next` itself is always assigned, never incremented.
+    // An append starts at `next - 1`. `next + 1` is not needed, because `next` is only ever
+    // assigned, never incremented.
     ...progress.flatMap(
       ({ match, next, inflights, sentCommit = match, pendingSnapshot = match }) => [
         ...withNext(match),
@@ -404,9 +410,9 @@ const withNext = (index: number): readonly number[] => [index, index + 1];
 
 /**
  * The details that a search discards in addition to term normalization (`reductions.abstraction`),
- * because no later step reads them. Progress and safety searches discard "terms", since their
- * properties compare the terms of entries only with each other. Only progress searches discard
- * commit indexes.
+ * because no later step reads them. Both safety searches and progress (liveness and worst-case)
+ * searches discard the terms of entries, since their properties compare these terms only with each
+ * other. Only progress searches also discard commit indexes. The two soundness arguments follow.
  *
  *  1. The term of an entry is compared with other entries, and with a member's own term only if
  *     that member is a leader or candidate. It is therefore dead if it is below the terms of all

@@ -1,4 +1,6 @@
-/** Tests how real processes handle full disks, unwritable directories, closed pipes and signals. */
+/**
+ * Tests how the CLI process handles full disks, unwritable directories, closed pipes and signals.
+ */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -74,7 +76,7 @@ const writeErrorPattern = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Choo
 
 test("reports a full disk and leaves no partial file", (context) => {
   const out = createTempDirectory(context);
-  // A file size limit, with its signal ignored, simulates a full disk.
+  // Simulate a full disk by limiting the file size and ignoring SIGXFSZ.
   const limited = bash(`trap '' XFSZ; ulimit -f 1; $quorate ${failingCheck.join(" ")} ${out}`);
   assert.match(limited.stderr, writeErrorPattern);
   assert.equal(limited.status, 2);
@@ -115,7 +117,7 @@ test("writes no colors to a pipe, even if CI is set", () => {
   assert.ok(!stdout.includes("\u001B"), stdout);
 });
 
-test("rejects a directory that cannot be created", () => {
+test("writeFileAtomic returns an error if the directory cannot be created", () => {
   for (const path of ["/proc/quorate", "/proc/a/b", "/dev/null/x"]) {
     const written = writeFileAtomic(path, "x.json", "{}");
     assert.ok(!written.ok);
@@ -126,7 +128,7 @@ test("rejects a directory that cannot be created", () => {
   }
 });
 
-test("creates nested directories and rejects a dangling symlink", (context) => {
+test("output directories are created recursively, but not through a dangling symlink", (context) => {
   const parent = createTempDirectory(context);
   ensureDirectory(join(parent, "a", "b", "c"));
   ensureDirectory(join(parent, "a", "b"));

@@ -29,7 +29,10 @@ import { findCliOutcomeProblem, captureCommandOutcome } from "./oracle.ts";
 import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
 import * as seeds from "./seeds.ts";
 
-/** Writes an input to `directory` and runs a command on it. Returns the failure, or null. */
+/**
+ * Writes an input to `directory` and runs a command on it. Returns a description of the failure, or
+ * null if the command behaved correctly.
+ */
 type FuzzTarget = (random: SeededRandom, directory: string) => Promise<string | null>;
 
 export const fuzzTargets = {
@@ -80,7 +83,7 @@ function writeInput(directory: string, name: string, content: Buffer | string): 
 const pickSeedLog = (random: SeededRandom): Buffer =>
   Buffer.from(pickRandomElement(random, seeds.fuzzSeedLogs));
 
-/** Generates lines in etcd's formats with extreme values. */
+/** Generates log lines in etcd's formats, with extreme or malicious field values. */
 function generateLog(random: SeededRandom): string {
   const [sample = []] = fc.sample(logLines, { seed: random.below(2 ** 31), numRuns: 1 });
   return sample.join("\n");

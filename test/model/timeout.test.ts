@@ -30,8 +30,8 @@ const variants: readonly RaftRules[] = [etcd314Rules, etcd34Rules].flatMap((vers
 );
 
 /**
- * The events at member 1: a tick, a heartbeat, a vote response, a message with a higher term, or a
- * restart.
+ * The kinds of input that member 1 can receive: a tick, a heartbeat, a vote response, a message
+ * with a higher term, or a restart.
  */
 const kinds = ["tick", "heartbeat", "grant", "rejection", "ahead", "restart"] as const;
 type EventKind = (typeof kinds)[number];
@@ -112,7 +112,7 @@ test("a lazily drawn timeout produces the same steps as an eagerly drawn one", (
   fc.assert(property, { numRuns: 2000 });
 });
 
-test("an undrawn timeout becomes fixed once only the longest value remains", () => {
+test("a lazily drawn timeout becomes fixed when the longest timeout is the only one still possible", () => {
   const rules: RaftRules = { ...etcd314Rules, ...settings };
   const tick = (node: NodeState): NodeState =>
     stepNode(node, { kind: "tick", fires: false, draws: "open" }, rules).node;

@@ -16,7 +16,10 @@ interface TestRunResult {
   readonly cpuSeconds: number;
 }
 
-/** Modules are never unloaded, so a worker is replaced once the process has grown to this size. */
+/**
+ * The process size at which the worker is replaced. A worker's memory use keeps growing, because
+ * Node never unloads modules.
+ */
 const maxResidentBytes = 1.5e9;
 const pollMs = 100;
 

@@ -103,7 +103,7 @@ export function parseQuorateDocument<Name extends Format>(
   return problem === null ? { ok: true, value: value as DocumentOf<Name> } : err(problem);
 }
 
-/** Returns an error message if the value has another format or version, otherwise null. */
+/** Returns an error message if the value has an unexpected format or version, or null otherwise. */
 function findFormatError(format: Format, value: unknown): string | null {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     return `top level: expected an object with "format": "${format}", got ${formatValueForError(value)}.`;
@@ -156,8 +156,8 @@ const findTraceClusterError = ({ scenarioSettings: { cluster }, members }: Trace
     : findInitialClusterStateError(cluster, members, "scenarioSettings.cluster");
 
 /**
- * Checks that the logs, votes and roles of an initial cluster are consistent, which a schema cannot
- * express.
+ * Checks that the logs, votes and roles of an initial cluster are consistent. JSON Schema cannot
+ * express these constraints.
  *
  * @param location - The prefix of the error message.
  * @returns The first error, or null if there is none.

@@ -1,4 +1,7 @@
-/** Reconstructs steps from logs by grouping the lines that one Raft step printed. */
+/**
+ * Reconstructs the steps of an execution from logs, by grouping the lines that were printed by the
+ * same Raft step.
+ */
 
 import type { ParsedRaftLine } from "../logs/etcd/raft-lines.ts";
 import type { ServerLogEvent } from "../logs/history/history.ts";

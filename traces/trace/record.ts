@@ -74,7 +74,7 @@ export interface TraceHeader {
 }
 
 /**
- * Converts a path that starts at the machine's initial state into a trace.
+ * Converts a path that starts at the model's initial state into a trace.
  *
  * @param loop - The index in `path` at which the cycle starts, or null if the path is not a lasso.
  *   The rest of the path must be exactly two iterations of the cycle.
@@ -107,7 +107,7 @@ export function recordTrace(
   };
 }
 
-/** Converts the machine's initial state to the trace format. */
+/** Converts the model's initial state to the trace format. */
 export function recordInitialState({
   members,
   initial,

@@ -1,5 +1,6 @@
 /**
- * Splits a cluster state into its election timers and the canonical remainder, the untimed state.
+ * Splits a cluster state into its election timers and the rest of the state. The canonical form of
+ * that rest is called the *untimed state*.
  *
  * Timers that the protocol rules cannot distinguish during one tick form a *region*. Each timer is
  * replaced by the representative of its region, so that the protocol rules run once for all timers
@@ -74,7 +75,10 @@ export const representativeTimerByRegion = {
 /** A class of election timers that the protocol rules cannot distinguish during one tick. */
 export type TimerRegion = keyof typeof representativeTimerByRegion;
 
-/** Creates the cluster for an election timeout, with or without symmetry. */
+/**
+ * Creates the cluster's transition system for a given election timeout, with or without symmetry
+ * reduction.
+ */
 export type ClusterForTimeoutFactory = (
   electionTick: number,
   symmetry: "none" | "members",
@@ -198,8 +202,8 @@ export function classifyTimerRegion(
 }
 
 /**
- * Applies a tick to the concrete timer `before`, given that it changed `representative` into
- * `after`.
+ * Returns the effect of a tick on the concrete timer `before`, given that the same tick changed
+ * `representative` into `after`.
  */
 export function applyAbstractTickToTimer(
   after: ElectionTimer,

@@ -1,4 +1,5 @@
-// Based on etcd-io/raft#140: heartbeats carry the leader's full commit index.
+// Based on etcd-io/raft#140: heartbeats carry the leader's commit index, without capping it at the
+// follower's match index.
 
 import type { VariantModule } from "quorate";
 

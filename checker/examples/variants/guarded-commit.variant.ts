@@ -1,5 +1,5 @@
-// Based on etcd-io/raft#140 and #139: heartbeats carry the full commit index, and a follower uses
-// it only if its own log ends in the leader's term.
+// Based on etcd-io/raft#140 and #139: heartbeats carry the leader's uncapped commit index, and a
+// follower uses that index only if its last log entry is from the leader's term.
 
 import type { VariantModule } from "quorate";
 

@@ -1,4 +1,5 @@
-// Based on lni/dragonboat#92: member 1 votes and acknowledges entries, but never campaigns.
+// Based on lni/dragonboat#92: member 1 is a witness, which votes and acknowledges entries but never
+// campaigns.
 
 import type { VariantModule } from "quorate";
 

@@ -36,7 +36,7 @@ const verify = (setup: ModelSetup, maxStates = Infinity) =>
     createSilentSearchContext({ ...noSearchLimits, maxStates }),
   );
 
-test("check verifies PreVote with delayed messages", async () => {
+test("check uses the proof to verify a cluster with PreVote and delayed messages", async () => {
   const { results } = await check(
     { variant: "etcd-3.4+prevote", scenario: "partition", delay: 1 },
     { properties: ["liveness", "StepDowns:0"] },
@@ -52,7 +52,7 @@ test("returns no proof if the absent member can raise its term", async () => {
   }
 });
 
-test("respects per-member rule overrides", async () => {
+test("the proof takes per-member rule overrides into account", async () => {
   const setup = partition("etcd-3.5");
   const verifyWith = (memberOverrides: NonNullable<ModelSetup["scenario"]["memberOverrides"]>) =>
     verify({ ...setup, scenario: { ...setup.scenario, memberOverrides } });
@@ -76,29 +76,32 @@ test("returns no proof if its preconditions fail or a limit is reached", async (
   assert.equal(await verify(partition("etcd-3.5"), 10), null);
 });
 
-slowTest("agrees with the exact search for safe and unsafe election timeouts", async () => {
-  const cases: ModelOptions[] = [
-    { delay: 0, electionTick: 2 },
-    { delay: 0, electionTick: 3 },
-    { delay: 1, electionTick: 3 },
-    { loss: 2, electionTick: 3 },
-    { dup: 1, electionTick: 3 },
-    { skew: 2, electionTick: 3 },
-  ];
-  for (const options of cases) {
-    const { results } = await check(
-      { variant: "etcd-3.5", scenario: "partition", abstraction: false, ...options },
-      { properties: ["ElectionRounds:0"] },
-    );
-    const proof = await verify(partition("etcd-3.5", options));
-    assert.equal(results[0]?.method, undefined);
-    assert.equal(
-      results[0]?.verdict,
-      proof === null ? "violated" : "holds",
-      JSON.stringify(options),
-    );
-  }
-});
+slowTest(
+  "the proof agrees with the exact search for safe and unsafe election timeouts",
+  async () => {
+    const cases: ModelOptions[] = [
+      { delay: 0, electionTick: 2 },
+      { delay: 0, electionTick: 3 },
+      { delay: 1, electionTick: 3 },
+      { loss: 2, electionTick: 3 },
+      { dup: 1, electionTick: 3 },
+      { skew: 2, electionTick: 3 },
+    ];
+    for (const options of cases) {
+      const { results } = await check(
+        { variant: "etcd-3.5", scenario: "partition", abstraction: false, ...options },
+        { properties: ["ElectionRounds:0"] },
+      );
+      const proof = await verify(partition("etcd-3.5", options));
+      assert.equal(results[0]?.method, undefined);
+      assert.equal(
+        results[0]?.verdict,
+        proof === null ? "violated" : "holds",
+        JSON.stringify(options),
+      );
+    }
+  },
+);
 
 slowTest("the proof covers every state of an exact search with one client write", async () => {
   const setup = partition("etcd-3.5", { proposals: 1, crashes: 0 });

@@ -23,8 +23,8 @@ import { isSlowSuite, slowTest } from "../../support/suite.ts";
 import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 
 /**
- * Maps the members' logs to abstract states. Each abstract state holds, for each member, the
- * descriptions of its possible nodes.
+ * The abstract states, keyed by a description of the members' logs. For each member, an abstract
+ * state holds the descriptions of the node states that the member may be in.
  */
 type Coverage = Map<string, Set<string>[][]>;
 
@@ -101,7 +101,9 @@ function isCovered(coverage: Coverage, nodes: readonly NodeState[]): boolean {
   });
 }
 
-/** Returns the distinct combinations of nodes in a complete exact search. */
+/**
+ * Explores the concrete model exhaustively, and returns the distinct combinations of node states.
+ */
 async function searchExactly(
   variant: string,
   { budgets, searchConfig }: ModelSetupOptions,
@@ -131,8 +133,8 @@ async function searchExactly(
 }
 
 /**
- * Each search allows at most two campaigns and proposals in total, so no log exceeds the two
- * entries that the abstraction covers.
+ * The configurations to explore concretely. In each, the campaigns and proposals add up to at most
+ * two, so no log exceeds the two entries that the abstraction covers.
  */
 const exactSearches: readonly (readonly [string, ModelSetupOptions])[] = [
   [
@@ -154,18 +156,21 @@ const exactSearches: readonly (readonly [string, ModelSetupOptions])[] = [
 ];
 
 for (const [variant, options] of exactSearches) {
-  slowTest(`covers every state of ${variant} with ${JSON.stringify(options)}`, async (context) => {
-    const coverage = computeCoverage(variant, 2);
-    const states = await searchExactly(variant, options);
-    context.diagnostic(`${states.length} combinations of nodes`);
-    assert.equal(
-      states.find((nodes) => !isCovered(coverage, nodes)),
-      undefined,
-    );
-  });
+  slowTest(
+    `the abstraction covers every state of ${variant} with ${JSON.stringify(options)}`,
+    async (context) => {
+      const coverage = computeCoverage(variant, 2);
+      const states = await searchExactly(variant, options);
+      context.diagnostic(`${states.length} combinations of nodes`);
+      assert.equal(
+        states.find((nodes) => !isCovered(coverage, nodes)),
+        undefined,
+      );
+    },
+  );
 }
 
-test("covers every state of a single election, but not every state that a mutant reaches", async () => {
+test("the abstraction covers every state of a single election, but not every state that a mutant reaches", async () => {
   const coverage = computeCoverage("etcd-3.4", 1);
   const options = {
     budgets: { expiries: 1 },

@@ -159,7 +159,7 @@ slowTest(
   },
 );
 
-test("matches recordings of membership changes and snapshots", async () => {
+test("the model agrees with the recordings of membership changes and snapshots", async () => {
   const { exit, out } = await conform(
     resolveFixture("membership-changes.jsonl.gz"),
     resolveFixture("hand-written.jsonl.gz"),
@@ -178,8 +178,8 @@ test("finds recordings in nested directories and ignores .txt files", async (con
 });
 
 /**
- * Edits to the sample recording, and the differences that they cause. Most change line 7, which is
- * step 6 of the first trace, in which node 2 receives the vote request of node 1.
+ * Edits to the sample recording, and the differences that they cause. Most edits change line 7
+ * (step 6 of the first trace), in which node 2 receives the vote request of node 1.
  */
 const edits: readonly (readonly [string, number, string, string, string])[] = [
   ["a state", 7, '"vote":1', '"vote":3', "after.vote recorded 3, computed 1"],

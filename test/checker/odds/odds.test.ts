@@ -150,7 +150,7 @@ test("the text report starts with the requested probabilities and fits on a scre
   for (const line of lines) assert.ok(line.length <= 100, line);
 });
 
-test("reports truncation and exits with 3", () => {
+test("odds reports truncation and exits with 3 when it reaches the state limit", () => {
   const { text, exitCode } = runOdds({ maxStates: 5 });
   assert.equal(exitCode, 3);
   assert.match(text, /has probability at most /);
@@ -206,23 +206,26 @@ test("computes quantiles and tails, and returns null for those that are unknown"
   assert.equal(secondsToTicks(1.5, 300), 5);
 });
 
-slowTest("scales to a long timeout within the reported error", () => {
-  const scaled = computeOddsFor("etcd-3.4+prevote", "rejoin", 30);
-  const exact = computeOddsFor("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });
-  assert.match(
-    scaled.approximations?.[0] ?? "",
-    /^Scaled up from an election timeout of 12 ticks: .* 2\.7 % and 3 ticks\./,
-  );
-  assert.deepEqual(exact.approximations, []);
-  for (const name of ["meanTicks", "p99Ticks"] as const) {
-    const [actual, expected] = [scaled[name]!, exact[name]!];
-    assert.ok(
-      Math.abs(actual - expected) <= 3 + 0.027 * expected,
-      `${name}: ${actual} scaled, ${expected} exact`,
+slowTest(
+  "a distribution scaled up to a long election timeout is within the reported error of the exact one",
+  () => {
+    const scaled = computeOddsFor("etcd-3.4+prevote", "rejoin", 30);
+    const exact = computeOddsFor("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });
+    assert.match(
+      scaled.approximations?.[0] ?? "",
+      /^Scaled up from an election timeout of 12 ticks: .* 2\.7 % and 3 ticks\./,
     );
-  }
-  assert.ok(Math.abs(sumProbabilities(scaled) - 1) < 1e-9);
-});
+    assert.deepEqual(exact.approximations, []);
+    for (const name of ["meanTicks", "p99Ticks"] as const) {
+      const [actual, expected] = [scaled[name]!, exact[name]!];
+      assert.ok(
+        Math.abs(actual - expected) <= 3 + 0.027 * expected,
+        `${name}: ${actual} scaled, ${expected} exact`,
+      );
+    }
+    assert.ok(Math.abs(sumProbabilities(scaled) - 1) < 1e-9);
+  },
+);
 
 const buildTransition = (
   state: number,
@@ -248,7 +251,7 @@ function assertTotalIsOne({
 const meanRound = ({ distribution }: LastElectionDistribution): number =>
   sum(distribution.map((probability, round) => round * probability));
 
-test("matches the closed form of a geometric distribution", () => {
+test("computeLastElectionDistribution matches the closed form of a geometric distribution", () => {
   const chance = 0.2;
   const chain: MarkovChain = {
     initial: 0,
@@ -289,7 +292,7 @@ function buildGamblersRuin(start: number, maxFortune: number, isRuinGoal: boolea
   };
 }
 
-test("matches the closed form of the gambler's ruin", () => {
+test("computeLastElectionDistribution matches the closed form of the gambler's ruin", () => {
   for (const [start, maxFortune] of [
     [1, 2],
     [3, 7],
@@ -361,7 +364,7 @@ test("unexplored states count as truncated, not as never stable", () => {
   assert.deepEqual([result.truncatedProbability, result.neverStableProbability], [0.25, 0]);
 });
 
-test("throws if the probabilities do not add up to 1", () => {
+test("computeLastElectionDistribution throws if the probabilities do not add up to 1", () => {
   const chain: MarkovChain = {
     initial: 0,
     transitions: [[buildTransition(1, 0.75, true)], []],
@@ -370,7 +373,7 @@ test("throws if the probabilities do not add up to 1", () => {
   assert.throws(() => computeLastElectionDistribution(chain), /sum to 1, got 0.75/);
 });
 
-test("flags exactly the states from which a target is reachable", () => {
+test("flagStatesReachingTargets flags exactly the states from which a target is reachable", () => {
   const successors = [[1], [2], [2], [4], [3, 0]].map((targets) =>
     targets.map((target) => ({ to: target })),
   );
@@ -392,7 +395,7 @@ test("flags exactly the states from which a target is reachable", () => {
   ]);
 });
 
-test("lists all n! distinct tick orders", () => {
+test("listPermutations lists all n! distinct orders", () => {
   const three = listPermutations([0, 1, 2]).map((order) => order.join(""));
   assert.deepEqual(three, ["012", "021", "102", "120", "201", "210"]);
   assert.equal(new Set(listPermutations([0, 1, 2, 3, 4]).map(String)).size, 120);

@@ -1,4 +1,7 @@
-/** Tests that a bound which hides a mutant's violation never produces the verdict "holds". */
+/**
+ * Tests that a mutant (a variant with a deliberate bug) never gets the verdict "holds", even if a
+ * bound prevents the search from reaching its violation.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -20,7 +23,7 @@ const tightBounds: readonly SearchConfigOverrides[] = [
 ];
 
 for (const mutant of mutantVariants) {
-  test(`${mutant.name} is never reported as holding under a tight bound`, async () => {
+  test(`the invariant that ${mutant.name} violates is never reported as holding under a tight bound`, async () => {
     const property = findInvariant(mutant.caughtBy);
     assert.ok(property !== null);
     for (const searchConfig of tightBounds) {

@@ -1,6 +1,6 @@
 /**
- * Compares the explorer with the naive search, and reduced with unreduced searches, on random
- * setups.
+ * Tests on random setups that the explorer agrees with a naive reference search, and that
+ * reductions do not change the results.
  */
 
 import test from "node:test";
@@ -21,7 +21,7 @@ test("the explorer agrees with the naive search", (context) =>
     await assertExplorerMatchesNaiveSearch(setup, isSlowSuite ? 3000 : 1000);
   }));
 
-test("disabling a reduction changes no result", (context) =>
+test("disabling a reduction does not change any result", (context) =>
   runComparisonOnGeneratedInputs(context, arbitraryModelSetup, isSlowSuite ? 6 : 1, (setup) =>
     assertReductionsPreserveResults(setup, isSlowSuite ? 3000 : 1000),
   ));

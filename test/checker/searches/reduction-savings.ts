@@ -126,7 +126,7 @@ const goldenPath = fileURLToPath(new URL("../../golden/reductions.json", import.
 export const readGoldenReductionSavings = (): readonly ReductionSavings[] =>
   JSON.parse(readFileSync(goldenPath, "utf8")) as readonly ReductionSavings[];
 
-/** Recomputes the golden file. The largest benchmark takes one to two minutes. */
+/** Regenerates the golden file. The largest benchmark takes one to two minutes to run. */
 export async function writeGoldenReductionSavings(): Promise<void> {
   const rows: ReductionSavings[] = [];
   for (const benchmark of reductionBenchmarks) rows.push(await measureReductionSavings(benchmark));

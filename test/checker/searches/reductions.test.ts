@@ -56,7 +56,9 @@ const disabledReductions: readonly SearchConfigOverrides[] = [
   { termNormalization: false, timeouts: "eager", por: false },
 ];
 
-/** Campaigns are bounded, so that the search also terminates without term normalization. */
+/**
+ * A bound on campaigns, which ensures that the search terminates even without term normalization.
+ */
 const bounded = { maxCampaigns: isSlowSuite ? 3 : 2, delay: "sync" } as const;
 
 for (const variant of variants) {
@@ -123,13 +125,13 @@ slowTest(
 
 reductionBenchmarks.forEach((benchmark, i) => {
   const { variant, options } = benchmark;
-  const title = `the stored reduction savings are current for ${variant} in ${JSON.stringify(options.scenario)}`;
+  const title = `the golden file of reduction savings is up to date for ${variant} in ${JSON.stringify(options.scenario)}`;
   slowTest(title, async () => {
     assert.deepEqual(await measureReductionSavings(benchmark), readGoldenReductionSavings()[i]);
   });
 });
 
-test("in the stored savings, all verdicts agree and no reduction adds states", () => {
+test("in the golden file of reduction savings, all verdicts agree and no reduction adds states", () => {
   for (const { columns } of readGoldenReductionSavings()) {
     const measurements = Object.values(columns);
     assert.equal(new Set(measurements.map(({ verdict }) => verdict)).size, 1);

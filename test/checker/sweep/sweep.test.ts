@@ -24,7 +24,7 @@ function createTempDirectory(context: TestContext): string {
   return directory;
 }
 
-test("returns the same results as the equivalent commands, and runs only new jobs", async (context) => {
+test("a sweep returns the same results as the equivalent commands, and runs only uncached jobs", async (context) => {
   const directory = createTempDirectory(context);
   const runSweep = async (matrix: object): Promise<SweepReport> => {
     const path = join(directory, "plan.json");
@@ -70,7 +70,7 @@ const plan = readSweepPlan(
   join(repositoryRoot, "test", "checker", "sweep", "election-ticks.plan.json"),
 );
 
-test("does not reuse a corrupt or timed-out result", async (context) => {
+test("the result cache does not reuse a corrupt or timed-out result", async (context) => {
   const directory = createTempDirectory(context);
   const store = openResultCache(directory, "rules");
   const [cell, other] = plan.cells;
@@ -153,7 +153,7 @@ const [head = [], ...rows] = readFileSync(
 
 const stored = rows.map((row) => new Map(head.map((title, i) => [title, row[i] ?? ""])));
 
-test("recomputes two cells of the stored sweep", async () => {
+test("two cells of the stored sweep match freshly computed results", async () => {
   assert.equal(stored.length, plan.cells.length);
   const cheapCells = plan.cells.filter(({ parameters, setup }) => {
     const { electionTick, loss } = parameters;

@@ -7,7 +7,7 @@ import { Worker } from "node:worker_threads";
 
 import { resolveWorkerUrl } from "../../../checker/sweep/worker-entry.ts";
 
-test("names the missing entry point of a worker", async () => {
+test("a worker with a missing entry point fails with an error that names the file", async () => {
   const worker = new Worker(resolveWorkerUrl("missing-worker"));
   const [error] = (await once(worker, "error")) as [Error];
   assert.match(error.message, /missing-worker\.ts/);

@@ -1,4 +1,7 @@
-/** Validates complete, truncated and lossy logs from real clusters, the model and its mutants. */
+/**
+ * Tests log validation on complete, truncated and lossy logs. The logs come from real clusters,
+ * from the model, and from mutants (variants with a deliberate bug).
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";

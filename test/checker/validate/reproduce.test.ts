@@ -1,4 +1,7 @@
-/** Tests the search for an execution of the model that reproduces the logs of real etcd servers. */
+/**
+ * Tests the search for an execution of the model that reproduces the logs of real etcd servers. The
+ * members in the recorded logs are named mn-0, mn-1 and sn-2.
+ */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -102,7 +105,7 @@ test("reproduces an election when one member's log is missing", async () => {
   assert.deepEqual([match.stopReason, match.membersWithoutLog], [null, ["mn-1"]]);
 });
 
-test("reports the longest prefix and the blocking line, and exits 3", async (context) => {
+test("validate reports the longest matching prefix and the first unmatched line, and exits with 3", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
   // In this recording, the kernel delivered a vote request from the killed process after the member

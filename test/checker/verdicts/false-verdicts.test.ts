@@ -21,7 +21,7 @@ import {
 const numRuns = isSlowSuite ? 6 : 2;
 
 for (const [name, group] of Object.entries(oraclePropertyGroups)) {
-  test(`disabling all reductions changes no ${name} verdict`, (context) =>
+  test(`disabling all reductions does not change any ${name} verdict`, (context) =>
     runComparisonOnGeneratedInputs(
       context,
       arbitraryModelConfig,
@@ -30,7 +30,7 @@ for (const [name, group] of Object.entries(oraclePropertyGroups)) {
     ));
 }
 
-test("odds agree with a simulation", (context) =>
+test("the computed recovery time distribution agrees with a simulation", (context) =>
   runComparisonOnGeneratedInputs(
     context,
     arbitraryModelConfig,
@@ -38,7 +38,7 @@ test("odds agree with a simulation", (context) =>
     createOddsOracle(isSlowSuite ? 400 : 60),
   ));
 
-test("the links command agrees with check regardless of when the links break", (context) => {
+test("quorate links agrees with quorate check regardless of when the links break", (context) => {
   const links = memberNames.flatMap((from) =>
     memberNames.filter((to) => to !== from).map((to) => `${from}->${to}`),
   );

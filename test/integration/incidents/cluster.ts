@@ -23,7 +23,8 @@ import type { RecordedLogFile } from "./recording.ts";
 import type { FaultInjectionSchedule } from "./schedule.ts";
 
 /**
- * Thrown when the servers deviate from the schedule, so that the run has no reliable ground truth.
+ * Thrown when the servers deviate from the fault schedule, which leaves the run without a reliable
+ * ground truth.
  */
 export class UnreliableRecordingError extends Error {}
 
@@ -61,8 +62,8 @@ export interface RealServerCluster {
 const httpPorts = { etcd: 2379, consul: 8500, nomad: 4646, vault: 8200 };
 
 /**
- * A proxy that runs in the bridge's network namespace and forwards one Unix socket to each member's
- * HTTP port. Unlike those ports, the sockets are reachable from the test's namespace.
+ * A proxy that runs in the bridge's network namespace and exposes each member's HTTP port as a Unix
+ * socket. Unlike those ports, the sockets are reachable from the test's namespace.
  */
 const forwarderScript = `
 const { connect, createServer } = require("node:net");
@@ -79,7 +80,7 @@ for (const host of hosts) {
 /**
  * Repeats `attempt` until it returns something other than false or null.
  *
- * @throws UnreliableRecordingError after `timeoutMs`.
+ * @throws UnreliableRecordingError if no attempt succeeds within `timeoutMs`.
  */
 export async function retryUntilTruthy<Value>(
   goal: string,

@@ -19,8 +19,8 @@ import { joinIntoLog, splitIntoTimedLines } from "./timed-lines.ts";
 import type { TimedLine } from "./timed-lines.ts";
 
 /**
- * Yields 8 excerpts that filter all logs alike and 5 more per member. Yields nothing if the
- * incident had no fault.
+ * Yields 8 excerpts that apply the same filter to every log, and 5 more excerpts for each member.
+ * Yields nothing if the incident had no fault.
  */
 export function* generateLogExcerpts({
   logs,

@@ -41,7 +41,7 @@ const busyMembers: MemberFixtureOverrides[] = [
   { advancing: true },
 ];
 
-test("detects networks that deliver before the next tick, and lossless FIFO networks", () => {
+test("deliversBeforeNextTick and isLosslessFifo classify network configurations", () => {
   assertAcceptsAndRejects(
     (config: SearchConfigOverrides) => deliversBeforeNextTick(buildSearchConfig(config)),
     {
@@ -149,7 +149,7 @@ test("in a stable cluster, a member's first delivery is marked as ample unless a
   assert.equal(select(["deliver"], 5), null);
 });
 
-test("takes consecutive ample deliveries until one affects another member, and caches the result", () => {
+test("createAmpleDeliveryRunner takes ample deliveries until one affects another member, and caches the result", () => {
   for (const effect of [
     { sharedEffect: createEmptySharedEffect(0) },
     { messages: [{ to: 1, message: heartbeat.message }] },
@@ -177,7 +177,7 @@ test("takes consecutive ample deliveries until one affects another member, and c
   }
 });
 
-test("detects rules under which a stale member cannot win a pre-vote", () => {
+test("rejectsPreVotesForShorterLogs detects rules under which a stale member cannot win a pre-vote", () => {
   assertAcceptsAndRejects(
     (fields: FixtureOverrides<RaftRules>) =>
       rejectsPreVotesForShorterLogs(buildRules({ preVote: true, ...fields })),
@@ -198,7 +198,7 @@ const stale = { lead: 0, log: buildLog("444") };
 const findStale = (members: MemberFixtureOverrides[]) =>
   findStaleMembers(buildMembers(members).map(extractStaleMemberCheckFields));
 
-test("treats a member as stale only if it is idle and has no leader or pre-vote from a peer", () => {
+test("findStaleMembers requires a member to be idle, with no leader and no pre-vote from a peer", () => {
   assert.deepEqual(findStale([{}, stale, {}]), [1]);
   assertAcceptsAndRejects(
     (fields: MemberFixtureOverrides) => findStale([{ ...stale, ...fields }, {}, {}]).includes(0),
@@ -226,7 +226,7 @@ test("treats a member as stale only if it is idle and has no leader or pre-vote 
   );
 });
 
-test("a stale member's log must be a proper prefix of every other log, and remain one", () => {
+test("findStaleMembers requires a member's log to remain a proper prefix of every other log", () => {
   const appends = (...indexes: number[]) => ({
     inbox: indexes.map((index) => buildInFlightMessage("MsgApp", { index })),
   });
@@ -239,7 +239,7 @@ test("a stale member's log must be a proper prefix of every other log, and remai
   );
 });
 
-test("drops the pre-vote traffic of stale members only", () => {
+test("dropPreVotesOfStaleMembers drops the pre-vote messages of stale members only", () => {
   const inbox = [
     buildInFlightMessage("MsgPreVote"),
     buildInFlightMessage("MsgPreVote", { from: 3 }),

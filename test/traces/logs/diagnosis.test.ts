@@ -1,4 +1,6 @@
-/** Tests the diagnosed leader, cause and action on small synthetic logs. */
+/**
+ * Tests the leader, cause and recommended action that `explain` reports for small synthetic logs.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -191,7 +193,7 @@ const cases: readonly Case[] = [
     action: "lessLoad",
   },
   {
-    title: "reports a paused process when the leader logs nothing while it is replaced",
+    title: "reports a paused process when the leader logs nothing while it is being replaced",
     logs: {
       "a.log": zap(
         [0, `${a} became leader at term 4`],
@@ -322,7 +324,7 @@ const cases: readonly Case[] = [
     action: "fixNetwork",
   },
   {
-    title: "identifies a member that rejoined with a higher term from the leader's log alone",
+    title: "identifies a member that rejoined with a higher term, using only the leader's log",
     logs: {
       "a.log": zap(
         [0, `${a} became leader at term 4`],

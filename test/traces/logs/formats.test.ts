@@ -25,7 +25,7 @@ const messages = [becameFollowerLine, electedLeaderLine];
 const samples: readonly Sample[] = [
   { format: "bare messages", lines: messages, basis: null },
   {
-    format: "journald, short",
+    format: "journald, short output format",
     lines: messages.map((text) => `Mar 13 05:51:09 host-a etcd[846]: ${text}`),
     basis: "localWithoutYear",
     resolutionMs: 1000,

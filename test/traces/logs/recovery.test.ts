@@ -24,7 +24,8 @@ async function explainSample(name: string, only?: readonly string[]) {
 }
 
 test("suggests a peers.json that lists all five servers only when given the logs of a majority", async () => {
-  // server-1 was down while the cluster grew from three servers, and it started last.
+  // In this sample, server-1 was down while the cluster grew from three servers to five, and was
+  // the last to start.
   const servers = [1, 2, 3, 4, 5].map((n) => `server-${n}`);
   for (let mask = 1; mask < 32; mask += 1) {
     const subset = servers.filter((_, i) => (mask >> i) & 1);

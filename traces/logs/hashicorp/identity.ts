@@ -25,7 +25,9 @@ interface ServerIdentities {
   readonly names: ReadonlyMap<string, string>;
 }
 
-/** Records that `address` belongs to the server `alias`, starting at line `lineIndex`. */
+/**
+ * Records that `address` belongs to the server identified by `alias`, starting at line `lineIndex`.
+ */
 interface AddressBinding {
   readonly lineIndex: number;
   readonly address: string;
@@ -83,7 +85,7 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
     const [own] = writers.get(stream) ?? [];
     if (own === undefined) return null;
     const alias = canonicalize(own);
-    // Another log may identify the owner of the address.
+    // If only the writer's address is known, another log may show which server has that address.
     return isHostAndPort(alias)
       ? canonicalize(allBindings.findLast(({ address }) => address === alias)?.alias ?? alias)
       : alias;
@@ -132,7 +134,7 @@ export function areDifferentServers(a: ServerLogLines, b: ServerLogLines): boole
   return hasName(first) && hasName(second) && !first.some((alias) => second.includes(alias));
 }
 
-/** Tests for a UUID, which is not useful as a display name. */
+/** Tests whether an ID is a UUID, and therefore not useful as a display name. */
 const isUuid = (id: string): boolean => /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/.test(id);
 
 export const isHostAndPort = (text: string): boolean => /:\d+$/.test(text);
@@ -150,7 +152,10 @@ function createAliasSets() {
   };
 }
 
-/** Parses `server-1 (Addr: tcp/192.0.2.1:8300) (DC: dc1)`, or the equivalent two fields. */
+/**
+ * Parses a server's name and address from text such as `server-1 (Addr: tcp/192.0.2.1:8300) (DC:
+ * dc1)`, or from separate `name` and `address` fields. Returns null if either is missing.
+ */
 export function parseServerNameAndAddress({
   values: { name = "", address },
 }: HashicorpLine): Omit<RaftConfigurationServer, "isVoter"> | null {
@@ -252,7 +257,7 @@ function findWriterAliases(stream: ServerLogLines): readonly string[] {
   const own = new Set(stream.flatMap(({ values }) => values.own ?? []));
   const peers = findPeers(stream);
   const ids = stream.flatMap(({ kind, values: { id, peer, servers = "" } }, i) => [
-    // A leader that removes itself logs that directly after the configuration change.
+    // If "removed ourself" directly follows a configuration change, the removed peer is the writer.
     ...(kind === "configurationChanged" &&
     peer !== undefined &&
     stream
@@ -264,8 +269,8 @@ function findWriterAliases(stream: ServerLogLines): readonly string[] {
     ...((kind === "nodeId" || kind === "raftConfig" || kind === "votedForSelf") && id !== undefined
       ? [id]
       : []),
-    // Skip IDs that the writer contacts as peers, because its address may previously have belonged
-    // to another server.
+    // Skip IDs that the writer contacts as peers, because the writer's address may previously have
+    // belonged to another server.
     ...parseRaftServerList(servers).flatMap((server) =>
       (own.has(server.address) || own.has(server.id)) && !peers.has(server.id) ? [server.id] : [],
     ),
@@ -286,7 +291,10 @@ const findPeers = (stream: ServerLogLines): ReadonlySet<string> =>
     ]),
   );
 
-/** Identifies the writer as the configured server that it never contacts. */
+/**
+ * Returns the only configured server that the writer never contacts, which must be the writer
+ * itself. The list is empty unless there is exactly one such server.
+ */
 function findUncontactedServer(
   stream: ServerLogLines,
   peers: ReadonlySet<string>,

@@ -9,7 +9,7 @@ import type { ServerProduct } from "../products.ts";
 export interface HashicorpLine {
   readonly kind: HashicorpLineKind;
   readonly values: HashicorpLineFields;
-  /** Whether the line comes from the library rather than the product. */
+  /** Whether the line comes from hashicorp/raft rather than from Consul, Nomad or Vault. */
   readonly isFromLibrary: boolean;
   /** The product that logged the line, or null if the line does not identify it. */
   readonly product: ServerProduct | null;
@@ -19,8 +19,8 @@ export interface HashicorpLine {
 export type HashicorpLineFields = Readonly<Partial<Record<keyof typeof logKeysByField, string>>>;
 
 /**
- * The log keys that hold each field, since hashicorp/raft 1.1.2. Older lines embed the value in the
- * message.
+ * The keys under which each field appears in structured log lines (hashicorp/raft 1.1.2 and later).
+ * Older versions embed the values in the message.
  */
 const logKeysByField = {
   leader: ["leader-address", "last-leader-addr", "last-leader", "leader"],
@@ -43,7 +43,7 @@ const logKeysByField = {
   own: [],
   peers: ["peers"],
   needed: ["votesNeeded", "needed"],
-  /** The message with its error, without the module. */
+  /** The message text, including any error but excluding the module prefix. */
   message: [],
   ip: [],
   version: [],

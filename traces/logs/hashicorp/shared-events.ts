@@ -34,8 +34,8 @@ export function listHashicorpClockAlignmentEvents(
         if (isNonVoter(resolveId(peer))) add(`added ${resolveId(peer)}`, true);
         break;
       case "memberJoined":
-        // Use only the first join between two new servers, because both of them log it. After a
-        // restart, only one side logs the join.
+        // Use only the first join between two new servers, which both of them log. After a restart,
+        // only one of the two servers logs the join.
         if (isFirstProcess && !seenPeers.has(resolveId(name)))
           add(`met ${[member, resolveId(name)].sort().join(" ")}`, true);
         seenPeers.add(resolveId(name));

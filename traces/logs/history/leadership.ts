@@ -59,14 +59,17 @@ export interface LeaderOutage extends TimeInterval {
   readonly faults: readonly MemberFaultPeriod[];
 }
 
-/** The state at the end of the logs. `member` is null if there is a leader that no line names. */
+/**
+ * The cluster's leader at the end of the logs. `member` is null unless a log line identifies the
+ * leader.
+ */
 export interface FinalLeaderStatus {
   readonly state: "leads" | "none" | "unknown";
   readonly member: string | null;
   readonly term: number | null;
 }
 
-/** Returns the tenures in order. They do not overlap. */
+/** Returns the leader tenures in chronological order. They do not overlap. */
 export function findLeaderTenures(
   observations: LogObservations,
   faults: readonly MemberFaultPeriod[],
@@ -118,7 +121,7 @@ function addUnloggedTenures(
   const tenures = [...logged];
   for (const [member, { leaderless, events }] of summaries) {
     for (const [i, { endedSilently, endMs: silentMs, first }] of leaderless.entries()) {
-      // Silence implies a leader only if the server had started Raft.
+      // The absence of campaigns implies a leader only if the server had started Raft.
       if (!endedSilently || findLastUpToTime(events, silentMs)?.line.source !== "raft") continue;
       const loss = leaderless[i + 1];
       const lastLineMs = findLastUpToTime(
@@ -236,8 +239,8 @@ function beginsTenure(
     start.startMs > current.startMs + observations.electionMs
   )
     return true;
-  // For etcd, order leaders by term rather than by time. Followers of hashicorp/raft do not log
-  // their term, so the heuristics below are needed.
+  // For etcd, order leaders by term rather than by time. hashicorp/raft followers do not log their
+  // term, so that library needs the heuristics below.
   if (observations.profile.library === "etcd" && term !== null && current.term !== null)
     return term > current.term && (kind !== "initial" || leader !== current.leader);
   if (kind !== "followed") return kind === "elected";
@@ -309,8 +312,8 @@ function findTenureEnd(
     const exitMs = fault.state === "down" && profile.library === "etcd" ? fault.exitMs : undefined;
     if (isFatal) endMs = Math.min(endMs, exitMs ?? fault.startMs);
   }
-  // A leader that was deposed by a message before its successor was elected was still running and
-  // reachable, so its tenure lasts until then.
+  // If a message deposed the leader before its successor was elected, the leader was still running
+  // and reachable, so its tenure lasts until it stepped down.
   if (stepDown !== undefined && !stepDown.isStart && !lostQuorum) return endMs;
 
   // If no line shows when the leader failed, infer the time from a follower's election timeout.
@@ -403,7 +406,8 @@ function describeOutage(
     ),
   ];
   const overlapping = allFaults.filter((fault) => {
-    // If a member's log is missing, its failure shows only when its peers' connections time out.
+    // If a member's log is missing, its failure becomes visible only when its peers' connections
+    // time out.
     const isNoticedLate = fault.state === "unknown" && fault.member === previous?.leader;
     const delayMs = isNoticedLate ? profile.reportDelayMs : electionMs;
     // A leader that was replaced without ever stepping down must already have exited, even if the
@@ -523,7 +527,8 @@ function describeOutage(
     if (!hasSurvivor && !wasNoticed) earliestStartMs = Math.min(earliestStartMs, lastLineMs);
   }
   // If the winner's own log shows the election, treat the outage as cluster-wide. The winner holds
-  // every committed entry, so no unseen leader can have committed anything without it.
+  // every committed entry, so a leader that is missing from the logs cannot have committed anything
+  // without the winner.
   const isElectionLogged = next !== null && next.first.member.id === next.leader;
   // Count only members that lacked a leader near the start of the outage. Members that lacked one
   // at different times do not prove that the quorum was lost.
@@ -578,8 +583,9 @@ function leavesNoQuorum(
 const staleLogTimeouts = 10;
 
 /**
- * Tests whether the leader may have changed without a trace in these logs. The followers of Nomad
- * and Vault do not log a new leader, so an old mention does not identify the current leader.
+ * Tests whether the leader may have changed without these logs showing it. Nomad and Vault
+ * followers do not log leader changes, so a leader that was last mentioned long ago may no longer
+ * be current.
  */
 function mayHaveChangedSilently(
   { leader }: LeaderTenure,
@@ -590,7 +596,7 @@ function mayHaveChangedSilently(
   return lastMs - mentionMs > maxSilentFollowerTimeouts * electionMs;
 }
 
-/** Determines who leads at the time of the last line. */
+/** Determines which member, if any, is the leader at the time of the last log line. */
 export function findFinalLeader(
   observations: LogObservations,
   faults: readonly MemberFaultPeriod[],

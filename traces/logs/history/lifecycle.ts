@@ -69,7 +69,7 @@ function findShutdown(
   return peers.length > (isRestarted ? 0 : 1) && !isRemoval ? peers[0]![1][0] : undefined;
 }
 
-/** Returns one period for each exit of a member's process, up to its next start. */
+/** Returns the periods from each exit of a member's process to its next start. */
 export function findProcessExitPeriods(
   { member, events }: MemberLogSummary,
   observations: LogObservations,
@@ -95,8 +95,8 @@ export function findProcessExitPeriods(
     const exit =
       lines.find((event) => exitReasonOf(event) !== undefined) ??
       findShutdown(lines, restart.length > 0);
-    // A missing shutdown line does not always mean a kill: an excerpt may begin partway through a
-    // start, and a filtered log lacks startup and shutdown lines alike.
+    // A missing shutdown line does not always mean that the process was killed. An excerpt may
+    // begin partway through startup, and a filtered log lacks both startup and shutdown lines.
     const isFragment = i === 0 && !member.processes[0]?.begins && !lines.some(isRaftHistoryEvent);
     if (isFragment && exit === undefined && !processes[1]?.some(showsExistingData)) continue;
     const isFiltered =
@@ -157,8 +157,8 @@ export function findProcessExitPeriods(
 }
 
 /**
- * Returns the first report that the member was unreachable, among those whose reporter did not hear
- * from it again before its restart.
+ * Returns the first report by a peer that the member was unreachable. A report is ignored if the
+ * peer heard from the member again before the member restarted.
  */
 function findFirstReport(
   member: string,
@@ -223,7 +223,8 @@ export function findVaultSealedPeriods(
  */
 export function findMemberRemovalPeriods(observations: LogObservations): MemberFaultPeriod[] {
   const { serverEvents, profile, reports, claims, electionMs } = observations;
-  // A starting etcd member applies past configuration changes again, and logs them like new ones.
+  // A starting etcd member applies past configuration changes again, and logs them as if they were
+  // new.
   const isReplay = ({ member, line, timeMs }: ServerHistoryEvent<"failure">): boolean =>
     (line.event.member ?? member.id) !== member.id &&
     sliceByTime(observations.raftEvents("newRaft"), timeMs - electionMs, timeMs).some(
@@ -289,14 +290,14 @@ export function findMemberRemovalPeriods(observations: LogObservations): MemberF
   );
 }
 
-/** A start that overrode the member's Raft configuration. */
+/** A process start that forcibly replaced the member's Raft configuration. */
 interface ForcedRecovery {
   readonly event: HistoryEvent;
   /** The known members that the new configuration does not contain. */
   readonly excluded: readonly string[];
 }
 
-/** Lists the starts with --force-new-cluster or a peers.json file. */
+/** Lists the process starts that used --force-new-cluster or a peers.json file. */
 export function listForcedRecoveries({
   serverEvents,
   summaries,

@@ -7,8 +7,9 @@ import type { MemberLogSummary } from "./member-summary.ts";
 import type { LogObservations } from "./observations.ts";
 
 /**
- * A running voter that hears no leader campaigns within two election timeouts (etcd) or three
- * (hashicorp/raft). A member that stays silent for longer was paused and not partitioned.
+ * The number of election timeouts without log output after which a member is considered paused
+ * rather than partitioned. A running voter that loses contact with its leader logs a campaign
+ * within two election timeouts (etcd) or three (hashicorp/raft).
  */
 export const pauseThresholdInElectionTimeouts = 3;
 
@@ -22,7 +23,10 @@ export interface LoggedSlowOperation {
   readonly event: HistoryEvent;
 }
 
-/** Shorter applies are ignored: etcd warns after 100 ms, which is too short to affect elections. */
+/**
+ * The minimum duration for an apply to count as slow. etcd warns after 100 ms, but such short
+ * delays do not affect elections.
+ */
 const slowApplyMs = 1000;
 
 /** Returns the slow operations in a member's log, in order. */
@@ -89,8 +93,9 @@ export function findSelfReportedStalls(
 }
 
 /**
- * Finds leaders that logged nothing while they were replaced, and stepped down late. A partitioned
- * leader would have noticed the loss of its quorum by the time that a successor was elected.
+ * Infers pauses of leaders that logged nothing while they were being replaced, and stepped down
+ * only much later. A leader that was running but partitioned would have noticed the loss of its
+ * quorum by the time a successor was elected.
  */
 export function findPausesFromLateStepDowns(
   { member, leaderless, events }: MemberLogSummary,
@@ -113,8 +118,9 @@ export function findPausesFromLateStepDowns(
         event.member !== member.id &&
         event.term > (observations.interpretations.get(stepDown.line)?.stateBefore.term ?? 0),
     );
-    // If the others had no quorum, there is no successor. Their campaigns are then the evidence: a
-    // running leader would have stepped down at about the time that they began.
+    // If the other members had no quorum, there is no successor. Use their campaigns as evidence
+    // instead, because a running leader would have stepped down at about the time the campaigns
+    // began.
     const lostQuorum = sliceByTime(
       observations.electionEvents,
       stepDown.timeMs,

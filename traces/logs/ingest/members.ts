@@ -56,7 +56,7 @@ export function groupLogRecordsByMember(
     }
   }
   // Attribute the streams that never identify their writer. Streams without an origin are handled
-  // last, and are assigned to the file's member if the file has only one.
+  // last. If their file contains only one member, they are assigned to that member.
   const unowned = streams.filter(({ stream }) => inferWriters(stream).length === 0);
   for (const { stream, isEtcdLog } of unowned.toSorted(
     (a, b) => originRankOf(a.stream) - originRankOf(b.stream),
@@ -81,8 +81,8 @@ export function groupLogRecordsByMember(
 }
 
 /**
- * Drops the first record if the log starts in the middle of a member ID, which would otherwise
- * appear to be an additional member.
+ * Drops the first record if the log starts in the middle of a member ID, because the truncated ID
+ * would otherwise appear to belong to an additional member.
  */
 function dropTruncatedFirstRecord(records: readonly LogRecord[]): readonly LogRecord[] {
   const [first, ...others] = records;
@@ -136,7 +136,7 @@ const inferFallbackId = (records: readonly LogRecord[]): string | null => {
   return findLoggedName(records) ?? first?.origin ?? inferMemberNameFromPath(file) ?? file;
 };
 
-/** Finds the member's name in lines such as `name = mn-0` or `published {Name:mn-0 …`. */
+/** Finds the member's name in lines such as `name = infra1` or `published {Name:infra1 …`. */
 function findLoggedName(records: readonly LogRecord[]): string | null {
   for (const { event } of records) if (event?.kind === "name") return event.name;
   return null;
@@ -195,8 +195,8 @@ function inferNameFromOrigin(records: readonly LogRecord[]): string | null {
 }
 
 /**
- * Infers a name such as mn-0 from the path `mn-0.log` or `mn-0/etcd.log`. Returns null if the path
- * of another member's log yields the same name.
+ * Infers a member name such as infra1 from the path `infra1.log` or `infra1/etcd.log`. Returns null
+ * if the path of another member's log yields the same name.
  */
 function inferNameFromFile(
   records: readonly LogRecord[],
@@ -210,7 +210,7 @@ function inferNameFromFile(
   return others.some((other) => inferMemberNameFromPath(other.file) === name) ? null : name;
 }
 
-/** Parses a `--member` value such as `mn-0=4bc7141c11bf71da`. */
+/** Parses a `--member` value of the form NAME=ID, such as `infra1=4bc7141c11bf71da`. */
 export function parseMemberAlias(text: string): Result<MemberAlias> {
   const match = /^([^=\s]+)=(?:0x)?0*([0-9a-fA-F]{1,16})$/.exec(text);
   const [, name, id] = match ?? [];

@@ -10,13 +10,16 @@ import type { StructuredLogFields } from "../structured-fields.ts";
 import { parseTimestampField, extractTimestamps } from "../history/timestamps.ts";
 
 interface LogLineOrigin {
-  /** The innermost timestamp. Outer ones record when a shipper received the line. */
+  /** The innermost timestamp, which is closest to the time at which the line was logged. */
   readonly timestamp: LogTimestamp | null;
-  /** The outer timestamp, if there are two. */
+  /**
+   * The timestamp added by the journal or a log shipper, or null if the line has no second
+   * timestamp.
+   */
   readonly outer: LogTimestamp | null;
   /** The PID of etcd itself, not of a container runtime. */
   readonly pid: number | null;
-  /** The pod, container or host, if one is named. */
+  /** The name of the pod, container or host, or null if the line has none. */
   readonly name: string | null;
   /** The etcd release that the caller field implies, such as "3.5", or null. */
   readonly family: string | null;
@@ -24,7 +27,10 @@ interface LogLineOrigin {
 
 const timestampKeyPattern = /^@?(?:ts|time|timestamp|date|datetime|__REALTIME_TIMESTAMP)$/i;
 
-/** Extracts the timestamps, process ID and host name of a log line from its message's wrappers. */
+/**
+ * Extracts the timestamps, process ID and host name of a log line from the prefixes and JSON
+ * objects that wrap its message.
+ */
 export function parseLogLineOrigin(wrappers: LogMessageWrappers): LogLineOrigin {
   const timestamps: LogTimestamp[] = [];
   const names: (string | null)[] = [];
@@ -56,7 +62,8 @@ const launcherPattern =
   /^(?:podman|docker|dockerd|conmon|containerd|crio|cri-o|kubelet|systemd|rkt|sh|bash)$/;
 
 function parsePidFromPrefix(text: string): number | null {
-  // Use the match nearest to the message, because pasted lines are sometimes joined.
+  // Use the match nearest to the message, because copying and pasting sometimes joins several lines
+  // into one.
   const match = [...text.matchAll(/(?:^|\s)([\w.@/-]+)\[(\d{1,9})\]: |\((\d{1,9})\): /g)].at(-1);
   const digits = match?.[2] ?? match?.[3];
   return digits === undefined || launcherPattern.test(match?.[1] ?? "") ? null : Number(digits);
@@ -77,7 +84,7 @@ function inferReleaseFromCaller(text: string): string | null {
   return "3.6";
 }
 
-/** The keys under which shippers record the origin, most specific first. */
+/** The keys under which log shippers record the pod, container or host, most specific first. */
 const nameKeys: readonly RegExp[] = [
   /\bpod(?:[._-]?name)?$/i,
   /\bcontainer(?:[._-]?name)?$/i,
@@ -120,8 +127,8 @@ function inferNameFromPrefix(text: string): string | null {
 }
 
 /**
- * Tests for prose that a user added, as opposed to a log prefix. Four lowercase words in a row
- * count as prose.
+ * Tests whether text is prose that a user added, as opposed to a log prefix. Four lowercase words
+ * in a row count as prose.
  */
 const isSentence = (text: string): boolean => /(?:(?<![\w.:/-])[a-z]+ ){4}/.test(text);
 

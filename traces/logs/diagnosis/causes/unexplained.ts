@@ -1,6 +1,6 @@
 /**
- * Fallback findings for symptoms without a known cause. The ranking drops the fallback for an
- * outage if another finding explains that outage.
+ * Provides fallback findings for symptoms without a known cause. When findings are ranked, the
+ * fallback for an outage is dropped if another finding explains that outage.
  */
 
 import { findLogEventAtOrAfter } from "../../history/analysis.ts";
