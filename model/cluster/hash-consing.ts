@@ -11,8 +11,8 @@ import type { SearchConfig } from "./config.ts";
 import { messageKey, nodeStateKey } from "./member.ts";
 
 /**
- * Tables that map each value to one shared object, which is the first equal value that was looked
- * up.
+ * Tables that map equal values to one shared object. The first such value to be looked up becomes
+ * the shared object.
  */
 interface HashConsTables {
   readonly node: (node: NodeState) => NodeState;

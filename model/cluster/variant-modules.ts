@@ -71,8 +71,8 @@ function startsElection({ step }: TimeoutDrawOutcome): boolean {
 }
 
 /**
- * Returns the probability that a tick starts an election, or 0 if it does so in every branch,
- * because there is then no choice to explore.
+ * Returns the probability that a tick starts an election. Returns 0 if every outcome starts one,
+ * because the search then has no choice to explore.
  */
 export function computeElectionStartProbability(branches: readonly TimeoutDrawOutcome[]): number {
   if (branches.every(startsElection)) return 0;
@@ -80,8 +80,9 @@ export function computeElectionStartProbability(branches: readonly TimeoutDrawOu
 }
 
 /**
- * Returns the branches of a tick in which the timeout expires, or those in which it does not, with
- * conditional probabilities. As in the built-in rules, `fires` matters only if both are possible.
+ * Returns the outcomes of a tick in which the election timeout expires if `fires` is true, and the
+ * other outcomes if it is false. Their probabilities are rescaled to sum to 1. As in the built-in
+ * rules, `fires` is ignored unless both kinds of outcome are possible.
  */
 export function filterTickOutcomesByTimeoutExpiry(
   branches: readonly TimeoutDrawOutcome[],

@@ -1,4 +1,7 @@
-/** Pure operations on a run-length encoded log. */
+/**
+ * Pure operations on a Raft log. The log is run-length encoded: consecutive entries with the same
+ * term are stored as one run.
+ */
 
 import {
   countEntriesBetween,

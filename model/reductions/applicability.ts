@@ -23,7 +23,7 @@ type SupportedValues<T> = {
   readonly [Field in Exclude<keyof T, "module">]: readonly Required<T>[Field][];
 };
 
-/** The rule values of etcd's versions. The "stableTimers" argument covers only these. */
+/** The rule values that etcd's releases use. The "stableTimers" argument covers only these. */
 const etcdRuleValues: SupportedValues<VersionRules> = {
   checkQuorum: [true, false],
   preVote: [true, false],
@@ -75,7 +75,7 @@ const etcdRuleValues: SupportedValues<VersionRules> = {
   snapshotKeeps: ["nothing"],
 };
 
-/** The rule values of all libraries and mutants. */
+/** The rule values of all modeled libraries, and of all mutants except `orderBreakingMutations`. */
 const allRuleValues: SupportedValues<VersionRules> = {
   ...etcdRuleValues,
   answersOldLeader: [...etcdRuleValues.answersOldLeader, "never"],
@@ -130,7 +130,7 @@ const supportedRuleValues: Readonly<Record<SoundnessArgumentName, SupportedValue
     deadMessages: allRuleValues,
   };
 
-/** Maps each fault or option to the reductions that remain sound with it. */
+/** Maps each fault or option to the reductions that remain sound when it is enabled. */
 type SoundArgumentsByField<Names extends string> = Readonly<
   Record<Names, readonly SoundnessArgumentName[]>
 >;
@@ -161,7 +161,7 @@ const scenarioSupport: SoundArgumentsByField<Exclude<keyof Scenario, AlwaysSuppo
   voters: ["renumbering", "partialOrder", "deadMessages"],
 };
 
-/** The reductions that remain sound with each budget. */
+/** The reductions that remain sound when each fault budget is nonzero. */
 const budgetSupport: SoundArgumentsByField<keyof FaultBudgets> = {
   crashes: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
   restarts: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
@@ -204,7 +204,7 @@ export function isReductionApplicable(
   const { budgets } = scenario;
   return (
     supportsRules &&
-    // A membership change in an initial log has the same effect as one that an operator makes.
+    // Treat a membership change in an initial log like one in the scenario's `steps`.
     supports({ ...scenario, steps: scenarioHasMembershipChanges(scenario) }, scenarioSupport) &&
     supports(budgets, budgetSupport) &&
     supports(
@@ -221,8 +221,8 @@ export function findRuleUnsupportedByReduction(
   reduction: SoundnessArgumentName,
   rules: VersionRules,
 ): string | null {
-  // A variant module can run arbitrary code. Only term normalization is applied to it, because the
-  // assumptions of that reduction are checked on every transition of the module.
+  // A variant module can run arbitrary code. Only term normalization ("renumbering") is applied to
+  // it, because the assumptions of that reduction are checked on every transition of the module.
   if (rules.module !== undefined && reduction !== "renumbering") return "module";
   const supported: Readonly<Record<string, readonly unknown[]>> = supportedRuleValues[reduction];
   const isUnsupported = ([name, value]: readonly [string, unknown]): boolean =>

@@ -3,15 +3,16 @@
  * members or in the order of deliveries. It is used in safety searches (`reductions.abstraction`).
  * Any counterexample is confirmed by a second search without it.
  *
- *  1. An ample delivery (partial-order.ts) is taken immediately, as part of the step that enables
- *     it. It would be the only successor of the intermediate state, and no property can observe it.
- *  2. A random timeout may have any length from `electionTick` on, whereas etcd's timeouts are
- *     shorter than `2 * electionTick`. This over-approximation includes all of etcd's executions,
- *     and no safety property reads a timer. The second search uses etcd's timeouts, so it rejects a
- *     violation that needs a longer one.
+ *  1. An ample delivery (one that partial-order.ts allows to be explored alone) is taken
+ *     immediately, as part of the step that enables it. It would be the only successor of the
+ *     intermediate state, and no property can observe it.
+ *  2. A randomized timeout may last `electionTick` ticks or any longer time, whereas etcd's
+ *     timeouts are shorter than `2 * electionTick`. This over-approximation includes all of etcd's
+ *     executions, and no safety property reads a timer. The second search uses etcd's timeouts, so
+ *     it rejects a violation that needs a longer one.
  *  3. A member without a known leader reads its timer only when it ticks. If every message arrives
- *     before the next tick, a message with a higher term, or from the leader of its term, resets
- *     the timer first.
+ *     before the next tick, then a message in flight that has a higher term, or comes from the
+ *     leader of the member's term, resets the timer before it is read.
  *  4. With PreVote, a member is *stale* if it knows no leader, its log is a proper prefix of every
  *     other log, and no append in flight can change that. It is granted no pre-vote until a leader
  *     appends to its log, so it cannot raise the term. Its requests do not change other members. A
@@ -30,8 +31,8 @@
  * A progress search, which checks liveness and worst-case bounds, uses only item 1 and an exact
  * form of item 3 (`clearIrrelevantTimer`).
  *
- * The preconditions are those of stable-leader.ts: no remaining budget, no mutation and no link
- * faults.
+ * The preconditions are those of stable-leader.ts: every fault budget is used up, no mutation
+ * (injected bug) is active, and there are no link faults.
  */
 
 import { getMaxMessageDelayTicks } from "../cluster/config.ts";

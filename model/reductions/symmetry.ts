@@ -4,8 +4,8 @@
  * The rules store member IDs, use them as addresses and compare them for equality, but never order
  * them. Lists that are sorted by ID (votes, progress and inboxes) are sorted again after a
  * permutation, and their order has no effect, because messages to different members commute. A
- * permutation therefore commutes with every step, with the environment's guard and with every
- * bound, and it preserves the environment's counters.
+ * permutation therefore commutes with every step, with the conditions under which the environment
+ * allows a step, and with every bound, and it preserves the environment's counters.
  *
  * Only the scenario distinguishes members: through its fault targets, its flapping links and its
  * per-member rules. Two members are interchangeable if both or neither are targets, no flapping
@@ -17,10 +17,10 @@
  * member. It is not used for graph analyses (checker/check/plan.ts), because a cycle of
  * representatives may end with its members permuted, and edge labels contain member IDs.
  *
- * The representative has its interchangeable members sorted by a cheap key. Members with equal keys
- * keep their positions, so one equivalence class may have several representatives. This increases
- * the number of states but is still sound, because each representative is a permutation of a
- * reachable state.
+ * The representative of a state is obtained by sorting its interchangeable members by a key that is
+ * cheap to compute. Members with equal keys keep their positions, so one equivalence class may have
+ * several representatives. This increases the number of states but is still sound, because each
+ * representative is a permutation of a reachable state.
  */
 
 import { noNode, asNodeId } from "../raft/ids.ts";
@@ -79,8 +79,8 @@ export interface MemberSortKey {
 }
 
 /**
- * Computes the sort key. With `isFiner`, it also covers the log, message types and reads, which
- * break ties when timers are abstracted away.
+ * Computes the sort key of a member. If `isFiner` is true, the key also covers the log, message
+ * types and reads, which break ties when timers are abstracted away.
  */
 export function computeMemberSortKey(
   { node, up, isolated, inbox, serverReads }: Member,
@@ -105,7 +105,7 @@ export const sortKeyWithoutTimer = (key: MemberSortKey): MemberSortKey => ({
   numbers: key.numbers.with(0, 0),
 });
 
-/** Returns the permutation that sorts each class, or null if all are sorted. */
+/** Returns the permutation that sorts each class, or null if every class is already sorted. */
 export function findSortingPermutation(
   keys: readonly MemberSortKey[],
   classes: SymmetryClasses,
@@ -127,7 +127,7 @@ function compare(a: MemberSortKey | undefined, b: MemberSortKey | undefined): nu
   return (a.numbers[firstDifference] ?? 0) - (b.numbers[firstDifference] ?? 0);
 }
 
-/** Returns every permutation within the classes, without the identity. */
+/** Returns every permutation that keeps each member within its class, except the identity. */
 export function listSymmetryPermutations(
   members: number,
   classes: SymmetryClasses,
@@ -173,7 +173,10 @@ const permuteNodeId = (permutation: MemberPermutation, id: NodeId): NodeId =>
  */
 type AllFields<T> = { readonly [Field in keyof Required<T>]: T[Field] };
 
-/** Creates a function that renames members, and sorts the inbox and per-member lists again. */
+/**
+ * Creates a function that applies the permutation to every member ID in a member's state, and then
+ * sorts its inbox and per-member lists again.
+ */
 export function createMemberPermuter(
   permutation: MemberPermutation,
   searchConfig: SearchConfig,
