@@ -6,7 +6,7 @@
  * ## Soundness
  *
  * 1. **Without time** (`timing-automaton.ts`), we compute every possible state of each member. Any
- *    member may tick or take a client's write, the absent member may restart, and a message that
+ *    member may tick or accept a client's write, the absent member may restart, and a message that
  *    has been sent may arrive any number of times. States are collected separately for each
  *    combination of logs, so the absent member may have missed any number of the writes. We call a
  *    transition *suspicious* if it could start a disruption: a member panics, campaigns or changes
@@ -15,14 +15,15 @@
  *    first suspicious transition. The proof fails if the absent member has such a transition.
  * 2. Erasing logs, commit indexes and flow control from the other members' transitions gives a
  *    small nondeterministic *timing automaton*.
- * 3. **With time**, the explorer runs that automaton on the exact model's clocks and channels. Only
- *    heartbeats and their responses use the channels; any other edge may be taken at any time.
- *    Removing messages and a member's clock only lifts restrictions, so every real execution, up to
- *    and including its first suspicious transition, is a path in this search.
+ * 3. **With time**, the explorer runs that automaton with the clocks and channels of the exact
+ *    (unabstracted) model. Only heartbeats and their responses use the channels; any other edge may
+ *    be taken at any time. Removing messages and a member's clock only lifts restrictions, so every
+ *    real execution, up to and including its first suspicious transition, is a path in this search.
  *
- * If the search takes no suspicious edge, no real execution has one. The other members, a connected
- * majority, then keep their leader forever: there is no election and no step-down. Otherwise the
- * result is inconclusive, and the caller falls back to searching the exact model.
+ * If the search takes no suspicious transition, then no real execution contains one. The other
+ * members, a connected majority, then keep their leader forever: there is no election and no
+ * step-down. Otherwise the result is inconclusive, and the caller falls back to searching the exact
+ * model.
  *
  * Every edge comes from running the step function on a complete node, and nothing is assumed about
  * that function. The argument therefore covers per-member rules and variant modules.
@@ -81,7 +82,8 @@ const noSuspiciousEdge: ClusterInvariant = {
 /**
  * Tries to verify that the scenario's only fault target never disrupts the leader.
  *
- * @returns Null if the argument does not apply, a disruption is suspected, or a limit was reached.
+ * @returns The proof, or null if the argument above does not apply, a suspicious transition is
+ *   reachable, or a search limit was reached.
  */
 export async function verifyAbsentMemberCannotDisrupt(
   setup: ModelSetup,
@@ -117,7 +119,7 @@ export async function verifyAbsentMemberCannotDisrupt(
     }
   } catch (error) {
     // The module may have failed on an input that only the over-approximation produces. If the
-    // input can really occur, the exact search reports the error.
+    // input can really occur, the search of the exact model reports the error.
     if (error instanceof VariantModuleContractError) return null;
     throw error;
   }

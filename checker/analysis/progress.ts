@@ -34,11 +34,14 @@ export type WitnessPath =
   | {
       readonly kind: "lasso";
       readonly lasso: Lasso;
-      /** Whether one leader lasts throughout the cycle, although it is not stable. */
+      /** Whether the same member remains leader throughout the cycle without becoming stable. */
       readonly keepsLeader?: boolean;
     };
 
-/** A verdict that replaces "holds" although the search was complete, with the reason. */
+/**
+ * The verdict to report instead of "holds" when a complete search still does not establish the
+ * property, and the reason why.
+ */
 export interface WithheldVerdict {
   readonly verdict: "vacuous" | "unknown";
   readonly reason: string;
@@ -89,8 +92,8 @@ export const livenessViolationTexts: Readonly<Record<LivenessPropertyName, strin
 };
 
 /**
- * The message for a cycle in which the leader never steps down but is never stable either, for
- * example because a partitioned member can rejoin at any time.
+ * The message for a cycle in which the leader never steps down but always could, for example
+ * because a partitioned member can rejoin at any time.
  */
 export const leaderNeverStableViolationText =
   "the leader never becomes stable: it can always be forced to step down later";
@@ -247,12 +250,13 @@ function findWorstCaseForMetric(
 }
 
 /**
- * Returns 1 if a step happens during a tick that only some members have taken, and otherwise 0.
+ * Returns 1 if a step happens in the middle of a tick round, that is, when only some of the members
+ * have ticked. Otherwise returns 0.
  *
- * Time is counted when the last member ticks, so an election can happen up to a tick later than the
- * count shows. A recovery that begins in the initial state must add this tick. A recovery that
- * begins with a fault must not add it. In the worst case of such a recovery, the fault happens just
- * before a tick is counted, so the count already includes one extra tick.
+ * Elapsed time advances only when the last member ticks, so an election can happen up to a tick
+ * later than the count shows. A recovery that begins in the initial state must add this tick. A
+ * recovery that begins with a fault must not add it. In the worst case of such a recovery, the
+ * fault happens just before a tick is counted, so the count already includes one extra tick.
  *
  * @param environment - The shared state before the step.
  */
@@ -372,11 +376,13 @@ function checkStableLeaderReachable(
     return { name, verdict: isComplete ? "holds" : "unknown", reason: null, evidence: null };
   }
   const reason = livenessViolationTexts[name];
-  // Frontier states already count as stable, but a step that a bound prevented might also have led
-  // to a stable state.
+  // A step that a bound prevented might have led to a stable state, so the violation is certain
+  // only if no bound was hit. Unexplored states need no such check, because checkAlwaysReachable
+  // assumes that they can reach a stable state.
   const verdict = isBoundHit ? "unknown" : "violated";
-  // The path to a trapped state may be empty, so the witness continues into a cycle of trapped
-  // states. Such a cycle exists unless time cannot pass, for example because every member is down.
+  // A state is trapped if it cannot reach a stable state. The path to the first trapped state may
+  // be empty, so the witness continues into a cycle of trapped states. Such a cycle exists unless
+  // time cannot pass, for example because every member is down.
   const trapped = checkAlwaysEventually(graph, result.canReach, {
     time: edgeLabelBits.time,
     faults: edgeLabelBits.fault,

@@ -1,4 +1,7 @@
-/** Computes the maximum total edge weight of any execution. */
+/**
+ * Computes worst cases, such as the maximum number of campaigns, as longest paths in a state graph
+ * with weighted edges.
+ */
 
 import type { StateGraph } from "../explore/graph.ts";
 import { findSccsCached } from "./scc.ts";
@@ -107,7 +110,7 @@ function createWeightFunction(
   return (edge, source) => (until[source] === 0 ? weigh(edge, source) : 0);
 }
 
-/** The value of a component from which no `endsWith` edge is reachable. */
+/** The longest-path value that marks a component from which no `endsWith` edge is reachable. */
 const noFinalEdge = -1;
 
 /**
@@ -158,7 +161,8 @@ function computeMaxWeightFrom(
   for (let edge = starts[source] as number; edge < end; edge += 1) {
     const target = targets[edge] as number;
     const weight = weigh(edge, source);
-    // Assume nothing about the successors of a frontier state.
+    // The target may be a frontier state, whose successors are unknown. Treat it as a state without
+    // outgoing edges, so that the result is a lower bound.
     let rest = endsWith === 0 ? 0 : noFinalEdge;
     if (target < states) {
       const targetComponent = componentOf[target] as number;

@@ -39,8 +39,8 @@ export interface ValidateLogsCommandOptions {
   readonly maxSeconds: number;
   readonly format: "text" | "json";
   /**
-   * The directory for matching traces. If it is omitted, each member's log is only checked in
-   * isolation.
+   * The directory for matching traces. If it is omitted, no trace is searched for, and each
+   * member's log is only checked separately.
    */
   readonly out?: string;
   /** The heartbeat interval in milliseconds. */
@@ -266,7 +266,10 @@ type VariantValidation = Omit<LogValidationReport, "otherConformingVariants">;
 const scoreValidation = ({ verdict, lines }: VariantValidation): number =>
   verdict === "conforming" ? -lines.missing : lines.matched - 2 * lines.raft;
 
-/** Tests whether another variant matches without assuming more missing lines. */
+/**
+ * Tests whether the logs also conform to the variant of `other`, without assuming more missing
+ * lines than `found` does.
+ */
 const explainsAsWell = (other: VariantValidation, found: VariantValidation): boolean =>
   other.verdict === "conforming" &&
   (found.verdict !== "conforming" || scoreValidation(other) >= scoreValidation(found));

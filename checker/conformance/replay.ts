@@ -1,4 +1,7 @@
-/** Replays a recorded trace in the model, action by action, up to the first difference. */
+/**
+ * Replays a recording of etcd's Raft library (see recording.ts) in the model, one action at a time,
+ * and reports the first difference between the two.
+ */
 
 import { asIndex, addToIndex, noIndex, asNodeId } from "../../model/raft/ids.ts";
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
@@ -69,7 +72,7 @@ function addMessage(cluster: ReplayState, message: Message): number {
 }
 
 /**
- * Creates a replayer for the trace that begins with `header`.
+ * Creates a replayer for the recording that begins with `header`.
  *
  * @param rules - The rules to replay with. They default to the rules of the recorded version.
  */
@@ -248,7 +251,7 @@ function findFirstMismatch(
 
 /* Conversions between the model's types and the recording format. */
 
-/** Returns the rules of a trace's library version, combined with the settings in its header. */
+/** Returns the rules of a recording's library version, combined with the settings in its header. */
 export function deriveRulesFromRecordingHeader({
   raft,
   config: { ids, maxSizePerMsg, ...settings },

@@ -1,4 +1,7 @@
-/** Tests whether measured recovery times follow the model's distribution. */
+/**
+ * Uses a Kolmogorov-Smirnov test to check whether the recovery times that `quorate drill` measures
+ * on real servers follow the distribution that the model predicts.
+ */
 
 import { sumBy } from "es-toolkit";
 

@@ -1,5 +1,9 @@
-/** The member names and the network interface of the etcd clusters that `quorate drill` starts. */
+/**
+ * Defines the member names of the etcd clusters that `quorate drill` starts, and the interface
+ * through which it controls their network. netns.ts and proxy.ts implement that interface.
+ */
 
+/** The names of the three members, which are the same as in the model's built-in scenarios. */
 export const drillMemberNames = ["mn-0", "mn-1", "sn-2"] as const;
 export type DrillMemberName = (typeof drillMemberNames)[number];
 
@@ -9,7 +13,7 @@ export interface DrillNetwork {
   /** Wraps `command` so that it runs on the member's host. */
   readonly commandOn: (member: DrillMemberName, command: readonly string[]) => readonly string[];
   /**
-   * Cuts the link between `member` and `other` until `heal` is called. If `other` is null, it cuts
+   * Breaks the link between `member` and `other` until `heal` is called. If `other` is null, breaks
    * all links of `member`.
    */
   readonly breakLinks: (member: DrillMemberName, other: DrillMemberName | null) => Promise<void>;

@@ -70,7 +70,7 @@ interface ObservedServerEvent extends Omit<ObservedRaftLine, "line"> {
 export interface DrillCluster {
   readonly logFiles: readonly string[];
   readonly network: DrillNetwork;
-  /** All members' lines so far, in the order in which they arrived. */
+  /** The Raft log lines that all members have logged so far, in the order of their arrival. */
   readonly raftLines: readonly ObservedRaftLine[];
   readonly serverEvents: readonly ObservedServerEvent[];
   readonly start: (member: DrillMemberName) => void;
@@ -95,8 +95,9 @@ export interface DrillCluster {
 /**
  * Creates the network and the directory of a cluster, without starting its servers.
  *
- * @param usesNamespaces - Whether to use network namespaces (netns.ts) or proxies (proxy.ts).
- * @param intercept - Intercepts peer traffic. It applies only to proxies.
+ * @param usesNamespaces - Whether to use network namespaces (netns.ts) instead of proxies
+ *   (proxy.ts).
+ * @param intercept - Intercepts peer traffic. It is ignored if `usesNamespaces` is true.
  */
 export async function createDrillCluster(
   program: EtcdBinary,

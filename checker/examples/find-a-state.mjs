@@ -1,6 +1,6 @@
 /**
- * Finds a path to a state in which mn-0 is the leader. It checks the invariant that mn-0 never
- * leads, and the counterexample is the path.
+ * Finds an execution in which the first member, named mn-0, becomes leader. To do so, it checks the
+ * false invariant that mn-0 never leads. The counterexample is the desired execution.
  */
 
 import { check, exportTrace } from "quorate";

@@ -21,7 +21,8 @@ const maxIdsPerWord = 4;
 export const maxInternedIdBits = 22;
 
 /**
- * Returns the smallest layout with at least the given ID widths, or null if none fits the kernel.
+ * Returns the smallest layout with at least the given ID widths, or null if that needs more words
+ * per state than the search kernel supports.
  */
 export function chooseStateBitLayout(
   processCount: number,

@@ -15,7 +15,10 @@ import { UsageError } from "../usage-error.ts";
 import { runWithoutClocksOrRandomness } from "./purity.ts";
 import type { ModuleTopLevelVariables } from "./purity.ts";
 
-/** Returns 96 bits of the SHA-256 of source texts, in hex. Line endings are normalized first. */
+/**
+ * Returns the first 96 bits of the SHA-256 hash of the source texts, in hexadecimal. Line endings
+ * are normalized first.
+ */
 export function hashSourceTexts(texts: readonly string[]): string {
   const normalized = JSON.stringify(texts.map((text) => text.replaceAll("\r\n", "\n")));
   return createHash("sha256").update(normalized).digest("hex").slice(0, 24);
@@ -83,7 +86,7 @@ export interface EvaluatedVariantModule {
   readonly locateError: (error: unknown) => string;
 }
 
-/** Formats any value that a module throws, on one line. */
+/** Formats a value that a module has thrown, which need not be an `Error`, as a single line. */
 export function formatThrownValue(thrown: unknown): string {
   return thrown instanceof Error ? String(thrown) : inspect(thrown, { breakLength: Infinity });
 }

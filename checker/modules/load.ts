@@ -3,8 +3,8 @@
  * Raft library.
  *
  * Loading a variant runs its code, so only variants that the user specifies may be loaded. Traces
- * and queued jobs are untrusted and hold only a hash, which `ensureVariantModuleLoaded` looks up
- * among the modules that are already loaded.
+ * and queued jobs are untrusted, so they identify a module only by its hash, which
+ * `ensureVariantModuleLoaded` looks up among the modules that are already loaded.
  */
 
 import { basename } from "node:path";
@@ -46,7 +46,7 @@ type ModuleSource =
 /** Returns the rules of a built-in variant, or throws a `UsageError`. */
 type ResolveBase = (name: string) => VersionRules;
 
-/** The step functions of this thread, by hash. */
+/** The step functions that have been loaded on this thread, keyed by module hash. */
 const loadedSteps = new Map<string, ConcreteTimeoutStepFunction>();
 const objectHashes = new WeakMap<object, string>();
 
@@ -95,7 +95,8 @@ export function loadVariantModuleObject(
   const code = String((module as { step: unknown }).step);
   let hash = objectHashes.get(module);
   if (hash === undefined) {
-    // Closures with the same source text can behave differently, so no two objects share a hash.
+    // Closures with the same source text can behave differently, so rehash until the hash is unique
+    // to this object.
     hash = hashSourceTexts([code]);
     while (loadedSteps.has(hash)) hash = hashSourceTexts([hash]);
   }
@@ -142,7 +143,8 @@ export function ensureVariantModuleLoaded({
 /**
  * Returns `variant` if it has built-in rules.
  *
- * @throws UsageError if it is a module, which `feature` cannot run.
+ * @throws UsageError if it is a variant module. The message names `feature` as the feature that
+ *   does not support modules.
  */
 export function assertNotVariantModule(variant: RaftVariant, feature: string): RaftVariant {
   if (variant.rules.module === undefined) return variant;

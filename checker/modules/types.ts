@@ -16,13 +16,14 @@ export type VariantNode<Own = VariantModuleState> = Unbranded<
 > & { readonly own: Own };
 
 /**
- * A tick, a message, a client request or a restart. `draws` holds independent random election
- * timeouts from `electionTick` to `2 * electionTick - 1`, and is the only source of randomness that
- * a module may use. The checker tries every possible value of each draw that the module reads.
+ * The input of a step: a tick, a message, a client request or a restart. `draws` holds independent
+ * random election timeouts from `electionTick` to `2 * electionTick - 1`, and is the only source of
+ * randomness that a module may use. The checker tries every possible value of each draw that the
+ * module reads.
  */
 export type VariantInput = Unbranded<NodeInput> & { readonly draws: readonly number[] };
 
-/** The rule flags of the extended variant, and the settings of the cluster. */
+/** The rules of the built-in variant that the module extends, and the settings of the cluster. */
 export type VariantRules = Unbranded<RaftRules>;
 
 /** The next state of the member, the messages that it sends and the events that it logs. */
@@ -48,12 +49,13 @@ export type VariantResult<Own = VariantModuleState> = {
 export interface VariantModule<Own = VariantModuleState> {
   /** The built-in variant that supplies `rules`, such as "etcd-3.4". */
   readonly extends: string;
-  /** The name in reports. It defaults to the name of the file. */
+  /** The variant's name in reports. It defaults to the name of the file. */
   readonly name?: string;
   readonly description?: string;
   /**
    * The initial value of `node.own`: an object of numbers, booleans, strings and arrays of them.
-   * A restart resets it. It must have finitely many values, so counters need a cap.
+   * A restart resets `node.own` to this value. The search terminates only if `node.own` takes
+   * finitely many values, so counters must be capped.
    */
   readonly own?: Own;
   /** Applies one input to one member, as a pure function. `base` is the built-in step. */

@@ -34,7 +34,10 @@ export interface UserProperty {
   readonly checkState?: (state: StateView) => string | null;
   /** Checks one step. It is called for each member that the step changes. */
   readonly checkTransition?: (before: MemberView, after: MemberView) => string | null;
-  /** Tests whether a state exercises the property. If none does, the result is vacuous. */
+  /**
+   * Tests whether a state exercises the property. If no reachable state does, the verdict is
+   * "vacuous".
+   */
   readonly relevant?: (state: StateView) => boolean;
 }
 
@@ -52,7 +55,10 @@ export interface StateView {
 const hiddenFields: readonly string[] = ["timeout", "timeoutOpen"] satisfies HiddenField[];
 type HiddenField = "timeout" | "timeoutOpen";
 
-/** One member's state. References to members are names or null, and times are in ticks. */
+/**
+ * The state of one member. A field that refers to a member holds that member's name, or null if
+ * there is none. Times are in ticks.
+ */
 export interface MemberView extends Omit<
   TraceMemberState,
   HiddenField | "inbox" | "log" | "progress"
@@ -197,7 +203,10 @@ interface WithView<View> {
   readonly view?: View;
 }
 
-/** Extends a cluster's observations with the full state, for user properties. */
+/**
+ * Returns a copy of the transition system that exposes the full state to properties. Built-in
+ * properties observe only a few fields, but a user property may read any field.
+ */
 export const withFullStateObservation = (
   cluster: ClusterTransitionSystem,
   members: readonly MemberIdentity[] = defaultMemberIdentities(cluster.processCount),

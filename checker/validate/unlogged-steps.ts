@@ -36,7 +36,10 @@ export interface InferredMemberState {
   readonly missing: number;
 }
 
-/** Creates the state of a member before its first line, when at most the membership is known. */
+/**
+ * Creates the state of a member before its first log line. Nothing is known about the member at
+ * that point, except possibly the membership.
+ */
 export const createUnknownMemberState = (
   id: NodeId,
   { electionTick }: RaftRules,
@@ -185,7 +188,7 @@ function createLogEndingAt({ term, index }: RaftLogPosition, commit: number): No
 
 type InferredLoggedFields = { readonly node: NodeState; readonly changed: boolean };
 
-/** Infers the role, vote, leader and received votes, all of whose changes are logged. */
+/** Infers the role, vote, leader and received votes. etcd logs every change to these fields. */
 function inferLoggedFields(
   { node, knowledge }: InferredMemberState,
   precondition: StepPrecondition,
@@ -211,7 +214,10 @@ function inferLoggedFields(
 
 const leaderRoles: readonly Role[] = ["leader"];
 
-/** The roles reachable within one term. Becoming a candidate starts a new term. */
+/**
+ * The roles that a member can reach from each role without changing its term. "candidate" is never
+ * among them, because becoming a candidate starts a new term.
+ */
 const nextRolesInTerm: Readonly<Record<Role, readonly Role[]>> = {
   follower: ["preCandidate"],
   preCandidate: ["follower"],

@@ -1,6 +1,6 @@
 /**
- * Implements `npm run kernel`, which compiles one WebAssembly module for each width of a packed
- * state.
+ * Implements `npm run kernel`, which compiles the search kernel (kernel.ts) to WebAssembly. It
+ * builds one module for each supported size of a packed state, in words.
  */
 
 import { execFileSync } from "node:child_process";
@@ -18,7 +18,10 @@ const lineLength = 103;
 
 const compiler = join(kernelDirectory, "node_modules", "assemblyscript", "bin", "asc.js");
 
-/** Compiles the kernel for one state width, using `directory` for the output. */
+/**
+ * Compiles the kernel for states of `words` words, and returns the binary. The compiler writes its
+ * output to `directory`.
+ */
 function compileKernel(words: number, directory: string): Buffer {
   const binary = join(directory, `${words}.wasm`);
   const options = [

@@ -24,7 +24,10 @@ let hasCanonical: bool = false;
 let hasProperties: bool = false;
 let keepsGraph: bool = false;
 
-/** The numbers of new states and of edges that the current expansion has found. */
+/**
+ * The number of new states, and the number of edges, that the current call of `expandStates` has
+ * found.
+ */
 export let newStateCount: i32 = 0;
 export let emittedEdgeCount: i32 = 0;
 let visitedCount: i32 = 0;
@@ -154,7 +157,10 @@ function copyEntry(from: usize, to: usize, bytes: u32): void {
   if (byte < bytes) store<i32>(to + byte, load<i32>(from + byte));
 }
 
-/** Rehashes a table in place, from its end. Entries that would move backward are buffered. */
+/**
+ * Grows a table in place by rehashing its entries from last to first. An entry that would move to a
+ * lower address is copied to a buffer and reinserted after all other entries have moved.
+ */
 function growTable(
   table: usize,
   bytes: u32,
@@ -194,7 +200,9 @@ export let queryCacheSlotLimit: u32 = layout.maxQueryCacheSlots;
 export let queryCacheSlotCount: u32 = 1 << 12;
 export let queryCacheEntryCount: i32 = 0;
 
-/** Queries the host through the cache. */
+/**
+ * Returns the cached result of a query. On a cache miss, queries the host and caches the result.
+ */
 function queryCached(queryCode: i32, a: i32, b: i32): i32 {
   const key = ((<i64>queryCode) << 58) | ((<i64>a) << 31) | (<i64>b);
   const hash = hashWord(key);
@@ -237,7 +245,11 @@ function queryCached(queryCode: i32, a: i32, b: i32): i32 {
   return value;
 }
 
-/** Applies a shared effect. A negative result `r` means that the bound `~r` was hit. */
+/**
+ * Applies a transition's effect to the shared state. Returns the ID of the new shared state,
+ * shifted left by 8 bits and combined with the edge's label bits. A negative result `r` means that
+ * the bound with index `~r` prevents the transition.
+ */
 @inline
 function applyGuard(sharedEffect: i32, shared: i32): i32 {
   if ((sharedEffect | shared) >= layout.guardCacheSideLength)
@@ -253,7 +265,10 @@ function applyGuard(sharedEffect: i32, shared: i32): i32 {
 
 // Successor generation.
 
-/** Expands states until all are done or the output buffer is full. Returns the number expanded. */
+/**
+ * Computes the successors of up to `sourceCount` states, and stops early if the output buffer is
+ * full. Returns the number of states that were expanded.
+ */
 export function expandStates(sourceCount: i32): i32 {
   newStateCount = 0;
   emittedEdgeCount = 0;
@@ -404,7 +419,10 @@ function deliverMessages(message: usize, end: usize, source: i32, label: i32, vi
   storeId(layout.workingStateAddress, to, localState);
 }
 
-/** Returns the relabeling to a state's canonical form, or 0 if it is canonical. */
+/**
+ * Returns the ID of the relabeling that maps a state to its canonical form, or 0 if the state is
+ * already canonical.
+ */
 function findRelabelling(state: usize): i32 {
   let signatures = 0;
   for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
@@ -457,7 +475,8 @@ export function countHashTableBytes(): f64 {
 }
 
 /**
- * Adds every canonical form of an unpacked state to the batch. `source` is -1 for an initial state.
+ * Adds every canonical form of an unpacked state to the batch of successors that are waiting to be
+ * inserted into the visited set. `source` is -1 for an initial state.
  */
 export function emitSuccessor(state: usize, source: i32, label: i32, violated: i32): void {
   let relabelling = hasCanonical ? findRelabelling(state) : 0;

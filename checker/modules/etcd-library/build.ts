@@ -1,4 +1,7 @@
-/** Builds the Go driver against etcd's raft library, or against a patched copy of it. */
+/**
+ * Builds the driver, a Go program that runs etcd's Raft library for the checker. It is built
+ * against Debian's package of the library, or against a patched copy.
+ */
 
 import { spawnSync } from "node:child_process";
 import {

@@ -1,6 +1,6 @@
 /**
- * Connects to the Go program that drives etcd's Raft library. Requests are synchronous, because the
- * explorer cannot await a transition.
+ * Connects to the Go program that drives etcd's Raft library (the driver). Requests are
+ * synchronous, because the explorer cannot await a transition.
  */
 
 import { execFileSync, spawn } from "node:child_process";
@@ -10,13 +10,16 @@ import { join } from "node:path";
 
 import type { RecordedAction, RecordingHeader } from "../../conformance/recording.ts";
 
-/** A line of a recording, or the reason why the driver could not produce one. */
+/**
+ * The driver's response: a header or an action in the format of conformance/recording.ts, or the
+ * reason why the request was rejected.
+ */
 export type EtcdDriverResponse = RecordingHeader | RecordedAction | { readonly refused: string };
 
 export interface EtcdDriverConnection {
   /** Sends a header, an action, or both in one object. driver/main.go describes the protocol. */
   readonly request: (request: object) => EtcdDriverResponse;
-  /** Stops the driver. It also stops when this thread ends. */
+  /** Stops the driver. If this is never called, the driver exits when the current thread ends. */
   readonly close: () => void;
 }
 

@@ -1,6 +1,6 @@
-// The explorer restores a node before every step. State that the driver does not save would be
-// reset each time, and a search could report "holds" for a broken library. verifyLayout and
-// verifyRestore guard against this.
+// The driver rebuilds a node from its saved state before every step of a search. Any state that the
+// driver does not save would be reset each time, and the search could then report "holds" for a
+// broken library. verifyLayout and verifyRestore guard against this.
 
 package main
 
