@@ -53,7 +53,7 @@ export function replayTraceSteps(trace: Trace, machine: RecordableClusterModel):
  * Checks that the trace's `history` field is consistent with its steps. Reports display the times
  * and line counts from this field, so a replay must verify them too.
  *
- * @returns An error message, or null if it is consistent or absent.
+ * @returns An error message, or null if the field is consistent or absent.
  */
 function findHistoryError({ history, steps, members, scenarioSettings }: Trace): string | null {
   if (history === undefined) return null;

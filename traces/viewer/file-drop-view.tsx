@@ -172,7 +172,7 @@ function useDrop(
   }, []);
 }
 
-/** A file with its path relative to the dropped or chosen folder. */
+/** A file with its path relative to the dropped or chosen directory. */
 export interface FileWithRelativePath {
   readonly name: string;
   readonly file: File;

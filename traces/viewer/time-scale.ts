@@ -118,9 +118,9 @@ export function msSincePreviousStep({ steps, tickMs }: ExecutionTimeline, index:
 }
 
 /**
- * Returns the gap between steps above which the cluster is considered idle. It is four election
- * timeouts, because a member without a leader would have campaigned by then. An unknown election
- * timeout is assumed to be 1 s.
+ * Returns the gap between steps above which the cluster is considered idle. The threshold is four
+ * election timeouts, because a member without a leader would have campaigned by then. An unknown
+ * election timeout is assumed to be 1 s.
  */
 export function computeIdleGapThresholdMs({ electionTick, tickMs }: ExecutionTimeline): number {
   return 4 * (electionTick === null || tickMs === null ? 1000 : electionTick * tickMs);

@@ -1,6 +1,6 @@
 /**
- * Splits a history into episodes and builds the timeline of each. An episode is either an outage or
- * a period in which a single member had no leader.
+ * Splits a history into episodes and builds the timeline of each. An episode is a period in which
+ * either the whole cluster (an outage) or a single member had no leader.
  */
 
 import type { ExplainedEpisode } from "../../schema/explanation.ts";
@@ -134,7 +134,9 @@ const beginnings: Record<LeaderLossEpisode["began"], string> = {
   unknown: "has no leader",
 };
 
-/** How long a process or a connection may exist before its first line is logged. */
+/**
+ * The longest expected delay between the start of a process or connection and its first log line.
+ */
 const firstLineDelayMs = 100;
 
 /** Converts an episode to its entry in the explanation document. */

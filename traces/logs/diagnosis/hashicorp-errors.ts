@@ -1,5 +1,6 @@
 /**
- * Descriptions and advice for errors of Consul, Nomad and Vault that are unrelated to elections.
+ * Maps the errors that Consul, Nomad and Vault log outside of elections to a description and advice
+ * for the operator.
  */
 
 import type { KnownLogErrorCatalog, ErrorInterpretation } from "./advice.ts";

@@ -1,4 +1,7 @@
-/** Classifies the errors with which a member exits, fails to start or rejects a change. */
+/**
+ * Classifies the errors that a member logs when it exits, fails to start or rejects a membership
+ * change.
+ */
 
 import type { FatalErrorKind } from "../history/history.ts";
 

@@ -1,4 +1,7 @@
-/** Templates that both print and parse the log lines of etcd's Raft library. */
+/**
+ * Defines a template for each log line of etcd's Raft library. The same template is used to print
+ * the line and to parse it.
+ */
 
 import type { RaftEvent, RaftEventKind } from "../../../model/raft/events.ts";
 import { compileLogLineTemplate } from "./line-template.ts";
@@ -10,7 +13,8 @@ import type {
 } from "./line-template.ts";
 
 /**
- * The etcd versions that changed a line's wording. Later versions keep it until the next change.
+ * The etcd versions that changed the wording of log lines. Each value also stands for all later
+ * versions up to the next one in the list.
  */
 export type LogWordingVersion = "3.1" | "3.4" | "3.5";
 
@@ -49,7 +53,9 @@ interface Printable<Fields> {
 /** One template for all versions, or one for each version that changed the wording. */
 type Versioned<Line> = Line | { readonly [Version in LogWordingVersion]?: Line };
 
-/** Requires a template for every kind of event. A template may use only its event's fields. */
+/**
+ * A table with a template for every kind of event. A template may use only the fields of its event.
+ */
 type TemplatesByEventKind = {
   readonly [Kind in RaftEventKind]: Versioned<
     Printable<Extract<RaftEvent, { readonly kind: Kind }>>

@@ -83,8 +83,8 @@ const collectServerIds = (lines: readonly HashicorpLineWithIdResolver[]): Readon
 const startStage = 3;
 
 /**
- * Tests whether each start of Raft implies a new process. This does not hold for Vault, which
- * creates a new Raft instance in the same process each time it is unsealed.
+ * Tests whether each start of the Raft library implies a new process. This does not hold for Vault,
+ * which creates a new Raft instance in the same process each time it is unsealed.
  */
 const startsRaftOncePerProcess = (lines: readonly HashicorpLineWithIdResolver[]): boolean =>
   !lines.some(
@@ -99,7 +99,7 @@ const startsRaftOncePerProcess = (lines: readonly HashicorpLineWithIdResolver[])
 const isVaultJoin = ({ product, values }: HashicorpLine): boolean =>
   product === "Vault" && values.index === "1";
 
-/** The kinds of line that start a process or change a server's role. */
+/** The kinds of line that mark the start of a process or a change of the server's role. */
 const roleLineKinds: ReadonlySet<HashicorpLineKind> = new Set([
   "processStarted",
   "configuration",
@@ -333,7 +333,10 @@ function translateFollowerLine(
   ];
 }
 
-/** Translates a product's lost-leadership line if the log has no Raft role lines. */
+/**
+ * Translates the line in which Consul, Nomad or Vault reports that it lost leadership. The line is
+ * ignored if the log also contains the Raft library's lines about role changes.
+ */
 function translateLeadershipLoss(
   line: HashicorpLineWithIdResolver,
   state: HashicorpTranslationState,
@@ -373,7 +376,10 @@ function translateCandidateLine(
   ];
 }
 
-/** Detects PreVote from repeated campaigns for the same term. */
+/**
+ * Tests whether PreVote is enabled, which is the case if a line mentions a pre-vote or the server
+ * campaigns for the same term more than once.
+ */
 function hasPreVote(
   lines: readonly HashicorpLineWithIdResolver[],
   terms: TermsByLogRecord,

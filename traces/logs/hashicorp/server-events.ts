@@ -88,8 +88,9 @@ function translateOtherLine(
   } = record.hashicorp;
   switch (kind) {
     case "unknownPeer":
-      // If the leader lost contact with a peer, Autopilot probably removed that peer as a result,
-      // so do not report the rejection as a cause.
+      // This line reports a request from a server that is not in the configuration. If the leader
+      // had lost contact with a peer, Autopilot probably removed that peer as a result, so the line
+      // is a symptom and not a cause.
       return state.contactFailures.byPeer.size > 0
         ? []
         : [{ kind: "failure", errorKind: "unknownPeer", message, member: resolveId(from) }];
@@ -153,7 +154,10 @@ function findPeerAlias({ hashicorp: { kind, values } }: ParsedHashicorpRecord): 
   return parseRaftServerList(alias)[0]?.id ?? /^\S+ (\S+) /.exec(alias)?.[1] ?? "a peer";
 }
 
-/** Tests whether Vault has no data yet, and is about to be initialized or to join. */
+/**
+ * Tests whether a Vault server that has just started has no data yet, and is about to be
+ * initialized or to join a cluster. `later` holds the lines after the start.
+ */
 function isNewVault(later: readonly HashicorpLineWithIdResolver[]): boolean {
   const next = later.find(
     ({
@@ -172,7 +176,10 @@ const createRemovalEvent = ({ text }: LogRecord, member: string | null): ServerL
   member,
 });
 
-/** Tests that no election followed a "no known peers" line, which a server logs only once. */
+/**
+ * Tests whether the server never had data and saw no election after its "no known peers" line. A
+ * server logs that line only once, so the line alone does not show that it is still waiting.
+ */
 const isNeverElected = (
   { timestamp }: LogRecord,
   { elections, lines, hasHadData }: HashicorpTranslationState,
@@ -188,8 +195,8 @@ const isNeverElected = (
 
 /**
  * Interprets a "failed to contact" line. A leader normally logs it as soon as its lease expires,
- * and repeats it at least once per lease while the peer is unreachable. If the first such line is
- * late for several peers at the same time, the leader itself was paused.
+ * and repeats it at least once per lease timeout while the peer is unreachable. If the first such
+ * line is late for several peers at the same time, the leader itself was paused.
  */
 function translateContactFailure(
   record: ParsedHashicorpRecord,
@@ -236,7 +243,7 @@ const maxLinesToStepDown = 10;
 
 /**
  * Tests whether failure `i` starts a new series, that is, whether the previous failure was at least
- * three leases earlier.
+ * three lease timeouts earlier.
  */
 const startsSeries = (
   all: readonly FollowerUnreachableRecord[],

@@ -46,11 +46,11 @@ export function mergeMemberLogFiles(memberLogs: readonly MemberLogRecords[]): Me
 }
 
 /**
- * Removes the overlap from copies of one log that were taken at different times. If a part begins
- * with a line that also occurs in an earlier part, it is dropped up to and including its last
- * repeated line.
+ * Removes the overlap from copies of one log that were taken at different times. If a copy begins
+ * with a line that also occurs in an earlier copy, its lines are dropped up to and including the
+ * last repeated one.
  *
- * @param parts - The parts of one log, sorted by their first timestamps.
+ * @param parts - The copies of one log, sorted by their first timestamps.
  */
 export function dropOverlappingRecords<Item extends LogRecord>(
   parts: readonly (readonly Item[])[],
@@ -72,8 +72,8 @@ export function dropOverlappingRecords<Item extends LogRecord>(
 }
 
 /**
- * Drops logs that duplicate another, as `mn-0.log` and `mn-0.journal` may. The copy with the finer
- * timestamps is kept.
+ * Drops each log that duplicates another log, for example when both a member's log file and its
+ * journal were collected. The copy with the finer timestamps is kept.
  */
 function dropDuplicateLogs(
   memberLogs: readonly MemberLogRecords[],
@@ -171,9 +171,13 @@ function countTermDecreases(records: readonly LogRecord[]): number {
   return count;
 }
 
-/** Tests for reverse chronological order, which log stores often use. */
+/**
+ * Tests whether the records are in reverse chronological order, as exports from log aggregators
+ * often are.
+ */
 export function isLogNewestFirst(records: readonly LogRecord[]): boolean {
-  // Compare all forward and backward steps in time, because any log has a few lines out of order.
+  // Any log may have a few lines out of order, so compare the time differences between all
+  // consecutive lines instead of relying on a single pair.
   const stepsMs: number[] = [];
   let previous: LogTimestamp | null = null;
   for (const { timestamp, inferred } of records) {
@@ -246,8 +250,8 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
     if (event?.kind === "stopping") process.end = "signal";
     if (event?.kind === "rebooted") process.end = "reboot";
     if (event?.kind === "outOfMemory") process.end = "memory";
-    // Write out both literals instead of spreading the common fields. Spreading would use more
-    // memory per line.
+    // The common fields are repeated in both object literals, because objects that are created with
+    // spread syntax use more memory.
     if (parsed !== null)
       raft.push({
         source: "raft",
@@ -275,9 +279,9 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
 }
 
 /**
- * Returns the index of the first record of each process start. A server logs its startup lines in a
- * fixed order (see {@link LogRecord.stage}), so a repeated or earlier stage indicates a new
- * process.
+ * Returns the indexes of the records at which a new process starts. A server logs its startup lines
+ * in a fixed order, and {@link LogRecord.stage} is a line's position in that order. A repeated or
+ * earlier stage therefore indicates a new process.
  */
 function findProcessStarts(records: readonly LogRecord[]): ReadonlySet<number> {
   const starts = new Set<number>();
@@ -306,7 +310,7 @@ function findProcessStarts(records: readonly LogRecord[]): ReadonlySet<number> {
   return starts;
 }
 
-/** Tests for a line that can precede the first recognized startup stage. */
+/** Tests whether a starting server can log this line before its first startup stage. */
 const isBeforeStages = ({ event, stage }: LogRecord): boolean =>
   stage === null &&
   event !== null &&

@@ -9,8 +9,9 @@ interface DetectedVersion {
 }
 
 /**
- * Detects the version. The most recently logged version is used, because the member may have been
- * upgraded.
+ * Detects the etcd version of a member. If the log states several versions, the last one is used,
+ * because the member may have been upgraded. If it states none, a range of versions is inferred
+ * from the wording of its lines.
  */
 export function detectEtcdVersion(records: readonly LogRecord[]): DetectedVersion {
   let logged: string | null = null;
@@ -90,8 +91,9 @@ const validDurationOrNull = (ms: number | null | undefined): number | null =>
   ms != null && ms >= 1 && ms <= maxElectionMs ? ms : null;
 
 /**
- * Returns the remaining lease ticks that voters logged when they ignored a vote request. Each is a
- * lower bound on the election timeout. Values that no valid configuration allows are dropped.
+ * Returns the remaining lease ticks that voters logged when they ignored a vote request. Each value
+ * is a lower bound on the election timeout in ticks. Values that no valid configuration allows are
+ * dropped.
  */
 export const listLoggedRemainingLeaseTicks = (
   members: readonly Pick<MemberHistory, "raft">[],

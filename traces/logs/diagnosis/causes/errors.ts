@@ -152,7 +152,7 @@ const fatalError = defineCauseDetector({
 
 /**
  * Reports an unclassified error. Healthy servers log errors too, so the error is reported only if
- * the logs show neither an election nor a peer's fault.
+ * the logs show neither an election nor an unreachable peer.
  */
 const otherError = defineCauseDetector({
   kind: "unknown",
