@@ -21,7 +21,7 @@ import { createFuzzRootDirectory, runFuzzCase } from "./run.ts";
 
 const [seed, cases] = [4711, 80];
 
-test("malformed inputs cause no crash or injection", async () => {
+test("fuzzed inputs cause no crashes and cannot inject content into the output", async () => {
   const root = createFuzzRootDirectory();
   for (let number = 0; number < cases; number += 1) {
     const failure = await runFuzzCase(seed, number, root);
@@ -71,11 +71,11 @@ test("escapes control characters without changing the meaning of JSON", () => {
   assert.deepEqual(JSON.parse(escapeControlCharacters(text)), JSON.parse(text));
 });
 
-test("escapes line breaks in an error", () => {
+test("UsageError escapes line breaks in its message", () => {
   assert.equal(new UsageError('no "a\r\nb".').message, 'no "a\\r\\nb".');
 });
 
-test("rejects deeply nested JSON with its location", () => {
+test("rejects deeply nested JSON and reports the path of the offending value", () => {
   const nested = (depth: number): unknown =>
     JSON.parse(`{"x":${"[".repeat(depth)}${"]".repeat(depth)}}`);
   assert.equal(findJsonDepthOrProtoKeyError(nested(200)), null);

@@ -1,4 +1,4 @@
-/** Tests the run-length encoded log against a plain list of terms. */
+/** Tests the run-length encoded log by comparing it with a plain list of terms. */
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -68,7 +68,7 @@ test("truncating and appending give the same results as on a list", () => {
   fc.assert(property);
 });
 
-test("finds the first entry with a different term", () => {
+test("findFirstConflictIndex finds the first entry with a different term", () => {
   const property = fc.property(listLogs, listLogs, (existing, offered) => {
     const log = logOf(existing);
     const after = asIndex(existing.base);
@@ -82,7 +82,7 @@ test("finds the first entry with a different term", () => {
   fc.assert(property);
 });
 
-test("returns the first entry and the last index of a list of runs", () => {
+test("limitToFirstLogEntry and lastIndexOfEntries return the first entry and the last index of a list of runs", () => {
   const entries = runsOf([1, 1, 2], 4);
   assert.deepEqual(logs.limitToFirstLogEntry(entries, asIndex(4)), [{ term: 1, last: 5 }]);
   assert.equal(logs.lastIndexOfEntries(entries, asIndex(4)), 7);
@@ -90,7 +90,7 @@ test("returns the first entry and the last index of a list of runs", () => {
   assert.equal(incrementIndex(logs.lastIndexOfEntries([], asIndex(4))), 5);
 });
 
-test("compares logs by last term, then by length", () => {
+test("isLogAtLeastAsUpToDate compares logs by last term, then by length", () => {
   const log = logOf({ base: 2, terms: [1, 1, 1, 3] });
   for (const [endTerm, endIndex, isAsUpToDate] of [
     [3, 5, true],
@@ -104,7 +104,7 @@ test("compares logs by last term, then by length", () => {
   }
 });
 
-test("returns the runs after an index, including at run boundaries", () => {
+test("entriesAfter returns the runs after an index, even if the index is at a run boundary", () => {
   const log = logOf({ base: 2, terms: [1, 1, 1, 3, 3] });
   const [first, second] = log.runs;
   for (const [after, runs] of [

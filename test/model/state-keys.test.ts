@@ -1,4 +1,4 @@
-/** Tests that the keys by which the search deduplicates states cover every field. */
+/** Tests that state keys, which the search uses to deduplicate states, depend on every field. */
 import assert from "node:assert/strict";
 import test from "node:test";
 

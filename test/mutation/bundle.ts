@@ -1,4 +1,7 @@
-/** Bundles test files with the instrumented sources, so that each run can load a fresh copy. */
+/**
+ * Bundles each test file with the sources that contain the mutants, so that every run of a mutation
+ * test can load a fresh copy of the code.
+ */
 
 import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -18,7 +21,10 @@ const testModule = `
 export const resolveMutationTestBundlePath = (directory: string, file: string) =>
   join(directory, file.replace(/\.ts$/, ".mjs"));
 
-/** Writes one bundle per file. Packages stay external, so a worker loads them only once. */
+/**
+ * Writes one bundle per file to `directory`. npm packages are not bundled, so that a worker loads
+ * them only once.
+ */
 export async function bundleTestsWithMutants(
   files: string[],
   sample: MutantSample,

@@ -1,3 +1,8 @@
+/**
+ * Tests that replaying a trace accepts recorded executions and detects edits. The tests use the
+ * small state machine in toy-machine.ts.
+ */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 

@@ -41,7 +41,7 @@ import { isSlowSuite } from "../../support/suite.ts";
 
 const { campaign, election, fault, time } = edgeLabelBits;
 
-test("numbers components in reverse topological order", () => {
+test("findSccs numbers components in reverse topological order", () => {
   const graph = buildGraphFromEdges(5, [
     [0, 1, 0],
     [1, 0, 0],
@@ -55,7 +55,7 @@ test("numbers components in reverse topological order", () => {
   assert.deepEqual([...componentOf], [2, 2, 1, 0, 0]);
 });
 
-test("ignores excluded edges and states", () => {
+test("findSccs ignores excluded edges and states", () => {
   const ring = buildGraphFromEdges(3, [
     [0, 1, 0],
     [1, 2, fault],
@@ -110,7 +110,7 @@ function assertComponents(
   assert.equal(new Set(components).size, count);
 }
 
-test("components match mutual reachability on random graphs", () => {
+test("findSccs groups exactly the mutually reachable states of random graphs", () => {
   const cases = arbitraryStateGraph(9, [fault]).chain((graph) =>
     fc.tuple(
       fc.constant(graph),
@@ -139,7 +139,7 @@ test("components match mutual reachability on random graphs", () => {
   );
 });
 
-test("finds the components of a chain, a ring and a grid of a million states without recursion", () => {
+test("findSccs handles graphs of a million states without overflowing the stack", () => {
   const states = 1_000_000;
   assert.equal(findSccs(buildLinearGraph(states, () => 0)).count, states);
   assert.equal(findSccs(buildLinearGraph(states, () => 0, 0)).count, 1);
@@ -165,7 +165,7 @@ test("findShortestPath returns a path of minimal length", () => {
   );
 });
 
-test("finds the source of every edge, even if some states have no edges", () => {
+test("findEdgeSource finds the source of every edge, even if some states have no edges", () => {
   fc.assert(
     fc.property(arbitraryStateGraph(9, []), (graph) => {
       listGraphEdges(graph).forEach(([source], edge) =>
@@ -190,7 +190,7 @@ test("BfsPathFinder reports path lengths and can be reused for another search", 
   );
 });
 
-test("allows a frontier state only at the end of a path", () => {
+test("findShortestPath allows a frontier state only at the end of a path", () => {
   const truncated = truncateGraph(
     buildGraphFromEdges(3, [
       [0, 1, 0],
@@ -235,13 +235,13 @@ const diamond = buildGraphFromEdges(5, [
   [3, 4, campaign],
 ]);
 
-test("chooses the heavier of two paths", () => {
+test("findWorstCasePath chooses the heavier of two paths", () => {
   const result = findWorstCasePath(diamond, countLabels(campaign));
   const path = { states: [0, 1, 4], edges: [0, 2] };
   assert.deepEqual(result, { kind: "bounded", worst: 2, path });
 });
 
-test("accepts a weight function", () => {
+test("findWorstCasePath accepts a weight function", () => {
   const weights = (edge: number, source: number): number => {
     if (edge === 3) return 7;
     return source === 3 ? 2 : 0;
@@ -251,7 +251,7 @@ test("accepts a weight function", () => {
   assert.deepEqual(result, { kind: "bounded", worst: 9, path });
 });
 
-test("finds a cycle after a hundred weighted acyclic edges", () => {
+test("findWorstCasePath finds a cycle at the end of a path of 100 weighted edges", () => {
   const prefix = Array.from({ length: 100 }, (_, i) => [i, i + 1, campaign] as const);
   const result = findWorstCasePath(
     buildGraphFromEdges(102, [...prefix, [100, 101, campaign], [101, 100, 0]]),
@@ -262,7 +262,7 @@ test("finds a cycle after a hundred weighted acyclic edges", () => {
   assert.equal(result.lasso.cycle.edges.length, 2);
 });
 
-test("ignores a cycle of weight zero", () => {
+test("findWorstCasePath ignores a cycle of weight zero", () => {
   const graph = buildGraphFromEdges(3, [
     [0, 1, campaign],
     [1, 0, time],
@@ -280,7 +280,7 @@ test("ignores a cycle of weight zero", () => {
   assert.deepEqual(result, { kind: "bounded", worst: 1, path });
 });
 
-test("returns a short lasso for an unbounded weight", () => {
+test("findWorstCasePath returns a short lasso if the weight is unbounded", () => {
   const graph = buildGraphFromEdges(5, [
     [0, 1, 0],
     [1, 2, 0],
@@ -296,7 +296,7 @@ test("returns a short lasso for an unbounded weight", () => {
   assert.deepEqual(result, { kind: "unbounded", lasso: { stem, cycle } });
 });
 
-test("chooses the cycle that gives the shorter lasso", () => {
+test("findWorstCasePath chooses the cycle that gives the shorter lasso", () => {
   const graph = buildGraphFromEdges(7, [
     [0, 1, campaign],
     [1, 2, 0],
@@ -323,7 +323,7 @@ const stabilizing = buildGraphFromEdges(5, [
   [4, 4, time],
 ]);
 
-test("measures the time to a stable leader up to that leader's election", () => {
+test("findWorstCasePath measures the time to a stable leader up to that leader's election", () => {
   const until = Uint8Array.of(0, 0, 0, 0, 1);
   const result = findWorstCasePath(stabilizing, countLabels(time, { until, endsWith: election }));
   const path = { states: [0, 1, 2, 3], edges: [0, 1, 2] };
@@ -332,7 +332,7 @@ test("measures the time to a stable leader up to that leader's election", () => 
   assert.equal(untilStable.kind === "bounded" && untilStable.worst, 3);
 });
 
-test("a cycle of time edges outside the stable states is unbounded, even without an election", () => {
+test("the worst case is unbounded if time passes on a cycle of unstable states, even without an election", () => {
   const until = new Uint8Array(5);
   const result = findWorstCasePath(stabilizing, countLabels(time, { until, endsWith: election }));
   assert.equal(result.kind, "unbounded");
@@ -441,7 +441,7 @@ const arbitraryCase = arbitraryStateGraph(7, [campaign, election, time]).chain((
   return fc.tuple(fc.constant(graph), options, fc.nat(graph.states));
 });
 
-test("worst cases match brute force, and their witnesses attain them", () => {
+test("findWorstCasePath agrees with a brute-force search and returns a path with the reported weight", () => {
   const kinds = { bounded: 0, unbounded: 0 };
   fc.assert(
     fc.property(arbitraryCase, ([graph, options]) => {
@@ -487,7 +487,7 @@ test("no path shorter than the witness attains the worst case", () => {
   );
 });
 
-test("computes the worst case of a large chain, ring and grid without recursion", () => {
+test("findWorstCasePath handles large graphs without overflowing the stack", () => {
   const states = isSlowSuite ? 1_000_000 : 200_000;
   const side = isSlowSuite ? 1000 : 500;
   const chainResult = findWorstCasePath(

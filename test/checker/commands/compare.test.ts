@@ -20,7 +20,7 @@ test("exits with 3 and gives the reason when a verdict is vacuous", async () => 
   assert.match(out, /vacuous: no member is ever leader/);
 });
 
-test("reports unknown and exits with 3 for a variant whose model omits executions", async () => {
+test("reports unknown and exits with 3 for a variant that is modeled only partially", async () => {
   const { code, out } = await compare(
     "etcd-3.5 hashicorp-raft-1.7 --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --election-tick 3",
   );

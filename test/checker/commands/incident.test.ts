@@ -1,6 +1,6 @@
 /**
- * Tests `quorate incident`, which analyzes the etcd 3.1.4 outage in samples/incident.txt. Also
- * checks the committed traces that it regenerates, and the README's table of its results.
+ * Tests `quorate incident`, which analyzes the etcd 3.1.4 incident in samples/incident.txt. Also
+ * checks that the example traces and the table of results in the README match the command's output.
  */
 
 import assert from "node:assert/strict";
@@ -25,7 +25,7 @@ const readExample = (file: string): Trace =>
     parseQuorateDocument("quorate-trace", readFileSync(join(examples, file), "utf8")),
   );
 
-test("incident prints the results shown in the README and regenerates the example traces", async (context) => {
+test("quorate incident prints the results shown in the README and regenerates the example traces", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
   const { code, out } = await runQuorate("incident", "--out", directory, "--quiet");
@@ -66,7 +66,7 @@ test("incident prints the results shown in the README and regenerates the exampl
   }
 });
 
-test("the trace of the 3.1.4 outage reproduces every Raft log line after the reboot", async () => {
+test("the trace of the etcd 3.1.4 incident reproduces every Raft log line after the reboot", async () => {
   const log = join(repositoryRoot, "test/traces/logs/samples/incident.txt");
   const trace = readExample("incident.trace.json");
   assertTraceMatchesLogs(trace, await readLogHistoryOrThrow(log));

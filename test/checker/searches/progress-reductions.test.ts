@@ -126,43 +126,46 @@ test("the stable-leader reduction detects many of the stable states, and no othe
   }
 });
 
-slowTest("no campaign follows a detected stable state, even on slow networks", async () => {
-  for (const [variant, electionTick, searchConfig] of [
-    ["etcd-3.4", 5, { delay: 1 }],
-    ["etcd-3.5", 5, { delay: "sync", loss: 2 }],
+slowTest(
+  "no campaign follows a detected stable state, even on networks with delay or loss",
+  async () => {
+    for (const [variant, electionTick, searchConfig] of [
+      ["etcd-3.4", 5, { delay: 1 }],
+      ["etcd-3.5", 5, { delay: "sync", loss: 2 }],
 
-    ["etcd-3.5", 5, { delay: 0, loss: 1 }],
-    ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
-  ] as const) {
-    const setup = buildSetup(variant, electionTick, searchConfig);
-    const limits = { ...noSearchLimits, maxStates: 600_000 };
-    const { graph, states, stateAt } = await exploreWithTestDefaults(
-      createTransitionSystemForSetup(setup),
-      {
-        keepsGraph: true,
-        limits,
-      },
-    );
-    assert.ok(graph !== null);
-    const destabilizing = edgeLabelBits.campaign | edgeLabelBits.stepDown;
-    const flags = flagStatesWithEdge(graph, 0, (labels) => (labels & destabilizing) !== 0);
-    propagateFlagsToPredecessors(graph, findSccsCached(graph, 0), 0, flags);
-    const isDetected = createStabilityDetector(setup);
-    const detected = Array.from({ length: states }, (_, i) => i).filter((i) =>
-      isDetected(stateAt(i)),
-    );
-    assert.deepEqual(
-      detected.filter((i) => flags[i] === 1),
-      [],
-      variant,
-    );
-    assert.ok(detected.length > 100, `${variant}: ${detected.length} of ${states}`);
-  }
-});
+      ["etcd-3.5", 5, { delay: 0, loss: 1 }],
+      ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
+    ] as const) {
+      const setup = buildSetup(variant, electionTick, searchConfig);
+      const limits = { ...noSearchLimits, maxStates: 600_000 };
+      const { graph, states, stateAt } = await exploreWithTestDefaults(
+        createTransitionSystemForSetup(setup),
+        {
+          keepsGraph: true,
+          limits,
+        },
+      );
+      assert.ok(graph !== null);
+      const destabilizing = edgeLabelBits.campaign | edgeLabelBits.stepDown;
+      const flags = flagStatesWithEdge(graph, 0, (labels) => (labels & destabilizing) !== 0);
+      propagateFlagsToPredecessors(graph, findSccsCached(graph, 0), 0, flags);
+      const isDetected = createStabilityDetector(setup);
+      const detected = Array.from({ length: states }, (_, i) => i).filter((i) =>
+        isDetected(stateAt(i)),
+      );
+      assert.deepEqual(
+        detected.filter((i) => flags[i] === 1),
+        [],
+        variant,
+      );
+      assert.ok(detected.length > 100, `${variant}: ${detected.length} of ${states}`);
+    }
+  },
+);
 
 /**
- * Summarizes the members' roles and the relative order of their terms and logs. The summary is
- * invariant under symmetry and renumbering.
+ * Summarizes the members' roles and the relative order of their terms and logs. The summary does
+ * not change if members are permuted, or if terms and indexes are renumbered.
  */
 function describeMembers(members: readonly Member[]): string {
   const rankIn = (values: readonly number[]) => (value: number) =>
@@ -191,7 +194,7 @@ function isLeaderless(members: readonly Member[]): boolean {
 }
 
 slowTest(
-  "the safety abstraction preserves all observations until the latest term has a leader",
+  "the safety abstraction reaches every combination of roles, terms and logs in which the highest term has no leader",
   async () => {
     for (const [variant, bounds] of [
       ["etcd-3.4", { maxCampaigns: 1 }],
@@ -259,7 +262,7 @@ slowTest("the safety abstraction preserves each mutant's violations", async () =
   }
 });
 
-test("ignoring a permanently crashed member changes no result", async () => {
+test("the progress abstraction preserves the results when a member is permanently down", async () => {
   const dead = {
     name: "sn-2",
     condition: "down",
@@ -300,36 +303,44 @@ test("ignoring a permanently crashed member changes no result", async () => {
   assert.deepEqual(verdicts[1], verdicts[0]);
 });
 
-slowTest("a lasso on the strictest network replays on a more permissive one", async () => {
-  const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap(
-    (name) => findProgressProperty(name) ?? [],
-  );
-  const searchConfig = { delay: 1, order: "any", loss: 1 } as const;
-  const traces: Trace[] = [];
-  const run = createSilentSearchContext({ ...noSearchLimits, maxStates: 36_000 });
-  const setup = buildModelSetup("etcd-3.4", { searchConfig });
-  const saveTrace = (trace: Trace): string => String(traces.push(trace));
-  const { results } = await evaluateProperties(setup, { properties: [], progress }, run, saveTrace);
-  assert.deepEqual(
-    results.map(({ verdict }) => verdict),
-    progress.map(() => "violated"),
-  );
-  const permissive = createUnreducedStateMachine(createTransitionSystemForSetup(setup));
-  for (const trace of traces) {
-    assert.ok(verifyTrace(trace, null).ok);
-    const states = [permissive.initial];
-    for (const { action } of trace.steps) {
-      const next = permissive
-        .successors(states.at(-1) ?? permissive.initial)
-        .find((step) => isJsonEqual(step.action, action));
-      states.push(
-        (next ?? assert.fail(`the permissive network does not allow ${JSON.stringify(action)}`))
-          .after,
-      );
-    }
-    const cycle = [states[trace.loop ?? 0], states.at(-1)].map(
-      (state) => state && permissive.canonicalKey(state),
+slowTest(
+  "a lasso that was found on the strictest network also replays on the requested, more permissive network",
+  async () => {
+    const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap(
+      (name) => findProgressProperty(name) ?? [],
     );
-    assert.equal(cycle[0], cycle[1]);
-  }
-});
+    const searchConfig = { delay: 1, order: "any", loss: 1 } as const;
+    const traces: Trace[] = [];
+    const run = createSilentSearchContext({ ...noSearchLimits, maxStates: 36_000 });
+    const setup = buildModelSetup("etcd-3.4", { searchConfig });
+    const saveTrace = (trace: Trace): string => String(traces.push(trace));
+    const { results } = await evaluateProperties(
+      setup,
+      { properties: [], progress },
+      run,
+      saveTrace,
+    );
+    assert.deepEqual(
+      results.map(({ verdict }) => verdict),
+      progress.map(() => "violated"),
+    );
+    const permissive = createUnreducedStateMachine(createTransitionSystemForSetup(setup));
+    for (const trace of traces) {
+      assert.ok(verifyTrace(trace, null).ok);
+      const states = [permissive.initial];
+      for (const { action } of trace.steps) {
+        const next = permissive
+          .successors(states.at(-1) ?? permissive.initial)
+          .find((step) => isJsonEqual(step.action, action));
+        states.push(
+          (next ?? assert.fail(`the permissive network does not allow ${JSON.stringify(action)}`))
+            .after,
+        );
+      }
+      const cycle = [states[trace.loop ?? 0], states.at(-1)].map(
+        (state) => state && permissive.canonicalKey(state),
+      );
+      assert.equal(cycle[0], cycle[1]);
+    }
+  },
+);

@@ -1,6 +1,7 @@
 /**
- * Compares each invariant with an independent implementation of the paper's definition on random
- * walks, and tests cluster behavior that no property observes.
+ * Compares each invariant, on random walks, with a reference implementation that follows the
+ * definition in the Raft paper. Also tests a few behaviors of the cluster model that no property
+ * would detect if they broke.
  */
 
 import assert from "node:assert/strict";
@@ -34,8 +35,8 @@ function termAt({ base, runs }: RaftLog, index: number): number | undefined {
 }
 
 /**
- * Returns the indexes on both sides of every term boundary. The term of every log is constant
- * between two such indexes, so it suffices to compare the logs there.
+ * Returns the indexes on both sides of every term boundary. Between two such indexes, all entries
+ * of a log have the same term, so it suffices to compare the logs at these indexes.
  */
 const listTermBoundaries = (...logs: readonly RaftLog[]): readonly number[] => [
   ...new Set(
@@ -132,7 +133,7 @@ function isDisruptive({ localStates }: State, sender: number): boolean {
   return sender > 0 && !isElectable && connected.length >= majority;
 }
 
-test("both implementations of each invariant agree", (context) => {
+test("each invariant agrees with its reference implementation on random walks", (context) => {
   const assertAgreement = (system: ClusterTransitionSystem, before: State, after: State): void => {
     for (const property of safetyProperties) {
       const isViolated = describeStepViolation(system, property, before, after) !== null;

@@ -13,12 +13,18 @@ import { build } from "esbuild";
 import { bundleEntryPoints } from "../../../.ci/build.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 
-/** The bundle is placed inside node_modules so that it can resolve external packages. */
+/**
+ * The directory for the bundled CLI. It is inside node_modules so that the bundle can resolve
+ * external packages.
+ */
 const directory = mkdtempSync(join(repositoryRoot, "node_modules", ".quorate-"));
 process.once("exit", () => rmSync(directory, { recursive: true }));
 await bundleEntryPoints(directory);
 
-/** The command that runs the bundled CLI, which starts much faster than the sources. */
+/**
+ * The command that runs the bundled CLI, which starts much faster than running the TypeScript
+ * sources.
+ */
 export const bundledCliCommand = [process.execPath, join(directory, "cli.js")] as const;
 
 export async function findFreePort(): Promise<number> {

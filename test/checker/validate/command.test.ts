@@ -39,7 +39,7 @@ test("selects the variant from the logged version and exits 0", async () => {
   assert.deepEqual([parsed.value.variant, parsed.value.verdict], ["etcd-3.1.4", "conforming"]);
 });
 
-test("reports the first impossible line and the responsible rule, and exits 1", async () => {
+test("reports the first line that the variant cannot produce and the rule that prevents it, and exits 1", async () => {
   const { code, out } = await run([incident], { variant: "etcd-3.4" });
   assert.equal(code, 1);
   assert.match(out, /^The logs do not conform to etcd-3\.4:/);

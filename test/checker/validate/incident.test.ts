@@ -1,4 +1,4 @@
-/** Validates an excerpt of the logs of the etcd 3.1.4 outage against several variants. */
+/** Validates an excerpt of the logs of the etcd 3.1.4 incident against several variants. */
 
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
@@ -26,7 +26,7 @@ const transformLogs = (
   members: incident.members.map((member) => ({ ...member, raft: transform(member) })),
 });
 
-test("the logs of the outage conform to etcd 3.1.4 but not to later versions", () => {
+test("the logs of the incident conform to etcd 3.1.4 but not to later versions", () => {
   const result = validateLogsAgainstVariants(incident, { variant: "auto" }, () => false);
   assert.equal(result.variant, "etcd-3.1.4");
   assert.equal(result.verdict, "conforming");
@@ -57,7 +57,7 @@ test("rejects the line that names the wrong leader when the variant has the high
   }
 });
 
-test("rejects a logged lease when CheckQuorum is disabled", () => {
+test("rejects a 'lease is not expired' line when CheckQuorum is disabled", () => {
   const result = validateAgainstVariant(incident, "etcd-3.1.4+no-check-quorum", 5);
   assert.match(result.firstImpossibleLine?.text ?? "", /ignored MsgVote .* lease is not expired/);
   assert.ok(

@@ -8,7 +8,10 @@ import type { Trace } from "../../../traces/schema/documents.ts";
 import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 
-/** Asserts that a trace replays, ticks regularly, and prints each cited line at its timestamp. */
+/**
+ * Asserts that a trace replays, that its members tick at regular intervals, and that it prints each
+ * log line listed in `trace.history` at the time of that line's timestamp.
+ */
 export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void {
   assert.ok(parseQuorateDocument("quorate-trace", JSON.stringify(trace)).ok);
   assert.ok(replay(trace).ok);

@@ -1,7 +1,7 @@
 /**
- * Metamorphic tests. Each checks two related configurations through the public API and asserts a
- * relation between their verdicts. Unlike differential tests, these also catch bugs in how options
- * are resolved.
+ * Metamorphic tests of the checker. Each test checks two related configurations through the public
+ * API and asserts a relation between their verdicts. Unlike differential tests, these also catch
+ * bugs in how options are resolved.
  */
 
 import assert from "node:assert/strict";
@@ -261,7 +261,7 @@ const anyUpgrade = fc
   );
 
 relation(
-  "a mixed-version cluster has the same verdicts whichever version is given as the override",
+  "the verdicts of a mixed-version cluster do not depend on which version is the base and which is the override",
   fc.tuple(anyCase, anyUpgrade, fc.subarray([...memberNames])),
   async ([{ config, properties }, [before, after], upgraded]) => {
     const describe = (

@@ -2,7 +2,10 @@ import type { ScenarioFile } from "../../../traces/schema/documents.ts";
 
 const log = [{ term: 7, last: 20 }];
 
-/** Creates a scenario in which mn-1 rejoins `termsAhead` terms ahead of the others. */
+/**
+ * Creates a three-member scenario in which the member named mn-1 rejoins with a stale log, and with
+ * a term that exceeds the others' term by `termsAhead`.
+ */
 export const createHigherTermRejoinScenario = (termsAhead: number): ScenarioFile => ({
   format: "quorate-scenario",
   version: 2,

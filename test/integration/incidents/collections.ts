@@ -1,6 +1,6 @@
 /**
- * Converts the complete logs of an incident into other forms in which operators collect them, such
- * as rotated or concatenated files.
+ * Converts the complete logs of a recorded incident (see recording.ts) into other forms in which
+ * operators collect them, such as rotated or concatenated files.
  */
 
 import type { RecordedLogFile, IncidentRecording } from "./recording.ts";
@@ -22,8 +22,8 @@ const clockOffsetsSeconds = [3, -3, 45, -45, 3600];
 const clockStepMs = 30;
 
 /**
- * Yields the logs rotated, concatenated, duplicated, reversed, interleaved, in journald format, and
- * with clock offsets.
+ * Yields one copy of the logs for each transformation: rotation, concatenation, duplication,
+ * reversal, interleaving, conversion to journald's format, and several clock offsets.
  */
 export function* generateRearrangedLogs({
   logs,

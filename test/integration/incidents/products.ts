@@ -1,6 +1,7 @@
 /**
- * Drivers that start, query and administer the servers of each product. Nothing here reads a log,
- * so the ground truth is independent of the logs that are diagnosed.
+ * Drivers that start, query and administer real etcd, Consul, Nomad and Vault servers. The drivers
+ * never read a log, so the facts that they record are independent of the logs that `quorate
+ * explain` diagnoses.
  */
 
 import { writeFileSync } from "node:fs";
@@ -28,7 +29,7 @@ export interface RealServerOperations {
   readonly transfer: (leader: string, successor: VoterNameAndId) => Promise<unknown>;
   /** Registers a new member before its first start, in products that require it. */
   readonly announce?: (leader: string, member: string) => Promise<void>;
-  /** Removes a member as the product's manual describes, and ends its process. */
+  /** Removes a member by the procedure in the product's documentation, and stops its process. */
   readonly remove: (leader: string, member: VoterNameAndId) => Promise<void>;
 }
 
@@ -177,7 +178,10 @@ function createNomadDriver(cluster: RealServerCluster): RealServerOperations {
   };
 }
 
-/** Creates a driver whose `start` also unseals the member, and initializes the first one. */
+/**
+ * Creates a driver whose `start` also unseals the member. For the first member, it initializes the
+ * cluster as well.
+ */
 function createVaultDriver(cluster: RealServerCluster): RealServerOperations {
   const { schedule, network, founders } = cluster;
   let secrets: { keys: string[]; root_token: string } | undefined;

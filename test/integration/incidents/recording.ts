@@ -1,6 +1,7 @@
 /**
- * Reads and writes recorded incidents. A recording consists of the members' logs and a ground truth
- * that was measured independently of them.
+ * Reads and writes recordings of incidents, which are runs of real servers with injected faults. A
+ * recording consists of the members' logs and a ground truth that was measured independently of
+ * them.
  */
 
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
@@ -84,7 +85,7 @@ export function listMeasuredOutages({
   return leader === null ? outages : outages.slice(0, -1);
 }
 
-/** Writes truth.json and one log per member to a subdirectory of `batch`. */
+/** Writes truth.json and one log per member to a subdirectory of the directory `batch`. */
 export function writeIncidentRecording(batch: string, { truth, logs }: IncidentRecording): void {
   const directory = join(batch, formatIncidentName(truth.schedule));
   mkdirSync(directory, { recursive: true });

@@ -1,6 +1,6 @@
 /**
- * Generates incident schedules from a seed. A schedule consists of a server version, its settings,
- * and up to three faults.
+ * Generates random fault injection schedules for real servers. A schedule is derived from a seed,
+ * and consists of a server version, its settings, and up to three faults.
  */
 
 import { createSeededRandom } from "../../../checker/check/random-walks.ts";
@@ -11,8 +11,8 @@ export type ProductName = "etcd" | "consul" | "nomad" | "vault";
 export type FaultTargetRole = "leader" | "follower" | "majority" | "all";
 
 /**
- * A fault to inject. `holdMs` is how long the fault lasts. `kill`, `stop` and a partition whose
- * `holdMs` is null last until the recording ends.
+ * A fault to inject. `holdMs` is how long the fault lasts. Some faults last until the recording
+ * ends: `kill`, `stop`, and a partition whose `holdMs` is null.
  */
 export type ScheduledFault = { readonly target: FaultTargetRole } & (
   | { readonly kind: "kill" | "stop" | "transfer" | "addMember" | "removeMember" }

@@ -80,7 +80,8 @@ export async function readSelectedStep(page: Page): Promise<number> {
 }
 
 /**
- * Waits until the URL selects a step. It avoids `eval`, which the page's security policy blocks.
+ * Waits until the URL fragment selects the given step. `page.waitForFunction` cannot be used here,
+ * because it relies on `eval`, which the page's Content Security Policy blocks.
  */
 export const waitForStep = (page: Page, step: number): Promise<void> =>
   page.waitForURL(({ hash }) => hash === `#step=${step}`);

@@ -27,7 +27,7 @@ const appendAfter = (index: number, logTerm: number, term: number, last: number)
   entries: [{ term, last }],
 });
 
-test("appends after a matching entry, and commits at most up to the end of the append", () => {
+test("appends entries after a matching entry, and does not commit beyond the last entry in the message", () => {
   assertFieldsEqual(deliverToNode({}, "MsgApp", { ...appendAfter(6, 5, 5, 8), commit: 7 }), {
     node: { log: buildLog("44455555"), commit: 7 },
     sent: [{ type: "MsgAppResp", index: 8 }],
@@ -44,7 +44,7 @@ test("appends after a matching entry, and commits at most up to the end of the a
   });
 });
 
-test("replaces the log from the first conflict on", () => {
+test("overwrites its log starting at the first conflicting entry", () => {
   const entries = [
     { term: 3, last: 4 },
     { term: 4, last: 5 },

@@ -1,6 +1,6 @@
 /**
- * Tests the `explain` command end to end, mostly on samples/incident.txt. "The incident" in the
- * titles below is the etcd 3.1.4 outage that this log records.
+ * Tests the `explain` command end to end, mostly on samples/incident.txt. That file is the log of
+ * the etcd 3.1.4 incident, in a cluster whose members are named mn-0, mn-1 and sn-2.
  */
 
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-/** Tests logs that were exported, wrapped, localized or archived by other tools. */
+/** Tests the parsing of logs that were exported, wrapped, localized or archived by other tools. */
 
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -1,4 +1,4 @@
-/** Loads the log of the etcd 3.1.4 outage (samples/incident.txt) and renders its HTML report. */
+/** Loads the log of the etcd 3.1.4 incident (samples/incident.txt) and renders its HTML report. */
 
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
