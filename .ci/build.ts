@@ -71,7 +71,7 @@ const readSampleLog = (): { readonly name: string; readonly text: string } => ({
 });
 
 /**
- * The licenses allowed for bundled packages. Their only requirement is that we ship the license
+ * The licenses allowed for bundled packages. Each of them requires only that we ship the license
  * text.
  */
 const allowedLicenses = [

@@ -34,7 +34,7 @@ import {
 } from "./term-model.ts";
 import type { ProtocolUnderTest } from "./term-model.ts";
 
-/** Describes each assumption as a clause, for the report. */
+/** The text that the report prints for each assumption. */
 export const termByTermAssumptions = {
   termOrder: "terms never decrease, and a message carries its sender's term",
   termEntry: "a member that enters a term keeps only its log and commit index",
@@ -112,7 +112,7 @@ function listFlowControlStates(leader: NodeState): NodeState[] {
 }
 
 /**
- * Ticks `concrete` with its timer just reset and with it about to expire. Each tick must either
+ * Ticks `concrete` from two timer values: just reset and about to expire. Each tick must either
  * have no effect or have the same outcome as a tick of the abstract `node`.
  */
 function auditTicks(
@@ -222,7 +222,9 @@ export function findAssumptionBrokenByNode(
     }
   }
 
-  // The search of the next term starts this member as `blank`, or as `entered`.
+  // When the search reaches the next term, this member starts as a follower that keeps only its log
+  // and commit index. It is then either still in its old term (`blank`) or already in the new one
+  // (`entered`).
   const blank = createAbstractFollower(node.id, node, currentTermPlaceholder, rules);
   const entered = createAbstractFollower(
     node.id,

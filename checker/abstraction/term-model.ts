@@ -1,6 +1,6 @@
 /**
- * Defines the abstract nodes and messages of the term-by-term search. `term-search.ts` explains why
- * this abstraction is sound.
+ * Defines the abstract nodes and messages of the search that verifies safety one term at a time.
+ * `term-search.ts` explains why this abstraction is sound.
  */
 
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
@@ -28,7 +28,10 @@ export interface ProtocolUnderTest {
 /** The state that a member carries from one term into the next. */
 export type LogAndCommitIndex = Pick<NodeState, "log" | "commit">;
 
-/** The number of the term being searched. Entries of earlier terms are numbered 1, 2, … by rank. */
+/**
+ * The number that represents the term being searched. The earlier terms that appear in log entries
+ * are renumbered 1, 2, … in ascending order.
+ */
 export const currentTermPlaceholder = asTerm(1000);
 
 /** The term number that represents every term before the current one. */
@@ -90,7 +93,10 @@ export function createAbstractFollower(
   );
 }
 
-/** Lists every append that flow control could choose: each slice of the log, to each peer. */
+/**
+ * Lists every MsgApp that the leader could send under any flow control: one for each slice of its
+ * log and each peer.
+ */
 export function listPossibleAppends(leader: NodeState, rules: RaftRules): Message[] {
   const { log, commit } = leader;
   const appends: Message[] = [];
@@ -154,14 +160,18 @@ export function listMessagesAssumedInFlight(node: NodeState, rules: RaftRules): 
   ];
 }
 
-/** Tests whether a message belongs to the campaign of a member other than the designated leader. */
+/**
+ * Tests whether a message belongs to the campaign of a member other than {@link
+ * onlyElectableNodeId}.
+ */
 export const isRivalCampaignMessage = ({ type, from, to }: Message): boolean =>
   (type === "MsgVote" && from !== onlyElectableNodeId) ||
   (type === "MsgVoteResp" && to !== onlyElectableNodeId);
 
 /**
- * Lists the messages that a node can receive from campaigns of members other than the designated
- * leader: vote requests with the oldest and the newest possible log, and granted votes.
+ * Lists the messages that a node can receive from campaigns of members other than {@link
+ * onlyElectableNodeId}: vote requests with the oldest and the newest possible log, and granted
+ * votes.
  */
 export function listRivalCampaignMessages(node: NodeState, rules: RaftRules): Message[] {
   const newestLog = { logTerm: currentTermPlaceholder, index: lastIndex(node.log) };

@@ -63,7 +63,10 @@ const isProposal = (input: InputWithoutTimeoutDraws): boolean =>
 
 const eraseCommit = (message: Message): Message => ({ ...message, commit: noIndex });
 
-/** The timer and heartbeat behavior of the connected members, computed from the step function. */
+/**
+ * The timer and heartbeat behavior of all members except the absent member (the follower that
+ * suffers the faults), computed from the step function.
+ */
 export class MemberTimingAutomaton {
   /**
    * Whether the absent member can campaign or change its term before any other suspicious
@@ -136,8 +139,8 @@ export class MemberTimingAutomaton {
   }
 
   /**
-   * Takes all transitions that stay within a {@link LogPhase}, and collects the others in `exits`,
-   * grouped by destination.
+   * Computes the closure of a {@link LogPhase} under the transitions that stay within it. Collects
+   * the transitions that leave the phase in `exits`, grouped by destination phase.
    */
   *#close(phase: LogPhase, exits: Map<string, LocalTransition[]>): Generator<void> {
     const take = (transition: LocalTransition): void => {

@@ -40,9 +40,9 @@ export type AlwaysEventuallyResult =
  * of the graph without good states and faults. Any execution that avoids the good states forever
  * repeats a time edge after its last fault, so it contains such a cycle.
  *
- * The result is `stuck` if there is no such cycle, but some state reaches neither a good state nor
- * a time edge without faults. Such a state is a deadlock or starts a Zeno execution (infinitely
- * many steps in which no time passes).
+ * The result is `stuck` if there is no such cycle, but from some state no fault-free path reaches a
+ * good state or a time edge. Such a state is a deadlock or starts a Zeno execution (infinitely many
+ * steps in which no time passes).
  *
  * If the search was incomplete, unexpanded (frontier) states count as good, so neither `violated`
  * nor `stuck` is ever spurious.
@@ -76,8 +76,8 @@ type AlwaysReachableResult =
 
 /**
  * Checks that a good state is reachable from every reachable state (AG EF good), ignoring edges
- * with a label bit of `excludedLabels`. Frontier states count as good, so a violation in a partial
- * graph is real.
+ * with a label bit of `excludedLabels`. Unexpanded states count as good, so a violation is real
+ * even if the search was incomplete.
  */
 export function checkAlwaysReachable(
   graph: StateGraph,
@@ -116,7 +116,8 @@ function findTimeDivergentLasso(
 }
 
 /**
- * Tests whether an edge with a `required` label bit and no excluded one lies within a component.
+ * Tests whether some strongly connected component contains an edge that has a `required` label bit
+ * and none of the `excludedLabels`.
  */
 function hasEdgeWithinComponent(
   { states, starts, targets, edgeLabels }: StateGraph,
@@ -138,7 +139,10 @@ function hasEdgeWithinComponent(
   return false;
 }
 
-/** Counts the unflagged states and finds the nearest. Returns null if there are none. */
+/**
+ * Counts the unflagged states and finds the shortest path to one of them. Returns null if there are
+ * none.
+ */
 function findUnflagged(graph: StateGraph, flags: Uint8Array): StateSet | null {
   let states = 0;
   for (const flag of flags) if (flag === 0) states += 1;

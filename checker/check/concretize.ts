@@ -47,8 +47,8 @@ export function createUnreducedStateMachine(
 }
 
 /**
- * Gives permanently crashed members the term, log and commit index of a running member. Otherwise
- * they would fall ever further behind, and a livelock would never repeat a state.
+ * Copies the term, log and commit index of a running member to all permanently crashed members.
+ * Otherwise they would keep falling further behind, and a livelock would never repeat a state.
  */
 function normalizeCrashedMembers(
   cluster: ClusterTransitionSystem,
@@ -110,8 +110,8 @@ export function describeStepViolation(
 }
 
 /**
- * Replaces member numbers with names in the message of a violation: "member 2 has" becomes "mn-1
- * has".
+ * Replaces member numbers with names in a violation message. For example, if member 2 is named
+ * mn-1, "member 2 has" becomes "mn-1 has".
  */
 export const substituteMemberNames = (text: string, members: readonly MemberIdentity[]): string =>
   text.replaceAll(
@@ -157,10 +157,10 @@ export interface StatePathEdge {
 }
 
 /**
- * Returns the concrete steps of each edge of a path, or null if the path is spurious. An abstract
- * state and its concrete state list their steps in the same order, so steps are matched by
- * position. An edge can correspond to several steps, because partial-order reduction merges the
- * deliveries that follow a step into its edge (see idle-members.ts).
+ * Returns the concrete steps of each edge of a path, or null if no concrete execution follows the
+ * path. An abstract state and its concrete state list their steps in the same order, so steps are
+ * matched by position. An edge can correspond to several steps, because partial-order reduction
+ * merges the deliveries that follow a step into its edge (see idle-members.ts).
  */
 export function concretizeGraphPath(
   cluster: ClusterTransitionSystem,
@@ -196,9 +196,9 @@ export function concretizeGraphPath(
 }
 
 /**
- * Returns the index, among the enabled steps, of a step in the ample set of the partial-order
- * reduction that sends no message and does not change the shared state. Returns -1 if there is
- * none.
+ * Finds an enabled step that is in an ample set of the partial-order reduction, sends no message,
+ * and does not change the shared state. Returns its index among the enabled steps, or -1 if there
+ * is none.
  */
 function findSilentAmpleStep(
   cluster: ClusterTransitionSystem,

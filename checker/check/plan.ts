@@ -50,7 +50,7 @@ const withReadReductions = (searchConfig: SearchConfig): SearchConfig =>
 /**
  * Enables the reductions for liveness properties and worst cases. Symmetry reduction is disabled
  * because a cycle in the symmetry-reduced graph may correspond to an execution that ends with the
- * members permuted, and so is not a cycle.
+ * members permuted instead of returning to its first state.
  */
 export const withProgressReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: false, abstraction: "progress" });
@@ -66,7 +66,10 @@ const enableReductions = (
     ...(searchConfig.reductions.abstraction === "none" && { abstraction: "none" }),
   });
 
-/** Disables abstraction, to record a trace or to confirm a violation found in abstract states. */
+/**
+ * Disables abstraction. This is needed to record a trace or to confirm a violation found in
+ * abstract states.
+ */
 export const withoutAbstraction = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, { abstraction: "none" });
 
@@ -171,7 +174,7 @@ export function planSearches(
   return searches;
 }
 
-/** Disables every reduction that could hide a state from a user's property. */
+/** Disables every reduction that could hide a state from a user-defined property. */
 export const withoutStateHidingReductions = (searchConfig: SearchConfig): SearchConfig =>
   withoutStateSpaceReductions(withoutTermNormalization(searchConfig));
 

@@ -150,8 +150,8 @@ function buildBugSetup(
 }
 
 /**
- * Checks a known bug's property on a variant. For a liveness property or a worst case, also
- * searches for a livelock and computes the worst-case recovery time.
+ * Checks a known bug's property on a variant. If it is a liveness property or a worst-case bound,
+ * also searches for a livelock and computes the worst-case recovery time.
  */
 export async function checkKnownBug(
   bug: KnownBug,
@@ -202,7 +202,10 @@ const reportFileName = (result: KnownBugResult): string | null =>
     ? null
     : `${result.isFix ? fixedVariantName(result.knownBug) : result.knownBug.name}.html`;
 
-/** Writes each trace as JSON and HTML, and an index page. */
+/**
+ * Writes each trace as JSON and HTML, along with an index page. Returns the results with the file
+ * name of each counterexample added.
+ */
 async function writeReports(
   bugResults: readonly KnownBugResult[],
   missing: readonly KnownBug[],

@@ -1,4 +1,7 @@
-/** `quorate incident`: reproduces the etcd 3.1.4 incident, checks it, and verifies the fix. */
+/**
+ * `quorate incident`: reproduces the etcd 3.1.4 incident that the top-level README describes, and
+ * verifies the fix.
+ */
 
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -37,8 +40,7 @@ const incidentLogPath = fileURLToPath(
  * Prints the analysis of the incident, and writes its HTML report and traces.
  *
  * @returns The exit code: 0 if the log was reproduced and the fix verified, 1 if a property is
- *   violated with the fix, and 3
- * if a search was incomplete.
+ *   violated with the fix, and 3 if a search was incomplete.
  */
 export async function runIncidentCaseStudyCommand(
   options: IncidentCaseStudyCommandOptions,

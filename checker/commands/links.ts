@@ -1,4 +1,4 @@
-/** `quorate links`: analyzes every pattern of permanently cut links, up to symmetry. */
+/** `quorate links`: analyzes every pattern of permanently broken links, up to symmetry. */
 
 import { setImmediate } from "node:timers/promises";
 
@@ -55,8 +55,8 @@ export interface BrokenLinksCommandOptions {
 
 const defaultElectionTick: Readonly<Record<number, number>> = { 3: 10, 5: 5 };
 /**
- * The longest election timeout for each cluster size. The analysis packs all timers into a single
- * number, which would overflow with a longer timeout.
+ * The longest supported election timeout, in ticks, for each cluster size. The analysis packs all
+ * timers into a single number, which would overflow with a longer timeout.
  */
 const maxElectionTick: Readonly<Record<number, number>> = { 3: 50, 5: 7 };
 
@@ -64,7 +64,8 @@ const maxElectionTick: Readonly<Record<number, number>> = { 3: 50, 5: 7 };
 const leader = 3;
 
 /**
- * Prints the table, and returns exit code 3 if a search was incomplete or interrupted, otherwise 0.
+ * Prints the outcome of each pattern of broken links. Returns exit code 3 if a search was
+ * incomplete or interrupted, and 0 otherwise.
  */
 export async function runBrokenLinksCommand(
   names: readonly string[],
@@ -117,8 +118,8 @@ export async function runBrokenLinksCommand(
 }
 
 /**
- * Resolves a variant and rejects it unless it has etcd's rules with CheckQuorum, which the timer
- * abstraction assumes.
+ * Resolves a variant. Rejects it unless it has etcd's rules and enables CheckQuorum, because the
+ * analysis abstracts timers under those assumptions.
  */
 function resolveSupportedVariant(name: string, broken: string, electionTick: number): RaftVariant {
   const variant = assertNotVariantModule(resolveVariant(name), "links");
@@ -153,7 +154,7 @@ function validateSizes(members: number, electionTick: number, oneWay: boolean): 
  */
 type Pattern = readonly string[];
 
-/** Lists the patterns up to permutation of followers, with the fewest cut links first. */
+/** Lists the patterns up to permutation of followers, with the fewest broken links first. */
 function listPatterns(members: number, oneWay: boolean): readonly Pattern[] {
   const numbers = Array.from({ length: members }, (_, i) => i + 1);
   const followers = numbers.filter((number) => number !== leader);
@@ -309,7 +310,10 @@ function formatLinksTable(table: BrokenLinksReport, isMarkdown: boolean): readon
  */
 const maxListedPatterns = 40;
 
-/** Lists the cut links or, for five members, the working links if that list is shorter. */
+/**
+ * Lists the broken links. For five members, lists the working links instead if there are fewer of
+ * them.
+ */
 function describeLinks(broken: readonly string[], members: number): string {
   const names = defaultMemberIdentities(members).map(({ name }) => name);
   const all = names.flatMap((name, i) => names.slice(i + 1).map((second) => `${name}--${second}`));

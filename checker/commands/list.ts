@@ -68,7 +68,10 @@ const topics = {
 const combinationsHint =
   "Variant names accept suffixes, as in etcd-3.1.4+prevote. See: quorate list combinations";
 
-/** Describes the entries of one topic, or prints an overview of the main names. */
+/**
+ * Describes the entries of one topic, or lists the names of the variants, scenarios and properties
+ * if no topic is given.
+ */
 export function runListCommand(topic: string | undefined, out: (line: string) => void): void {
   const printRow = (label: string, width: number, text: string): void => {
     for (const line of wrapText(text, label.padEnd(width), " ".repeat(width), 80)) out(line);

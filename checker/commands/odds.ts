@@ -33,7 +33,7 @@ export interface OddsCommandOptions extends ModelOptions {
   readonly format: "text" | "json";
 }
 
-/** Prints the distribution, and returns exit code 0 if it is exact and 3 otherwise. */
+/** Prints the recovery time distribution. Returns exit code 0 if it is exact, and 3 otherwise. */
 export function runOddsCommand(
   variant: string,
   options: OddsCommandOptions,

@@ -57,8 +57,8 @@ export interface SimulateCommandOptions extends ModelOptions {
 /**
  * Runs random walks until the first unexpected violation.
  *
- * @returns 1 for an unexpected violation; 3 if interrupted, or if an expected violation was not
- *   found; otherwise 0.
+ * @returns The exit code: 1 for an unexpected violation, 3 if the run was interrupted or an
+ *   expected violation was not found, and 0 otherwise.
  */
 export async function runSimulateCommand(
   name: string,

@@ -51,7 +51,7 @@ const changeTypes = [
 const change = Type.Object({ type: stringEnum(...changeTypes), node });
 export type RecordedConfChange = InferReadonly<typeof change>;
 
-/** A log entry: its term, its index and, if it has one, its configuration change. */
+/** A log entry as a tuple of its term, its index and an optional configuration change. */
 export type RecordedLogEntry = readonly [Term, LogIndex, RecordedConfChange?];
 const entry = Type.Unsafe<RecordedLogEntry>({
   type: "array",

@@ -17,7 +17,7 @@ export interface DrillFaultAndSettings {
   readonly settings: EtcdServerSettings;
 }
 
-/** The runs of one cluster. Its log files exist until the cluster is closed. */
+/** The results of all runs on one cluster. The cluster's log files exist until it is closed. */
 export interface DrillClusterRunResults {
   readonly task: DrillFaultAndSettings;
   readonly runs: readonly DrillRunMeasurements[];
@@ -42,7 +42,10 @@ interface DrillClusterOptions {
  * core, so heartbeats are still sent on time.
  */
 const clustersPerCore = 4;
-/** The timeout of a client request, in election timeouts. It lets a request outlast an election. */
+/**
+ * The timeout of a client request, in election timeouts. It is long enough for a request to wait
+ * for an election to finish.
+ */
 const clientTimeouts = 4;
 /**
  * The maximum number of runs on one cluster. It keeps the logs short enough to validate quickly.

@@ -28,7 +28,7 @@ export type TransitionOf<T extends SystemTypes> = ProcessTransition<
  * pure, because their results are cached.
  */
 export interface TransitionSystem<T extends SystemTypes> {
-  /** Never set at run time. TypeScript infers `T` from the declared type of this field. */
+  /** A phantom field that lets TypeScript infer `T`. It is never set at run time. */
   readonly types?: T;
   readonly name: string;
   readonly processCount: number;
@@ -140,8 +140,7 @@ export interface MessageReceiveResult<LocalState, SharedEffect> {
     readonly sharedEffect: SharedEffect | null;
   }[];
   /**
-   * The name of the bound that prevents the entire step if there are no outcomes, and otherwise
-   * null.
+   * If there are no outcomes, the name of the bound that prevents the entire step. Otherwise, null.
    */
   readonly refusedBy: string | null;
 }
@@ -177,7 +176,8 @@ export interface StateRelabelling<LocalState, Shared = unknown> {
   /** The new index of each process. If absent, processes keep their indexes. */
   readonly processIndexes?: readonly number[];
   /**
-   * The relabeling to a second canonical form, if the form is ambiguous. Both forms are explored.
+   * A second relabeling, for a state that has two possible canonical forms. Both forms are
+   * explored.
    */
   readonly alternative?: StateRelabelling<LocalState, Shared>;
   /** Relabels the shared state. If absent, it is unchanged. */

@@ -22,8 +22,8 @@ import type { VariantModule } from "./types.ts";
 const frozenWrite = /read only property|not extensible|Cannot (delete|redefine) property/;
 
 /**
- * Wraps a module's step function. Its arguments are frozen, its result is validated, and `drawn`
- * is the number of random timeouts that it read.
+ * Wraps a module's step function. The wrapper freezes the arguments, validates the result, and sets
+ * the result's `drawn` field to the number of random timeouts that the module read.
  *
  * The returned function throws a `VariantModuleContractError` if the module throws, reads a clock
  * or a random number, writes to an argument or a top-level variable, or returns a malformed result.
@@ -40,7 +40,8 @@ export function createContractCheckedStep(
   const findChangedVariable = watchModuleVariables(readVariables);
 
   /**
-   * Returns the canonical form of a state. The `own` field is omitted if it has its initial value.
+   * Returns the canonical form of a state. The module's custom state (`own`) is omitted if it has
+   * its initial value.
    */
   function canonicalize({ own = initialOwn, ...fields }: NodeState): NodeState {
     const log = { base: fields.log.base, runs: mergeEntryRuns(fields.log.runs) };
@@ -119,9 +120,9 @@ function describeStepFailure(error: unknown, location: string): string {
 }
 
 /**
- * Returns the built-in step, which caches the result of the last message delivery. A module is
- * called once for each possible timeout and draw. The built-in handling of a message does not
- * depend on those values, so the cached result is reused with only its timeout replaced.
+ * Returns a version of the built-in step that caches the result of the last message delivery. A
+ * module is called once for each possible timeout and draw. The built-in handling of a message does
+ * not depend on those values, so the cached result is reused with only its timeout replaced.
  */
 function createBaseStep(): ConcreteTimeoutStepFunction {
   let last: StepFunctionCall | undefined;

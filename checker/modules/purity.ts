@@ -38,7 +38,7 @@ function listReplacements(): Replacement[] {
   ];
 }
 
-/** Calls `run`. Until it returns, Node's clocks and random number generators throw when called. */
+/** Calls `run` with Node's clocks and random number generators replaced by functions that throw. */
 export function runWithoutClocksOrRandomness<T>(run: () => T): T {
   replacements ??= listReplacements();
   const originals = replacements.map(([owner, key, substitute]): Replacement => {
@@ -71,7 +71,8 @@ export function listNestedObjectValues(root: unknown): unknown[] {
 /**
  * Takes a snapshot of a module's variables.
  *
- * @returns A function that returns the name of a variable that has changed since, or null.
+ * @returns A function that returns the name of a variable that has changed since the snapshot, or
+ *   null if none has.
  */
 export function watchModuleVariables(
   readVariables: () => ModuleTopLevelVariables,

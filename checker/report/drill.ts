@@ -243,6 +243,6 @@ export function buildDrillTable(rows: readonly DrillConfigurationResult[]): Text
   return { head: Object.keys(cells[0] ?? {}), rows: cells.map((row) => Object.values(row)) };
 }
 
-/** Describes whether the model replaces the leader. */
+/** Describes whether the model predicts that the leader is replaced. */
 const describeLeaderOutcome = ({ minElections, maxElections }: DrillPrediction): string =>
   maxElections === 0 ? "never" : minElections === 1 ? "always" : "perhaps";

@@ -3,12 +3,12 @@
  * from a disruption until the members agree on a leader, see episodes.ts).
  *
  * A step is explored only if it prints its member's next lines or prints nothing, at a time that
- * the timestamps allow. The search starts with a synchronous network and no faults, and then allows
- * one additional deviation, such as a late message or a crash, at a time. This is the approach of
- * delay-bounded scheduling (Emmi, Qadeer and Rakamarić, 2011). If the search stops matching new
- * lines, it moves on to the next bound, and returns to the unfinished lower bounds in a later pass.
- * As a result, a trace has few deviations but not always the fewest. The search is incomplete: a
- * trace may exist even if none is found.
+ * the timestamps allow. The search starts with a synchronous network and no faults, and then raises
+ * the number of allowed deviations (such as a late message or a crash) by one at a time. This is
+ * the approach of delay-bounded scheduling (Emmi, Qadeer and Rakamarić, 2011). If the search stops
+ * matching new lines, it moves on to the next bound, and returns to the unfinished lower bounds in
+ * a later pass. As a result, a trace has few deviations but not always the fewest. The search is
+ * incomplete: a trace may exist even if none is found.
  */
 
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
@@ -69,7 +69,7 @@ interface GuidedSearchResult {
 const unlimited = 1_000_000;
 
 /**
- * The network and bounds of the search. Links are FIFO, so that inboxes record the send order and a
+ * The network and bounds of the search. Links are FIFO, so inboxes record the send order and a
  * reordered delivery can be counted as a deviation.
  */
 export const guidedSearchConfig: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
@@ -208,7 +208,7 @@ export class LogGuidedSearch {
   private enqueueRoots(): void {
     const { scenario } = this;
     const isRejoin = findMemberRestartedInEpisode(this.episode) !== undefined;
-    // Try every initial value of the leader's election timer only if its first line depends on it.
+    // If the leader's first line depends on its election timer, try every initial timer value.
     const leader = this.episode.members.find((_, i) => scenario.cluster?.[i]?.role === "leader");
     const isTimerLogged = ["leaseNotExpired", "quorumNotActive"].includes(
       leader?.lines?.[0]?.kind ?? "",
@@ -341,8 +341,8 @@ export class LogGuidedSearch {
   }
 
   /**
-   * Tests whether some member's next line shows a message to or from member `i`, in which case `i`
-   * may have to reconnect now.
+   * Tests whether some member's next line shows a message to or from member `i`, in which case the
+   * partition that isolates `i` may have to heal now.
    */
   private expectsContact({ cursors }: GuidedSearchNode, i: number): boolean {
     const { members } = this.episode;
@@ -425,10 +425,10 @@ export class LogGuidedSearch {
 }
 
 /**
- * Returns the index of the member whose failure most likely began the episode, or null if no
- * failure is needed. If no peer responds to the first campaign before the candidate campaigns
- * again, the candidate is assumed to be partitioned. Otherwise the leader is assumed to have
- * failed.
+ * Returns the index of the member whose failure most likely began the episode, or null if the
+ * episode can be explained without a failure. If no peer responds to the first campaign before the
+ * candidate campaigns again, the candidate is assumed to be partitioned. Otherwise the leader is
+ * assumed to have failed.
  */
 function findSuspectedMember(episode: LogEpisode, { cluster = [] }: Scenario): number | null {
   const leader = cluster.findIndex(({ role }) => role === "leader");

@@ -132,9 +132,9 @@ interface Contradiction {
 }
 
 /**
- * Finds lines that contradict another member's log. Matching a single log allows arbitrary messages
- * from peers, but the peers' logs show which votes they requested and cast, and which terms
- * they led.
+ * Finds lines that contradict another member's log. When a log is matched in isolation, its peers
+ * may send any message. This check compares those messages with the peers' own logs, which show the
+ * votes that they requested and cast, and the terms in which they were leader.
  */
 export function findCrossLogContradictions(
   members: readonly MemberSeenInLogs[],

@@ -3,15 +3,18 @@
  *
  * Each member ticks periodically with an unknown phase, and writes timestamps from a clock with an
  * unknown constant offset. Every tick and every matched line bounds the difference between the
- * current time and one of these unknowns. A {@link DifferenceBoundMatrix} represents all solutions
- * of these constraints symbolically. All times are integer milliseconds.
+ * current time and one of these unknowns. A {@link DifferenceBoundMatrix} represents the set of all
+ * solutions of these constraints, which is called a zone. All times are integer milliseconds.
  */
 
 import type { ExpectedLogLine } from "./expected-lines.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { DifferenceBoundMatrix } from "./clock-zone.ts";
 
-/** The variable for the time at which the episode (see episodes.ts) starts. */
+/**
+ * The variable for the start time of the episode, the part of the logs being matched (see
+ * episodes.ts).
+ */
 const start = 0;
 /** The variable for the time of the latest step. */
 const now = 1;
@@ -94,7 +97,8 @@ export class EpisodeTimingConstraints {
   }
 
   /**
-   * Picks one solution of an execution's final zone, with clocks close to their estimated offsets.
+   * Picks one solution from an execution's final zone, keeping the clock offsets close to their
+   * estimates.
    *
    * @param positions - The progress at the start and after each step.
    * @returns The time of each step relative to the start, and the initial clock reading of each

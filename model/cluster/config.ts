@@ -74,8 +74,8 @@ export interface SearchConfig {
 }
 
 /**
- * The default bound on campaigns when term normalization is off. Without a bound, a livelock would
- * then have infinitely many states.
+ * The default bound on campaigns when term normalization is off. In that mode, a livelock would
+ * have infinitely many states without a bound.
  */
 export const defaultMaxCampaignsWithoutNormalization = 4;
 

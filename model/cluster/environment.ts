@@ -32,8 +32,9 @@ export interface ReadLinearizabilityState {
   /** The highest commit index of any member. Writes up to it may have been acknowledged. */
   readonly committed: LogIndex;
   /**
-   * The lowest index at which each member may serve its pending read, which is the value of
-   * `committed` when the read was invoked. It is 0 if the member has no pending read.
+   * The read floor of each member, which is the lowest index at which it may serve its pending
+   * read. The floor is the value of `committed` when the read was invoked. It is 0 if the member
+   * has no pending read.
    */
   readonly floors: readonly LogIndex[];
   /** The most recent read if it was served below its floor, and otherwise null. */
@@ -179,8 +180,8 @@ export function applySharedEffect(
   if (searchConfig.bounds.maxCampaigns !== null && campaigns > searchConfig.bounds.maxCampaigns) {
     return { shared: null, refusedBy: "campaigns" };
   }
-  // A crashed member may restart at any time, but a new member starts only once a synchronous
-  // network has drained.
+  // A crashed member may restart at any time, but a new member starts on a synchronous network only
+  // when no message is in flight.
   const isFirstStart = sharedEffect.clock === "starts" && spends === null;
   const waits = sharedEffect.clock === "ticks" || sharedEffect.clock === "waits" || isFirstStart;
   if (searchConfig.network.delay === "sync" && waits && environment.inFlight > 0) {

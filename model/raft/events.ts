@@ -36,7 +36,7 @@ interface Fields {
   readonly messageTerm: Term;
   readonly messageLogTerm: Term;
   readonly messageIndex: LogIndex;
-  /** The remaining ticks of the lease. */
+  /** The number of ticks until the leader lease expires. */
   readonly remaining: number;
   readonly quorum: number;
   readonly granted: number;

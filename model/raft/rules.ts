@@ -93,8 +93,8 @@ export const requiredRuleDefinitions = {
 };
 
 /**
- * The rules that changed after 3.4. The first value of each rule is the default, and matches etcd
- * 3.4.
+ * The rules that changed after etcd 3.4. The first value of each rule is the default, and matches
+ * etcd 3.4.
  */
 export const ruleDefinitionsAfterEtcd34 = {
   rejectionHint: rule(
@@ -351,6 +351,6 @@ export type RaftRules = VersionRules & ClusterSettings;
 /** The rules and settings in which one member differs, as during a rolling upgrade. */
 export type MemberRuleOverrides = Partial<VersionRules & Pick<ClusterSettings, "electionTick">>;
 
-/** Returns the error for a dropped proposal, or null in 3.1, which only logs it. */
+/** Returns the error for a dropped proposal, or null for etcd 3.1, which only logs the drop. */
 export const getProposalDroppedErrorText = ({ wording }: RaftRules): string | null =>
   wording === "3.1" ? null : "raft proposal dropped";

@@ -83,7 +83,10 @@ export interface CanonicalizerOptions {
   readonly stableLeader: StableLeaderReduction | null;
   /** Whether the members' terms can diverge without bound. */
   readonly termsMayDiverge: boolean;
-  /** Whether crashed members never restart. A progress search then ignores their state. */
+  /**
+   * Whether crashed members never restart. If so, liveness and worst-case searches ignore their
+   * state.
+   */
   readonly areCrashesPermanent: boolean;
   readonly hasClients: boolean;
   readonly rules: RaftRules;
@@ -149,7 +152,8 @@ function createProgressCanonicalizer(
   stableLeader: StableLeaderReduction,
   { searchConfig, rules }: CanonicalizerOptions,
 ): ClusterCanonicalizer {
-  // In 3.6, what a leader sends depends on its followers' commit indexes, so those must be kept.
+  // In etcd 3.6, what a leader sends depends on its followers' commit indexes, so those must be
+  // kept.
   const commitsAreRead = rules.commitUpdate === "ifCommitAdvances";
   const abstractsCommits =
     !commitsAreRead && searchConfig.network.order === "fifo" && searchConfig.network.loss === 0;
@@ -201,8 +205,9 @@ function parseSignature(signature: string, internText: (text: string) => number)
 }
 
 /**
- * Creates a canonicalizer that also sorts interchangeable members. The same numbering recurs with
- * different sort keys, so the two are memoized separately.
+ * Creates a canonicalizer that also sorts interchangeable members. Many members have the same terms
+ * and indexes but different sort keys, so these parts of a signature are parsed and interned
+ * separately.
  */
 function createSymmetricCanonicalizer(
   members: number,
@@ -308,7 +313,7 @@ const withTimersCleared = (
   apply: (processIndex, member) => change(base?.apply(processIndex, member) ?? member),
 });
 
-/** Resets all clocks. This is valid in a stable cluster, where every member is up. */
+/** Resets all clocks to 0. This is sound in a stable cluster, where every member is up. */
 const withoutClocks = (environment: ClusterEnvironment): ClusterEnvironment => ({
   ...environment,
   clocks: environment.clocks.map(() => 0),
@@ -413,7 +418,10 @@ function renumberClients(
   };
 }
 
-/** Renumbers a member. An unordered inbox is sorted again, because its keys have changed. */
+/**
+ * Returns a function that renumbers a member's terms and indexes. It sorts an unordered inbox
+ * again, because renumbering changes the sort keys of the messages.
+ */
 function createMemberRenumberer(
   numbering: TermIndexRenumbering,
   searchConfig: SearchConfig,
@@ -491,8 +499,8 @@ function renumberLog({ base, runs }: RaftLog, numbering: TermIndexRenumbering): 
 }
 
 /**
- * Renumbers runs. Adjacent runs that get the same term are merged, unless a membership change ends
- * the first.
+ * Renumbers runs of log entries. Adjacent runs that get the same term are merged, unless the first
+ * one ends with a membership change.
  */
 const renumberRuns = (
   runs: readonly LogEntryRun[],

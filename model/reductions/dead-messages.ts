@@ -1,17 +1,17 @@
 /**
- * Dead-message elimination. With free timers (see cluster/free-timers.ts), a message may be delayed
- * indefinitely, so removing a message that can never have an effect removes no behavior. The
- * following messages are dead:
+ * Dead-message elimination. When timers may expire at any time (see cluster/free-timers.ts), a
+ * message may be delayed indefinitely, so removing a message that can never have an effect removes
+ * no behavior. The following messages are dead:
  *
  * - A message with a lower term that the receiver ignores now. Terms never decrease, so it will
  *   always be ignored.
- * - The response to a read for which the server no longer waits.
+ * - The response to a read that the server is no longer waiting for.
  * - A response with the receiver's current term that has no effect now. Only a leader or candidate
  *   reads it, and a member that is neither cannot become one in this term. For a leader, the
  *   response reports the peer's log, which only grows, and confirms a read. It can therefore have a
- *   later effect only if the log is extended or a read ID is reused, either through duplication or
- *   by a member that retries with the same ID. If the configuration allows either, such responses
- *   are kept.
+ *   later effect only if the log is extended or a read ID is reused. An ID is reused when a message
+ *   is duplicated or a member retries a read with the same ID. If the configuration allows any of
+ *   this, such responses are kept.
  */
 
 import type { SearchConfig } from "../cluster/config.ts";

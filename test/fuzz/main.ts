@@ -26,7 +26,7 @@ interface Shard {
 type WorkerMessage =
   | { readonly kind: "started"; readonly number: number }
   | { readonly kind: "failed"; readonly failure: FuzzFailure }
-  /** Heap usage in bytes, after garbage collection. */
+  /** Reports the heap usage in bytes, measured after garbage collection. */
   | { readonly kind: "heap"; readonly used: number };
 
 const casesPerHeapSample = 2000;

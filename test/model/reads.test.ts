@@ -1,4 +1,4 @@
-/** Tests which releases can serve stale reads. */
+/** Tests which etcd releases can serve stale reads. */
 
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -1,3 +1,5 @@
+/** Tests writing documents to disk and choosing their file names. */
+
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync, mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** The key-value fields of a structured log line. */
+/** Helpers for reading the key-value fields of a structured log line. */
 
 export type StructuredLogFields = Readonly<Record<string, unknown>>;
 

@@ -119,16 +119,18 @@ export const traceSchema = createDocumentSchema(
     loopIterations: optional(Type.Literal(2)),
     /** The index of the violating step, if the counterexample continues after the violation. */
     violatedAt: optional(countSchema),
-    /** Relates the steps to log lines and timestamps. Only traces found by `validate` have it. */
+    /**
+     * The mapping from steps to log lines and timestamps. It is present only in traces found by
+     * `quorate validate`.
+     */
     history: optional(
       strictObject({
         matchedLines: countSchema,
         /**
-         * The maximum time by which a server was allowed to be late in processing a tick or writing
-         * a log line.
+         * The longest delay in processing a tick or writing a log line that the search tolerated.
          */
         toleranceMs: countSchema,
-        /** The time of each step since the initial state. */
+        /** The time elapsed between the initial state and each step. */
         stepTimesMs: Type.Array(countSchema),
         /**
          * The time of the initial state according to each member's own log timestamps, in
@@ -315,7 +317,10 @@ const comparisonRowSchema = strictObject({
   tickMs: countSchema,
   /** The membership changes that replace a member, separated by commas. */
   steps: optional(singleLineTextSchema),
-  /** The number of times that a member with a stale log deposes a leader that has a quorum. */
+  /**
+   * The worst-case number of times that a member with a stale log deposes a leader that has a
+   * quorum.
+   */
   disruptions: worstCaseSchema,
   /**
    * The names of the metrics that have no worst case because the event that they count never
@@ -370,10 +375,13 @@ export type VariantComparison = InferReadonly<typeof variantComparisonSchema>;
 const linksRowSchema = Type.Object(
   {
     variant: nameSchema,
-    /** The broken links, such as "mn-0--sn-2" (both ways) or "mn-0->sn-2" (one way). */
+    /**
+     * The broken links, each written with member names as "A--B" (both ways) or "A->B" (one way).
+     */
     broken: Type.Array(nameSchema, { maxItems: 20 }),
     /**
-     * Whether the leader keeps its role, a new stable leader is elected, or none is ever stable.
+     * Whether the leader keeps its role, a new stable leader is elected, or no leader is ever
+     * stable.
      */
     outcome: stringEnum("noDisruption", "recovers", "neverStable"),
     /** The members that have two-way links to a quorum, counting themselves. */
@@ -513,8 +521,8 @@ const episodeMatchSchema = strictObject({
   lines: countSchema,
   matchedLines: countSchema,
   /**
-   * The first log line that the best execution fails to reproduce, or null if it reproduces every
-   * line.
+   * The first log line that the longest matching execution fails to reproduce, or null if it
+   * reproduces every line.
    */
   blockingLine: Type.Union([citedLineSchema, Type.Null()]),
   tickMs: countSchema,
@@ -526,8 +534,7 @@ const episodeMatchSchema = strictObject({
    */
   durationMs: countSchema,
   /**
-   * The leader at the end of the execution, or null if there is none or it is stopped or
-   * partitioned.
+   * The leader at the end of the execution, or null if no running, connected member is the leader.
    */
   leader: Type.Union([strictObject({ member: nameSchema, term: countSchema }), Type.Null()]),
   states: countSchema,
@@ -559,7 +566,7 @@ export const logValidationReportSchema = createDocumentSchema(
       missing: countSchema,
       ignored: countSchema,
     }),
-    /** The conforming prefix of each member's log. `lastLine` is the line number of its end. */
+    /** The conforming prefix of each member's log. `lastLine` is the number of its last line. */
     longestPrefix: Type.Array(
       strictObject({
         member: nameSchema,

@@ -26,8 +26,7 @@ export interface InitialStateOptions {
    */
   readonly scenario?: string | ScenarioFile;
   /**
-   * The number of members. It must be 3 or 5, except that scenarios that replace a member accept 2
-   * to 7.
+   * The number of members: 3 or 5 in general, or 2 to 7 in a scenario that replaces a member.
    */
   readonly members?: number;
   /** The initial term. */
@@ -67,7 +66,10 @@ export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets>
   readonly skew?: number | "async";
   /** The members that may fail, by name or number. Default: all, unless the scenario names some. */
   readonly targets?: readonly string[];
-  /** Links that are broken from the start: "mn-0--sn-2" (both ways) or "1->3" (one way). */
+  /**
+   * Links that are broken from the start, written as "A--B" (both ways) or "A->B" (one way), where
+   * A and B are member names or numbers.
+   */
   readonly broken?: readonly string[];
   /** Links that break and heal any number of times. */
   readonly flapping?: readonly string[];

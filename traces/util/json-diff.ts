@@ -5,7 +5,7 @@ export const stripLeadingDot = (path: string): string =>
   path.startsWith(".") ? path.slice(1) : path;
 
 interface JsonDifference {
-  /** A path such as `.changes.members["mn-1"].term[1]`, or "" for the root. */
+  /** A path such as `.steps[0].changes`, or "" for the root. */
   readonly path: string;
   /** The two values at the path. A value is undefined if that input does not contain the path. */
   readonly left: unknown;
@@ -56,7 +56,7 @@ function findObjectDifference(left: Fields, right: Fields): JsonDifference | nul
 const ownField = (fields: Fields, key: string): unknown =>
   Object.hasOwn(fields, key) ? fields[key] : undefined;
 
-/** Formats a key as `.name` or, if it is not an identifier, as `["mn-1"]`. */
+/** Formats a key as `.name` or, if it is not an identifier, as `["some-key"]`. */
 export const formatJsonPathSegment = (key: string): string =>
   /^[A-Za-z_]\w*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
 

@@ -304,7 +304,10 @@ function InitialState({ timeline }: { readonly timeline: ExecutionTimeline }) {
 
 interface ReplayProps {
   readonly trace: Trace;
-  /** The path of the saved trace. If it is undefined, the command refers to the downloaded file. */
+  /**
+   * The path of the saved trace. If it is undefined, the replay command refers to the downloaded
+   * file.
+   */
   readonly jsonPath: string | undefined;
 }
 

@@ -1,6 +1,6 @@
 // Modeled on the backoff that apache/kafka#19747 replaces. Each consecutive lost campaign lengthens
-// the wait by one election timeout, up to a maximum of two. etcd does not count lost campaigns, so
-// the module keeps the count in `node.own`.
+// the wait by one election timeout, up to two extra timeouts. etcd does not count lost campaigns,
+// so the module keeps the count in `node.own`.
 
 import type { VariantModule } from "quorate";
 

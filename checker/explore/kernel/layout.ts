@@ -1,7 +1,9 @@
 /**
  * The memory layout of the WebAssembly kernel, shared by TypeScript and AssemblyScript. Addresses,
  * offsets and sizes are in bytes. Each region is reserved at its maximum size, which is cheap
- * because untouched pages use no physical memory.
+ * because untouched pages use no physical memory. The host is the TypeScript code that drives the
+ * kernel. Local states, shared effects, ample transitions and relabelings are defined in
+ * ../system.ts.
  */
 
 export const maxProcessesPerState = 16;

@@ -1,3 +1,5 @@
+/** Tests the recovery time distributions of Markov chains and their statistics. */
+
 import assert from "node:assert/strict";
 import test from "node:test";
 
@@ -38,7 +40,7 @@ const buildTransition = (to: number, probability: number, elections = 0) => ({
   stepDowns: elections,
 });
 
-/** Solves a chain that starts in its first state and whose last state is the goal. */
+/** Solves a Markov chain that starts in its first state and whose last state is the goal. */
 const solve = (...transitions: MarkovTransition[][]) =>
   computeLastElectionDistribution({
     initial: 0,
@@ -46,7 +48,7 @@ const solve = (...transitions: MarkovTransition[][]) =>
     isGoal: transitions.map((_, i) => i === transitions.length - 1),
   });
 
-test("mixes equally likely distributions", () => {
+test("mixDistributions averages distributions with equal weights", () => {
   assert.deepEqual(
     mixDistributions([
       buildDistribution([1], { campaigns: 1 }),
@@ -113,7 +115,7 @@ test("returns null for statistics that truncated or never-stable executions coul
   }
 });
 
-test("scaling interpolates between ticks and preserves the probability of zero ticks", () => {
+test("scaleDistributionToTimeout interpolates between ticks and preserves the probability of zero ticks", () => {
   const original = buildDistribution([0.2, 0.16, 0.64], { campaigns: 3 });
   assertApproximatelyEqual(scaleDistributionToTimeout(original, 3, 6), {
     ...original,
@@ -145,7 +147,7 @@ test("measures the time until the last election before the goal state", () => {
   );
 });
 
-test("follows a geometric distribution until the remaining probability is negligible", () => {
+test("truncates a geometric distribution once the remaining probability is negligible", () => {
   const { distribution, campaigns, truncatedProbability } = solve(
     [buildTransition(0, 0.5, 1), buildTransition(1, 0.5, 1)],
     [],

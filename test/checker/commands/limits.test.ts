@@ -81,7 +81,7 @@ test("an interrupted search returns its partial graph", async () => {
   }
 });
 
-test("reports progress and yields to the event loop", async () => {
+test("a search reports progress and yields to the event loop", async () => {
   const reports: SearchProgress[] = [];
   let turns = 0;
   const timer = setInterval(() => {
@@ -128,7 +128,7 @@ test("the searches of one check share its time limit", async () => {
     assert.ok(stopReason === "time" && states > 1, `${stopReason} after ${states} states`);
 });
 
-slowTest("stops cleanly when the heap is full", () => {
+slowTest("quorate check reports the memory limit and exits with 3 when the heap is full", () => {
   const args = ["check", "etcd-3.4", "--delay", "1", "--no-abstraction", "--no-por", "--quiet"];
   const { status, stdout } = spawnSync(
     process.execPath,

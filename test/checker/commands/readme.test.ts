@@ -1,4 +1,4 @@
-/** Checks the golden comparisons of variants, and the commands and links in the READMEs. */
+/** Checks the golden files of `quorate compare`, and the commands and links in the READMEs. */
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
@@ -26,7 +26,10 @@ for (const figure of goldenVariantComparisons) {
   });
 }
 
-/** Removes the search sizes, which may change when a reduction improves. */
+/**
+ * Removes the fields that depend on the size of the search, because they may change when a
+ * reduction improves.
+ */
 const withoutSearchSizes = (rows: readonly object[]): readonly object[] =>
   rows.map((row) =>
     Object.fromEntries(Object.entries(row).filter(([name]) => !searchSizeFields.includes(name))),

@@ -25,7 +25,7 @@ import { listRandomWalkActions } from "../searches/search-helpers.ts";
 import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { serializeQuorateDocument } from "../../../traces/schema/write.ts";
 
-test("random numbers are uniform and depend on the seed", () => {
+test("createSeededRandom returns uniform numbers that depend on the seed", () => {
   const { below } = createSeededRandom(7);
   // Each of the ten values is expected 1,000 times; the tolerance is five standard deviations.
   const draws = Array.from({ length: 10_000 }, () => below(10));
@@ -56,7 +56,7 @@ const manyFaults = {
   searchConfig: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 } as const;
 
-test("a walk is deterministic and takes every kind of enabled action", () => {
+test("random walks are determined by their seed and cover every kind of enabled action", () => {
   const options = { scenario: "bootstrap", electionTick: 4, ...manyFaults };
   const machine = createUnreducedStateMachine(
     createTransitionSystemForSetup(buildModelSetup("etcd-3.4", options)),

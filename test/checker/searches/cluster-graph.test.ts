@@ -1,6 +1,6 @@
 /**
- * Checks on Raft clusters that the explorer computes the same successors as the naive reference
- * search. Only the first states of each graph are compared.
+ * Checks that the explorer and the naive reference search compute the same successors for Raft
+ * clusters. Each search is limited to a few hundred states at most.
  */
 
 import assert from "node:assert/strict";

@@ -13,7 +13,7 @@ import { buildModelSetup } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { slowTest } from "../../support/suite.ts";
 
-slowTest("stops at the first lasso", async () => {
+slowTest("the liveness search stops at the first lasso", async () => {
   const { explorations, traces } = await check(
     { variant: "etcd-3.1.4", electionTick: 8 },
     { properties: ["EventuallyStableLeader"] },

@@ -45,7 +45,7 @@ async function verdicts(
 const isUsageError = (pattern: RegExp) => (error: unknown) =>
   error instanceof UsageError && pattern.test(error.message);
 
-test("the library rejects unknown keys and invalid values", async () => {
+test("the API rejects unknown keys and invalid values", async () => {
   const variant = "etcd-3.5";
   const cases: [config: unknown, options: unknown, expected: RegExp][] = [
     [variant, {}, /^config: .*an object/],
@@ -105,7 +105,7 @@ test("an option that contradicts another, or cannot take effect, exits with code
   }
 });
 
-test("the other commands also reject options that cannot take effect", async () => {
+test("commands other than check also reject options that cannot take effect", async () => {
   const cases = {
     "odds etcd-3.5 --proposals 1": /--proposals has no effect/,
     "links --one-way --broken 1--2": /--one-way has no effect/,
@@ -138,7 +138,7 @@ test("a report lists the fault budgets that no execution used", async () => {
   assert.match(checks[0]?.notes?.join() ?? "", /never reached in any execution: client writes/);
 });
 
-test("no property is reported to hold for a library whose model omits executions", async () => {
+test("reports unknown instead of holds for hashicorp/raft, whose model omits some executions", async () => {
   const variant = "hashicorp-raft-1.7";
   assert.equal(await verdicts({ variant, network: "async", maxEntries: 1 }, "NoPanic"), "unknown");
   const healthy = { variant, scenario: "leader-crash", crashes: 0, restarts: 0, proposals: 0 };
@@ -152,7 +152,7 @@ test("no property is reported to hold for a library whose model omits executions
   );
 });
 
-test("safety on any network is unknown if the rules break an assumption of that search", async () => {
+test("the any-network safety check reports unknown if the rules break one of its assumptions", async () => {
   const variant = "mutant:pre-vote-changes-term";
   const { checks, results } = await check(
     { variant, maxEntries: 1, electionTick: 2 },
@@ -225,7 +225,7 @@ test("fault budgets apply to every member unless targets are given", async () =>
   );
 });
 
-test("client reads add no hidden bound on timeouts", async () => {
+test("enabling client reads does not implicitly limit the number of election timeouts", async () => {
   const config = { variant: "mutant:two-votes-in-one-term", scenario: "bootstrap", reads: 1 };
   const { scenario, searchConfig } = resolveModelOptions(config.variant, {
     reads: 1,

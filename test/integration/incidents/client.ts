@@ -21,8 +21,9 @@ export interface WriteAvailabilityProbe {
 }
 
 /**
- * Probes the last known leader five times per election timeout, or all members if that leader does
- * not respond. An outage is therefore overestimated by at most 0.4 election timeouts plus latency.
+ * Starts probing the last known leader five times per election timeout. If that leader does not
+ * respond, all running members are probed. An outage is therefore overestimated by at most 0.4
+ * election timeouts plus latency.
  */
 export function startWriteAvailabilityProbe(
   cluster: RealServerCluster,

@@ -190,7 +190,7 @@ test("the tally rule decides when a campaign is lost or won", () => {
   ]);
 });
 
-test("a member grants a vote only if it has not voted for another and the candidate's log is up to date", () => {
+test("a member grants a vote only if it has not voted for anyone else and the candidate's log is up to date", () => {
   const staleLog = { ...upToDate, index: 5 };
   assertFieldsEqual(deliverToNode({ lead: 0, ...expiring }, "MsgVote", upToDate), {
     ...granted,
@@ -282,7 +282,7 @@ test("a rejected vote request ends hibernation only under hibernatesUntilVoteReq
   );
 });
 
-test("a lease blocks vote requests, except those of a transfer", () => {
+test("a member ignores vote requests during a lease, unless they are part of a leader transfer", () => {
   const untilTimeout = { lease: "untilTimeout" } as const;
   assertAcceptsAndRejects(
     ([node, rules]: [FixtureOverrides<NodeState>, FixtureOverrides<RaftRules>?]) =>
@@ -351,7 +351,7 @@ test("replies to a message with a lower term only if the rules require it for th
 
 const responses = ["MsgAppResp", "MsgHeartbeatResp", "MsgVoteResp", "MsgPreVoteResp"] as const;
 
-test("in hashicorp/raft a member handles a response only in the role that requests it", () => {
+test("in hashicorp/raft, a member handles a response only while in the role that sent the request", () => {
   const rpc = { refusedVote: "answered", deposedTerm: "own" } as const;
   const findHandledResponses = (
     node: FixtureOverrides<NodeState>,
@@ -456,7 +456,7 @@ test("a restart keeps only the hard state and the log", () => {
   ]);
 });
 
-test("stepNodeUnfrozen matches stepNode, which rethrows errors that are not library panics", () => {
+test("stepNodeUnfrozen matches stepNode, and errors other than library panics are rethrown", () => {
   const node = buildNode({ ...expiring, ...buildNodeMembershipFields([1, 2, 3]), commit: 6 });
   const input: NodeInput = { kind: "tick", fires: true, draws: "open" };
   assert.deepEqual(

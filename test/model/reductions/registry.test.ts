@@ -70,7 +70,7 @@ const withCondition = (condition: string) => ({
   })) as unknown as InitialMemberSpec[],
 });
 
-test("every soundness argument covers etcd's rules, and all except stableTimers cover other libraries", () => {
+test("every reduction applies to etcd's rules, and all except stableTimers apply to other libraries' rules", () => {
   for (const [name, { values }] of Object.entries({
     ...requiredRuleDefinitions,
     ...optionalRuleDefinitions,

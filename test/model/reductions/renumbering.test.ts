@@ -119,7 +119,7 @@ test("keeps adjacent indexes adjacent and abstracts longer gaps", () => {
   assert.throws(() => numbering.indexOf(3), /index 3/);
 });
 
-test("keeps a boundary between runs only if their terms stay distinct", () => {
+test("keeps the boundary between two runs of entries only if their terms stay distinct", () => {
   const numbering = renumber({
     liveTerms: [5],
     extents: [extent(2, 1, 3), extent(3, 4, 7)],

@@ -10,8 +10,8 @@ interface CitedLine {
 
 export interface CitationFormatter {
   /**
-   * Formats a line's location as "mn-0:12" if every member's lines are in a single file, and as
-   * "etcd.log.1:12" otherwise.
+   * Formats a line's location as "MEMBER:LINE" if each member's lines come from a single file, and
+   * as "FILE:LINE" otherwise.
    */
   readonly formatLocation: (cited: CitedLine) => string;
   /** Replaces the member IDs in a log line with names. */

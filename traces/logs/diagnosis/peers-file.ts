@@ -32,10 +32,11 @@ export type PeersFileOrRefusal =
 type Configuration = Extract<ServerLogEvent, { readonly kind: "configured" }>;
 
 /**
- * Returns the configuration with the highest index, with each server's current address.
+ * Builds the file from the configuration with the highest index and each server's current address.
  *
- * A majority of its voters must have logged their current configuration. Membership changes one
- * server at a time, so any later committed configuration would be stored on one of them.
+ * The file is built only if a majority of that configuration's voters logged their current
+ * configuration. Each membership change adds or removes one server, so at least one voter in that
+ * majority would have stored any later committed configuration.
  */
 export function buildPeersFile(
   history: LogHistory,
@@ -81,8 +82,8 @@ export function buildPeersFile(
 }
 
 /**
- * Returns the configuration logged at the last start, or null if a leader may have changed it
- * since.
+ * Returns the configuration that the member logged at its last startup, or null if a leader may
+ * have changed it since.
  */
 function findCurrentConfiguration({ server, raft }: MemberHistory): Configuration | null {
   const start = server.findLast(({ event }) => event.kind === "configured");

@@ -150,7 +150,7 @@ function listActions(
           "Unless a backup was restored on purpose, copy each data directory and compare the members (etcdctl endpoint hashkv --cluster).",
         ),
       );
-    // See etcd issue 13766.
+    // etcd 3.5.0 to 3.5.2 can leave data inconsistent after a crash (etcd#13766).
     if (history.members.some(({ version }) => /^v?3\.5\.[012](?:\D|$)/.test(version ?? "")))
       actions.push(
         createSafeAdvice(

@@ -1,4 +1,7 @@
-/** The parsed logs of a cluster, by member. This is the input of `explain` and `validate`. */
+/**
+ * Types for the parsed logs of a cluster, which are the input of `quorate explain` and `quorate
+ * validate`.
+ */
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import type { RaftConfigurationServer } from "../hashicorp/lines.ts";
@@ -20,22 +23,28 @@ export interface LogHistory {
 }
 
 export interface MemberHistory {
-  /** The name from the log, `--member` or the file name. The default is the ID. */
+  /** The member's name, taken from the log, `--member` or the file name. It defaults to the ID. */
   readonly name: string;
   /** The ID as the Raft library prints it, or the name if no line contains the ID. */
   readonly id: string;
-  /** etcd's version if the log has it, such as "3.1.4"; otherwise a range, such as "3.1-3.2". */
+  /**
+   * The exact etcd version, such as "3.1.4", if the log states it. Otherwise, a range such as
+   * "3.1-3.2", or null if the version is unknown.
+   */
   readonly version: string | null;
   /**
-   * Whether a line states the version, the wording of the lines implies it, or an option sets it.
+   * The source of `version`: a line that states it, the wording of the lines, or an option.
    */
   readonly versionFrom: "line" | "wording" | "option" | null;
   readonly settings: LoggedServerSettings;
-  /** The processes in order. The first may have started before the log. */
+  /**
+   * The member's processes, in chronological order. The first may have started before the log
+   * begins.
+   */
   readonly processes: readonly ProcessLifetime[];
   /** The lines of the Raft library, in the order in which the member wrote them. */
   readonly raft: readonly RaftLogLine[];
-  /** Other relevant lines, in the member's own order. */
+  /** The other relevant lines, in the order in which the member wrote them. */
   readonly server: readonly ServerLogLine[];
 }
 
@@ -52,9 +61,9 @@ export interface LoggedServerSettings {
   readonly tickAdvance: boolean | null;
 }
 
-/** One run of the program. */
+/** One run of the server process, from startup to exit. */
 export interface ProcessLifetime {
-  /** The zero-based number that a line's `process` refers to. */
+  /** The zero-based index of the process, which the `process` field of a line refers to. */
   readonly number: number;
   /** The process ID if the log has it, as in journald's `etcd[846]`. */
   readonly pid: number | null;
@@ -105,7 +114,10 @@ export interface ServerLogLine extends CommonLogLineFields {
  * be compared if they belong to one member and have the same `basis`.
  */
 export interface LogTimestamp {
-  /** Unix milliseconds, if there is a date. A missing year is taken as 1972, a leap year. */
+  /**
+   * The time in milliseconds, counted from the Unix epoch if the timestamp has a date. A missing
+   * year defaults to 1972, which is a leap year and so allows February 29.
+   */
   readonly ms: number;
   readonly resolutionMs: number;
   /** The UTC offset of the logged time zone. */
@@ -118,13 +130,17 @@ export type TimestampCompleteness =
   "instant" | "local" | "localWithoutYear" | "timeOfDay" | "uptime";
 
 /**
- * The meaning of a line that is not from the Raft library: peers, disk, heartbeats or the process.
+ * An event that is logged outside the Raft library, such as a lost connection, a slow disk or a
+ * process exit.
  */
 export type ServerLogEvent =
   | { readonly kind: "version"; readonly version: string }
   | { readonly kind: "name"; readonly name: string }
   | { readonly kind: "setting"; readonly settings: Partial<LoggedServerSettings> }
-  /** The mode "began" stands for a startup line that does not show whether the member has data. */
+  /**
+   * The process started. The mode is "began" if the line does not show whether the member has
+   * existing data.
+   */
   | { readonly kind: "started"; readonly mode: "new" | "restart" | "forced" | "began" }
   | { readonly kind: "tickAdvance"; readonly ticks: number | null; readonly skipped: boolean }
   | {
@@ -135,7 +151,7 @@ export type ServerLogEvent =
   | { readonly kind: "peerInactive"; readonly peer: string; readonly error: string | null }
   | { readonly kind: "streamLost"; readonly peer: string; readonly error: string | null }
   | { readonly kind: "peerUnhealthy"; readonly peer: string; readonly error: string | null }
-  /** A leader of hashicorp/raft has had no answer from a follower for `silenceMs`. */
+  /** A hashicorp/raft leader has received no response from a follower for `silenceMs`. */
   | { readonly kind: "heartbeatUnanswered"; readonly peer: string; readonly silenceMs: number }
   /** A message was dropped because the send buffer for the peer was full. */
   | { readonly kind: "messageDropped"; readonly peer: string }
@@ -151,7 +167,7 @@ export type ServerLogEvent =
   | { readonly kind: "overloaded" }
   /** The member did something that only a leader does. */
   | { readonly kind: "leading" }
-  /** The line shows only that its writer was running. */
+  /** The line shows only that the member was running. */
   | { readonly kind: "running" }
   /** Any other error, quoted from the log. */
   | { readonly kind: "unclassifiedError"; readonly message: string }
@@ -242,7 +258,9 @@ export interface MemberAlias {
   readonly name: string;
 }
 
-/** Parsing statistics for one source. Every line is counted once. */
+/**
+ * Parsing statistics for one input file, including the number of lines of each kind.
+ */
 export interface FileParseReport {
   readonly file: string;
   readonly lines: number;
@@ -259,7 +277,7 @@ export interface FileParseReport {
   readonly isPartial: boolean;
   /** The number of lines in each format, such as "JSON" or "text". */
   readonly formats: Readonly<Record<string, number>>;
-  /** Warnings about truncated, binary, unordered or wrapped lines, and gaps. */
+  /** Warnings about gaps in the log, and about truncated, binary, unordered or wrapped lines. */
   readonly warnings: readonly string[];
 }
 

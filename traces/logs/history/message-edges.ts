@@ -5,7 +5,10 @@ import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
 /** A message, with the sender's and the receiver's log lines for it. */
 export interface SendReceiveEdge {
   readonly from: string;
-  /** The lines that may have sent the message, in order. Identical messages can be repeated. */
+  /**
+   * The sender's lines that may correspond to the message, in order. There can be several, because
+   * a member may send identical messages.
+   */
   readonly sent: readonly RaftLogLine[];
   readonly to: string;
   readonly received: RaftLogLine;
@@ -33,7 +36,10 @@ export function findSendReceiveEdges({ members, product }: LogHistory): readonly
   );
 }
 
-/** Indexes a member's lines by the keys of the messages that they may have sent. */
+/**
+ * Indexes a member's lines by the keys of the messages that the member may have sent at or after
+ * each line.
+ */
 function indexSentMessages({ raft }: MemberHistory): ReadonlyMap<string, readonly RaftLogLine[]> {
   const found = new Map<string, RaftLogLine[]>();
   const add = (line: RaftLogLine, ...keys: readonly string[]): void => {
@@ -75,32 +81,38 @@ interface Receipt {
   readonly key: string;
 }
 
-/** Returns the sender and key of the message that a line received, or null. */
-function identifyReceivedMessage(own: string, { parsed }: RaftLogLine): Receipt | null {
+/**
+ * Returns the sender and key of the message whose receipt a line logs, or null if there is none or
+ * it cannot be identified.
+ */
+function identifyReceivedMessage(receiverId: string, { parsed }: RaftLogLine): Receipt | null {
   switch (parsed.kind) {
     case "higherTerm":
     case "lowerTerm": {
       const { type, from, messageTerm: term } = parsed.fields;
-      if (type === "MsgVote") return { from, key: `request MsgVote ${own} ${term}` };
-      if (type === "MsgPreVote") return { from, key: `request MsgPreVote ${own} ${term - 1}` };
+      if (type === "MsgVote") return { from, key: `request MsgVote ${receiverId} ${term}` };
+      if (type === "MsgPreVote")
+        return { from, key: `request MsgPreVote ${receiverId} ${term - 1}` };
       return { from, key: `${isLeaderMessageType(type) ? "lead" : "term"} ${term}` };
     }
     case "leaseNotExpired": {
       // The line shows the receiver's term, not the request's, so match by the candidate's last
       // entry.
       const { type, from, messageLogTerm, messageIndex } = parsed.fields;
-      return { from, key: `request ${type} ${own} ${messageLogTerm}/${messageIndex}` };
+      return { from, key: `request ${type} ${receiverId} ${messageLogTerm}/${messageIndex}` };
     }
     case "castVote":
     case "rejectedVote": {
       // For a pre-vote the line shows the voter's term, not the request's, so it cannot be matched.
       const { type, from, term } = parsed.fields;
-      return type === "MsgVote" ? { from, key: `request MsgVote ${own} ${term}` } : null;
+      return type === "MsgVote" ? { from, key: `request MsgVote ${receiverId} ${term}` } : null;
     }
     case "receivedVote":
     case "receivedVoteRejection": {
       const { type, from, term } = parsed.fields;
-      return type === "MsgVoteResp" ? { from, key: `response MsgVote ${own} ${term}` } : null;
+      return type === "MsgVoteResp"
+        ? { from, key: `response MsgVote ${receiverId} ${term}` }
+        : null;
     }
     case "electedLeader":
     case "changedLeader":
@@ -110,7 +122,7 @@ function identifyReceivedMessage(own: string, { parsed }: RaftLogLine): Receipt 
   }
 }
 
-/** Tests for a message type that only a leader sends. */
+/** Tests whether only a leader sends messages of this type. */
 export const isLeaderMessageType = (type: string): boolean =>
   type === "MsgApp" || type === "MsgHeartbeat" || type === "MsgSnap" || type === "MsgTimeoutNow";
 

@@ -74,8 +74,9 @@ export const createCountersSystem = (processCount: number, max: number): ToySyst
   );
 
 /**
- * Creates processes that can change their value to any other from 0 to `max`. Every state is
- * reached again late in the search, which exposes a visited set that loses states as it grows.
+ * Creates processes that can change their value to any other value from 0 to `max`. Every state is
+ * reached again late in the search, so the state count is wrong if the visited set loses states
+ * when it grows.
  */
 export const createFullyConnectedSystem = (processCount: number, max: number): ToySystem<number> =>
   buildSystem("fully connected", repeat(processCount, 0), (_processIndex, value) =>

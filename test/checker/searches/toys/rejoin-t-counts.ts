@@ -1,4 +1,7 @@
-/** The state space sizes of the REJOIN-T benchmark, on which TLC, Rumur and Spin agree. */
+/**
+ * The state space sizes of the REJOIN-T election benchmark (see rejoin-t.ts). The model checkers
+ * TLC, Rumur and Spin all report these sizes.
+ */
 
 import type { StateSpaceSize } from "../search-helpers.ts";
 import type { ElectionBenchmarkBounds } from "./rejoin-t.ts";

@@ -1,6 +1,6 @@
 /**
  * Detects causes related to the process lifecycle: exits, restarts, sealed Vault servers and the
- * cluster's first start.
+ * cluster's initial startup.
  */
 
 import { formatLogTimeOfDay } from "../../history/analysis.ts";
@@ -276,7 +276,7 @@ const bootstrap = defineCauseDetector({
         interval.first.line.process <= (interval.first.member.raft[0]?.process ?? 0) &&
         beginsWithFirstStart(interval.first.member),
     );
-    // If the members keep campaigning without success, this is more than a normal first start.
+    // If the members keep campaigning without success, do not report a normal initial startup.
     if (
       outage.next === null &&
       lastMs - outage.startMs > 2 * electionMs &&
