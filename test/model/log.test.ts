@@ -8,6 +8,7 @@ import { asIndex, addToIndex, incrementIndex, asTerm } from "../../model/raft/id
 import type { RaftLog, LogEntryRun } from "../../model/raft/node.ts";
 import type { LogIndex, Term } from "../../model/raft/ids.ts";
 import * as logs from "../../model/raft/log.ts";
+import { createSeededFastCheckOptions } from "../support/seeded.ts";
 
 /**
  * A reference log as a list of terms. The first element is the term of the compaction point, whose
@@ -39,7 +40,7 @@ const logOf = ({ base, terms }: ListLog): RaftLog => ({
 const termsAfter = (log: RaftLog, after: LogIndex): readonly Term[] =>
   logs.expandEntryTerms(logs.entriesAfter(log, after), after);
 
-test("a run-length encoded log has the same terms as a list", () => {
+test("a run-length encoded log has the same terms as a list", (context) => {
   const property = fc.property(listLogs, fc.nat({ max: 14 }), (list, index) => {
     const log = logOf(list);
     const expected = index < list.base ? 0 : (list.terms[index - list.base] ?? 0);
@@ -49,10 +50,10 @@ test("a run-length encoded log has the same terms as a list", () => {
     const from = Math.max(index, list.base);
     assert.deepEqual(termsAfter(log, asIndex(from)), list.terms.slice(from - list.base + 1));
   });
-  fc.assert(property);
+  fc.assert(property, createSeededFastCheckOptions(context, 100));
 });
 
-test("truncating and appending give the same results as on a list", () => {
+test("truncating and appending give the same results as on a list", (context) => {
   const [keptCounts, addedCounts] = [fc.nat({ max: 9 }), fc.nat({ max: 3 })];
   const property = fc.property(listLogs, keptCounts, addedCounts, (list, kept, addedCount) => {
     const log = logOf(list);
@@ -65,10 +66,10 @@ test("truncating and appending give the same results as on a list", () => {
     assert.deepEqual(appended, logOf({ ...list, terms: [...terms, ...added] }));
     assert.equal(appended.runs.length, new Set([...terms, ...added].slice(1)).size);
   });
-  fc.assert(property);
+  fc.assert(property, createSeededFastCheckOptions(context, 100));
 });
 
-test("findFirstConflictIndex finds the first entry with a different term", () => {
+test("findFirstConflictIndex finds the first entry with a different term", (context) => {
   const property = fc.property(listLogs, listLogs, (existing, offered) => {
     const log = logOf(existing);
     const after = asIndex(existing.base);
@@ -79,7 +80,7 @@ test("findFirstConflictIndex finds the first entry with a different term", () =>
       expected < 0 ? null : addToIndex(after, expected + 1),
     );
   });
-  fc.assert(property);
+  fc.assert(property, createSeededFastCheckOptions(context, 100));
 });
 
 test("limitToFirstLogEntry and lastIndexOfEntries return the first entry and the last index of a list of runs", () => {

@@ -16,6 +16,7 @@ import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { stepNode } from "../../model/raft/step.ts";
 import { etcd314Rules, etcd34Rules } from "../../model/cluster/variants.ts";
+import { createSeededFastCheckOptions } from "../support/seeded.ts";
 
 const settings = {
   members: [1, 2, 3].map(asNodeId),
@@ -77,7 +78,7 @@ const withoutTimeout = (node: NodeState): NodeState => ({
   timeoutOpen: false,
 });
 
-test("a lazily drawn timeout produces the same steps as an eagerly drawn one", () => {
+test("a lazily drawn timeout produces the same steps as an eagerly drawn one", (context) => {
   const property = fc.property(arbitraryEvents, fc.constantFrom(...variants), (events, rules) => {
     const persistent = {
       term: asTerm(1),
@@ -109,7 +110,7 @@ test("a lazily drawn timeout produces the same steps as an eagerly drawn one", (
       else assert.equal(open.timeout, drawn.timeout);
     }
   });
-  fc.assert(property, { numRuns: 2000 });
+  fc.assert(property, createSeededFastCheckOptions(context, 2000));
 });
 
 test("a lazily drawn timeout becomes fixed when the longest timeout is the only one still possible", () => {

@@ -20,6 +20,7 @@ import { serializeQuorateDocument } from "../../traces/schema/write.ts";
 import { adaptClusterToStateMachine } from "./cluster-machine.ts";
 import { assertMatchesGolden } from "./golden.ts";
 import { isSlowSuite } from "../support/suite.ts";
+import { createSeededFastCheckOptions } from "../support/seeded.ts";
 
 type Setup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof SearchConfig>;
 
@@ -87,7 +88,7 @@ const faultyNetwork: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
   por: false,
 });
 
-test("random walks of the cluster model can be parsed, replayed and exported", () => {
+test("random walks of the cluster model can be parsed, replayed and exported", (context) => {
   const anyVariant = fc.constantFrom(...etcdVariants.map(({ name }) => name));
   const anyScenario = fc.constantFrom(...builtInScenarios.map(({ name }) => name));
   const choices = fc.array(fc.nat(), { minLength: 30, maxLength: 120 });
@@ -105,7 +106,7 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
       assert.equal(lines, trace.steps.flatMap(({ log }) => log).length);
       assert.ok(formatTraceAsMarkdown(parsed.value).startsWith("# Execution of "));
     }),
-    { numRuns: isSlowSuite ? 40 : 12 },
+    createSeededFastCheckOptions(context, isSlowSuite ? 40 : 12),
   );
 });
 

@@ -9,6 +9,7 @@ import type { Result } from "../../traces/util/result.ts";
 import { parseQuorateDocument } from "../../traces/schema/read.ts";
 import { serializeQuorateDocument } from "../../traces/schema/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
+import { createSeededFastCheckOptions } from "../support/seeded.ts";
 
 const formats = [
   "quorate-trace",
@@ -126,12 +127,13 @@ test("returns an error instead of throwing for invalid numbers and deeply nested
   for (const format of formats) errorOf(parseQuorateDocument(format, deep));
 });
 
-test("returns a one-line error for arbitrary input", () => {
+test("returns a one-line error for arbitrary input", (context) => {
   const anyText = fc.oneof(fc.string(), fc.json());
   fc.assert(
     fc.property(anyText, fc.constantFrom(...formats), (text, format) => {
       const error = errorOf(parseQuorateDocument(format, text));
       assert.match(error, /^[^\n]+: [^\n]+[.?]$/);
     }),
+    createSeededFastCheckOptions(context, 100),
   );
 });

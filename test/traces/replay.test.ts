@@ -23,6 +23,7 @@ import {
   recordToyWalk,
 } from "./toy-traces.ts";
 import { isSlowSuite } from "../support/suite.ts";
+import { createSeededFastCheckOptions } from "../support/seeded.ts";
 
 type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 type Path = readonly (string | number)[];
@@ -86,7 +87,7 @@ test("parses and replays a recorded lasso", () => {
   assert.equal(replayed.states.length, toyLassoTrace.steps.length + 1);
 });
 
-test("parses and replays random walks", () => {
+test("parses and replays random walks", (context) => {
   fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 40 }), (choices) => {
       const trace = recordToyWalk(
@@ -94,6 +95,7 @@ test("parses and replays random walks", () => {
       );
       assert.equal(findReplayError(serializeQuorateDocument(trace)), null);
     }),
+    createSeededFastCheckOptions(context, 100),
   );
 });
 

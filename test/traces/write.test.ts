@@ -15,6 +15,7 @@ import {
   writeQuorateDocument,
 } from "../../traces/schema/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
+import { createSeededFastCheckOptions } from "../support/seeded.ts";
 
 function withTempDirectory(run: (directory: string) => void): void {
   const directory = mkdtempSync(join(tmpdir(), "quorate-write-"));
@@ -51,7 +52,7 @@ test("a failed write returns an error and leaves existing files intact", () => {
   });
 });
 
-test("sanitized file names are safe and distinct", () => {
+test("sanitized file names are safe and distinct", (context) => {
   assert.equal(sanitizeFileName("etcd-3.4+prevote"), "etcd-3.4+prevote");
   assert.equal(
     formatTraceFileName({ variant: "etcd-3.1.4", scenario: "rejoin", property: "ElectionSafety" }),
@@ -62,6 +63,7 @@ test("sanitized file names are safe and distinct", () => {
       assert.match(sanitizeFileName(a), /^[A-Za-z0-9+_][A-Za-z0-9.+_-]{0,68}$/);
       assert.equal(sanitizeFileName(a) === sanitizeFileName(b), a === b);
     }),
+    createSeededFastCheckOptions(context, 100),
   );
   for (const name of ["..", "/etc/passwd", "a\\b", "", "-rf", "a b", "x".repeat(500)]) {
     assert.match(

@@ -31,6 +31,7 @@ import {
   computeTransitiveClosure,
 } from "./graph-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
 const { campaign, stepDown, election, fault, time } = edgeLabelBits;
 
@@ -156,7 +157,7 @@ const arbitraryCase = arbitraryStateGraph(8, [time, fault]).chain((graph) =>
   fc.tuple(fc.constant(graph), arbitraryStateFlags(graph.states), fc.nat(graph.states)),
 );
 
-test("AG AF agrees with brute force", () => {
+test("AG AF agrees with brute force", (context) => {
   const kinds = { holds: 0, violated: 0, stuck: 0 };
   fc.assert(
     fc.property(arbitraryCase, ([graph, good]) => {
@@ -175,12 +176,12 @@ test("AG AF agrees with brute force", () => {
       assertValidWitness(graph, good, result);
       kinds[result.kind] += 1;
     }),
-    { numRuns: 1000 },
+    createSeededFastCheckOptions(context, 1000),
   );
   assert.ok(Math.min(...Object.values(kinds)) > 50, JSON.stringify(kinds));
 });
 
-test("a violation in a partial graph is also a violation in the full graph", () => {
+test("a violation in a partial graph is also a violation in the full graph", (context) => {
   fc.assert(
     fc.property(arbitraryCase, ([graph, good, states]) => {
       const result = checkAlwaysEventually(truncateGraph(graph, states), good, livenessOptions);
@@ -190,11 +191,11 @@ test("a violation in a partial graph is also a violation in the full graph", () 
       if (result.kind === "violated") assert.equal(fullResult.kind, "violated");
       if (result.kind === "stuck") assert.notEqual(fullResult.kind, "holds");
     }),
-    { numRuns: 1000 },
+    createSeededFastCheckOptions(context, 1000),
   );
 });
 
-test("AG EF agrees with brute force, including on partial graphs", () => {
+test("AG EF agrees with brute force, including on partial graphs", (context) => {
   fc.assert(
     fc.property(arbitraryCase, ([graph, good, states]) => {
       const edges = listGraphEdges(graph).filter(([, , labels]) => (labels & fault) === 0);
@@ -220,7 +221,7 @@ test("AG EF agrees with brute force, including on partial graphs", () => {
       assertValidPath(graph, partial.path);
       assert.equal(isTrapped[partial.path.states.at(-1) ?? 0], true);
     }),
-    { numRuns: 1000 },
+    createSeededFastCheckOptions(context, 1000),
   );
 });
 
@@ -283,7 +284,7 @@ const arbitraryLeaderCase = arbitraryStateGraph(9, [stepDown, fault]).chain((gra
   fc.tuple(fc.constant(graph), arbitraryStateFlags(graph.states), fc.nat(graph.states)),
 );
 
-test("stable states match brute force, and a partial graph over-approximates them", () => {
+test("stable states match brute force, and a partial graph over-approximates them", (context) => {
   fc.assert(
     fc.property(arbitraryLeaderCase, ([graph, leaderFlags, states]) => {
       const hasLeader = leaderFlags.map((flag, state) => (state % 3 === 0 ? flag : 1));
@@ -302,7 +303,7 @@ test("stable states match brute force, and a partial graph over-approximates the
       const missed = expected.filter((flag, state) => flag > (partial[state] ?? 1));
       assert.deepEqual(missed, []);
     }),
-    { numRuns: 1000 },
+    createSeededFastCheckOptions(context, 1000),
   );
 });
 

@@ -38,6 +38,7 @@ import {
 } from "../../../checker/analysis/worst-case.ts";
 import type { WorstCasePath, WorstCaseOptions } from "../../../checker/analysis/worst-case.ts";
 import { isSlowSuite } from "../../support/suite.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
 const { campaign, election, fault, time } = edgeLabelBits;
 
@@ -110,7 +111,7 @@ function assertComponents(
   assert.equal(new Set(components).size, count);
 }
 
-test("findSccs groups exactly the mutually reachable states of random graphs", () => {
+test("findSccs groups exactly the mutually reachable states of random graphs", (context) => {
   const cases = arbitraryStateGraph(9, [fault]).chain((graph) =>
     fc.tuple(
       fc.constant(graph),
@@ -135,7 +136,7 @@ test("findSccs groups exactly the mutually reachable states of random graphs", (
         );
       }
     }),
-    { numRuns: 1000 },
+    createSeededFastCheckOptions(context, 1000),
   );
 });
 
@@ -146,7 +147,7 @@ test("findSccs handles graphs of a million states without overflowing the stack"
   assert.equal(findSccs(buildGridGraph(1000, 0)).count, 1_000_000);
 });
 
-test("findShortestPath returns a path of minimal length", () => {
+test("findShortestPath returns a path of minimal length", (context) => {
   const cases = arbitraryStateGraph(9, [1]).chain((graph) =>
     fc.tuple(fc.constant(graph), fc.nat(graph.states - 1)),
   );
@@ -162,16 +163,18 @@ test("findShortestPath returns a path of minimal length", () => {
         computeShortestDistance(graph, (state) => state === goal),
       );
     }),
+    createSeededFastCheckOptions(context, 100),
   );
 });
 
-test("findEdgeSource finds the source of every edge, even if some states have no edges", () => {
+test("findEdgeSource finds the source of every edge, even if some states have no edges", (context) => {
   fc.assert(
     fc.property(arbitraryStateGraph(9, []), (graph) => {
       listGraphEdges(graph).forEach(([source], edge) =>
         assert.equal(findEdgeSource(graph, edge), source),
       );
     }),
+    createSeededFastCheckOptions(context, 100),
   );
 });
 
@@ -441,7 +444,7 @@ const arbitraryCase = arbitraryStateGraph(7, [campaign, election, time]).chain((
   return fc.tuple(fc.constant(graph), options, fc.nat(graph.states));
 });
 
-test("findWorstCasePath agrees with a brute-force search and returns a path with the reported weight", () => {
+test("findWorstCasePath agrees with a brute-force search and returns a path with the reported weight", (context) => {
   const kinds = { bounded: 0, unbounded: 0 };
   fc.assert(
     fc.property(arbitraryCase, ([graph, options]) => {
@@ -451,12 +454,12 @@ test("findWorstCasePath agrees with a brute-force search and returns a path with
       assertWitness(graph, options, result);
       kinds[result.kind] += 1;
     }),
-    { numRuns: 1000 },
+    createSeededFastCheckOptions(context, 1000),
   );
   assert.ok(Math.min(...Object.values(kinds)) > 50, JSON.stringify(kinds));
 });
 
-test("a partial graph gives a lower bound, or a lasso that also exists in the full graph", () => {
+test("a partial graph gives a lower bound, or a lasso that also exists in the full graph", (context) => {
   fc.assert(
     fc.property(arbitraryCase, ([graph, options, states]) => {
       const partial = truncateGraph(graph, states);
@@ -470,11 +473,11 @@ test("a partial graph gives a lower bound, or a lasso that also exists in the fu
       if (result.kind === "bounded")
         assert.equal(result.worst, computeWorstByBruteForce(partial, options));
     }),
-    { numRuns: 1000 },
+    createSeededFastCheckOptions(context, 1000),
   );
 });
 
-test("no path shorter than the witness attains the worst case", () => {
+test("no path shorter than the witness attains the worst case", (context) => {
   fc.assert(
     fc.property(arbitraryCase, ([graph, options]) => {
       const result = findWorstCasePath(graph, options);
@@ -483,7 +486,7 @@ test("no path shorter than the witness attains the worst case", () => {
       const worst = computeMaxWalkWeight(listWeightedEdges(graph, options), maxLength);
       assert.ok(worst < result.worst, "a shorter path has the same weight");
     }),
-    { numRuns: 1000 },
+    createSeededFastCheckOptions(context, 1000),
   );
 });
 

@@ -16,6 +16,7 @@ import {
   raftLineTemplates,
 } from "../../../traces/logs/etcd/raft-lines.ts";
 import type { LogWordingVersion } from "../../../traces/logs/etcd/raft-lines.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
 const nodes = fc.integer({ min: 1, max: 5 }).map(asNodeId);
 const anyNode = fc.integer({ min: 0, max: 5 }).map(asNodeId);
@@ -95,7 +96,7 @@ const idFormatters = fc
 
 const wordings = fc.constantFrom<LogWordingVersion>("3.1", "3.4", "3.5");
 
-test("every formatted line matches exactly one template and parses back to its event", () => {
+test("every formatted line matches exactly one template and parses back to its event", (context) => {
   const printed = new Set<string>();
   const property = fc.property(events, wordings, idFormatters, (event, wording, formatId) => {
     const line = formatRaftEvent(event, wording, formatId);
@@ -113,7 +114,7 @@ test("every formatted line matches exactly one template and parses back to its e
     assert.equal(match?.source, line.source);
     assertRoundTrip(match?.fields ?? {}, event, formatId);
   });
-  fc.assert(property, { numRuns: 4000 });
+  fc.assert(property, createSeededFastCheckOptions(context, 4000));
   assert.equal(
     printed.size,
     3 * kinds.length - 1,
