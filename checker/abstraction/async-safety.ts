@@ -14,7 +14,7 @@ import { createTransitionSystemForSetup } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import type { SearchStopReason } from "../explore/explore.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import { safetyProperties } from "../properties/properties.ts";
+import { termByTermInvariants } from "../properties/properties.ts";
 import type { TermByTermAssumptionName } from "./assumptions.ts";
 import { CounterexampleConcretizer, planCounterexampleGoalPerTerm } from "./counterexample.ts";
 import { SearchLimitMonitor } from "./limit-monitor.ts";
@@ -116,7 +116,7 @@ export async function checkAsyncSafety(
       if (counterexamples.size > 0) break;
       return await checkAsyncSafety(request, run, false);
     }
-    for (const [i, property] of safetyProperties.entries()) {
+    for (const [i, property] of termByTermInvariants.entries()) {
       if ((state.suspected & (1 << i)) !== 0) examine(property, boundary);
     }
     if (counterexamples.size === properties.length || search.states >= lastState) break;
@@ -134,7 +134,7 @@ export async function checkAsyncSafety(
     isVerified,
     counterexamples,
     suspected,
-    vacuous: safetyProperties.filter((_, i) => (local.exercised & (1 << i)) === 0),
+    vacuous: termByTermInvariants.filter((_, i) => (local.exercised & (1 << i)) === 0),
     brokenAssumption,
     stopReason,
     states,

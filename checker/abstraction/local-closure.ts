@@ -21,7 +21,7 @@ import type { NodeState } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import { Interner } from "../explore/interner.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import { safetyProperties } from "../properties/properties.ts";
+import { termByTermInvariants } from "../properties/properties.ts";
 import {
   findAssumptionBrokenByNode,
   findAssumptionBrokenByTransition,
@@ -53,14 +53,14 @@ import {
 } from "./term-model.ts";
 import type { ProtocolUnderTest, LogAndCommitIndex } from "./term-model.ts";
 
-/** A set of invariants: bit `i` stands for `safetyProperties[i]`. */
+/** A set of invariants: bit `i` stands for `termByTermInvariants[i]`. */
 export type InvariantBitmask = number;
 
 /** Returns the set of safety invariants for which `isSelected` is true. */
 export function selectInvariantsAsBitmask(
   isSelected: (property: ClusterInvariant) => boolean,
 ): InvariantBitmask {
-  return safetyProperties.reduce(
+  return termByTermInvariants.reduce(
     (mask, property, i) => (isSelected(property) ? mask | (1 << i) : mask),
     0,
   );
@@ -287,7 +287,7 @@ export class MemberReachableStatesCache {
   });
 
   #markExercised(localStates: readonly MemberObservation[]): void {
-    for (const [i, { relevant }] of safetyProperties.entries()) {
+    for (const [i, { relevant }] of termByTermInvariants.entries()) {
       if ((this.exercised & (1 << i)) === 0 && relevant({ localStates, shared }))
         this.exercised |= 1 << i;
     }

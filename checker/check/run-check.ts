@@ -14,6 +14,7 @@ import { evaluateWithAbsentMemberProof } from "./evaluate-absent-member.ts";
 import { createAsyncNetworkSetup, evaluateAsyncSafety } from "./evaluate-async-safety.ts";
 import { evaluateProperties } from "./evaluate.ts";
 import type { SearchRunner } from "./evaluate.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { allowsTermByTermSearch } from "./plan.ts";
 import { resolveCheckRequests } from "./resolve.ts";
@@ -56,6 +57,9 @@ const timingOptions = ["tickMs", "electionTick", "electionTimeout"];
  */
 const asyncSafetyOptions = ["network", "delay", "members", "preVote", ...timingOptions];
 
+const listTermByTermInvariants = ({ properties }: RequestedProperties): ClusterInvariant[] =>
+  properties.filter((invariant) => invariant.supportsTermByTermSearch);
+
 /**
  * Resolves the options of `check` and selects the searches to run. If no scenario is given, the
  * plan includes the term-by-term search for safety on any network.
@@ -74,7 +78,7 @@ export function planCheck(
   const isEnabled = options.scenario === undefined && allowsTermByTermSearch(options);
   const checks = resolveCheckRequests(variant, options, properties).map((request): PlannedCheck => {
     const { setup, requested } = request;
-    if (!isEnabled || !requested.properties.some(({ kind }) => kind === "safety")) return request;
+    if (!isEnabled || listTermByTermInvariants(requested).length === 0) return request;
     const { members, tickMs, electionTick } = setup.scenario;
     const timing = given.some((name) => timingOptions.includes(name))
       ? { tickMs, electionTick }
@@ -117,7 +121,7 @@ export async function runCheck(
   };
 
   if (asyncSafety !== undefined) {
-    const properties = requested.properties.filter(({ kind }) => kind === "safety");
+    const properties = listTermByTermInvariants(requested);
     const share = allocateTimeShare(asyncSafety.replacesExact ? 1 : 2, context);
     const { section, isApplicable } = await evaluateAsyncSafety(
       { ...asyncSafety, properties },

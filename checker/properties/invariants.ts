@@ -22,6 +22,12 @@ export interface ClusterInvariant extends InvariantProperty<
 > {
   readonly kind: InvariantCategory;
   /**
+   * Whether the any-network safety check is sound for this invariant. That requires `checkState` to
+   * relate at most two members, and to read a member's role only if the other member's term is not
+   * higher (see abstraction/term-search.ts). Other invariants are checked in the scenario only.
+   */
+  readonly supportsTermByTermSearch?: true;
+  /**
    * For a counter invariant, the counter that the environment must maintain and its maximum value.
    */
   readonly bound?: { readonly counter: "campaigns" | "stepDowns"; readonly max: number };
@@ -50,6 +56,7 @@ const hasPair = (
 
 export const electionSafetyInvariant: ClusterInvariant = {
   kind: "safety",
+  supportsTermByTermSearch: true,
   name: "ElectionSafety",
   description: "At most one leader is elected in a given term.",
   source: "Raft §5.2, Figure 3",
@@ -65,6 +72,7 @@ export const electionSafetyInvariant: ClusterInvariant = {
 
 export const leaderAppendOnlyInvariant: ClusterInvariant = {
   kind: "safety",
+  supportsTermByTermSearch: true,
   name: "LeaderAppendOnly",
   description: "A leader never overwrites or deletes entries in its log; it only appends.",
   source: "Raft §5.3, Figure 3",
@@ -110,6 +118,7 @@ function describeLostEntries(
  */
 export const logMatchingInvariant: ClusterInvariant = {
   kind: "safety",
+  supportsTermByTermSearch: true,
   name: "LogMatching",
   description:
     "Logs that contain an entry with the same index and term are identical up to that entry.",
@@ -144,6 +153,7 @@ export const logMatchingInvariant: ClusterInvariant = {
  */
 export const leaderCompletenessInvariant: ClusterInvariant = {
   kind: "safety",
+  supportsTermByTermSearch: true,
   name: "LeaderCompleteness",
   description: "An entry committed in one term is in the logs of the leaders of all later terms.",
   source: "Raft §5.4, Figure 3",
@@ -184,6 +194,7 @@ function describeMissingEntry(leader: MemberObservation, member: MemberObservati
  */
 export const stateMachineSafetyInvariant: ClusterInvariant = {
   kind: "safety",
+  supportsTermByTermSearch: true,
   name: "StateMachineSafety",
   description: "No two members apply different entries at the same index.",
   source: "Raft §5.4.3, Figure 3",
@@ -208,6 +219,7 @@ const noVote = 0;
 
 export const voteOncePerTermInvariant: ClusterInvariant = {
   kind: "safety",
+  supportsTermByTermSearch: true,
   name: "VoteOncePerTerm",
   description: "A member never changes or loses its vote within a term.",
   source: "Raft §5.2, Figure 2 (votedFor)",
@@ -223,6 +235,7 @@ export const voteOncePerTermInvariant: ClusterInvariant = {
 
 export const termMonotonicInvariant: ClusterInvariant = {
   kind: "safety",
+  supportsTermByTermSearch: true,
   name: "TermMonotonic",
   description: "A member's term never decreases.",
   source: "Raft §5.1, Figure 2 (currentTerm)",
@@ -236,6 +249,7 @@ export const termMonotonicInvariant: ClusterInvariant = {
 
 export const commitMonotonicInvariant: ClusterInvariant = {
   kind: "safety",
+  supportsTermByTermSearch: true,
   name: "CommitMonotonic",
   description: "A member's commit index never decreases.",
   source: "Raft Figure 2 (commitIndex); etcd persists it (HardState)",
@@ -249,6 +263,7 @@ export const commitMonotonicInvariant: ClusterInvariant = {
 
 export const committedEntriesSurviveInvariant: ClusterInvariant = {
   kind: "safety",
+  supportsTermByTermSearch: true,
   name: "CommittedEntriesSurvive",
   description: "A member never removes or changes an entry that it knows to be committed.",
   source: "Raft §5.3 (appends), §5.4",
@@ -263,6 +278,7 @@ export const committedEntriesSurviveInvariant: ClusterInvariant = {
 
 export const noPanicInvariant: ClusterInvariant = {
   kind: "safety",
+  supportsTermByTermSearch: true,
   name: "NoPanic",
   description: "The library never panics.",
   source: "raft.go, log.go (calls of Panicf)",

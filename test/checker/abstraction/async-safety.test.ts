@@ -15,8 +15,10 @@ import { currentTermPlaceholder } from "../../../checker/abstraction/term-model.
 import { TermByTermSearch } from "../../../checker/abstraction/term-search.ts";
 import { check, replay } from "../../../checker/api.ts";
 import { createAsyncNetworkSetup } from "../../../checker/check/evaluate-async-safety.ts";
+import { planCheck } from "../../../checker/check/run-check.ts";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
+import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import { mutantVariants } from "../../../model/cluster/variants.ts";
@@ -57,6 +59,27 @@ test("reports unknown when the state limit is reached", async () => {
   );
   assert.ok(results.every(({ verdict }) => verdict === "unknown"));
   assert.equal(explorations[0]?.stopReason, "states");
+});
+
+test("leaves an invariant to the exact search unless it supports the term-by-term search", () => {
+  // Two members can be leaders in different terms, which the term-by-term search cannot observe.
+  const oneLeader: ClusterInvariant = {
+    kind: "safety",
+    name: "OneLeader",
+    description: "At most one member is a leader.",
+    source: "test",
+    checkState: ({ localStates }) =>
+      localStates.filter(({ role }) => role === "leader").length > 1 ? "two leaders" : null,
+    checkTransition: null,
+    relevant: () => true,
+  };
+  const [plan] = planCheck(
+    "etcd-3.4",
+    { network: "async" },
+    { properties: [oneLeader], progress: [] },
+  );
+  assert.equal(plan?.asyncSafety, undefined);
+  assert.deepEqual(plan?.requested.properties, [oneLeader]);
 });
 
 test("rejects maxEntries together with a scenario, where it has no effect", async () => {

@@ -83,7 +83,7 @@ test("every property in the catalog has a description and can be looked up by na
   });
   assert.deepEqual(
     safetyProperties.map(({ kind }) => kind),
-    Array(10).fill("safety"),
+    safetyProperties.map(() => "safety"),
   );
   assert.equal(linearizableReadsInvariant.kind, "reads");
 });
