@@ -44,7 +44,7 @@ import {
 } from "./check/search-context.ts";
 import type { SearchContext } from "./check/search-context.ts";
 import { resolveVariant, variantsAndMutants } from "./check/setup.ts";
-import { createOptionsValidator } from "./check/validate-options.ts";
+import { createOptionsValidator } from "./check/options-validator.ts";
 import { explainHistoryWithOdds } from "./commands/explain.ts";
 import { verifyAndExportTrace } from "./commands/export.ts";
 import { traceExporters } from "./commands/exporters.ts";
@@ -359,13 +359,17 @@ export async function parseLogs(
   options: ParseLogsOptions = {},
 ): Promise<LogHistory> {
   validateLogSources({ sources });
+  const i = sources.findIndex(
+    (source) => typeof source !== "string" && !("text" in source || "chunks" in source),
+  );
+  if (i >= 0) throw new UsageError(`parseLogs: sources[${i}]: missing required field "text".`);
   const { members = [], etcdVersion } = validateLogOptions(options);
   const version = etcdVersion === undefined ? {} : { version: etcdVersion };
   return unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members, ...version }));
 }
 
 function requireHistory(history: Partial<LogHistory> | undefined): void {
-  if (!Array.isArray(history?.members))
+  if (![history?.members, history?.absent, history?.sources].every(Array.isArray))
     throw new UsageError("history: expected the awaited result of parseLogs().");
 }
 
@@ -398,7 +402,11 @@ export async function explain(
   requireHistory(history);
   const { model = true } = validateExplainOptions(options);
   return await Promise.resolve(
-    explainHistoryWithOdds(history, { gain: model, episodes: model }, silentProgressReporter),
+    explainHistoryWithOdds(
+      history,
+      { predictsEffect: model, episodes: model },
+      silentProgressReporter,
+    ),
   );
 }
 
@@ -449,6 +457,10 @@ export function validate(
   };
 }
 
+const validateExportFormat = createOptionsValidator("exportTrace", { format: stringSchema }, [
+  "format",
+]);
+
 /**
  * Parses a trace and validates it against its schema. Use {@link replay} to verify its steps.
  *
@@ -484,6 +496,7 @@ export async function exportTrace(
   format: string,
   variant?: string | VariantModule,
 ): Promise<string> {
+  validateExportFormat({ format });
   return await verifyAndExportTrace(prepareTrace(trace, variant), format);
 }
 

@@ -19,7 +19,7 @@ import type { RequestedProperties } from "../properties/properties.ts";
 import { buildModelSetup } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 import { resolveProperties } from "./user-files.ts";
-import { createOptionsValidator } from "./validate-options.ts";
+import { createOptionsValidator } from "./options-validator.ts";
 
 /** A model and the properties to check on it. */
 export interface CheckRequest {

@@ -63,7 +63,7 @@ export async function runExplainCommand(
   const predictsEffect = model !== false;
   const explanation = explainHistoryWithOdds(
     history,
-    { gain: predictsEffect, episodes: model ?? full },
+    { predictsEffect, episodes: model ?? full },
     progress,
   );
   progress.done();
@@ -178,7 +178,7 @@ const renderSummary = (explanation: Explanation): readonly string[] =>
  */
 interface PredictionOptions {
   /** Whether to predict the effect of the recommended settings. */
-  readonly gain: boolean;
+  readonly predictsEffect: boolean;
   /**
    * Whether to estimate the recovery times of each period of elections in the logs, which is
    * slower.
@@ -189,12 +189,12 @@ interface PredictionOptions {
 /** Diagnoses the parsed logs and adds the model's recovery time predictions. */
 export const explainHistoryWithOdds = (
   history: LogHistory,
-  { gain, episodes }: PredictionOptions,
+  { predictsEffect, episodes }: PredictionOptions,
   progress: ProgressReporter,
 ): Explanation =>
   explainHistory(history, {
     // Predict the effect only for three members, because five take ten times as long.
-    effectModel: gain
+    effectModel: predictsEffect
       ? (query) => (query.members === 3 ? estimateRecoveryTime(query, maxStatesForEffect) : null)
       : null,
     remedyModel: episodes ? createRejoinModel(progress) : null,

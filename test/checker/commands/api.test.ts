@@ -145,3 +145,17 @@ test("lists the built-in variants, scenarios and properties, and rejects unknown
     /unknown property "Luck"/,
   );
 });
+
+test("throws UsageError for incomplete arguments from untyped callers", async () => {
+  const history = { members: [] } as never;
+  const trace = quorate.parseTrace(
+    readFileSync(join(repositoryRoot, "traces", "examples", "prevote.trace.json"), "utf8"),
+  );
+  await assert.rejects(quorate.explain(history), UsageError);
+  assert.throws(() => quorate.validate(history), /expected the awaited result of parseLogs/);
+  await assert.rejects(
+    quorate.parseLogs([{ name: "a" } as never]),
+    /missing required field "text"/,
+  );
+  await assert.rejects(quorate.exportTrace(trace, undefined as never), UsageError);
+});
