@@ -96,7 +96,7 @@ export const requiredRuleDefinitions = {
  * The rules that changed after etcd 3.4. The first value of each rule is the default, and matches
  * etcd 3.4.
  */
-export const ruleDefinitionsAfterEtcd34 = {
+const ruleDefinitionsAfterEtcd34 = {
   rejectionHint: rule(
     "The hint in a rejected append: the last index or, from 3.5 on, the last index at which the terms of the logs may match.",
     "lastIndex",

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
+import type { TestContext } from "node:test";
 
 import fc from "fast-check";
 
@@ -16,6 +17,7 @@ import type {
 import { parseQuorateDocument } from "../../traces/schema/read.ts";
 import type { QuorateDocument } from "../../traces/schema/read.ts";
 import { serializeQuorateDocument } from "../../traces/schema/write.ts";
+import { createSeededFastCheckOptions } from "../support/seeded.ts";
 
 const count = fc.maxSafeNat();
 /** Generates names. It excludes "__proto__", which the parser rejects as a key. */
@@ -187,7 +189,7 @@ const variantFile: fc.Arbitrary<VariantFile> = fc.record({
   rules: ruleOverrides,
 });
 
-function assertRoundTrip(arbitrary: fc.Arbitrary<QuorateDocument>): void {
+function assertRoundTrip(context: TestContext, arbitrary: fc.Arbitrary<QuorateDocument>): void {
   const roundTrips = fc.property(arbitrary, (document) => {
     const value: unknown = JSON.parse(JSON.stringify(document));
     assert.deepEqual(parseQuorateDocument(document.format, serializeQuorateDocument(document)), {
@@ -195,9 +197,10 @@ function assertRoundTrip(arbitrary: fc.Arbitrary<QuorateDocument>): void {
       value,
     });
   });
-  fc.assert(roundTrips);
+  fc.assert(roundTrips, createSeededFastCheckOptions(context, 100));
 }
 
-test("randomly generated documents are unchanged after serializing and parsing", () => {
-  for (const document of [report, comparison, odds, variantFile]) assertRoundTrip(document);
+test("randomly generated documents are unchanged after serializing and parsing", (context) => {
+  for (const document of [report, comparison, odds, variantFile])
+    assertRoundTrip(context, document);
 });

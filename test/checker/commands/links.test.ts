@@ -13,7 +13,7 @@ import type { ModelConfig, ScenarioFile } from "../../../checker/api.ts";
 import type { BrokenLinksRow } from "../../../traces/schema/documents.ts";
 import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { runQuorate } from "./in-process.ts";
-import { isSlowSuite, slowTest } from "../../support/suite.ts";
+import { slowTest } from "../../support/suite.ts";
 
 /**
  * A healthy cluster of the members mn-0, mn-1 and sn-2 (the leader), with short timeouts and no
@@ -238,11 +238,9 @@ test("`quorate links` rejects unsupported rules and suggests the equivalent `quo
 
 slowTest("five members elect the only member that reaches a majority", async () => {
   const variants = ["etcd-3.4", "etcd-3.4+prevote"];
-  if (isSlowSuite) {
-    const rows = await runLinksAndCompare(...variants, "--members", "5");
-    assert.equal(rows.length, 2 * 90);
-    assert.ok(rows.every(({ variant, worst }) => variant === "etcd-3.4" || worst !== "unbounded"));
-  }
+  const rows = await runLinksAndCompare(...variants, "--members", "5");
+  assert.equal(rows.length, 2 * 90);
+  assert.ok(rows.every(({ variant, worst }) => variant === "etcd-3.4" || worst !== "unbounded"));
   const [row] = await runLinksAndCompare(
     "etcd-3.4",
     "--members",

@@ -1,7 +1,7 @@
 /** Checks the golden files of `quorate compare`, and the commands and links in the READMEs. */
 
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import test from "node:test";
 
@@ -12,6 +12,17 @@ import {
   readGoldenVariantComparison,
 } from "../../support/figures.ts";
 import { slowTest } from "../../support/suite.ts";
+
+/** Returns the paths of the Markdown documentation, relative to the repository root. */
+const listDocumentationFiles = (): string[] => [
+  "README.md",
+  "CONTRIBUTING.md",
+  ...["model", "checker", "traces", "test"].flatMap((directory) =>
+    readdirSync(join(repositoryRoot, directory), { recursive: true, encoding: "utf8" })
+      .filter((path) => path.endsWith("README.md") && !path.includes("node_modules"))
+      .map((path) => join(directory, path)),
+  ),
+];
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
 
@@ -50,20 +61,9 @@ test("the README gives exactly two quick-start commands", () => {
 });
 
 test("every file that a README links to or lists in a table exists", () => {
-  for (const file of [
-    "README.md",
-    ...[
-      "model",
-      "checker",
-      "checker/validate",
-      "checker/examples",
-      "traces",
-      "traces/examples",
-      "test",
-    ].map((directory) => `${directory}/README.md`),
-  ]) {
+  for (const file of listDocumentationFiles()) {
     const text = read(file);
-    const links = [...text.matchAll(/\]\(([^)#:]+)\)/g)].map(([, to = ""]) => to);
+    const links = [...text.matchAll(/\]\(([^)#:]+)(?:#[^)]*)?\)/g)].map(([, to = ""]) => to);
     const rows = [...text.matchAll(/^\| (`[^|]*`)/gm)].flatMap(([, cell = ""]) => [
       ...cell.matchAll(/`([^`]+)`/g),
     ]);

@@ -17,8 +17,7 @@ import {
 import type { RecordingReplayer } from "../../../checker/conformance/replay.ts";
 import {
   mutationNames,
-  ruleDefinitionsAfterEtcd34,
-  nonEtcdRuleDefinitions,
+  optionalRuleDefinitions,
   requiredRuleDefinitions,
 } from "../../../model/raft/rules.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
@@ -30,6 +29,11 @@ const exceptions: Readonly<Record<string, string>> = {
   "restartTicks=electionTickLess1AtOnce": serverRule,
   "restartTicks=electionTickLess2OncePeersConnect": serverRule,
   "restartTicks=none": serverRule,
+  "repeatedRead=newId": serverRule,
+  "repeatedRead=sameId": serverRule,
+  "repeatedRead=none": serverRule,
+  "earlyRead=postponed":
+    "only the recording of 3.4.23 contains reads, and that release does postpone them",
   "learnerVotes=never": "the library's interaction tests cover it",
   "repeatedVote=granted":
     "it matters only after a partially persisted vote, which the known bug hashicorp-661-torn-vote covers",
@@ -46,8 +50,7 @@ interface RuleChange {
 const ruleValues: readonly (readonly [string, readonly (string | boolean)[]])[] = [
   ...Object.entries({
     ...requiredRuleDefinitions,
-    ...ruleDefinitionsAfterEtcd34,
-    ...nonEtcdRuleDefinitions,
+    ...optionalRuleDefinitions,
   }).map(([rule, { values }]) => [rule, values] as const),
   ["bug", mutationNames],
 ];
@@ -74,6 +77,7 @@ test("changing any rule makes at least one recording fail to replay", async () =
     "sample.jsonl",
     "rules-newer-versions.jsonl.gz",
     "hand-written.jsonl.gz",
+    "reads.jsonl.gz",
     "rules-older-versions.jsonl.gz",
   ]) {
     let uncaught: readonly RuleChange[] = [];

@@ -16,6 +16,9 @@ import {
   runCheckAndParseReport,
   resolveExampleVariantPath,
 } from "../../checker/modules/support.ts";
+import { requireProgram } from "../../support/programs.ts";
+
+requireProgram("go", "golang-go");
 
 type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
 

@@ -17,6 +17,9 @@ import { handWrittenDriverSchedules } from "./hand-written-schedules.ts";
 import { generateRandomDriverSchedule } from "./random-schedules.ts";
 import type { DriverSchedule } from "./random-schedules.ts";
 import { convertScheduleToDriverRequests } from "./schedule.ts";
+import { requireProgram } from "../../support/programs.ts";
+
+requireProgram("go", "golang-go");
 
 const recordings = new URL("../../checker/conformance/", import.meta.url);
 
