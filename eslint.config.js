@@ -21,6 +21,7 @@ export default defineConfig(
           ],
         },
       ],
+      "@typescript-eslint/non-nullable-type-assertion-style": "error",
       "@typescript-eslint/no-unused-vars": ["error", { ignoreRestSiblings: true }],
       "@typescript-eslint/switch-exhaustiveness-check": [
         "error",

@@ -5,6 +5,8 @@
  * change.
  */
 
+import { sumBy } from "es-toolkit";
+
 import { crashMember } from "../../model/cluster/member-transition.ts";
 import { createMember, messageKey, nodeStateKey } from "../../model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws } from "../../model/raft/inputs.ts";
@@ -289,4 +291,4 @@ export class MemberTimingAutomaton {
 }
 
 const countNodesAndInputs = ({ nodes, inputs }: LogPhase): number =>
-  [...nodes, ...inputs].reduce((sum, { size }) => sum + size, 0);
+  sumBy([...nodes, ...inputs], ({ size }) => size);

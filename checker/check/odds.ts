@@ -1,5 +1,7 @@
 /** Computes the distribution of the time to a stable leader on a synchronous network. */
 
+import { sumBy } from "es-toolkit";
+
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import {
   defaultSearchConfig,
@@ -277,7 +279,7 @@ function solveAllOrders(
         ];
   return {
     found: mixDistributions(chains.map(computeLastElectionDistribution)),
-    states: chains.reduce((sum, { transitions }) => sum + transitions.length, 0),
+    states: sumBy(chains, ({ transitions }) => transitions.length),
     assumptions: [...panicNotes, ...listOddsAssumptions(orders.length)],
     approximations: builder
       .boundHits()

@@ -3,6 +3,8 @@
  * an exhaustive search, but it cannot verify a property.
  */
 
+import { sumBy } from "es-toolkit";
+
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type {
   RecordableClusterModel,
@@ -130,7 +132,7 @@ export function* generateRandomWalk(
     const steps = machine.successors(state);
     if (steps.length === 0) return;
     const kinds = [...new Set(steps.map(({ action }) => action.kind))];
-    const total = kinds.reduce((sum, kind) => sum + (biasedWeights[kind] ?? readWeight), 0);
+    const total = sumBy(kinds, (kind) => biasedWeights[kind] ?? readWeight);
     let remainingWeight = (random.below(2 ** 20) / 2 ** 20) * total;
     const kind =
       kinds.find((kind) => (remainingWeight -= biasedWeights[kind] ?? readWeight) < 0) ??

@@ -1,6 +1,7 @@
 /** `quorate check`: checks properties on each variant and prints the report. */
 
 import { availableParallelism } from "node:os";
+import { sumBy } from "es-toolkit";
 
 import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
@@ -136,7 +137,7 @@ function buildReport(
   elapsedMs: number,
 ): CheckReport {
   const explorations = sections.flatMap((section) => section.explorations);
-  const states = explorations.reduce((sum, exploration) => sum + exploration.states, 0);
+  const states = sumBy(explorations, (exploration) => exploration.states);
   return {
     format: "quorate-report",
     version: 2,

@@ -1,5 +1,7 @@
 /** `quorate compare`: checks several variants and prints their results side by side. */
 
+import { sumBy } from "es-toolkit";
+
 import { getMaxMessageDelayTicks, overrideSearchConfig } from "../../model/cluster/config.ts";
 import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import type {
@@ -310,7 +312,7 @@ function assembleRow(job: AnalysisJob, parts: readonly TimedResult[]): FinishedR
   );
   if (row === undefined)
     throw new UsageError(`${job.command}: interrupted before it produced a result`);
-  const elapsedMs = Math.round(parts.reduce((sum, part) => sum + part.elapsedMs, 0));
+  const elapsedMs = Math.round(sumBy(parts, (part) => part.elapsedMs));
   return { job, row: safety === undefined ? row : addSafetyVerdictToRow(row, safety), elapsedMs };
 }
 
@@ -379,7 +381,7 @@ function formatFooter(
   elapsedMs: number,
   directory: string | null,
 ): readonly string[] {
-  const traces = found.reduce((sum, { row }) => sum + Object.keys(row.traces).length, 0);
+  const traces = sumBy(found, ({ row }) => Object.keys(row.traces).length);
   const undecided = found.filter(
     ({ job, row }) =>
       row.safety === "unknown" && row.stopReason !== null && !omitsRealExecutions(job.setup),

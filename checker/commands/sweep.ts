@@ -1,6 +1,6 @@
 /** `quorate sweep`: runs the uncached jobs of a plan and prints all results. */
 
-import { partition, uniq } from "es-toolkit";
+import { partition, sumBy, uniq } from "es-toolkit";
 
 import type { PropertyResult } from "../../traces/schema/documents.ts";
 import type { SweepReport, SweepJobResult, SweepCell } from "../../traces/schema/sweep.ts";
@@ -254,7 +254,7 @@ function listMeasurements(result: SweepJobResult): Measurements {
     }
     case "quorate-report": {
       const [safety, others] = partition(result.results, isSafetyResult);
-      const states = result.explorations.reduce((sum, exploration) => sum + exploration.states, 0);
+      const states = sumBy(result.explorations, (exploration) => exploration.states);
 
       return {
         ...(safety.length === 0 ? {} : { safety: combineVerdicts(safety) }),

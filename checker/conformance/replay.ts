@@ -16,7 +16,7 @@ import type {
   Role,
   LogEntryRun,
 } from "../../model/raft/node.ts";
-import { compactLog, membershipOf } from "../../model/raft/membership.ts";
+import { confChangeTypeNames, compactLog, membershipOf } from "../../model/raft/membership.ts";
 import type { RaftRules, ClusterSettings, VersionRules } from "../../model/raft/rules.ts";
 import { createSnapshotStatusMessage, stepNode } from "../../model/raft/step.ts";
 import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
@@ -314,15 +314,10 @@ const toEntryRuns = (entries: readonly RecordedLogEntry[]): readonly LogEntryRun
     })),
   );
 
-const changeNames: { readonly [Kind in ConfChange["kind"]]: RecordedConfChange["type"] } = {
-  addVoter: "ConfChangeAddNode",
-  addLearner: "ConfChangeAddLearnerNode",
-  remove: "ConfChangeRemoveNode",
-};
-const changeKinds = Object.keys(changeNames) as readonly ConfChange["kind"][];
+const changeKinds = Object.keys(confChangeTypeNames) as readonly ConfChange["kind"][];
 
 function fromRecordedConfChange({ type, node }: RecordedConfChange): ConfChange {
-  const kind = changeKinds.find((kind) => changeNames[kind] === type);
+  const kind = changeKinds.find((kind) => confChangeTypeNames[kind] === type);
   if (kind === undefined) throw new Error(`unknown configuration change ${type}`);
   return { kind, member: node };
 }
@@ -428,7 +423,7 @@ function toRecordedEntries(
 }
 
 export const toRecordedConfChange = ({ kind, member }: ConfChange): RecordedConfChange => ({
-  type: changeNames[kind],
+  type: confChangeTypeNames[kind],
   node: member,
 });
 

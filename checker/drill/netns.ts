@@ -65,7 +65,7 @@ export async function createNamespaceNetwork(
 /**
  * The two ends of a broken link. If the second is null, all links of the first member are broken.
  */
-type BrokenLink = readonly [string, string | null];
+type LinkEndpoints = readonly [string, string | null];
 
 /**
  * Creates a namespace for each member and attaches it to the bridge.
@@ -109,7 +109,7 @@ async function createHosts(
     ]);
   };
   /** Cuts or restores all links of a member (via its interface), or one link (via the bridge). */
-  const setLinks = ([member, other]: BrokenLink, isUp: boolean): Promise<void> =>
+  const setLinks = ([member, other]: LinkEndpoints, isUp: boolean): Promise<void> =>
     run(
       other === null
         ? [inNamespace(member, `ip link set eth0 ${isUp ? "up" : "down"}`)]
@@ -117,7 +117,7 @@ async function createHosts(
             (end) => `bridge link set dev ${portOf(end)} isolated ${isUp ? "off" : "on"}`,
           ),
     );
-  let broken: BrokenLink | null = null;
+  let broken: LinkEndpoints | null = null;
   await Promise.all(names.map((member) => createHost(member, "up")));
   return {
     addressOf,

@@ -1,5 +1,7 @@
 /** Summarizes the analysis of the etcd 3.1.4 outage for the terminal and the HTML report. */
 
+import { sumBy } from "es-toolkit";
+
 import type { PropertyResult, Trace } from "../../traces/schema/documents.ts";
 import { formatTimeOfDay } from "../../traces/logs/history/timestamps.ts";
 import { getNumericLogField, getStringLogField } from "../validate/expected-lines.ts";
@@ -84,7 +86,7 @@ const formatChance = (probability: number): string =>
 const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 const formatStates = ({ explorations }: CheckResultWithTraces): string =>
-  explorations.reduce((sum, { states }) => sum + states, 0).toLocaleString("en");
+  sumBy(explorations, ({ states }) => states).toLocaleString("en");
 
 /** Describes the root cause, using the names, terms, counts and times in the log. */
 function describeCause(

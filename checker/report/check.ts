@@ -4,6 +4,7 @@
  */
 
 import { join } from "node:path";
+import { sumBy } from "es-toolkit";
 
 import { wrapText, formatWithThousandsSeparators } from "../../traces/util/format.ts";
 import type {
@@ -150,9 +151,7 @@ export const describeStopReason = (reason: string): string => stopReasons[reason
 
 function formatSearch({ summary, explorations }: CheckResultsForConfiguration): readonly string[] {
   const sum = (field: "states" | "transitions" | "frontier"): string =>
-    formatWithThousandsSeparators(
-      explorations.reduce((total, exploration) => total + (exploration[field] ?? 0), 0),
-    );
+    formatWithThousandsSeparators(sumBy(explorations, (exploration) => exploration[field] ?? 0));
   const depth = Math.max(0, ...explorations.map((exploration) => exploration.depth));
   const size =
     summary.method !== undefined

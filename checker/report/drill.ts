@@ -4,6 +4,8 @@
  * model's predictions.
  */
 
+import { sum } from "es-toolkit";
+
 import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import type {
   DrillReport,
@@ -197,8 +199,7 @@ function buildMeasurementTable(
   };
 }
 
-const average = (numbers: readonly number[]): number =>
-  numbers.reduce((sum, number) => sum + number, 0) / Math.max(1, numbers.length);
+const average = (numbers: readonly number[]): number => sum(numbers) / Math.max(1, numbers.length);
 
 /**
  * Describes the probability, according to the model, that a run takes at least as long as the

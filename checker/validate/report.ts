@@ -113,7 +113,7 @@ export function formatEpisodeReproduction(
     output.push(`  Blocked   ${member}, ${file}:${line}`, `${indent}${text}`);
   }
   add("Network", describeNetworkModel(trace));
-  add("Assumed", describeAssumptions(trace));
+  add("Assumed", describeInferredFaults(trace));
   if (match.membersWithoutLog.length > 0) {
     const names = match.membersWithoutLog.join(", ");
     add("No log", `${names} (steps and election rounds are inferred)`);
@@ -129,7 +129,7 @@ export function formatEpisodeReproduction(
 }
 
 /** Lists the steps of a trace that the logs do not show but that the match depends on. */
-function describeAssumptions({ steps }: Trace): string {
+function describeInferredFaults({ steps }: Trace): string {
   const assumptions: string[] = [];
   for (const { action, member } of steps) {
     if (action.kind === "crash") assumptions.push(`${member} stops`);

@@ -91,3 +91,10 @@ export function compactLog(log: RaftLog, to: LogIndex): RaftLog {
     runs: entriesAfter(log, to),
   };
 }
+
+/** The name of each kind of membership change in etcd's `raftpb.ConfChangeType`. */
+export const confChangeTypeNames = {
+  addVoter: "ConfChangeAddNode",
+  addLearner: "ConfChangeAddLearnerNode",
+  remove: "ConfChangeRemoveNode",
+} as const satisfies Record<ConfChange["kind"], string>;

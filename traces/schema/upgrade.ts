@@ -1,6 +1,7 @@
 /** Converts hand-written variant and scenario files from format version 1 to version 2. */
 
 import { mapValues } from "es-toolkit";
+import { isPlainObject } from "es-toolkit";
 
 type JsonObject = Record<string, unknown>;
 
@@ -43,17 +44,18 @@ export function upgradeLegacyFieldName(name: string): string | undefined {
 
 /** Upgrades a parsed version 1 variant or scenario file. Any other value is returned unchanged. */
 export function upgradeVersion1File(value: unknown): unknown {
-  if (!isObject(value) || value["version"] !== 1) return value;
+  if (!isPlainObject(value) || value["version"] !== 1) return value;
   if (value["format"] !== "quorate-variant" && value["format"] !== "quorate-scenario") return value;
   const file: JsonObject = { ...renameFields(value), version: 2 };
   const { extends: base, budgets, cluster, rules, memberOverrides } = file;
   if (typeof base === "string") file["extends"] = upgradeLegacyVariantName(base);
-  if (isObject(budgets)) file["budgets"] = renameFields(budgets);
+  if (isPlainObject(budgets)) file["budgets"] = renameFields(budgets);
   if (rules !== undefined) file["rules"] = upgradeRules(rules);
-  if (isObject(memberOverrides)) file["memberOverrides"] = mapValues(memberOverrides, upgradeRules);
+  if (isPlainObject(memberOverrides))
+    file["memberOverrides"] = mapValues(memberOverrides, upgradeRules);
   if (Array.isArray(cluster)) {
     file["cluster"] = cluster.map((member: unknown) =>
-      isObject(member) && member["condition"] === "cut"
+      isPlainObject(member) && member["condition"] === "cut"
         ? { ...member, condition: "isolated" }
         : member,
     );
@@ -62,7 +64,7 @@ export function upgradeVersion1File(value: unknown): unknown {
 }
 
 function upgradeRules(rules: unknown): unknown {
-  if (!isObject(rules)) return rules;
+  if (!isPlainObject(rules)) return rules;
   return mapValues(renameFields(rules), (value) => renamedRuleValues.get(value) ?? value);
 }
 
@@ -77,8 +79,4 @@ function renameFields(object: JsonObject): JsonObject {
       return [current in object ? name : current, value];
     }),
   );
-}
-
-function isObject(value: unknown): value is JsonObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

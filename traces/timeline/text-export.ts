@@ -6,6 +6,7 @@ import type { StepRangeSummary } from "./summarize.ts";
 import { describeTraceConfiguration, buildTraceTimeline, formatTraceTitle } from "./build.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { MemberStatesByName, ExecutionTimeline } from "./timeline.ts";
+import { escapeMarkdown } from "../util/format.ts";
 
 /** Formats a trace as a numbered list of events, each with its log lines and state changes. */
 export function formatTraceAsMarkdown(trace: Trace): string {
@@ -103,8 +104,6 @@ function formatCodeBlock(lines: readonly string[]): string {
   const fence = "`".repeat(Math.max(3, ...runs.map((run) => run.length + 1)));
   return [fence + "text", ...lines, fence].join("\n");
 }
-
-const escapeMarkdown = (text: string): string => text.replaceAll(/[\\`*_{}[\]<>#|~&!$@]/g, "\\$&");
 
 /** Describes how each member's term, last log entry and leader changed between two states. */
 function formatStateChanges(before: MemberStatesByName, after: MemberStatesByName): string {

@@ -74,3 +74,9 @@ export function formatMarkdownTable(
   const line = (cells: readonly string[]): string => `| ${cells.map(escapeCell).join(" | ")} |`;
   return [line(head), line(head.map(() => "---")), ...rows.map(line)].join("\n");
 }
+
+/** Escapes Markdown syntax and replaces control characters with spaces, so that text is shown as is. */
+export const escapeMarkdown = (text: string): string =>
+  text
+    .replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ")
+    .replaceAll(/[\\`*_{}[\]<>#|~&!$@]/g, String.raw`\$&`);

@@ -9,6 +9,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 
 import { build } from "esbuild";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { bundleEntryPoints } from "../../../.ci/build.ts";
 import { repositoryRoot } from "../../support/figures.ts";
@@ -146,6 +147,6 @@ export async function pollUntil(
   while (!(await condition())) {
     if (Date.now() > deadline)
       throw new Error(`timed out after ${seconds} s waiting for ${description}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await sleep(50);
   }
 }

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { runQuorate } from "../../checker/commands/in-process.ts";
 import {
@@ -51,7 +52,7 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
   await pollUntil("the worker to lose Redis", 60, () =>
     worker.err().includes("Redis is unreachable"),
   );
-  await new Promise((resolve) => setTimeout(resolve, 2_500));
+  await sleep(2_500);
   worker.child.kill("SIGTERM");
   assert.equal(await worker.ended, 0);
   assert.equal(worker.err().match(/Redis/g)?.length, 1, worker.err());

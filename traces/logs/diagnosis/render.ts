@@ -10,7 +10,12 @@ import type {
   RecoveryTimeEstimate,
   EpisodeTimelineEntry,
 } from "../../schema/explanation.ts";
-import { defaultLineWidth, wrapText, formatMarkdownTable } from "../../util/format.ts";
+import {
+  escapeMarkdown,
+  defaultLineWidth,
+  wrapText,
+  formatMarkdownTable,
+} from "../../util/format.ts";
 
 export interface LabeledParagraph {
   /** The label that precedes the text, or an empty string if there is none. */
@@ -301,9 +306,3 @@ function renderMarkdownPart(part: ReportPart): readonly string[] {
   }
   return [formatMarkdownTable(part, escapeMarkdown)];
 }
-
-/** Escapes untrusted text so that it cannot add markup, cells or lines. */
-const escapeMarkdown = (text: string): string =>
-  text
-    .replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ")
-    .replaceAll(/[\\`*_[\]<>|#~&]/g, String.raw`\$&`);

@@ -3,6 +3,8 @@
  * both with and without each recommended action.
  */
 
+import { mean } from "es-toolkit";
+
 import type {
   AdviceActionKind,
   Diagnosis,
@@ -178,8 +180,7 @@ export function estimateTimerSettings({
   });
   if (electionTick < 2 || Math.min(leases.length, intervals.length) < minSamples)
     return { electionTick: null, heartbeatMs: null, electionMs: null };
-  const tickMs =
-    intervals.reduce((sum, ms) => sum + ms, 0) / intervals.length / ((3 * electionTick - 1) / 2);
+  const tickMs = mean(intervals) / ((3 * electionTick - 1) / 2);
   const heartbeatMs = Math.max(1, Math.round(tickMs / heartbeatStepMs)) * heartbeatStepMs;
   return { electionTick, heartbeatMs, electionMs: heartbeatMs * electionTick };
 }

@@ -5,6 +5,7 @@ import { escapeRegExp, sumBy } from "es-toolkit";
 import type { ConfChange, PeerProgress, Role } from "../../../model/raft/node.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import type { MessageType } from "../../../model/raft/message.ts";
+import { confChangeTypeNames } from "../../../model/raft/membership.ts";
 
 export type LogLevel = "D" | "I" | "W";
 export type NodeIdFormatter = (node: NodeId) => string;
@@ -61,12 +62,6 @@ const parseIds = (text: string): readonly string[] =>
     ? []
     : text.split(" ").map((id) => (/[a-f]/.test(text) ? id : BigInt(id).toString(16)));
 
-const changeNames: { readonly [Kind in ConfChange["kind"]]: string } = {
-  addVoter: "ConfChangeAddNode",
-  addLearner: "ConfChangeAddLearnerNode",
-  remove: "ConfChangeRemoveNode",
-};
-
 const fieldKinds = {
   hex: defineField("[0-9a-f]{1,16}", formatHexId, (text) => text),
   /**
@@ -98,7 +93,7 @@ const fieldKinds = {
   change: defineField(
     "\\{ConfChange[^}]*\\}",
     ({ kind: name, member }: ConfChange, formatId) =>
-      `{${changeNames[name]} ${hexToBigInt(formatId(member))} [] 0 []}`,
+      `{${confChangeTypeNames[name]} ${hexToBigInt(formatId(member))} [] 0 []}`,
     (text) => text,
   ),
   /** An optional count, including its leading space. etcd 3.6 and later omit the count. */

@@ -279,7 +279,7 @@ function selectLargestMembers(memberLogs: readonly MemberLogRecords[]): Readonly
 const listLoggedAliases = (records: readonly LogRecord[]): readonly MemberAlias[] =>
   records.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : []));
 
-type MemberIdentity = Pick<MemberHistory, "name" | "id" | "version" | "versionFrom" | "settings">;
+type MemberMetadata = Pick<MemberHistory, "name" | "id" | "version" | "versionFrom" | "settings">;
 
 function identifyMember(
   id: string,
@@ -287,7 +287,7 @@ function identifyMember(
   names: ReadonlyMap<string, string>,
   { version: assumedVersion }: LogReadOptions,
   unattributed: readonly LogRecord[],
-): MemberIdentity {
+): MemberMetadata {
   const records = memberLogs.flatMap((log) => log.records);
   const fromMember = detectEtcdVersion(records);
   const files = new Set(memberLogs.map(({ file }) => file));
