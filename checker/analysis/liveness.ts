@@ -103,8 +103,7 @@ function findTimeDivergentLasso(
   { time, faults, isPreferred }: AlwaysEventuallyOptions,
 ): Lasso | null {
   if (!hasEdgeWithinComponent(graph, componentOf, time, faults)) return null;
-  const isRequiredEdge = (edge: number): boolean =>
-    ((graph.edgeLabels[edge] as number) & time) !== 0;
+  const isRequiredEdge = (edge: number): boolean => (graph.edgeLabels[edge]! & time) !== 0;
   const lasso = findShortLasso(graph, componentOf, {
     excludedLabels: faults,
     isRequiredEdge,
@@ -126,13 +125,13 @@ function hasEdgeWithinComponent(
   excludedLabels: number,
 ): boolean {
   for (let state = 0; state < states; state += 1) {
-    const component = componentOf[state] as number;
+    const component = componentOf[state]!;
     if (component === -1) continue;
-    const end = starts[state + 1] as number;
-    for (let edge = starts[state] as number; edge < end; edge += 1) {
-      const labels = edgeLabels[edge] as number;
+    const end = starts[state + 1]!;
+    for (let edge = starts[state]!; edge < end; edge += 1) {
+      const labels = edgeLabels[edge]!;
       if ((labels & required) === 0 || (labels & excludedLabels) !== 0) continue;
-      const target = targets[edge] as number;
+      const target = targets[edge]!;
       if (target < states && componentOf[target] === component) return true;
     }
   }

@@ -58,7 +58,7 @@ export function findEdgeSource(graph: StateGraph, edge: number): number {
   // Invariant: starts[low] <= edge < starts[high].
   while (high - low > 1) {
     const middle = (low + high) >>> 1;
-    if ((graph.starts[middle] as number) <= edge) low = middle;
+    if (graph.starts[middle]! <= edge) low = middle;
     else high = middle;
   }
   return low;
@@ -96,7 +96,7 @@ export class BfsPathFinder {
     this.#parentEdges[from] = root;
     const { last, reached } = this.#search(visitor);
     const path = last === null ? null : this.#reconstructPath(last);
-    for (let i = 0; i < reached; i += 1) this.#parentEdges[this.#queue[i] as number] = unvisited;
+    for (let i = 0; i < reached; i += 1) this.#parentEdges[this.#queue[i]!] = unvisited;
     return path;
   }
 
@@ -113,10 +113,10 @@ export class BfsPathFinder {
     let levelEnd = 1;
     for (let i = 0; i < reached; i += 1) {
       if ((i & 0xffff) === 0) this.#graph.throwIfAborted?.();
-      const source = queue[i] as number;
-      const end = starts[source + 1] as number;
-      for (let edge = starts[source] as number; edge < end; edge += 1) {
-        const target = targets[edge] as number;
+      const source = queue[i]!;
+      const end = starts[source + 1]!;
+      for (let edge = starts[source]!; edge < end; edge += 1) {
+        const target = targets[edge]!;
         const decision = visitor(edge, source, target, length);
         if (decision === "accept") return { last: edge, reached };
         if (decision === "ignore" || target >= states || parentEdges[target] !== unvisited)
@@ -134,11 +134,11 @@ export class BfsPathFinder {
 
   #reconstructPath(last: number): GraphPath {
     const edges = [last];
-    const states = [this.#graph.targets[last] as number];
+    const states = [this.#graph.targets[last]!];
     for (;;) {
       const source = findEdgeSource(this.#graph, edges.at(-1) ?? last);
       states.push(source);
-      const parentEdge = this.#parentEdges[source] as number;
+      const parentEdge = this.#parentEdges[source]!;
       if (parentEdge === root) break;
       edges.push(parentEdge - 1);
     }
@@ -185,8 +185,7 @@ export function findShortLasso(
   }
   const pathFinder = new BfsPathFinder(graph);
   const isWithinComponent = (edge: number, source: number, target: number): boolean => {
-    if (target >= graph.states || ((graph.edgeLabels[edge] as number) & excludedLabels) !== 0)
-      return false;
+    if (target >= graph.states || (graph.edgeLabels[edge]! & excludedLabels) !== 0) return false;
     return componentOf[source] !== -1 && componentOf[source] === componentOf[target];
   };
   const candidates: { readonly edge: number; readonly length: number }[] = [];
@@ -227,7 +226,7 @@ function findCycleThroughEdge(
 ): GraphPath | null {
   if (maxLength < 1) return null;
   const source = findEdgeSource(graph, edge);
-  const target = graph.targets[edge] as number;
+  const target = graph.targets[edge]!;
   if (source === target) return { states: [source, source], edges: [edge] };
   const returnPath = pathFinder.find(target, (next, from, to, length) => {
     if (length >= maxLength || !isWithinComponent(next, from, to)) return "ignore";

@@ -178,7 +178,7 @@ export function canStabilizeWithoutElection(
   const stable = flagStableStates(graph, flagStatesWithLeader(explored));
   const isGoal = (state: number): boolean => stable[state] === 1 && haveFaultsEnded(stateAt(state));
   const path = new BfsPathFinder(graph).find(0, (edge, _source, target) => {
-    if (((graph.edgeLabels[edge] as number) & edgeLabelBits.election) !== 0) return "ignore";
+    if ((graph.edgeLabels[edge]! & edgeLabelBits.election) !== 0) return "ignore";
     return target < graph.states && isGoal(target) ? "accept" : "follow";
   });
   return path !== null || (isGraphFullyExplored(graph) ? false : null);
@@ -237,10 +237,7 @@ function findWorstCaseForMetric(
         endsWith: edgeLabelBits.election,
         finalWeight: (edge, source) =>
           stable[0] === 0
-            ? countExtraTickIfMidRound(
-                explored.stateAt(source).shared,
-                graph.edgeLabels[edge] as number,
-              )
+            ? countExtraTickIfMidRound(explored.stateAt(source).shared, graph.edgeLabels[edge]!)
             : 0,
         isPreferred: isLeaderless,
       });
@@ -271,7 +268,7 @@ export const countExtraTickIfMidRound = (
  */
 function createDisruptionWeights(graph: StateGraph, explored: ClusterSearchResult): EdgeWeights {
   return (edge, source) => {
-    const labels = graph.edgeLabels[edge] as number;
+    const labels = graph.edgeLabels[edge]!;
     if ((labels & edgeLabelBits.stepDown) === 0 || decodeStepDownSender(labels) === 0) return 0;
     return isDisruptiveServer(explored.stateAt(source).localStates, decodeStepDownSender(labels))
       ? 1
@@ -347,9 +344,7 @@ function checkEventually(
       const keepsLeader =
         isPreferred !== undefined &&
         !lasso.cycle.states.some(isPreferred) &&
-        lasso.cycle.edges.every(
-          (edge) => ((graph.edgeLabels[edge] as number) & destabilizing) === 0,
-        );
+        lasso.cycle.edges.every((edge) => (graph.edgeLabels[edge]! & destabilizing) === 0);
       const reason = keepsLeader ? leaderNeverStableViolationText : livenessViolationTexts[name];
       return { name, verdict: "violated", reason, evidence: { kind: "lasso", lasso, keepsLeader } };
     }

@@ -58,7 +58,7 @@ export function findSccsCached(graph: StateGraph, excludedLabels: number): SccDe
 /** Returns the label bits that occur on at least one edge. */
 export function unionOfEdgeLabels({ edgeLabels }: StateGraph): number {
   let union = 0;
-  for (let edge = 0; edge < edgeLabels.length; edge += 1) union |= edgeLabels[edge] as number;
+  for (let edge = 0; edge < edgeLabels.length; edge += 1) union |= edgeLabels[edge]!;
   return union;
 }
 
@@ -105,7 +105,7 @@ class Tarjan {
   components(): SccDecomposition {
     const componentOf = this.#lowLink;
     for (let state = 0; state < componentOf.length; state += 1) {
-      componentOf[state] = firstComponentCode - (componentOf[state] as number);
+      componentOf[state] = firstComponentCode - componentOf[state]!;
     }
     // Excluded states now have the value firstComponentCode - excluded, which is -1.
     return {
@@ -127,15 +127,15 @@ class Tarjan {
     let from = root;
     let edge = this.#push(root, 0);
     for (;;) {
-      const end = starts[from + 1] as number;
+      const end = starts[from + 1]!;
       let target = -1;
       for (; edge < end; edge += 1) {
-        if (((edgeLabels[edge] as number) & excludedLabels) !== 0) continue;
-        target = targets[edge] as number;
+        if ((edgeLabels[edge]! & excludedLabels) !== 0) continue;
+        target = targets[edge]!;
         if (target >= states) continue;
-        const targetLink = lowLink[target] as number;
+        const targetLink = lowLink[target]!;
         if (targetLink === unvisited) break;
-        if (targetLink > 0 && targetLink < (lowLink[from] as number)) {
+        if (targetLink > 0 && targetLink < lowLink[from]!) {
           lowLink[from] = targetLink;
           path[depth] = ~from;
         }
@@ -149,13 +149,13 @@ class Tarjan {
         edge = this.#push(from, depth);
         continue;
       }
-      if ((path[depth] as number) >= 0) this.#closeComponent(from);
+      if (path[depth]! >= 0) this.#closeComponent(from);
       else this.#order[(this.#stackTop -= 1)] = from;
       if (depth === 0) return;
       depth -= 1;
-      from = path[depth] as number;
+      from = path[depth]!;
       if (from < 0) from = ~from;
-      edge = nextEdge[depth] as number;
+      edge = nextEdge[depth]!;
     }
   }
 
@@ -165,7 +165,7 @@ class Tarjan {
     this.#lowLink[state] = this.#index;
     this.#index += 1;
     this.#path[depth] = state;
-    return this.#graph.starts[state] as number;
+    return this.#graph.starts[state]!;
   }
 
   /**
@@ -175,12 +175,12 @@ class Tarjan {
   #closeComponent(root: number): void {
     const lowLink = this.#lowLink;
     const order = this.#order;
-    const rootIndex = lowLink[root] as number;
+    const rootIndex = lowLink[root]!;
     const componentCode = firstComponentCode - this.#count;
     // Completed states, the stack and the DFS path are disjoint, so the two ends never overlap.
     while (this.#stackTop < order.length) {
-      const state = order[this.#stackTop] as number;
-      if ((lowLink[state] as number) < rootIndex) break;
+      const state = order[this.#stackTop]!;
+      if (lowLink[state]! < rootIndex) break;
       this.#stackTop += 1;
       lowLink[state] = componentCode;
       order[this.#completedCount] = state;
@@ -210,18 +210,13 @@ export function propagateFlagsToPredecessors(
   for (let i = 0; i < order.length;) {
     if ((i & 0xffff) === 0) graph.throwIfAborted?.();
     const first = i;
-    const component = componentOf[order[i] as number] as number;
+    const component = componentOf[order[i]!]!;
     let isFlagged = false;
-    for (; i < order.length && componentOf[order[i] as number] === component; i += 1) {
-      isFlagged ||= isFlaggedOrHasFlaggedSuccessor(
-        graph,
-        order[i] as number,
-        excludedLabels,
-        flags,
-      );
+    for (; i < order.length && componentOf[order[i]!] === component; i += 1) {
+      isFlagged ||= isFlaggedOrHasFlaggedSuccessor(graph, order[i]!, excludedLabels, flags);
     }
     if (!isFlagged) continue;
-    for (let member = first; member < i; member += 1) flags[order[member] as number] = 1;
+    for (let member = first; member < i; member += 1) flags[order[member]!] = 1;
   }
 }
 
@@ -233,10 +228,10 @@ function isFlaggedOrHasFlaggedSuccessor(
   flags: Uint8Array,
 ): boolean {
   if (flags[state] !== 0) return true;
-  const end = starts[state + 1] as number;
-  for (let edge = starts[state] as number; edge < end; edge += 1) {
-    const target = targets[edge] as number;
-    const isExcluded = ((edgeLabels[edge] as number) & excludedLabels) !== 0 || target >= states;
+  const end = starts[state + 1]!;
+  for (let edge = starts[state]!; edge < end; edge += 1) {
+    const target = targets[edge]!;
+    const isExcluded = (edgeLabels[edge]! & excludedLabels) !== 0 || target >= states;
     if (!isExcluded && flags[target] !== 0) return true;
   }
   return false;
@@ -253,10 +248,10 @@ export function flagStatesWithEdge(
 ): Uint8Array {
   const flags = new Uint8Array(states);
   for (let state = 0; state < states; state += 1) {
-    const end = starts[state + 1] as number;
-    for (let edge = starts[state] as number; edge < end; edge += 1) {
-      const labels = edgeLabels[edge] as number;
-      if ((labels & excludedLabels) !== 0 || !isMatch(labels, targets[edge] as number)) continue;
+    const end = starts[state + 1]!;
+    for (let edge = starts[state]!; edge < end; edge += 1) {
+      const labels = edgeLabels[edge]!;
+      if ((labels & excludedLabels) !== 0 || !isMatch(labels, targets[edge]!)) continue;
       flags[state] = 1;
       break;
     }

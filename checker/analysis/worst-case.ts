@@ -78,7 +78,7 @@ export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions):
       throw new Error("the graph contains a state that is unreachable from the initial state");
     return { kind: "unbounded", lasso };
   }
-  const worst = graph.states === 0 ? noFinalEdge : (longest[componentOf[0] as number] as number);
+  const worst = graph.states === 0 ? noFinalEdge : longest[componentOf[0]!]!;
   if (worst === noFinalEdge || (worst === 0 && endsWith === 0)) {
     return { kind: "bounded", worst: 0, path: emptyGraphPath };
   }
@@ -103,9 +103,7 @@ function createWeightFunction(
   { weights, until }: WorstCaseOptions,
 ): Objective["weigh"] {
   const weigh: Objective["weigh"] =
-    typeof weights === "function"
-      ? weights
-      : (edge) => weights[edgeLabels[edge] as number] as number;
+    typeof weights === "function" ? weights : (edge) => weights[edgeLabels[edge]!]!;
   if (until === null) return weigh;
   return (edge, source) => (until[source] === 0 ? weigh(edge, source) : 0);
 }
@@ -125,17 +123,11 @@ function computeLongestPaths(
 ): boolean {
   const initialValue = objective.endsWith === 0 ? 0 : noFinalEdge;
   for (let i = 0; i < order.length;) {
-    const component = componentOf[order[i] as number] as number;
+    const component = componentOf[order[i]!]!;
     longest[component] = initialValue;
-    for (; i < order.length && componentOf[order[i] as number] === component; i += 1) {
+    for (; i < order.length && componentOf[order[i]!] === component; i += 1) {
       if ((i & 0xffff) === 0) graph.throwIfAborted?.();
-      const maxWeight = computeMaxWeightFrom(
-        graph,
-        order[i] as number,
-        componentOf,
-        longest,
-        objective,
-      );
+      const maxWeight = computeMaxWeightFrom(graph, order[i]!, componentOf, longest, objective);
       if (maxWeight === Infinity) return false;
       if (maxWeight > 0x7fffffff) throw new RangeError("the worst case exceeds 2^31 - 1");
       longest[component] = maxWeight;
@@ -155,22 +147,21 @@ function computeMaxWeightFrom(
   longest: Int32Array,
   { weigh, endsWith, finalWeight }: Objective,
 ): number {
-  const component = componentOf[source] as number;
-  const end = starts[source + 1] as number;
-  let maxWeight = longest[component] as number;
-  for (let edge = starts[source] as number; edge < end; edge += 1) {
-    const target = targets[edge] as number;
+  const component = componentOf[source]!;
+  const end = starts[source + 1]!;
+  let maxWeight = longest[component]!;
+  for (let edge = starts[source]!; edge < end; edge += 1) {
+    const target = targets[edge]!;
     const weight = weigh(edge, source);
     // The target may be a frontier state, whose successors are unknown. Treat it as a state without
     // outgoing edges, so that the result is a lower bound.
     let rest = endsWith === 0 ? 0 : noFinalEdge;
     if (target < states) {
-      const targetComponent = componentOf[target] as number;
+      const targetComponent = componentOf[target]!;
       if (targetComponent === component && weight > 0) return Infinity;
-      rest = longest[targetComponent] as number;
+      rest = longest[targetComponent]!;
     }
-    if (rest < 1 && ((edgeLabels[edge] as number) & endsWith) !== 0)
-      rest = finalWeight(edge, source);
+    if (rest < 1 && (edgeLabels[edge]! & endsWith) !== 0) rest = finalWeight(edge, source);
     if (rest !== noFinalEdge && rest + weight > maxWeight) maxWeight = rest + weight;
   }
   return maxWeight;
@@ -188,11 +179,11 @@ function findShortestWitness(
   pathFinder: BfsPathFinder,
 ): GraphPath {
   const path = pathFinder.find(0, (edge, source, target) => {
-    const remaining = (longest[componentOf[source] as number] as number) - weigh(edge, source);
-    const mayEnd = endsWith === 0 || ((edgeLabels[edge] as number) & endsWith) !== 0;
+    const remaining = longest[componentOf[source]!]! - weigh(edge, source);
+    const mayEnd = endsWith === 0 || (edgeLabels[edge]! & endsWith) !== 0;
     if (mayEnd && remaining <= 1 && remaining === finalWeight(edge, source)) return "accept";
     if (remaining < 0 || target >= states) return "ignore";
-    return longest[componentOf[target] as number] === remaining ? "follow" : "ignore";
+    return longest[componentOf[target]!] === remaining ? "follow" : "ignore";
   });
   if (path === null) throw new Error("no path attains the computed maximum weight");
   return path;

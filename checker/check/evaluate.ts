@@ -267,8 +267,7 @@ async function findShortestViolations(
     },
   });
   return first.map((original, i) => {
-    const violation =
-      unreduced.violations[shortenable.indexOf(properties[i] as ClusterInvariant)] ?? null;
+    const violation = unreduced.violations[shortenable.indexOf(properties[i]!)] ?? null;
     if (original === null || violation === null) return original;
     if (violation.depth === original.violation.depth) return { ...original, isShortest: true };
     return { setup: unreducedSetup, cluster, explored: unreduced, violation, isShortest: true };

@@ -156,7 +156,7 @@ export class BreadthFirstSearch<T extends SystemTypes> {
   /** Returns a shortest path from an initial state to `target`, or an empty path if it is -1. */
   pathTo(target: number): readonly StateOf<T>[] {
     const path: StateOf<T>[] = [];
-    for (let state = target; state >= 0; state = this.#parents.read(state, 1)[0] as number) {
+    for (let state = target; state >= 0; state = this.#parents.read(state, 1)[0]!) {
       path.push(this.stateAt(state));
     }
     return path.reverse();
@@ -272,7 +272,7 @@ export class BreadthFirstSearch<T extends SystemTypes> {
     );
     // Convert positions in the batch to state IDs. The parent of an initial state stays -1, because
     // `expanded` is still 0 when those states are collected.
-    for (let i = 0; i < newStateCount; i += 1) parents[i] = (parents[i] as number) + this.expanded;
+    for (let i = 0; i < newStateCount; i += 1) parents[i] = parents[i]! + this.expanded;
     this.#parents.append(parents);
   }
 

@@ -38,12 +38,12 @@ export class StateGraphBuilder {
       edge < edgeCount;
       edge += 1, from += 2
     ) {
-      this.#targets[first + edge] = words[from] as number;
-      this.#edgeLabels[first + edge] = words[from + 1] as number;
+      this.#targets[first + edge] = words[from]!;
+      this.#edgeLabels[first + edge] = words[from + 1]!;
     }
     let start = first;
     for (let source = 0; source < sourceCount; source += 1) {
-      start += words[(layout.outDegreesAddress >>> 2) + source] as number;
+      start += words[(layout.outDegreesAddress >>> 2) + source]!;
       this.#starts[this.#stateCount + source + 1] = start;
     }
     this.#stateCount += sourceCount;

@@ -145,9 +145,9 @@ export class WasmKernelHost<T extends SystemTypes> {
     );
     return {
       localStates: this.localStates.map((interner, processIndex) =>
-        interner.valueOf(state[processIndex] as number),
+        interner.valueOf(state[processIndex]!),
       ),
-      shared: this.sharedStates.valueOf(state[this.#system.processCount] as number),
+      shared: this.sharedStates.valueOf(state[this.#system.processCount]!),
     };
   }
 
@@ -231,7 +231,7 @@ export class WasmKernelHost<T extends SystemTypes> {
 
   /** Writes the transition list of a local state and returns its address. */
   #writeTransitionList(id: number): number {
-    const processIndex = this.#processOf[id] as number;
+    const processIndex = this.#processOf[id]!;
     const localState = this.#internerOf(processIndex).valueOf(id);
     const { transitions, ample, refused } = this.#system.transitions(processIndex, localState);
     const record: number[] = [transitions.length, 0, 0];
@@ -286,7 +286,7 @@ export class WasmKernelHost<T extends SystemTypes> {
 
   /** Writes the list of outcomes of receiving a message and returns its address. */
   #writeReceiveOutcomes(id: number, message: T["message"], view: number): number {
-    const processIndex = this.#processOf[id] as number;
+    const processIndex = this.#processOf[id]!;
     const localState = this.#internerOf(processIndex).valueOf(id);
     const { outcomes, refusedBy } = this.#system.receive(processIndex, localState, message, view);
     if (outcomes.length === 0) {
@@ -344,7 +344,7 @@ export class WasmKernelHost<T extends SystemTypes> {
     id: number,
     { apply, processIndexes }: StateRelabelling<T["localState"], T["shared"]>,
   ): number {
-    const processIndex = this.#processOf[id] as number;
+    const processIndex = this.#processOf[id]!;
     return this.#internerOf(processIndexes?.[processIndex] ?? processIndex).idOf(
       apply(processIndex, this.#internerOf(processIndex).valueOf(id)),
     );
@@ -354,7 +354,7 @@ export class WasmKernelHost<T extends SystemTypes> {
   #checkState(localStates: readonly T["observation"][], shared: T["sharedObservation"]): number {
     const state = { localStates, shared };
     this.#properties.forEach((property, index) => {
-      if (property.relevant(state)) this.relevant[index] = (this.relevant[index] as number) + 1;
+      if (property.relevant(state)) this.relevant[index] = this.relevant[index]! + 1;
     });
     return toBitSet(this.#properties, ({ checkState }) => (checkState?.(state) ?? null) !== null);
   }
@@ -380,7 +380,7 @@ export class WasmKernelHost<T extends SystemTypes> {
         id * layout.localStateRecordBytes +
         layout.localStateObservationOffset) >>>
         2
-    ] as number;
+    ]!;
   }
 
   /**
@@ -410,23 +410,19 @@ export class WasmKernelHost<T extends SystemTypes> {
     const words = this.words;
     bounds.forEach((name, bound) => {
       const low = (layout.boundHitCountersAddress >>> 2) + 2 * bound;
-      increment(
-        counts.boundHits,
-        name,
-        ((words[low] as number) >>> 0) + (words[low + 1] as number) * 2 ** 32,
-      );
+      increment(counts.boundHits, name, (words[low]! >>> 0) + words[low + 1]! * 2 ** 32);
     });
     for (const { address, kinds, refused } of this.#transitionLists) {
-      const amount = words[(address + layout.transitionListExpansionCountOffset) >>> 2] as number;
+      const amount = words[(address + layout.transitionListExpansionCountOffset) >>> 2]!;
       for (const bound of refused) increment(counts.boundHits, bound, amount);
       let transition = (address + layout.transitionListHeaderBytes) >>> 2;
       for (const kind of kinds) {
         increment(
           counts.actions,
           kind,
-          (words[transition + layout.transitionEdgeCountOffset / 4] as number) >>> 0,
+          words[transition + layout.transitionEdgeCountOffset / 4]! >>> 0,
         );
-        transition += (words[transition] as number) >>> 2;
+        transition += words[transition]! >>> 2;
       }
     }
     return counts;
@@ -472,8 +468,8 @@ class TupleTable {
 
   read<Value>(tuple: number, values: Interner<Value>): Value[] {
     const elements: Value[] = [];
-    for (let rest = tuple; rest !== 0; rest = this.#prefixes[rest] as number) {
-      elements.push(values.valueOf(this.#lastElements[rest] as number));
+    for (let rest = tuple; rest !== 0; rest = this.#prefixes[rest]!) {
+      elements.push(values.valueOf(this.#lastElements[rest]!));
     }
     return elements.reverse();
   }

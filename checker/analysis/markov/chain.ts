@@ -141,7 +141,7 @@ function buildChain(
   };
   const transitions: (readonly MarkovTransition[])[] = [];
   for (let i = 0; i < Math.min(states.length, maxStates); i += 1) {
-    const outgoing = listRoundTransitions(states[i] as number);
+    const outgoing = listRoundTransitions(states[i]!);
     transitions.push(
       outgoing.map((transition) => ({ ...transition, to: positionOf(transition.to) })),
     );
@@ -149,7 +149,7 @@ function buildChain(
   while (transitions.length < states.length) transitions.push([]);
   const isUnstable = transitions.map((outgoing, i) => {
     const changesLeader = outgoing.some(({ elections, stepDowns }) => elections + stepDowns > 0);
-    return outgoing.length === 0 || changesLeader || !hasLeader(states[i] as number);
+    return outgoing.length === 0 || changesLeader || !hasLeader(states[i]!);
   });
   const isGoal = flagStatesReachingTargets(transitions, isUnstable).map((reaches) => !reaches);
   return { initial: 0, transitions, isGoal, isTruncated: states.length > maxStates };

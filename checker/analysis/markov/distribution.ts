@@ -213,19 +213,19 @@ export function computeLastElectionDistribution(chain: MarkovChain): LastElectio
     let lastElectionProbability = 0;
     unabsorbed = 0;
     for (let state = 0; state < states; state += 1) {
-      const stateMass = mass[state] as number;
+      const stateMass = mass[state]!;
       if (stateMass === 0 || isGoal[state] === true) continue;
-      const [from, end] = [first[state] as number, first[state + 1] as number];
+      const [from, end] = [first[state]!, first[state + 1]!];
       if (isTrap[state] === true) neverStableProbability += stateMass;
       else if (from === end) truncatedProbability += stateMass;
-      else visits[state] = (visits[state] as number) + stateMass;
+      else visits[state] = visits[state]! + stateMass;
       if (isTrap[state] === true) continue;
       for (let edge = from; edge < end; edge += 1) {
-        const target = to[edge] as number;
-        const flow = stateMass * (probability[edge] as number);
-        next[target] = (next[target] as number) + flow;
+        const target = to[edge]!;
+        const flow = stateMass * probability[edge]!;
+        next[target] = next[target]! + flow;
         if (isElection[edge] === 1)
-          lastElectionProbability += flow * (noElectionProbability[target] as number);
+          lastElectionProbability += flow * noElectionProbability[target]!;
         if (isGoal[target] !== true) unabsorbed += flow;
       }
     }
@@ -234,7 +234,7 @@ export function computeLastElectionDistribution(chain: MarkovChain): LastElectio
   }
   mass.forEach((stateMass, state) => {
     if (isGoal[state] !== true)
-      truncatedProbability += stateMass * (1 - (noElectionProbability[state] as number));
+      truncatedProbability += stateMass * (1 - noElectionProbability[state]!);
   });
   const computeExpectedCount = (count: "campaigns" | "stepDowns"): number =>
     sum(
@@ -243,7 +243,7 @@ export function computeLastElectionDistribution(chain: MarkovChain): LastElectio
           outgoing,
           (transition) => transition.probability * transition[count],
         );
-        return perVisit * (visits[state] as number);
+        return perVisit * visits[state]!;
       }),
     );
   const last = distribution.findLastIndex((roundProbability) => roundProbability > 0);
@@ -269,9 +269,7 @@ interface FlatChain {
 function flattenChain({ transitions }: MarkovChain): FlatChain {
   const all = transitions.flat();
   const first = new Int32Array(transitions.length + 1);
-  transitions.forEach(
-    (outgoing, state) => (first[state + 1] = (first[state] as number) + outgoing.length),
-  );
+  transitions.forEach((outgoing, state) => (first[state + 1] = first[state]! + outgoing.length));
   return {
     first,
     to: Int32Array.from(all, ({ to }) => to),
@@ -298,12 +296,10 @@ function computeNoElectionProbabilities(
     for (let state = transitions.length - 1; state >= 0; state -= 1) {
       if (isGoal[state] === true) continue;
       let value = 0;
-      for (let edge = first[state] as number; edge < (first[state + 1] as number); edge += 1) {
-        if (isElection[edge] === 0)
-          value +=
-            (probability[edge] as number) * (noElectionProbability[to[edge] as number] as number);
+      for (let edge = first[state]!; edge < first[state + 1]!; edge += 1) {
+        if (isElection[edge] === 0) value += probability[edge]! * noElectionProbability[to[edge]!]!;
       }
-      change = Math.max(change, value - (noElectionProbability[state] as number));
+      change = Math.max(change, value - noElectionProbability[state]!);
       noElectionProbability[state] = value;
     }
   }

@@ -117,7 +117,7 @@ function listInitialTimers(
 const factorial = (n: number): number => (n < 2 ? 1 : n * factorial(n - 1));
 
 function findWorstCaseTicks({ graph, lengths }: TickRoundGraph): StabilizationTimes["worst"] {
-  const weights = (_edge: number, source: number): number => lengths[source] as number;
+  const weights = (_edge: number, source: number): number => lengths[source]!;
   const result = findWorstCasePath(graph, { weights, until: null, endsWith: 0 });
   if (result.kind === "unbounded") return "unbounded";
   return isGraphFullyExplored(graph) ? result.worst : null;
@@ -164,16 +164,16 @@ function computeDistribution({
   for (let round = 0; round < maxRounds && unabsorbed > negligibleProbability; round += 1) {
     const mass = masses[round % span] as Float64Array;
     for (let state = 0; state < states; state += 1) {
-      const stateMass = mass[state] as number;
+      const stateMass = mass[state]!;
       if (stateMass === 0) continue;
       mass[state] = 0;
-      const arrivalRound = round + (lengths[state] as number);
+      const arrivalRound = round + lengths[state]!;
       const next = masses[arrivalRound % span] as Float64Array;
-      for (let edge = starts[state] as number; edge < (starts[state + 1] as number); edge += 1) {
-        const to = targets[edge] as number;
-        const flow = stateMass * (probabilities[edge] as number);
+      for (let edge = starts[state]!; edge < starts[state + 1]!; edge += 1) {
+        const to = targets[edge]!;
+        const flow = stateMass * probabilities[edge]!;
         const isTransient = to < states && to !== stableStateId && mayStabilize[to] === 1;
-        if (isTransient) next[to] = (next[to] as number) + flow;
+        if (isTransient) next[to] = next[to]! + flow;
         else unabsorbed -= flow;
         if (to === stableStateId)
           stabilizedAt[arrivalRound] = (stabilizedAt[arrivalRound] ?? 0) + flow;
@@ -266,7 +266,7 @@ export function createStabilityPredicate(
     const group = leaderGroupOf(untimed);
     if (group === null) return false;
     const { leader, followers, hasActiveQuorum } = group;
-    const timerOf = (processIndex: number): ElectionTimer => timerAt(codes[processIndex] as number);
+    const timerOf = (processIndex: number): ElectionTimer => timerAt(codes[processIndex]!);
     const hasTicked = (processIndex: number): number => (ticked >> processIndex) & 1;
     const passesQuorumCheck = hasActiveQuorum || timerOf(leader).elapsed + 1 < electionTick;
     return (

@@ -137,15 +137,15 @@ export class RandomTickOrderExplorer {
   #expandNext(): void {
     const { unpack, pack, idleTicks, afterIdle } = this.#table;
     const codes = this.#codes;
-    const untimed = unpack(this.#states[this.#lengths.length] as number, codes);
+    const untimed = unpack(this.#states[this.#lengths.length]!, codes);
     const idle = Math.min(
       ...this.#running.map((processIndex) =>
-        idleTicks(untimed, processIndex, codes[processIndex] as number),
+        idleTicks(untimed, processIndex, codes[processIndex]!),
       ),
     );
     for (const processIndex of this.#running) {
       for (let tick = 0; tick < idle; tick += 1)
-        codes[processIndex] = afterIdle(codes[processIndex] as number);
+        codes[processIndex] = afterIdle(codes[processIndex]!);
     }
     const successors: StateDistribution = new Map();
     this.#partialRounds[0]?.set(pack(untimed, codes), 1);
@@ -171,17 +171,10 @@ export class RandomTickOrderExplorer {
     const untimed = unpack(packed, codes);
     const waiting = this.#running.filter((processIndex) => (ticked & (1 << processIndex)) === 0);
     if (
-      waiting.every(
-        (processIndex) => idleTicks(untimed, processIndex, codes[processIndex] as number) > 0,
-      )
+      waiting.every((processIndex) => idleTicks(untimed, processIndex, codes[processIndex]!) > 0)
     ) {
-      for (const processIndex of waiting)
-        codes[processIndex] = afterIdle(codes[processIndex] as number);
-      addProbability(
-        this.#partialRounds[this.#allRunning] as StateDistribution,
-        pack(untimed, codes),
-        probability,
-      );
+      for (const processIndex of waiting) codes[processIndex] = afterIdle(codes[processIndex]!);
+      addProbability(this.#partialRounds[this.#allRunning]!, pack(untimed, codes), probability);
       return;
     }
     for (const processIndex of waiting) {
@@ -192,12 +185,7 @@ export class RandomTickOrderExplorer {
         if (next === outOfBoundsStateId) addProbability(successors, unexploredStateId, weight);
         else if (this.#isStable(next, nextCodes, inRound))
           addProbability(successors, stableStateId, weight);
-        else
-          addProbability(
-            this.#partialRounds[after] as StateDistribution,
-            pack(next, nextCodes),
-            weight,
-          );
+        else addProbability(this.#partialRounds[after]!, pack(next, nextCodes), weight);
       });
     }
   }
@@ -210,7 +198,7 @@ export class RandomTickOrderExplorer {
     const permutedCodes: number[] = [];
     for (const { processIndexes, untimedIdOf } of this.#abstraction.symmetries) {
       for (const [processIndex, to] of processIndexes.entries())
-        permutedCodes[to] = codes[processIndex] as number;
+        permutedCodes[to] = codes[processIndex]!;
       canonical = Math.min(canonical, pack(untimedIdOf(untimed), permutedCodes));
     }
     const existingId = this.#stateIds.get(canonical);
@@ -278,33 +266,32 @@ export function createTickTransitionTable(
   return {
     ...createPacking(processCount, timers.length),
     codeOf,
-    timerAt: (code) => timers[code] as ElectionTimer,
+    timerAt: (code) => timers[code]!,
     idleTicks: (untimed, processIndex, code) =>
-      abstraction.isLeader(untimed, processIndex) ? 0 : (idle[code] as number),
-    afterIdle: (code) => afterIdle[code] as number,
+      abstraction.isLeader(untimed, processIndex) ? 0 : idle[code]!,
+    afterIdle: (code) => afterIdle[code]!,
     forEachOutcome: (untimed, codes, processIndex, visit) => {
-      const code = codes[processIndex] as number;
+      const code = codes[processIndex]!;
       const isLeader = abstraction.isLeader(untimed, processIndex);
-      if (!isLeader && (idle[code] as number) > 0) {
-        for (let i = 0; i < processCount; i += 1) next[i] = codes[i] as number;
-        next[processIndex] = afterIdle[code] as number;
+      if (!isLeader && idle[code]! > 0) {
+        for (let i = 0; i < processCount; i += 1) next[i] = codes[i]!;
+        next[processIndex] = afterIdle[code]!;
         visit(untimed, next, 1);
         return;
       }
-      const expiryProbability = isLeader ? 0 : (expiryProbabilities[code] as number);
+      const expiryProbability = isLeader ? 0 : expiryProbabilities[code]!;
       let otherRegionBits = 0;
       for (let i = 0; i < processCount; i += 1) {
-        if (i !== processIndex)
-          otherRegionBits |= (regionsAtRest[codes[i] as number] as number) << (2 * i);
+        if (i !== processIndex) otherRegionBits |= regionsAtRest[codes[i]!]! << (2 * i);
       }
       for (let fires = 0; fires < 2; fires += 1) {
         const branchProbability = fires === 1 ? expiryProbability : 1 - expiryProbability;
         if (branchProbability === 0) continue;
-        const ownRegion = fires === 1 ? expiringRegion : (regionsWhenTicking[code] as number);
+        const ownRegion = fires === 1 ? expiringRegion : regionsWhenTicking[code]!;
         const regionBits = otherRegionBits | (ownRegion << (2 * processIndex));
         for (const outcome of listOutcomes(untimed, processIndex, regionBits)) {
           for (let i = 0; i < processCount; i += 1) {
-            next[i] = (outcome.after[i] as Int32Array)[codes[i] as number] as number;
+            next[i] = outcome.after[i]![codes[i]!]!;
           }
           visit(outcome.untimed, next, outcome.probability * branchProbability);
         }
@@ -397,14 +384,14 @@ function createOutcomeCache(
     if (cached !== undefined) return cached;
     const memberRegions = Array.from(
       { length: processCount },
-      (_, i) => regions[(regionBits >> (2 * i)) & 3] as TimerRegion,
+      (_, i) => regions[(regionBits >> (2 * i)) & 3]!,
     );
     const outcomes = abstraction
       .listTickOutcomes(untimed, processIndex, memberRegions)
       .map((outcome) => ({
         untimed: outcome.untimed > maxUntimedId ? outOfBoundsStateId : outcome.untimed,
         probability: outcome.probability,
-        after: outcome.timers.map((after, i) => codeMapFor(after, memberRegions[i] as TimerRegion)),
+        after: outcome.timers.map((after, i) => codeMapFor(after, memberRegions[i]!)),
       }));
     outcomeCache.set(key, outcomes);
     return outcomes;

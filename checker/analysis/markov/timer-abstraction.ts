@@ -114,7 +114,7 @@ export function createUntimedStateSpace(
     listTickOutcomes: (untimed, processIndex, regions) => {
       const representatives = states
         .membersOf(untimed)
-        .map((member, i) => withRepresentativeTimer[regions[i] as TimerRegion](member));
+        .map((member, i) => withRepresentativeTimer[regions[i]!](member));
       return tickAndDeliverAll(cluster, representatives, processIndex).map(
         ({ members, probability }) => ({
           untimed:

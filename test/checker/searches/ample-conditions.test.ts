@@ -57,9 +57,7 @@ function findAmpleStep(
     const isAmple = (step: Step): boolean =>
       step.processIndex === processIndex &&
       JSON.stringify(step.action) === JSON.stringify(transition.action) &&
-      cluster.localStateKey(
-        step.after.localStates[processIndex] as State["localStates"][number],
-      ) === key;
+      cluster.localStateKey(step.after.localStates[processIndex]!) === key;
     return steps.find(isAmple) ?? null;
   }
   return null;

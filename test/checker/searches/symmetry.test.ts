@@ -124,7 +124,7 @@ function createOrbitKeyFunction(
   return ({ localStates, shared }) => {
     const candidates = permutations.map((to, i) => {
       const permuted = localStates.map((_, processIndex) =>
-        keyOf(localStates[to.indexOf(processIndex)] as State["localStates"][number], i),
+        keyOf(localStates[to.indexOf(processIndex)]!, i),
       );
       return [...permuted, cluster.sharedKey(permuteEnvironment(shared, to))].join("|");
     });

@@ -112,7 +112,7 @@ function simulateLastElection(
     if (isolated) continue;
     for (let tick = 0; tick < pendingAdvanceTicks; tick += 1)
       applyInput(processIndex, { kind: "tick", fires: false });
-    members[processIndex] = { ...(members[processIndex] as Member), pendingAdvanceTicks: 0 };
+    members[processIndex] = { ...members[processIndex]!, pendingAdvanceTicks: 0 };
     deliverAll();
   }
   for (; now <= maxQuietPeriods * quietTicks; now += 1) {

@@ -22,7 +22,7 @@ const rules = { ...setup.variant.rules, ...getScenarioClusterSettings(setup.scen
 test("a panic leaves the member unchanged and sends no messages", () => {
   const commit = incrementIndex(lastIndex(node.log));
   const message = createMessage(node.id, "MsgHeartbeat", node, {
-    from: rules.members[1] as NodeId,
+    from: rules.members[1]!,
     commit,
   });
   const result = stepNode(node, { kind: "deliver", message, draws: "open" }, rules);
