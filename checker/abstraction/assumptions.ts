@@ -38,7 +38,8 @@ import type { ProtocolUnderTest } from "./term-model.ts";
 export const termByTermAssumptions = {
   termOrder: "terms never decrease, and a message carries its sender's term",
   termEntry: "a member that enters a term keeps only its log and commit index",
-  inertMessages: "stale messages, pre-votes and rejected votes can at most make a member step down",
+  inertMessages:
+    "stale messages, pre-votes and rejected votes have no effect other than making a member step down",
   appends: "an append carries a slice of the leader's log and its commit index",
   erasedState: "timers and flow control do not affect votes, logs or commit indexes",
   finiteState: "a member has finitely many states within a term",

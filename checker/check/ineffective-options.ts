@@ -65,10 +65,10 @@ export function rejectIneffectiveOptions(
     reject("targets", "all fault budgets are 0; add --crashes or --partitions");
   }
   if (unlimitedFaults && targets.length + flappingLinks.length === 0) {
-    reject("unlimitedFaults", "expected targets or flappingLinks");
+    reject("unlimitedFaults", "it requires targets or flappingLinks");
   }
   if (!unlimitedFaults && flappingLinks.length > 0 && budgets.partitions + budgets.heals === 0) {
-    reject("flappingLinks", "expected unlimitedFaults, or a budget for partitions or heals");
+    reject("flappingLinks", "it requires unlimitedFaults, or a budget for partitions or heals");
   }
   if (given.preVote !== undefined) {
     const overrides = Object.values(scenario.memberOverrides ?? {});

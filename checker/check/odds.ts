@@ -185,7 +185,7 @@ function listSimplifications(setup: ModelSetup): string[] {
   }
   if (omitsRealExecutions(setup)) {
     simplifications.push(
-      "hashicorp/raft has no ticks, and its recovery depends on which response arrives first. A slow member can take far longer.",
+      "hashicorp/raft has no ticks, and its recovery depends on which response arrives first. With a slow member, recovery can take much longer.",
     );
   }
   return simplifications;

@@ -55,7 +55,7 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
     trace.rules.module === undefined &&
     !isJsonEqual(builtIn.rules, trace.rules)
   ) {
-    const problem = `the trace's rules do not match the variant ${trace.variant}; correct either field.`;
+    const problem = `the trace's rules do not match the variant ${trace.variant}; correct either "rules" or "variant".`;
     return { ok: false, step: -1, error: problem };
   }
   const cluster = createClusterForTrace(trace);

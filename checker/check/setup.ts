@@ -112,7 +112,7 @@ export function buildModelSetup(
   if (electionTimeout !== undefined && electionTick !== ticks) {
     throw new UsageError(
       `--election-tick ${electionTick} conflicts with --election-timeout ${electionTimeout}ms ` +
-        `(${ticks} ticks of ${tickMs} ms): expected one of the two`,
+        `(${ticks} ticks of ${tickMs} ms): specify only one of them`,
     );
   }
   const budgets = { ...scenario.budgets, ...options.budgets };
@@ -212,7 +212,7 @@ export function resolveVariant(name: string): RaftVariant {
   const current = upgradeLegacyVariantName(name);
   if (current !== name) {
     throw new UsageError(
-      `variant "${name}" was renamed: use "${current}" (the feature is disabled)`,
+      `variant "${name}" was renamed: use "${current}" (this variant disables the feature)`,
     );
   }
   const unknown = formatUnknownNameError(
@@ -261,7 +261,7 @@ function validateScenarioOptions(
     for (const name of ["members", "term"] as const) {
       if (given[name] !== undefined && given[name] !== scenario[name])
         reject(
-          `--${name}: ${scenario.name} defines every member explicitly; change its "cluster".`,
+          `--${name}: ${scenario.name} defines every member explicitly; edit its "cluster" field instead.`,
         );
     }
   } else if (!sizes.includes(members)) {

@@ -149,7 +149,7 @@ function buildScenario(text: string, where: string): Scenario {
   }
   if (cluster === null && (file.voters !== undefined || (file.changes && !base.steps))) {
     throw new UsageError(
-      `${where}: ${file.voters ? "voters" : "changes"}: expected together with "cluster".`,
+      `${where}: ${file.voters ? "voters" : "changes"}: can only be used together with "cluster".`,
     );
   }
   for (const field of ["voters", "targets", "broken", "flappingLinks", "changes"] as const) {
@@ -239,7 +239,7 @@ export function parseNetworkLink(
   );
   if (fromNumber === toNumber)
     throw new UsageError(
-      `${where}: "${text}" links a member with itself; expected a form such as ${example}.`,
+      `${where}: "${text}" links a member to itself; expected a form such as ${example}.`,
     );
   return { from: asNodeId(fromNumber ?? 0), to: asNodeId(toNumber ?? 0), oneWay: arrow === "->" };
 }

@@ -126,6 +126,6 @@ export function listTimeoutBudgetCaveats({
   if (searchConfig.network.timers !== "free") return [];
   return [
     `covers only executions within --expiries ${budgets.expiries} and --heartbeats ${budgets.heartbeats ?? 0}; ` +
-      "--network sync and --delay N do not limit timeouts or heartbeats, so they may find a violation that needs more",
+      "--network sync and --delay N do not limit timeouts or heartbeats, so they may find violations that exceed these limits",
   ];
 }

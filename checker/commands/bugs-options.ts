@@ -10,7 +10,10 @@ export function addBugsCommand(program: Command, { out, setExitCode }: CommandCo
   addQuietOption(program.command("bugs"))
     .description("reproduce known Raft bugs and check their fixes")
     .argument("[name]", "the name of a known bug; default: all")
-    .option("--variant <name>", "test this variant for the bugs: a name or a .json file")
+    .option(
+      "--variant <name>",
+      "check whether this variant (a name or a .json file) is affected by the bugs",
+    )
     .option("--out <dir>", "directory for traces and HTML reports")
     .addOption(createFormatOption("text", "json"))
     .action(async (name: string | undefined, options: BugsCommandOptions) => {

@@ -35,7 +35,7 @@ export function addCompareCommand(program: Command, { out, setExitCode }: Comman
     )
     .addHelpText(
       "after",
-      "\n--scenario also takes a comma-separated list, and prints one table for each.\n" +
+      "\n--scenario also takes a comma-separated list, and prints one table per scenario.\n" +
         "Exit codes: 1 if safety is violated; 3 if a cell is unknown or vacuous; otherwise 0, even for a livelock.",
     )
     .action(async (names: string[], options: CompareCommandOptions) => {

@@ -138,7 +138,7 @@ const legend = [
   "vacuous: the leader cannot change, so any read protocol would pass.",
   "quorum: the leader confirms its leadership before each read, as in etcd's server.",
   "lease: the leader skips that confirmation and relies on CheckQuorum.",
-  `The first three columns have an election timeout of ${timedOptions.electionTick} ticks.`,
+  `The first three networks use an election timeout of ${timedOptions.electionTick} ticks.`,
 ];
 
 function rejectOtherOptions(
@@ -153,7 +153,7 @@ function rejectOtherOptions(
   const [name] = Object.keys(pickModelOptions(options));
   if (name !== undefined) {
     throw new UsageError(
-      `--${toFlagName(name)} has no effect: compare --property uses fixed models; use check to choose your own.`,
+      `--${toFlagName(name)} has no effect: compare --property uses fixed models; use check to configure the model.`,
     );
   }
 }

@@ -43,7 +43,7 @@ export function addDrillCommand(program: Command, { out, setExitCode }: CommandC
     .option("--etcd <path>", "the etcd executable, 3.1 or later", "etcd")
     .option(
       "--runs <n>",
-      "number of runs per setting; several clusters run concurrently",
+      "number of runs per configuration; several clusters run concurrently",
       createIntegerParser(1),
       3,
     )

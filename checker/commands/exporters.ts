@@ -14,7 +14,7 @@ export interface TraceExporter {
 export const traceExporters: readonly TraceExporter[] = [
   {
     name: "md",
-    description: "the trace, in Markdown",
+    description: "the trace in Markdown",
     write: async (trace) =>
       (await import("../../traces/timeline/text-export.ts")).formatTraceAsMarkdown(trace),
   },

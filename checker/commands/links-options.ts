@@ -20,7 +20,7 @@ export function addBrokenLinksCommand(
     .argument("[variant...]", "names or .json files; default: etcd-3.5 with and without PreVote")
     .option(
       "--nodes, --members <n>",
-      "cluster size: 3, or 5 (about a minute)",
+      "cluster size: 3 or 5 (5 takes about a minute)",
       createIntegerParser(1),
       3,
     )

@@ -124,13 +124,13 @@ export async function runBrokenLinksCommand(
 function resolveSupportedVariant(name: string, broken: string, electionTick: number): RaftVariant {
   const variant = assertNotVariantModule(resolveVariant(name), "links");
   if (!variant.rules.checkQuorum) {
-    throw new UsageError(`${variant.name} does not use CheckQuorum, which links requires.`);
+    throw new UsageError(`${variant.name} does not use CheckQuorum, which quorate links requires.`);
   }
   const unknown = findRuleUnsupportedByReduction("stableTimers", variant.rules);
   if (unknown === null) return variant;
   const checkCommand = `check ${name} --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --network sync`;
   throw new UsageError(
-    `${variant.name}: links supports only etcd's value of the rule "${unknown}". Check a single pattern instead: ` +
+    `${variant.name}: quorate links supports only etcd's value of the rule "${unknown}". Check a single pattern instead: ` +
       formatCommandHint(
         `${checkCommand} --election-tick ${electionTick} --property "StableLeaderReachable,TimeToStableLeader" --broken ${broken}`,
       ),

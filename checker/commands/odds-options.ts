@@ -22,7 +22,7 @@ export function addOddsCommand(program: Command, { out, setExitCode }: CommandCo
     .argument("<variant>", "a name (quorate list variants), a .json file or a .ts/.mjs module")
     .option(
       "--at-least <time>",
-      "print the probability of at least this duration; default: 13s; may be repeated",
+      "print the probability that recovery takes at least this long; default: 13s; may be repeated",
       collectSeconds,
       [],
     )

@@ -174,7 +174,7 @@ export const addMultiValueModelOptions = (command: Command): Command =>
     addInitialStateOptions(command)
       .option(
         "--election-tick <range>",
-        "election timeout in ticks; or a range such as 3..10",
+        "election timeout in ticks, or a range such as 3..10",
         parseTickRange,
       )
       .optionsGroup(networkGroup)
@@ -280,6 +280,6 @@ export const addSearchLimitOptions = (command: Command): Command =>
     .option("--max-states <n>", "stop each search after this many states", createIntegerParser(1))
     .option(
       "--max-seconds <time>",
-      "stop after this time, such as 90s or 10m (compare: for each row)",
+      "stop after this time, such as 90s or 10m (per row for compare)",
       parseDurationSeconds,
     );

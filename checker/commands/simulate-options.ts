@@ -27,7 +27,7 @@ export function addSimulateCommand(program: Command, { out, setExitCode }: Comma
     .argument("<variant>", "a name (quorate list variants), a .json file or a .ts/.mjs module")
     .option(
       "--seed <n>",
-      "seed of the first walk; incremented for each subsequent walk",
+      "seed of the first random walk; incremented for each subsequent walk",
       createIntegerParser(0),
       1,
     )

@@ -13,10 +13,10 @@ const createQueueOption = (): Option =>
 export function addSweepCommand(program: Command, { out, setExitCode }: CommandContext): void {
   addQuietOption(program.command("sweep"))
     .description("run a matrix of checks, with cached results")
-    .argument("<plan>", "a JSON file")
+    .argument("<plan>", "JSON file that lists the checks to run")
     .addOption(createJobsOption())
     .addOption(createQueueOption())
-    .option("--store <dir>", "directory of cached results; default: in the user's cache")
+    .option("--store <dir>", "directory of cached results; defaults to the user's cache directory")
     .addOption(createFormatOption("text", "json", "csv", "md"))
     .action(async (path: string, options: SweepCommandOptions) => {
       const { runSweepCommand } = await import("./sweep.ts");

@@ -22,7 +22,7 @@ export function addValidateLogsCommand(
     .argument("<log...>", "files or directories; - is standard input")
     .option(
       "--variant <name>",
-      "a name, a .json file, or auto to use the version in the logs",
+      "a variant name, a .json file, or auto to use the version in the logs",
       "auto",
     )
     .option(

@@ -168,7 +168,7 @@ export function compareDrillWithModel(
       ({ unparsed, violatedInvariants }) => unparsed === 0 && violatedInvariants.length === 0,
     ),
     checkLogs(
-      "every episode has a cause",
+      "a cause is found for every period of elections",
       ({ episodesWithoutCause }) => episodesWithoutCause === 0,
     ),
     checkLogs(
@@ -215,11 +215,14 @@ function checkDistribution(
     timeToStableMs >= (minTicks - toleranceTicks) * tickMs &&
     tailProbability(timeToStableMs) > minProbability;
   return [
-    { description: "each time is possible in the model", holds: runs.every(isPossible) },
+    {
+      description: "each measured recovery time is possible in the model",
+      holds: runs.every(isPossible),
+    },
     ...(isRepresentative
       ? [
           {
-            description: "the times follow the model's distribution",
+            description: "the recovery times follow the model's distribution",
             holds: passesKsTest(runKsTest(runs, odds)),
           },
         ]

@@ -6,7 +6,7 @@ export const property = {
     for (const { name, term, lead } of members) {
       const leader = members.find((other) => other.name === lead);
       if (leader !== undefined && leader.term === term && leader.role !== "leader") {
-        return `${name} takes ${leader.name} for the leader of term ${term}`;
+        return `${name} wrongly considers ${leader.name} the leader of term ${term}`;
       }
     }
     return null;

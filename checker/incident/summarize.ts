@@ -233,7 +233,7 @@ function describePrevention(prevention: CheckResultWithTraces): string {
   const bounds = `${faults}, ${proposals} write, delays up to ${delay} tick; ${formatStates(prevention)} states`;
   if (isDisruptionPrevented(prevention)) {
     return (
-      "Run etcd 3.4 or later with --pre-vote. If it is on before the partition, the rejoin causes no election " +
+      "Run etcd 3.4 or later with --pre-vote. If PreVote is enabled before the partition, the rejoin causes no election " +
       `and no step-down (${bounds}).`
     );
   }
@@ -241,6 +241,6 @@ function describePrevention(prevention: CheckResultWithTraces): string {
     ({ verdict, worst = 0 }) => verdict === "violated" || worst !== 0,
   );
   return isRefuted
-    ? `PreVote does not prevent the disruption, even if it is on before the partition (${bounds}).`
-    : `Unknown: the search with PreVote on before the partition was incomplete (${bounds}).`;
+    ? `PreVote does not prevent the disruption, even if it is enabled before the partition (${bounds}).`
+    : `Unknown: the search with PreVote enabled before the partition was incomplete (${bounds}).`;
 }

@@ -79,7 +79,7 @@ export const knownBugs: readonly KnownBug[] = [
     bug: { lowerTermPreVote: "ignored" },
     fix: {},
     fixDescription:
-      "A pre-vote of a lower term is rejected with the higher term, which the sender then " +
+      "A pre-vote with a lower term is rejected with the higher term, which the sender then " +
       "adopts (etcd 3.4.0).",
     start: {
       cluster: [
@@ -305,7 +305,7 @@ export const knownBugs: readonly KnownBug[] = [
       "The leader has lost its quorum but does not step down. One follower still receives its " +
       "heartbeats, and therefore ignores the two members with which it could elect a new " +
       "leader.",
-    source: "openraft 0.10 (openraft#2080, 2026); OmniPaxos' quorum loss",
+    source: "openraft 0.10 (openraft#2080, 2026); the quorum-loss scenario of OmniPaxos",
     extends: "etcd-3.4",
     rules: preVoteOnly,
     bug: { lease: "always" },
@@ -328,8 +328,8 @@ export const knownBugs: readonly KnownBug[] = [
       "third member's vote. The old leader is deposed, times out and is elected again, and so " +
       "on.",
     source:
-      "The Raft paper's rules; DLedger before its PR 25 (2019) had a similar bug; OmniPaxos: " +
-      "chained",
+      "The Raft paper's rules; DLedger before its PR 25 (2019) had a similar bug; the chained scenario of " +
+      "OmniPaxos",
     extends: "raft-basic",
     rules: { answersOldLeader: "always" },
     bug: {},
@@ -407,7 +407,7 @@ export const knownBugs: readonly KnownBug[] = [
     description:
       "An idle follower stops its election timer until it hears from the leader, which has " +
       "crashed. The other follower campaigns but lacks the latest entry, so it is rejected, " +
-      "while the first keeps hibernating.",
+      "while the idle follower keeps hibernating.",
     source: "TiKV 5.4 to 7.5 with hibernating regions (tikv#16429, 2024)",
     extends: "etcd-3.4+prevote",
     rules: { restartTicks: "electionTickLess1AtOnce" },
@@ -508,11 +508,11 @@ export const knownBugs: readonly KnownBug[] = [
     name: "etcd-10998-learner-vote",
     title: "A promoted learner refuses to vote",
     description:
-      "A learner has been promoted, but has not received that entry when the leader crashes. " +
+      "A learner has been promoted, but has not received the promotion when the leader crashes. " +
       "The only other voter needs its vote, but it still considers itself a learner and does " +
       "not vote.",
     source:
-      "etcd's library before 3.4.0 (etcd PR 10998, 2019); TiKV's (raft-rs#57, 2018). Joint " +
+      "etcd's library before 3.4.0 (etcd PR 10998, 2019); TiKV's raft-rs (raft-rs#57, 2018). Joint " +
       "changes, which etcd's server never makes, still have a similar bug (etcd#12359)",
     extends: "etcd-3.4",
     bug: { learnerVotes: "never" },

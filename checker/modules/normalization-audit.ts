@@ -40,7 +40,7 @@ export class TermNormalizationError extends VariantModuleContractError {
   readonly reason: string;
 
   constructor(file: string, reason: string, call: StepFunctionCall) {
-    super(file, `term normalization is needed here, but ${reason}`, call);
+    super(file, `this search requires term normalization, but ${reason}`, call);
     this.reason = reason;
   }
 }

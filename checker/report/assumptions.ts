@@ -142,7 +142,7 @@ function describeNetwork({ searchConfig: { network } }: ModelSetup): string {
     case "sync":
       return `synchronous (messages arrive before any member's next tick), ${order}`;
     case "async":
-      return `asynchronous (messages take any time), ${order}`;
+      return `asynchronous (message delay is unbounded), ${order}`;
     case "lockstep":
       return `lockstep (members tick in turn; messages take one tick), ${order}`;
     case 0:

@@ -176,7 +176,7 @@ function buildMeasurementTable(
     `${(100 * share).toFixed(share > 0.98 && share < 1 ? 1 : 0)} %`;
   const expected = (value: number | null): string => value?.toFixed(1) ?? "-";
   return {
-    head: ["a stable leader", "servers", "model"],
+    head: ["time to a stable leader", "servers", "model"],
     rows: [
       ...[...new Set(quantileTicks)].map((limit) => [
         `within ${seconds(limit)}`,
@@ -246,4 +246,4 @@ export function buildDrillTable(rows: readonly DrillConfigurationResult[]): Text
 
 /** Describes whether the model predicts that the leader is replaced. */
 const describeLeaderOutcome = ({ minElections, maxElections }: DrillPrediction): string =>
-  maxElections === 0 ? "never" : minElections === 1 ? "always" : "perhaps";
+  maxElections === 0 ? "never" : minElections === 1 ? "always" : "possibly";

@@ -153,7 +153,7 @@ export const oddsColumns: readonly ComparisonMetricColumn[] = [
 /** The additional columns for scenarios that replace a member. */
 const replacementColumns: readonly ComparisonMetricColumn[] = [
   { title: "steps", cell: ({ steps = "" }) => steps },
-  { title: "the cluster's leader", cell: leaderCell },
+  { title: "leader availability", cell: leaderCell },
 ];
 
 function leaderCell({
@@ -234,7 +234,9 @@ export function describeRowCaveats({
   if (hits.length > 0)
     caveats.push(`not verified, because bounds excluded some steps: ${hits.join(", ")}`);
   if (stopReason !== null)
-    caveats.push(`search incomplete (stop reason: ${stopReason}); violations found are valid`);
+    caveats.push(
+      `search incomplete (stop reason: ${stopReason}); any reported violations are real`,
+    );
   return caveats;
 }
 

@@ -48,7 +48,7 @@ export const requiredRuleDefinitions = {
     "never",
   ),
   lowerTermPreVote: rule(
-    "Whether a pre-vote request of a lower term is ignored or rejected.",
+    "Whether a pre-vote request with a lower term is ignored or rejected.",
     "ignored",
     "rejected",
   ),
@@ -155,7 +155,7 @@ const readRuleDefinitions = {
     "leaseBased",
   ),
   earlyRead: rule(
-    "How a leader handles a read before its first commit. It is answered up to 3.1.1 (etcd#7331), dropped up to 3.4.19, and postponed since.",
+    "How a leader handles a read before its first commit. It is answered up to 3.1.1 (etcd#7331), dropped up to 3.4.19, and postponed in later releases.",
     "postponed",
     "dropped",
     "answered",
@@ -179,7 +179,7 @@ const readRuleDefinitions = {
  */
 export const nonEtcdRuleDefinitions = {
   preVoteNeeds: rule(
-    "When a pre-vote is granted: for any later term, only if the member has not voted for another, or whenever no leader is known, regardless of the logs.",
+    "When a pre-vote is granted: for any later term, only if the member has not voted for another candidate, or whenever no leader is known, regardless of the logs.",
     "laterTerm",
     "freeVote",
     "noLeader",
@@ -200,7 +200,7 @@ export const nonEtcdRuleDefinitions = {
     "present",
   ),
   candidateOnPreVote: rule(
-    "Whether a candidate answers a pre-vote request of its own term.",
+    "Whether a candidate answers a pre-vote request with its own term.",
     "answers",
     "ignores",
   ),
@@ -226,7 +226,7 @@ export const nonEtcdRuleDefinitions = {
     "granted",
   ),
   deposedTerm: rule(
-    "Whether a leader that receives a response of a higher term adopts that term when it steps down, or keeps its current term.",
+    "Whether a leader that receives a response with a higher term adopts that term when it steps down, or keeps its current term.",
     "higher",
     "own",
   ),

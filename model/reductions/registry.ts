@@ -92,7 +92,8 @@ const definitions = {
     isEnabled: ({ reductions }) => reductions.abstraction === "reads",
   },
   "dead messages": {
-    description: "Drops messages that can no longer have an effect, when timers are not counted.",
+    description:
+      "Drops messages that can no longer have an effect. Applies only if timers may expire at any time.",
     option: "abstraction",
     argument: "deadMessages",
     isEnabled: ({ reductions, network }) =>

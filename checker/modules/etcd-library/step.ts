@@ -118,7 +118,7 @@ function rejectOtherRules(name: string, rules: RaftRules): void {
     const key = rule as keyof VersionRules;
     if (configurableRules.includes(key) || rules[key] === etcd34Rules[key]) continue;
     throw new UsageError(
-      `${name}: the rule ${rule} is fixed by the library; expected one of ${configurableRules.join(", ")}.`,
+      `${name}: the rule ${rule} cannot be changed in the library; the configurable rules are ${configurableRules.join(", ")}.`,
     );
   }
 }

@@ -142,7 +142,7 @@ test("rejects a malformed link and shows an example", async () => {
     /"mn-0" is not a link; expected a form such as mn-0--mn-1/,
   );
   await assert.rejects(checkLink("mn-0--mn-7"), /unknown member "mn-7"/);
-  await assert.rejects(checkLink("mn-0--1"), /links a member with itself/);
+  await assert.rejects(checkLink("mn-0--1"), /links a member to itself/);
 });
 
 /**

@@ -148,8 +148,8 @@ test("reports which check failed for a run that the model does not allow", () =>
   const cases: readonly (readonly [string, Partial<DrillRunMeasurements>])[] = [
     ["the leader is replaced", { elections: 0 }],
     ["step-downs: at most 1", { stepDowns: 2 }],
-    ["each time is possible in the model", { timeToStableMs: 650 }],
-    ["each time is possible in the model", { timeToStableMs: 1250 }],
+    ["each measured recovery time is possible in the model", { timeToStableMs: 650 }],
+    ["each measured recovery time is possible in the model", { timeToStableMs: 1250 }],
   ];
   for (const [text, change] of cases) {
     assert.deepEqual(
@@ -166,7 +166,7 @@ test("reports which check failed for nonconforming logs", () => {
     ["every Raft line conforms to the model", { verdict: "unknown" }],
     ["every line is parsed, and no invariant is violated", { unparsed: 1 }],
     ["every line is parsed, and no invariant is violated", { violatedInvariants: ["x"] }],
-    ["every episode has a cause", { episodesWithoutCause: 1 }],
+    ["a cause is found for every period of elections", { episodesWithoutCause: 1 }],
     ["the logs identify the variant", { inferredVariant: "etcd-3.4+prevote" }],
   ];
   for (const [text, change] of cases) {
@@ -208,7 +208,7 @@ const runsOf = (counts: Readonly<Record<number, number>>): readonly DrillRunMeas
     Array.from({ length: count }, () => ({ ...run, timeToStableMs: (Number(ticks) - 0.4) * 100 })),
   );
 
-const distributionFailure = ["the times follow the model's distribution"];
+const distributionFailure = ["the recovery times follow the model's distribution"];
 
 test("rejects recovery times with the wrong distribution even if each one is possible", () => {
   assert.deepEqual(listFailedChecks(runsOf({ 8: 200, 10: 200 }), model), []);

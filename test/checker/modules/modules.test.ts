@@ -442,7 +442,7 @@ test("does not compute a recovery time for a module that exchanges messages fore
 
 test("detects a module that loses its vote on restart", async () => {
   const variant = writeModule('if (input.kind === "restart") return set({ vote: 0 })');
-  await assert.rejects(check({ variant, scenario: "rejoin" }), /keep its term, vote/);
+  await assert.rejects(check({ variant, scenario: "rejoin" }), /preserve the member.s term, vote/);
   const { results } = await check({ variant, maxEntries: 1 }, { properties: ["VoteOncePerTerm"] });
   assert.equal(results[0]?.verdict, "violated");
 });
@@ -486,7 +486,7 @@ test("rejects an explicit --term-normalization when a module depends on concrete
   for (const command of ["check", "compare"]) {
     const options = `${smallScenario} --term-normalization --max-states 30 --quiet`.split(" ");
     const { code, err } = await runQuorate(command, file, ...options);
-    assert.match(err, /term normalization is needed here/);
+    assert.match(err, /requires term normalization/);
     assert.equal(code, 2);
   }
 });

@@ -174,7 +174,7 @@ test("a stale read on the sync network is also found on the async network if a t
   assert.notEqual(results[0]?.verdict, "violated");
   assert.match(
     results[0]?.notes?.join() ?? "",
-    /--expiries 0 .*--network sync .* may find a violation/,
+    /--expiries 0 .*--network sync .* may find violations/,
   );
 });
 

@@ -9,7 +9,6 @@ import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts"
 import { createMessage } from "../../../model/raft/message.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import { incrementIndex } from "../../../model/raft/ids.ts";
-import type { NodeId } from "../../../model/raft/ids.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 
 const setup = buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: {} });

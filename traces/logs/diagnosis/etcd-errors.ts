@@ -69,7 +69,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
       message: `${who} cannot start because its options are invalid: ${error}.`,
       advice: [
         "startPeers",
-        "Correct them on its command line or in its environment, then start it again.",
+        "Correct the member's flags or environment variables, then start it again.",
       ],
     }),
   ],
@@ -127,7 +127,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
   [
     /file already locked/,
     (who) => ({
-      message: `The data directory of ${who} is locked: another etcd uses it.`,
+      message: `The data directory of ${who} is locked by another etcd process.`,
       advice: [
         "seeOtherLogs",
         `Check whether a second etcd runs on ${who}. On NFS, a failed host may still hold the lock.`,
@@ -140,7 +140,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
       message: `A port that etcd needs on ${who} is in use (${parseListenAddress(input)}).`,
       advice: [
         "seeOtherLogs",
-        "Find the process that listens there (ss -ltnp). If it is etcd itself, this second start can be ignored.",
+        "Find the process that listens on that port (ss -ltnp). If it is etcd, the member is already running and this error can be ignored.",
       ],
     }),
   ],
@@ -202,7 +202,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
       message: `${who} received no member list from the discovery service: ${input.slice(0, 150)}.`,
       advice: [
         "fixInitialCluster",
-        "Check that it reaches the discovery URL, or give all members --initial-cluster instead.",
+        "Check that the member can reach the discovery URL, or start all members with --initial-cluster instead.",
       ],
     }),
   ],
@@ -219,7 +219,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
       message: `${who} is not a member of the cluster: it was removed, or has never joined.`,
       advice: [
         "seeOtherLogs",
-        "Check in the other members' logs who removed it and why, before you change anything.",
+        "Before you change anything, check the other members' logs to find out who removed it and why.",
       ],
     }),
   ],
@@ -253,7 +253,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
       message: `etcd on ${who} is waiting to join the cluster, and has received no response.`,
       advice: [
         "fixNetwork",
-        "Check that it reaches the other members, and that they have a leader. Do not bootstrap the cluster again.",
+        "Check that it can reach the other members, and that they have a leader. Do not bootstrap the cluster again.",
       ],
     }),
   ],
@@ -271,7 +271,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
         "The cluster refuses to add or remove a member: an existing member is not connected, or has only just joined.",
       advice: [
         "startPeers",
-        "Find it (etcdctl member list, endpoint health). Start it, or remove it if it is permanently lost.",
+        "Find that member (etcdctl member list, endpoint health). Start it, or remove it if it is permanently lost.",
       ],
     }),
   ],

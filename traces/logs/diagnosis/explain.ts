@@ -254,7 +254,7 @@ function listMissingInformation(
   if (outages.length === 0 && leader.state === "unknown")
     missing.push("These logs contain no startup, campaign or election.");
   if (missing.length > 0 && history.absent.length > 0)
-    missing.push(`There is no log of ${formatNames(history.absent.map(({ id }) => id))}.`);
+    missing.push(`No log was provided for ${formatNames(history.absent.map(({ id }) => id))}.`);
   for (const { file, isPartial, unknownCount } of history.sources) {
     if (isPartial) missing.push(`${file}: only a part of the file was analyzed.`);
     if (unknownCount > 0)

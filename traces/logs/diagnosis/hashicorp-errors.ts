@@ -42,7 +42,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
     /duplicate ID.*at least one voter/i,
     (who) => ({
       message: `${who} is the only voter, and its address differs from the one in its Raft configuration.`,
-      advice: ["fixNames", "Restore its old address, and advertise a stable address in future."],
+      advice: ["fixNames", "Restore its old address, and advertise a stable address from now on."],
     }),
   ],
   [
@@ -61,7 +61,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
       message: `${who} refuses connections because one client address has exceeded its connection limit.`,
       advice: [
         "lessLoad",
-        "Find the client that holds them, or raise limits.rpc_max_conns_per_client.",
+        "Find the client that holds the connections, or raise limits.rpc_max_conns_per_client.",
       ],
     }),
   ],
@@ -71,7 +71,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
       message: `${who} has run out of file descriptors.`,
       advice: [
         "lessLoad",
-        "Raise its limit (LimitNOFILE in the unit), and find the clients that hold many connections.",
+        "Raise its limit (LimitNOFILE in the systemd unit), and find the clients that hold many connections.",
       ],
     }),
   ],

@@ -187,7 +187,7 @@ function describeSettings(settings: ServerSettingsFromLogs): string {
       ? "heartbeat and election timeout unknown"
       : `heartbeat about ${estimated.heartbeatMs} ms, election timeout about ${estimated.electionMs} ms ` +
         `(${estimated.electionTick} ticks), estimated from the members' campaigns`;
-  return `Settings: ${timing}; pre-vote ${onOff(preVote)}; tick advance at start ${onOff(tickAdvance)}.`;
+  return `Settings: ${timing}; pre-vote ${onOff(preVote)}; tick advance at startup ${onOff(tickAdvance)}.`;
 }
 
 function buildEpisodeParts(

@@ -117,7 +117,7 @@ const unknownPeer = defineCauseDetector({
   advise: (_, { who, profile }) => [
     createSafeAdvice(
       "fixInitialCluster",
-      `Compare ${profile.listMembers} here and on ${who} before you change anything.`,
+      `Compare ${profile.listMembers} on that member and on ${who} before you change anything.`,
     ),
   ],
 });

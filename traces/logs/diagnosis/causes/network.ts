@@ -61,7 +61,7 @@ const tlsAdvice: Record<TlsProblem, OperatorAdvice> = {
   ),
   expired: createSafeAdvice(
     "renewCertificates",
-    "If the clocks are right, renew the certificates and restart the processes that use them.",
+    "If the system clocks are correct, renew the certificates and restart the processes that use them.",
   ),
   keyUsage: createSafeAdvice(
     "renewCertificates",

@@ -142,7 +142,7 @@ const slowRequests = defineCauseDetector({
   advise: () => [
     createSafeAdvice(
       "lessLoad",
-      "If that is too slow, use faster disks, more CPU, or fewer large reads.",
+      "If this latency is too high, use faster disks, add CPU, or reduce the number of large reads.",
     ),
   ],
 });

@@ -56,7 +56,7 @@ const dataDiverged = defineCauseDetector({
   priority: "configuration",
   detect: (analysis) => detectLoggedErrors("hashMismatch", analysis),
   describe: (_, { who }) =>
-    `The data of ${who} differs from a peer's. The logs do not show which is right.`,
+    `The data of ${who} differs from a peer's. The logs do not show which copy is correct.`,
   advise: () => [
     {
       kind: "removeAndAddMember",
