@@ -86,7 +86,7 @@ export type {
   UserProperty,
 } from "./properties/user-property.ts";
 export type {
-  VariantInput,
+  VariantStepInput,
   VariantModule,
   VariantNode,
   VariantResult,

@@ -42,7 +42,7 @@ export function rejectIneffectiveOptions(
   };
   for (const [name, problem] of findUnusableBudgets(setup)) {
     const count = budgets[name] ?? 0;
-    // Timer expirations and heartbeats are not counted when clocks drive the timers. Any limit on
+    // The expiry and heartbeat budgets apply only when timers can fire at any time. Any limit on
     // them would be silently ignored, so reject it even if it is 0.
     const isTimerLimit =
       (name === "expiries" || name === "heartbeats") && budgets[name] !== undefined;
@@ -122,10 +122,7 @@ export function findUnusableBudgets({
   }
   if (unlimitedFaults) {
     for (const name of ["partitions", "heals"] as const) {
-      unusable.set(
-        name,
-        "with --flapping or unlimitedFaults, partitions and heals are not counted",
-      );
+      unusable.set(name, "with --flapping or unlimitedFaults, partitions and heals are unlimited");
     }
   }
   if (!canAnyMemberKnowLeader({ variant, scenario, searchConfig }, members, mayStart)) {
@@ -159,7 +156,7 @@ function canAnyMemberKnowLeader(
   const { targets, budgets, flappingLinks = [], unlimitedFaults = false } = scenario;
   const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
   if (members.some(({ up, node }) => up && knowsLeader(node))) return true;
-  // A module or a membership change may redefine the quorum, and a flapping link may heal.
+  // A variant module or a membership change may redefine the quorum, and a flapping link may heal.
   if (rules.module !== undefined || scenario.steps !== undefined || flappingLinks.length > 0)
     return true;
   const mayHeal = budgets.heals > 0 || unlimitedFaults;
@@ -194,7 +191,7 @@ export function rejectUndecidableProperties(
   const [progressProperty] = requested.progress;
   if (progressProperty !== undefined && searchConfig.network.skew === "async") {
     throw new UsageError(
-      `${progressProperty.name} cannot be checked with unbounded clock skew, because time is not counted. ` +
+      `${progressProperty.name} cannot be checked with unbounded clock skew, because the model then has no notion of elapsed time. ` +
         "Use --network sync or --delay N, without --skew async.",
     );
   }

@@ -168,7 +168,7 @@ export function compareDrillWithModel(
       ({ unparsed, violatedInvariants }) => unparsed === 0 && violatedInvariants.length === 0,
     ),
     checkLogs(
-      "a cause is found for every period of elections",
+      "every election episode has an identified cause",
       ({ episodesWithoutCause }) => episodesWithoutCause === 0,
     ),
     checkLogs(

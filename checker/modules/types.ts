@@ -21,7 +21,7 @@ export type VariantNode<Own = VariantModuleState> = Unbranded<
  * randomness that a module may use. The checker tries every possible value of each draw that the
  * module reads.
  */
-export type VariantInput = Unbranded<NodeInput> & { readonly draws: readonly number[] };
+export type VariantStepInput = Unbranded<NodeInput> & { readonly draws: readonly number[] };
 
 /** The rules of the built-in variant that the module extends, and the settings of the cluster. */
 export type VariantRules = Unbranded<RaftRules>;
@@ -61,8 +61,12 @@ export interface VariantModule<Own = VariantModuleState> {
   /** Applies one input to one member, as a pure function. `base` is the built-in step. */
   step(
     node: VariantNode<Own>,
-    input: VariantInput,
+    input: VariantStepInput,
     rules: VariantRules,
-    base: (node: VariantNode<Own>, input: VariantInput, rules: VariantRules) => VariantResult<Own>,
+    base: (
+      node: VariantNode<Own>,
+      input: VariantStepInput,
+      rules: VariantRules,
+    ) => VariantResult<Own>,
   ): VariantResult<Own>;
 }

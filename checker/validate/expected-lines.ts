@@ -110,9 +110,9 @@ const listConfiguredIds = ({ parsed }: RaftLogLine): readonly string[] =>
     : [];
 
 /**
- * Tests whether the member wins an election with only its own vote, which reveals a single-member
- * cluster. Without such evidence, a cluster of unknown size is assumed to have at least three
- * members.
+ * Tests whether the member wins an election or a pre-vote with only its own vote, which reveals a
+ * single-member cluster. Without such evidence, a cluster of unknown size is assumed to have at
+ * least three members.
  */
 const isSoleVoter = ({ raft }: MemberHistory): boolean =>
   raft.some(
@@ -170,8 +170,8 @@ export function parseMembershipLine(
 /**
  * Lists the possible memberships at the start of a member's log. One possibility consists of the
  * member and the peers to which it sent vote requests before its first configuration line. The
- * others are the configurations, from any log, whose voters include all of these members. The entry
- * `undefined` means that all members are voters.
+ * others are the configurations, from any log, whose voters include all of these members. An
+ * `undefined` element means that all members are voters.
  */
 export function listPossibleInitialMemberships(
   { node, lines }: MemberSeenInLogs,
@@ -245,9 +245,10 @@ export function withMembership(node: NodeState, membership: Membership | undefin
 }
 
 /**
- * Returns a node whose log ends in a committed but unapplied change that results in the membership
- * `to`. `isKnown` is false if reaching `to` takes more than one change, which means that the lines
- * for the earlier changes are missing from the server's log.
+ * Returns a copy of `node` whose Raft log ends in a committed but unapplied membership change.
+ * Applying that change yields the membership `to`. `isKnown` is false if reaching `to` takes more
+ * than one change, which means that the lines for the earlier changes are missing from the server's
+ * log.
  */
 export function withPendingConfChange(
   node: NodeState,

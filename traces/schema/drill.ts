@@ -51,7 +51,7 @@ const drillRun = Type.Object({
   timeToStableMs: Type.Number({ description: "a non-negative number", minimum: 0 }),
   /** The number of campaigns that the member started while it was partitioned. */
   soloCampaigns: countSchema,
-  /** True if the partitioned member's peers accepted writes during the partition. */
+  /** True if the rest of the cluster accepted writes during the partition. */
   wroteDuringPartition: Type.Boolean(),
   /**
    * True if CPU or disk contention delayed the leader or the drill process. Such a delay is an

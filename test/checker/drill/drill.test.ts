@@ -166,7 +166,7 @@ test("reports which check failed for nonconforming logs", () => {
     ["every Raft line conforms to the model", { verdict: "unknown" }],
     ["every line is parsed, and no invariant is violated", { unparsed: 1 }],
     ["every line is parsed, and no invariant is violated", { violatedInvariants: ["x"] }],
-    ["a cause is found for every period of elections", { episodesWithoutCause: 1 }],
+    ["every election episode has an identified cause", { episodesWithoutCause: 1 }],
     ["the logs identify the variant", { inferredVariant: "etcd-3.4+prevote" }],
   ];
   for (const [text, change] of cases) {
@@ -324,7 +324,7 @@ test("validates a report against its schema", () => {
   assert.ok(!missingFields.ok && missingFields.error.includes("rows"));
 });
 
-test("prints a row per setting and lists the failed checks", () => {
+test("prints one row per configuration and lists the failed checks", () => {
   const [, , row = ""] = formatMarkdownTable(buildDrillTable(drill.rows)).split("\n");
   assert.equal(
     row,

@@ -65,7 +65,7 @@ test("a vote request is shown as ignored if and only if it gets no response", as
   }
 });
 
-test("shows that a deposed etcd 3.1.4 leader wrongly follows the rejoined member", async () => {
+test("shows that a deposed etcd 3.1.4 leader mistakes the rejoined member for the leader", async () => {
   const timeline = buildTraceTimeline(await stepDownTrace);
   const step = timeline.steps.find(({ events }) => events.length > 0);
   const index = step?.index;
