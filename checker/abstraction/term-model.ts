@@ -170,8 +170,8 @@ export const isRivalCampaignMessage = ({ type, from, to }: Message): boolean =>
 
 /**
  * Lists the messages that a node can receive from campaigns of members other than {@link
- * onlyElectableNodeId}: vote requests with the oldest and the newest possible log, and granted
- * votes.
+ * onlyElectableNodeId}: vote requests with the least and the most up-to-date log possible, and
+ * granted votes.
  */
 export function listRivalCampaignMessages(node: NodeState, rules: RaftRules): Message[] {
   const newestLog = { logTerm: currentTermPlaceholder, index: lastIndex(node.log) };
@@ -185,8 +185,8 @@ export function listRivalCampaignMessages(node: NodeState, rules: RaftRules): Me
 }
 
 /**
- * Returns a function that numbers the terms in a log by their rank among the entries of `replicas`.
- * Any other term becomes the current term.
+ * Returns a function that replaces each term in a log with its rank among the terms in the logs of
+ * `replicas`. Any other term becomes the current term.
  */
 export function createLogTermRanker(
   replicas: readonly LogAndCommitIndex[],

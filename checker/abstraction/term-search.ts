@@ -22,8 +22,8 @@
  *    represents those with the same logs and lower commit indexes.
  * 3. **Within a term** the network is a growing set of messages, any timer may expire, and a leader
  *    may send any slice of its log (`appends`, `erasedState`). A state gives each member a *core*
- *    (its log and vote) and the set of its possible nodes with that core. States with equal cores
- *    are merged by union, which only adds behavior.
+ *    (its log and vote) and the set of *nodes* (Raft states) that it may have with that core.
+ *    States with equal cores are merged by union, which only adds behavior.
  * 4. **One leader.** If every transition passes `obeysVotingRules`, member 1 is the only leader,
  *    each member is renamed to member 1 in turn, and cores omit the vote. The other members still
  *    campaign, and their requests and votes are always in flight. The step in which one of them

@@ -119,9 +119,9 @@ function assertOddsApply({ scenario }: ModelSetup): void {
  * source of inexactness is listed in `approximations`.
  *
  * Time is counted in tick rounds, in which every member ticks once. An election in tick round n
- * counts as n ticks, and a stable initial state counts as 0. The `TimeToStableLeader` property (see
- * analysis/progress.ts) instead counts the ticks of the slowest clock before the election, which
- * gives n - 1 unless the last tick of the round causes the election.
+ * counts as n ticks, and a stable initial state counts as 0. The `TimeToStableLeader` property
+ * counts a recovery from the initial state in the same way (see `countExtraTickIfMidRound` in
+ * analysis/progress.ts).
  */
 export function computeRecoveryTimeOdds(
   setup: ModelSetup,

@@ -293,7 +293,9 @@ export interface LabeledAssumptions {
   readonly fields: Readonly<Record<string, string>>;
 }
 
-/** Returns the bounds and faults of a table entry, keyed by their labels in the report. */
+/**
+ * Returns the bounds and faults of a table's row or column, keyed by their labels in the report.
+ */
 export const describeBoundsAndFaults = ({
   bounds,
   faults,
@@ -305,8 +307,8 @@ export const describeBoundsAndFaults = ({
 });
 
 /**
- * Formats the assumptions that are printed below a table. If a field differs between entries, each
- * distinct value is printed with the labels of the entries to which it applies.
+ * Formats the assumptions that are printed below a table. If a field differs between rows or
+ * columns, each distinct value is printed with the labels of those to which it applies.
  */
 export function formatTableAssumptions(entries: readonly LabeledAssumptions[]): string[] {
   const names = uniq(entries.flatMap(({ fields }) => Object.keys(fields)));

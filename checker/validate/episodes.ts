@@ -34,8 +34,8 @@ export const electionLineKinds: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A member's Raft state as derived from its log. `vote` and `lead` are hexadecimal member IDs,
- * or "0" for none.
+ * A member's Raft state as derived from its server log. `vote` and `lead` are hexadecimal member
+ * IDs, or "0" for none.
  */
 export interface LoggedMemberState {
   readonly term?: number;

@@ -1,7 +1,7 @@
 /**
  * Finds traces of the model that print the same lines as real etcd logs. Each trace covers one
- * episode, which is the period from a disruption until the members agree on a leader (see
- * episodes.ts).
+ * episode, which is the period from a restart or disruption until the members agree on a leader
+ * (see episodes.ts).
  */
 
 import type { ClusterAction } from "../../model/cluster/actions.ts";
@@ -36,7 +36,8 @@ export const defaultMaxStatesPerEpisode = 50_000;
 export interface EpisodeReproduction {
   readonly match: Omit<EpisodeMatchSummary, "trace">;
   /**
-   * An execution that prints all lines of the episode, or else the longest prefix that was found.
+   * An execution that prints all lines of the episode, or, if none was found, the longest matching
+   * prefix of those lines.
    */
   readonly trace: Trace;
 }

@@ -1,8 +1,8 @@
 /**
- * Infers what happened to a member between two lines of its log. Appends, commits and ticks are not
- * logged, so the validator assumes as many as the next line requires. Changes of term, vote, leader
- * and role are logged, so each such change that has to be assumed counts as a line missing from the
- * log.
+ * Infers what happened to a member between two lines of its server log. Appends, commits and ticks
+ * are not logged, so the validator assumes as many as the next line requires. Changes of term,
+ * vote, leader and role are logged, so each such change that has to be assumed counts as a line
+ * missing from the server log.
  */
 
 import { noNode } from "../../model/raft/ids.ts";
@@ -28,11 +28,11 @@ import type { StepPrecondition, RaftLogPosition } from "./candidate-steps.ts";
  */
 type StateKnowledge = "sinceLogStart" | "afterMissingLine" | "complete";
 
-/** A member's state as inferred from a prefix of its log. */
+/** A member's state as inferred from a prefix of its server log. */
 export interface InferredMemberState {
   readonly node: NodeState;
   readonly knowledge: StateKnowledge;
-  /** The minimum number of lines missing from the log so far. */
+  /** The minimum number of lines missing from the server log so far. */
   readonly missing: number;
 }
 
@@ -122,7 +122,7 @@ function inferTerm(
   return term > node.term ? term : `the member is at term ${node.term}, and terms never decrease`;
 }
 
-/** Raises the member's term. This counts as a missing line, except at the start of the log. */
+/** Raises the member's term. This counts as a missing line, unless no line has shown a term yet. */
 function advanceToTerm(
   { node, knowledge, missing }: InferredMemberState,
   term: number,
@@ -146,8 +146,9 @@ function advanceToTerm(
 /**
  * Returns the Raft log that the precondition requires, or the reason why it is impossible.
  *
- * A log never becomes less up to date, because entries are replaced only by entries from a later
- * leader. The exception is a restart, which may lose unpersisted entries, but never committed ones.
+ * A Raft log never becomes less up to date, because entries are replaced only by entries from a
+ * later leader. The exception is a restart, which may lose unpersisted entries, but never committed
+ * ones.
  */
 function inferLog(
   node: NodeState,

@@ -1,13 +1,13 @@
 /**
  * Models a server's read loop (etcdserver `linearizableReadLoop`, `requestCurrentIndex`).
  *
- * The log orders all writes. A history is therefore linearizable if committed entries survive and
- * each read sees everything that was committed when it was invoked. Checking this needs only two
- * indexes per read (`ReadLinearizabilityState`), and no search for a linearization.
+ * The Raft log orders all writes. A history is therefore linearizable if committed entries survive
+ * and each read sees everything that was committed when it was invoked. Checking this needs only
+ * two indexes per read (`ReadLinearizabilityState`), and no search for a linearization.
  *
- * Differs from etcd: a server sends a request only while it knows a leader, as the library would
- * drop it otherwise. It waits for the response until it learns of a new leader, with no 7-second
- * timeout.
+ * Differs from etcd: a server sends a request only while it knows a leader, because the Raft
+ * library would drop the request otherwise. The server waits for the response until it learns of a
+ * new leader, with no 7-second timeout.
  */
 
 import type { ClientReadEffect } from "./environment.ts";

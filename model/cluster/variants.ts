@@ -299,7 +299,7 @@ export const latestKnownPatchVersions: Readonly<Record<string, number>> = {
 
 /**
  * Resolves a release such as "etcd-3.4.41", "3.5.9" or "etcd-3.6.2+no-tick-advance". Returns null
- * if its version is not modeled.
+ * if its version, or its options for that version, are not modeled.
  */
 export function findReleaseVariant(name: string): RaftVariant | null {
   const [, minor = "", patch, options = ""] =

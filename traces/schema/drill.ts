@@ -39,9 +39,10 @@ const logAnalysis = Type.Object({
 export type DrillLogAnalysis = InferReadonly<typeof logAnalysis>;
 
 /**
- * The measurements of one run, which consists of one fault and the recovery from it. Measurement
- * starts when the partitioned member has restarted, fast-forwarded its election timer and connected
- * to its peers. If the fault involves no rejoin, measurement starts at the fault.
+ * The measurements of one run, which consists of one fault and the recovery from it. For the
+ * "rejoin" fault, measurement starts when the partitioned member has restarted and fast-forwarded
+ * its election timer. For "flapping", it starts when the link heals. For the other faults, it
+ * starts when the fault is injected.
  */
 const drillRun = Type.Object({
   campaigns: countSchema,
@@ -69,8 +70,8 @@ const predictedBound = Type.Union([countSchema, Type.Literal("unbounded"), Type.
 const drillPrediction = Type.Object({
   scenario: nameSchema,
   /**
-   * The distribution of the recovery time. It is computed only if a member restarts one term ahead
-   * of its peers, and is null otherwise.
+   * The distribution of the recovery time. It is computed only for the "rejoin" fault without
+   * PreVote, and is null otherwise.
    */
   odds: Type.Union([recoveryTimeOddsSchema, Type.Null()]),
   maxCampaigns: predictedBound,
@@ -82,8 +83,8 @@ const drillPrediction = Type.Object({
   maxElections: predictedBound,
   maxStepDowns: predictedBound,
   /**
-   * The maximum number of step-downs on a synchronous network. The other bounds assume only that a
-   * message is delivered before the receiver's next tick.
+   * The maximum number of step-downs on a synchronous network. The other upper bounds assume only
+   * that a message is delivered before the receiver's next tick.
    */
   maxStepDownsSync: predictedBound,
   maxTicks: predictedBound,

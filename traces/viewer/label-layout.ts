@@ -27,8 +27,8 @@ const characterWidth = 6.2;
 const lineHeight = 14;
 
 /**
- * Places each label at its first candidate position that is inside the diagram and overlaps no
- * obstacle or earlier label. A label without such a position is omitted.
+ * Places each label at its first candidate position that is within the diagram's width and overlaps
+ * no obstacle or earlier label. A label without such a position is omitted.
  */
 export function placeLabelsWithoutOverlap(
   labels: readonly DiagramLabel[],

@@ -45,9 +45,9 @@ function hitsBound(system: ClusterTransitionSystem, state: State): boolean {
 }
 
 /**
- * Asserts that a state and its canonical form have the same canonical successors. It skips states
- * that hit a bound, for example because a leader fills a channel with the entries of a far gap (see
- * {@link hitsBound}).
+ * Asserts that a state and its canonical form have the same canonical successors. It skips the
+ * comparison if a step from the state hits a bound, for example because a leader fills a channel
+ * with the entries of a far gap (see {@link hitsBound}).
  */
 function assertCommutes(system: ClusterTransitionSystem, state: State): void {
   const form = canonicalizeState(system, state);

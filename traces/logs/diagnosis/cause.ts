@@ -35,8 +35,8 @@ export interface CauseDetection extends TimeInterval {
 export type CauseTextContext = LogAnalysis & { readonly who: string };
 
 /**
- * The categories of causes, from root cause to symptom. If two findings have the same impact, the
- * finding in the earlier category is treated as the cause of the other finding.
+ * The categories of causes, from root cause to symptom. If several findings share an outage, the
+ * finding in the earliest category is treated as the root cause of that outage.
  */
 export const causeCategoriesByPriority = [
   "configuration",
@@ -55,7 +55,7 @@ interface CauseDefinition<Found extends CauseDetection> {
   readonly priority: (typeof causeCategoriesByPriority)[number];
   readonly detect: (analysis: LogAnalysis) => readonly Found[];
   readonly describe: (found: Found, context: CauseTextContext) => string;
-  /** Returns the recommended actions, most useful first. `false` entries are ignored. */
+  /** Returns the recommended actions, most useful first. `false` elements are ignored. */
   readonly advise: (found: Found, context: CauseTextContext) => readonly (OperatorAdvice | false)[];
 }
 
@@ -132,7 +132,7 @@ export function createDetectionFromLines(
   ];
 }
 
-/** Like `createDetectionFromLines`, for a cause that lasts as long as an outage. */
+/** Like `createDetectionFromLines`, but the detection lasts until `outage` ends. */
 export const createDetectionInOutage = (
   outage: LeaderOutage,
   ...lines: Parameters<typeof createDetectionFromLines>
