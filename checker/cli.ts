@@ -42,9 +42,9 @@ const standardStreams: OutputStreams = {
 };
 
 /**
- * Writes to standard output. If it is redirected to a file, Node's stream ignores partial writes,
- * which occur when the disk is full. In that case, we write to the file descriptor directly until
- * all bytes are written or a write fails.
+ * Writes to standard output. When output is redirected to a file, Node's stream ignores the partial
+ * writes that occur on a full disk. For a file, we therefore write to the file descriptor directly
+ * until all bytes are written or a write fails.
  */
 function print(text: string): void {
   const stdout: Writable = process.stdout;

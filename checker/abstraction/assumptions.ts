@@ -1,6 +1,6 @@
 /**
  * Checks the assumptions of the term-by-term search (see `term-search.ts`) by running the step
- * function. The checks do not depend on the fields of `RaftRules`, so they also cover any rule that
+ * function. The checks do not read the rule flags in `RaftRules`, so they also cover any rule that
  * is added later.
  */
 
@@ -113,8 +113,8 @@ function listFlowControlStates(leader: NodeState): NodeState[] {
 }
 
 /**
- * Ticks `concrete` from two timer values: just reset and about to expire. Each tick must either
- * have no effect or have the same outcome as a tick of the abstract `node`.
+ * Ticks `concrete` from two timer values: just reset and about to expire. Each tick must either be
+ * inert (see {@link isInert}) or have the same outcome as a tick of the abstract `node`.
  */
 function auditTicks(
   protocol: ProtocolUnderTest,
@@ -252,7 +252,10 @@ export function findAssumptionBrokenByNode(
   return auditTicks(protocol, node, node);
 }
 
-/** Lists one message of each kind, with contents that would change the node if it accepted them. */
+/**
+ * Lists append, heartbeat, vote and pre-vote requests and responses. Their contents would change
+ * the node if it accepted them.
+ */
 function listProbes(node: NodeState, from: NodeId, term: Term): Message[] {
   const last = lastIndex(node.log);
   const end = { term, index: last, logTerm: lastTerm(node.log) };

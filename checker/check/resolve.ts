@@ -1,7 +1,7 @@
 /**
- * Turns user input into the models to check. The command line, the library and sweeps all use this
- * module, so they share one schema and one set of defaults. An option that would have no effect is
- * a usage error.
+ * Turns user input into the models to check. The command line, the JavaScript API and sweeps all
+ * use these functions, so they share one schema and one set of defaults. An option that would have
+ * no effect is a usage error.
  */
 
 import type { SearchConfigOverrides } from "../../model/cluster/config.ts";

@@ -28,7 +28,7 @@ export interface StaleReadDrillResult {
   readonly text: string;
   /**
    * The exit code: 1 if a read was stale, 3 if the drill was inconclusive because no write
-   * succeeded, and 0 otherwise.
+   * succeeded in any run, and 0 otherwise.
    */
   readonly exitCode: number;
   readonly histories: readonly (readonly ClientHistoryEntry[])[];

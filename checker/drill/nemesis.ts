@@ -110,7 +110,10 @@ async function injectFault(
   };
 }
 
-/** Heals the fault and waits for a stable leader. Returns the time at which the member rejoined. */
+/**
+ * Heals the fault and waits for a stable leader. Returns the time at which the fault was healed or,
+ * if the member was restarted, the time at which it rejoined.
+ */
 async function healFault({
   fault,
   cluster,

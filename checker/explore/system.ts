@@ -94,8 +94,8 @@ export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
   readonly transitions: readonly ProcessTransition<LocalState, Action, Message, SharedEffect>[];
   /**
    * The index of a transition that is an ample set by itself, or null. Such a transition is
-   * invisible to properties and commutes with every step that can precede it, so the search
-   * explores no other transition from the state (partial-order reduction).
+   * invisible to properties and commutes with every step that can precede it, so the search may
+   * skip all other transitions from the state (partial-order reduction).
    */
   readonly ample: number | null;
   /** One bound name for each transition that a bound prevented. */
@@ -157,8 +157,9 @@ export interface StateCanonicalizer<LocalState, Shared = unknown> {
     signatures: readonly string[],
   ) => StateRelabelling<LocalState, Shared> | null;
   /**
-   * All process permutations except the identity. They preserve the set of signatures, and are used
-   * only to turn a path of canonical states into a real execution.
+   * The permutations of interchangeable processes, except the identity. They preserve the set of
+   * signatures. The explorer does not use them, but other code does, for example to turn a path of
+   * canonical states into a real execution.
    */
   readonly symmetries?: readonly StateRelabelling<LocalState, Shared>[];
 }

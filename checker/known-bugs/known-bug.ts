@@ -17,7 +17,7 @@ export interface KnownBug {
   readonly rules?: Partial<VersionRules>;
   /** The rule overrides that introduce the bug. */
   readonly bug: Partial<VersionRules>;
-  /** The rule overrides that replace `bug` in the fixed version, or null if Raft has no fix. */
+  /** The rule overrides that replace `bug` in the fixed version, or null if there is no fix. */
   readonly fix: Partial<VersionRules> | null;
   readonly fixDescription: string;
   /** The scenario that triggers the bug. */

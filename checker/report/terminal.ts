@@ -5,8 +5,9 @@ import pc from "picocolors";
 const { stdout } = process;
 
 /**
- * The color functions, which are enabled only if standard output is a terminal. This overrides
- * picocolors' default, which would also color redirected output whenever `CI` is set.
+ * The color functions, which are enabled only if standard output is a terminal and `NO_COLOR` is
+ * not set. This overrides picocolors' default, which would also color redirected output whenever
+ * `CI` is set.
  */
 export const terminalColors = pc.createColors(stdout.isTTY === true && !process.env["NO_COLOR"]);
 
@@ -14,9 +15,9 @@ export const terminalColors = pc.createColors(stdout.isTTY === true && !process.
 export const getTerminalWidth = (): number => (stdout.isTTY === true && stdout.columns) || 80;
 
 /**
- * Replaces control characters with JSON escapes such as `\u001b`. ANSI color sequences are
- * preserved. They can only come from quorate itself, because color sequences in log files are
- * stripped during parsing.
+ * Replaces control characters, except tabs and newlines, with JSON escapes such as `\u001b`. ANSI
+ * color sequences are preserved. They can only come from quorate itself, because color sequences in
+ * log files are stripped during parsing.
  */
 export const escapeControlCharacters = (text: string): string =>
   text.replaceAll(

@@ -23,7 +23,10 @@ type SupportedValues<T> = {
   readonly [Field in Exclude<keyof T, "module">]: readonly Required<T>[Field][];
 };
 
-/** The rule values that etcd's releases use. The "stableTimers" argument covers only these. */
+/**
+ * The rule values that etcd's releases and the raft-basic variant use. The "stableTimers" argument
+ * covers only these.
+ */
 const etcdRuleValues: SupportedValues<VersionRules> = {
   checkQuorum: [true, false],
   preVote: [true, false],
@@ -221,8 +224,9 @@ export function findRuleUnsupportedByReduction(
   reduction: SoundnessArgumentName,
   rules: VersionRules,
 ): string | null {
-  // A variant module can run arbitrary code. Only term normalization ("renumbering") is applied to
-  // it, because the assumptions of that reduction are checked on every transition of the module.
+  // A variant module can run arbitrary code. Term normalization ("renumbering") is the only
+  // reduction whose assumptions are checked on every transition of the module, so it is the only
+  // one that applies.
   if (rules.module !== undefined && reduction !== "renumbering") return "module";
   const supported: Readonly<Record<string, readonly unknown[]>> = supportedRuleValues[reduction];
   const isUnsupported = ([name, value]: readonly [string, unknown]): boolean =>

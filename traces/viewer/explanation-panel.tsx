@@ -44,7 +44,7 @@ export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
   const violated = checks.filter(({ holds }) => !holds);
   return (
     <>
-      {/* The page header already shows up to two actions. */}
+      {/* If there are at most two actions, the page header already shows them. */}
       {answer.actions.length < 3 ? null : (
         <>
           <h2>Actions</h2>

@@ -44,7 +44,7 @@ interface StabilizationTimes {
   readonly isComplete: boolean;
 }
 
-/** The state limit of the first attempt. It doubles until the worst case is known. */
+/** The state limit of the first attempt. Each further attempt doubles the limit. */
 const initialStateLimit = 8_000;
 
 /**
@@ -209,11 +209,11 @@ function findStatesThatMayStabilize(graph: TickRoundGraph["graph"]): Uint8Array 
  *
  * - Only if: a member needs responses from a majority both to be elected and to remain leader.
  * - If: let h have the most up-to-date log among those members. No other log is more up to date,
- *   because only an elected member can have appended its last entry. Without PreVote, every state
- *   has a positive probability that all other timers expire in one tick round, those of h's
- *   neighbors last, and that h's timer then expires first. At that point no lease is active and h
- *   knows the highest term among its neighbors, so they elect it. With PreVote, no member disrupts
- *   h, which is confirmed by the finite worst cases that `quorate links` computes.
+ *   because the last entry of any log was appended by a member that was elected. Without PreVote,
+ *   every state has a positive probability that all other timers expire in one tick round, those of
+ *   h's neighbors last, and that h's timer then expires first. At that point no lease is active and
+ *   h knows the highest term among its neighbors, so they elect it. With PreVote, no member
+ *   disrupts h. The evidence for this case is that `quorate links` computes finite worst cases.
  */
 
 /** Returns the members that have two-way links to a majority, counting themselves. */
@@ -239,8 +239,8 @@ export function markMembersCutOffFromQuorumDown(members: readonly Member[]): rea
 
 /**
  * Creates a test for stability between ticks, when no message is in flight. A cluster is stable if
- * its leader has two-way links to a majority, and every member linked to it follows it and will not
- * time out before the next heartbeat. Once this condition holds, it holds forever:
+ * its leader has two-way links to a majority, and every member with such a link follows that leader
+ * and will not time out before the next heartbeat. Once this condition holds, it holds forever:
  *
  * - A member ticks at most twice between heartbeats, so no follower times out and the leader passes
  *   every quorum check.

@@ -146,7 +146,7 @@ test("a patch that adds a counter has the same recovery times as the equivalent 
       "$&; if r.losses < 2 { r.losses++ }; r.randomizedElectionTimeout += r.losses * r.electionTimeout",
     ],
     [/\) (handleHeartbeat|becomeLeader)\(.*\{/g, "$& r.losses = 0"],
-    // Reword a log line, to check that campaigns are counted from states and not from the log.
+    // Reword a log line, to check that campaigns are counted from states and not from log output.
     [/became candidate/, "campaigns"],
   );
   const summaries: string[][] = [];

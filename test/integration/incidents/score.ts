@@ -38,7 +38,7 @@ const symptomKinds: readonly ReportedCause["kind"][] = [
   "falseLeadLivelock",
 ];
 
-/** Runs `explain` on the logs, skipping the search for a matching execution of the model. */
+/** Runs `explain` on the logs, without running the model to estimate the effect of its advice. */
 export async function diagnoseLogsWithoutModel(
   logs: readonly RecordedLogFile[],
 ): Promise<Explanation> {
@@ -93,7 +93,9 @@ function isPlanned(fault: ScheduledFault): boolean {
   );
 }
 
-/** Returns the lengths of the outages between a fault and the next one, in order. */
+/**
+ * Returns the lengths, in milliseconds, of the outages that end between a fault and the next fault.
+ */
 function measureOutages(injected: InjectedFault, truth: IncidentGroundTruth): number[] {
   const untilMs = truth.faults[truth.faults.indexOf(injected) + 1]?.startMs ?? Infinity;
   return listMeasuredOutages(truth)
@@ -103,9 +105,9 @@ function measureOutages(injected: InjectedFault, truth: IncidentGroundTruth): nu
 
 /**
  * Returns the faults that a diagnosis may report as the main cause. If the cluster ended without a
- * leader, that is the last fault. Otherwise, it is any permanent fault or, if there is none, the
- * fault with the longest outage. Outages that differ by no more than the tolerance count as equally
- * long.
+ * leader, only the last fault qualifies. Otherwise, every permanent fault qualifies or, if there is
+ * none, the fault with the longest outage. Outages that differ by no more than the tolerance count
+ * as equally long.
  */
 function findWorstFaults(truth: IncidentGroundTruth): InjectedFault[] {
   if (truth.leader === null) return truth.faults.slice(-1);
@@ -159,8 +161,8 @@ function gradeKind(
 }
 
 /**
- * Returns the faults that a reported cause describes correctly for at least one of the members that
- * it names.
+ * Returns the faults for which the kind of a reported cause is not graded `false`. If the cause
+ * names any members, the fault must have affected at least one of them.
  */
 function matchFaults(claim: ReportedCause, truth: IncidentGroundTruth): InjectedFault[] {
   const names = claim.members.map((label) => resolveMemberName(label, truth));

@@ -36,14 +36,18 @@ const logKeysByField = {
   index: ["index"],
   servers: ["servers"],
   command: ["command"],
-  /** The last log term or index of the voter, and of the candidate. */
+  /**
+   * The last term or index in the Raft log of the voter (`ours`) and of the candidate (`theirs`).
+   */
   ours: ["last-term", "last-index"],
   theirs: ["last-candidate-term", "last-candidate-index"],
   /** The address of the server that logged the line. Vault logs the server's name instead. */
   own: [],
   peers: ["peers"],
   needed: ["votesNeeded", "needed"],
-  /** The message text, including any error but excluding the module prefix. */
+  /**
+   * The message text, including any error but excluding the hclog module prefix, such as "raft: ".
+   */
   message: [],
   ip: [],
   version: [],

@@ -335,7 +335,8 @@ function translateFollowerLine(
 
 /**
  * Translates the line in which Consul, Nomad or Vault reports that it lost leadership. The line is
- * ignored if the log also contains the Raft library's lines about role changes.
+ * ignored if the server's log also contains a process start or one of the Raft library's lines
+ * about role changes.
  */
 function translateLeadershipLoss(
   line: HashicorpLineWithIdResolver,
@@ -449,7 +450,7 @@ function translateVoteRejection(
       leaderId === "" || state.role === "leader" ? [] : follow(state, resolveId(leaderId));
     return [...lead, createRaftLine("leaseNotExpired", { ...fields, ...lease })];
   }
-  // A voter adopts the term of a request before it compares the logs.
+  // A voter adopts the term of a request before it compares the Raft logs.
   if (type === "MsgVote") state.term += 1;
   const [voterPosition, candidatePosition] = [Number(ours), Number(theirs)];
   const logs =

@@ -47,7 +47,8 @@ export function analyzeLogHistory(history: LogHistory): LogAnalysis {
 }
 
 /**
- * Replaces control characters, so that text from a log cannot break a line or control a terminal.
+ * Replaces control characters with spaces, so that text from a log cannot break a line or control a
+ * terminal.
  */
 export const sanitizeToSingleLine = (text: string): string =>
   text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ").trim();

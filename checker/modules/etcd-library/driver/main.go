@@ -2,7 +2,7 @@
 // descriptor 3 and writes one response per line to descriptor 4, so output from the library cannot
 // corrupt them. Responses use the line format of the recordings that `quorate conform` reads.
 //
-// A request with a config starts a trace from the given nodes and messages. A request with an
+// A request with a header starts a trace from the given nodes and messages. A request with an
 // action takes one step of the current trace. If a request has both, the response describes only
 // the step. After each step the driver does what a server would do: it stores new entries, applies
 // committed ones, and puts outgoing messages in flight.
