@@ -100,8 +100,8 @@ export function planCounterexampleGoalPerTerm(
 }
 
 /**
- * The number of additional states to examine after the first goal state, because that state may
- * have no concrete counterpart.
+ * The number of states to examine after the first goal state is found. The search continues because
+ * the first goal state may have no concrete counterpart.
  */
 const statesAfterGoal = 200;
 
@@ -146,7 +146,7 @@ interface Execution {
   readonly nodes: readonly NodeState[];
   /**
    * The messages in the network. A message stays in this list after delivery, because the network
-   * may duplicate them.
+   * may duplicate it.
    */
   readonly inFlight: readonly Message[];
   readonly schedule: readonly CounterexampleScheduleAction[];

@@ -22,7 +22,8 @@ import { memoizeByIds } from "./id-sets.ts";
 import { logEntriesKey } from "./term-model.ts";
 
 /**
- * A transition between timing states, with the heartbeats and heartbeat responses that it sends.
+ * A transition between timing states, with the heartbeats and heartbeat responses that it sends to
+ * members other than the absent member.
  */
 interface TimingAutomatonEdge {
   /** The next timing state, or null if the transition is suspicious. */
@@ -71,8 +72,8 @@ const eraseCommit = (message: Message): Message => ({ ...message, commit: noInde
  */
 export class MemberTimingAutomaton {
   /**
-   * Whether the absent member can campaign or change its term before any other suspicious
-   * transition.
+   * Whether the absent member can take a suspicious transition, such as a campaign or a term
+   * change, before any other suspicious transition occurs.
    */
   mayDisrupt = false;
 
@@ -111,8 +112,9 @@ export class MemberTimingAutomaton {
   }
 
   /**
-   * Lists the edges from a timing state. All inputs other than ticks, heartbeats and heartbeat
-   * responses share the same edges.
+   * Lists the edges from a timing state. Ticks have their own edges, and so do heartbeats and
+   * heartbeat responses that do not involve the absent member. All other inputs share one set of
+   * edges.
    */
   edgesFrom(state: NodeState, input: InputWithoutTimeoutDraws): readonly TimingAutomatonEdge[] {
     return [...(this.#edges.get(nodeStateKey(state) + this.#labelOf(input))?.values() ?? [])];

@@ -42,8 +42,8 @@ export function rejectIneffectiveOptions(
   };
   for (const [name, problem] of findUnusableBudgets(setup)) {
     const count = budgets[name] ?? 0;
-    // The expiry and heartbeat budgets apply only when timers can fire at any time. Any limit on
-    // them would be silently ignored, so reject it even if it is 0.
+    // The expiry and heartbeat budgets apply only when timers can fire at any time. When clocks
+    // drive the timers, such a budget would be silently ignored, so reject it even if it is 0.
     const isTimerLimit =
       (name === "expiries" || name === "heartbeats") && budgets[name] !== undefined;
     if ((count > 0 || isTimerLimit) && count !== inherited[name]) reject(name, problem);

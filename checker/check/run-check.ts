@@ -44,8 +44,8 @@ export interface PlannedCheck extends CheckRequest {
 }
 
 /**
- * The default maximum log length. Two entries are enough to expose the bug in every mutant,
- * including the one in Figure 8 of the Raft paper.
+ * The default maximum length of a Raft log in the term-by-term search. Two entries are enough to
+ * expose the bug in every mutant, including the one in Figure 8 of the Raft paper.
  */
 const defaultMaxEntries = 2;
 
@@ -128,8 +128,8 @@ export async function runCheck(
       share,
       write,
     );
-    // After a violation, skip the exact search for safety. It might not terminate on an unsafe
-    // protocol, and it could not change the verdict.
+    // After a violation, skip the exact search for safety. That search might not terminate on an
+    // unsafe protocol, and could not change the verdict.
     const isViolated = section.counterexamples.length > 0;
     if (isViolated && !asyncSafety.replacesExact) {
       const { name } = setup.scenario;

@@ -210,7 +210,7 @@ function parseFaultFields(
   };
 }
 
-/** Returns the number of the member that `text` identifies by name or by number. */
+/** Parses a member's name or its 1-based member number, and returns the member number. */
 export function parseMemberNameOrNumber(
   text: string,
   names: readonly string[],
@@ -244,7 +244,7 @@ export function parseNetworkLink(
   return { from: asNodeId(fromNumber ?? 0), to: asNodeId(toNumber ?? 0), oneWay: arrow === "->" };
 }
 
-/** Sorts the members by number and fills in their defaults. */
+/** Sorts the members by member number and fills in their defaults. */
 function parseInitialMembers(
   given: readonly ScenarioFileMember[],
   names: readonly string[],
@@ -342,8 +342,8 @@ function rejectBuiltInName(
 /* Properties. */
 
 /**
- * Loads the properties to check. Each entry is the name of a built-in property or group, the path
- * of a module, or a property object. Returns null if `given` is empty.
+ * Loads the properties to check. Each element of `given` is the name of a built-in property or
+ * group, the path of a module, or a property object. Returns null if `given` is empty.
  */
 export async function loadProperties(
   given: readonly (string | UserProperty)[],

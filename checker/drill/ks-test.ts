@@ -34,9 +34,10 @@ export interface ComparableDrillRuns {
 }
 
 /**
- * Selects the runs that match the model's scenario, in which the partitioned member returns with a
- * stale log and at most one term ahead. A real member may campaign twice while it is partitioned;
- * such runs are excluded, as are those on an overloaded machine.
+ * Selects the runs that match the model's scenario and were not affected by an overloaded machine.
+ * If the fault lasts until the member campaigns, the model assumes that the member returns with a
+ * stale Raft log and at most one term ahead. A real member may campaign twice while it is
+ * partitioned, and such runs are excluded.
  */
 export function selectComparableDrillRuns({
   fault,

@@ -1,6 +1,7 @@
 /**
- * Published bugs of Raft and its implementations. Each entry gives the buggy rules, the fix if
- * there is one, a scenario that triggers the bug, and the property that the bug violates.
+ * Published bugs of Raft and its implementations. For each bug, the catalog gives the buggy rules,
+ * the fix if there is one, a scenario that triggers the bug, and the property that the bug
+ * violates.
  */
 
 import type { NodeId } from "../../model/raft/ids.ts";

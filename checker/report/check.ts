@@ -97,7 +97,8 @@ function selectCounterexamples(traces: readonly Trace[]): Trace[] {
 }
 
 /**
- * Merges the rows of safety invariants that are not violated and have the same verdict and notes.
+ * Merges into one row the largest group of safety invariants that are not violated and have the
+ * same verdict and notes. Nothing is merged unless all safety invariants were checked.
  */
 function collapseSafety(results: readonly PropertyResult[]): readonly PropertyResult[] {
   const safety = results.filter(isSafetyResult);

@@ -54,8 +54,8 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
 
 /**
  * Returns whether a verdict is the expected one. A property without an explicit expectation is
- * expected to hold. A safety invariant may also be vacuous, because few scenarios exercise all of
- * them.
+ * expected to hold. A safety invariant may also be vacuous, because few scenarios exercise every
+ * invariant.
  */
 export function hasExpectedVerdict(result: PropertyResult): boolean {
   const { verdict, expected } = result;

@@ -1,4 +1,4 @@
-/** Tests the run-length encoded log by comparing it with a plain list of terms. */
+/** Tests the run-length encoded Raft log by comparing it with a plain list of terms. */
 import assert from "node:assert/strict";
 import test from "node:test";
 

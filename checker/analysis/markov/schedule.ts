@@ -113,7 +113,7 @@ function tickMember(
  *
  * - The rules read the timeout only at a tick, by comparing it with the elapsed ticks. Below the
  *   lower bound, the result of that comparison is already known.
- * - A uniform draw that is at least b is uniform on [b, 2 * electionTick), so it equals b with
+ * - A uniform draw with lower bound b is uniform on [b, 2 * electionTick), so it equals b with
  *   probability 1 / (2 * electionTick - b). Overall, each value has probability 1 / electionTick.
  * - If the timer restarts without a new draw, as after a heartbeat or a granted vote, b is
  *   unchanged.

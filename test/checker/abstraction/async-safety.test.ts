@@ -1,7 +1,7 @@
 /**
  * Tests the term-by-term search (see term-search.ts), an abstraction that verifies safety on an
  * asynchronous network. The tests cover its verdicts, counterexamples and assumptions, and its use
- * by `check`.
+ * by `check`. The exact search is the ordinary search, which enumerates concrete states.
  */
 
 import assert from "node:assert/strict";
@@ -61,7 +61,7 @@ test("reports unknown when the state limit is reached", async () => {
   assert.equal(explorations[0]?.stopReason, "states");
 });
 
-test("leaves an invariant to the exact search unless it supports the term-by-term search", () => {
+test("uses the exact search for an invariant that the term-by-term search does not support", () => {
   // Two members can be leaders in different terms, which the term-by-term search cannot observe.
   const oneLeader: ClusterInvariant = {
     kind: "safety",
@@ -89,7 +89,7 @@ test("rejects maxEntries together with a scenario, where it has no effect", asyn
   );
 });
 
-test("reports unknown and falls back to a concrete search if the rules break an assumption", async () => {
+test("reports unknown and falls back to the exact search if the rules break an assumption", async () => {
   const { checks, results } = await check(
     { variant: "mutant:pre-vote-changes-term", network: "async" },
     { maxStates: 50 },

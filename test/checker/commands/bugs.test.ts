@@ -30,7 +30,7 @@ const slowBugs = [
 
 for (const bug of knownBugs) {
   const declareTest = slowBugs.includes(bug.name) ? slowTest : test;
-  declareTest(`${bug.title}: reproduces the bug and verifies the fix`, async () => {
+  declareTest(`${bug.title}: reproduces the bug and verifies the fix, if any`, async () => {
     const verdicts = [];
     for (const variant of buildBuggyAndFixedVariants(bug)) {
       const { result, trace } = await checkKnownBug(bug, variant, context);

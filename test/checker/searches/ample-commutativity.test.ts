@@ -34,7 +34,7 @@ const listSteps = (system: ClusterTransitionSystem, state: State): readonly Step
     return { action: JSON.stringify(action), kind: action.kind, after };
   });
 
-/** Returns the steps of a state that any member marks as ample. */
+/** Returns the steps that are enabled in `state` and that some member marks as ample. */
 function listAmpleSteps(system: ClusterTransitionSystem, state: State): readonly Step[] {
   const ample = state.localStates.flatMap((localState, processIndex) => {
     const enabled = system.transitions(processIndex, localState);

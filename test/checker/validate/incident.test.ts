@@ -80,7 +80,7 @@ test("accepts each member's log without the logs of its peers", () => {
   }
 });
 
-test("accepts excerpts that begin and end at any line", () => {
+test("accepts a seven-line excerpt that begins at any line", () => {
   const { length } = incident.members[0]?.raft ?? [];
   for (let from = 0; from < length; from += 1) {
     const truncated = transformLogs(({ raft }) => raft.slice(from, from + 7));

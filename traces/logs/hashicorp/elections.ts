@@ -21,8 +21,8 @@ export interface HashicorpLineWithIdResolver {
 export type TermsByLogRecord = ReadonlyMap<LogRecord, number>;
 
 /**
- * Returns the term of each line. A campaign without a logged term gets the highest term so far plus
- * one.
+ * Returns the term of each line that states a term or starts a campaign. A campaign without a
+ * logged term gets the highest term so far plus one.
  */
 export function inferCampaignTerms(records: readonly ParsedHashicorpRecord[]): TermsByLogRecord {
   const terms = new Map<LogRecord, number>();

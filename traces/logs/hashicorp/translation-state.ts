@@ -26,7 +26,10 @@ export interface HashicorpTranslationState extends HashicorpClusterFacts {
   readonly address: string | undefined;
   /** The leader named by the last heartbeat timeout, or "". */
   timedOutLeader: string;
-  /** The number of failed requests to each peer before the first role change. */
+  /**
+   * The number of failed replication requests to each peer before the first line about the server's
+   * role.
+   */
   readonly failedRequestCounts: Map<string, number>;
   term: number;
   role: "follower" | "candidate" | "leader";

@@ -180,7 +180,8 @@ function isAnyLogMissing(
 
 /**
  * Tests whether a member's log ends before `timeMs` while the member has no leader. A running
- * member without a leader keeps logging, so such a log was collected earlier than the others.
+ * member without a leader keeps logging, so such a log must have been collected earlier than the
+ * other logs.
  */
 const hasLogEndedWithoutLeader = (summary: MemberLogSummary | undefined, timeMs: number): boolean =>
   summary !== undefined &&
@@ -239,8 +240,8 @@ function beginsTenure(
     start.startMs > current.startMs + observations.electionMs
   )
     return true;
-  // For etcd, order leaders by term rather than by time. hashicorp/raft followers do not log their
-  // term, so that library needs the heuristics below.
+  // For etcd, order leaders by term rather than by time. The heuristics below are needed for
+  // hashicorp/raft, whose followers do not log their term.
   if (observations.profile.library === "etcd" && term !== null && current.term !== null)
     return term > current.term && (kind !== "initial" || leader !== current.leader);
   if (kind !== "followed") return kind === "elected";
@@ -433,8 +434,8 @@ function describeOutage(
       startMs,
     ),
   );
-  // Slow syncs and heartbeats cannot explain an outage in which a majority is down, or an outage
-  // that continues long after they ended.
+  // Slow disk syncs and late heartbeats cannot explain an outage in which a majority is down, or an
+  // outage that continues long after they ended.
   const isStall = (fault: MemberFaultPeriod): boolean =>
     fault.state === "paused" && fault.reason !== "silent";
   const outlastsStalls = overlapping.every(
