@@ -3,8 +3,8 @@
 import type { StateGraph } from "../explore/graph.ts";
 
 /**
- * A path in a state graph. Edges are indexes into `graph.targets`, which distinguishes parallel
- * edges. Edge `i` leads from `states[i]` to `states[i + 1]`.
+ * A path in a state graph. An edge is identified by its index in `graph.targets`, so that parallel
+ * edges can be distinguished. `edges[i]` leads from `states[i]` to `states[i + 1]`.
  */
 export interface GraphPath {
   readonly states: readonly number[];

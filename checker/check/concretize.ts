@@ -159,8 +159,8 @@ export interface StatePathEdge {
 /**
  * Returns the concrete steps of each edge of a path, or null if no concrete execution follows the
  * path. An abstract state and its concrete state list their steps in the same order, so steps are
- * matched by position. An edge can correspond to several steps, because partial-order reduction
- * merges the deliveries that follow a step into its edge (see idle-members.ts).
+ * matched by position. An edge can correspond to several steps, because the idle-member abstraction
+ * merges a step with the ample deliveries that follow it (see idle-members.ts).
  */
 export function concretizeGraphPath(
   cluster: ClusterTransitionSystem,

@@ -89,7 +89,7 @@ const replacementOrders = [
   ["learner", "promote", "remove"],
 ];
 
-/** Creates a job for each row, ordered by network and then by variant. */
+/** Creates a job for each row, ordered by scenario, then by network and then by variant. */
 function createComparisonJobs(
   names: readonly string[],
   options: CompareCommandOptions,
@@ -235,7 +235,7 @@ interface TimedResult {
 
 /**
  * A search that reached a resource limit. The same search on a more permissive network would reach
- * that limit too, so it is skipped.
+ * that limit too, and is therefore not run.
  */
 interface IncompleteSearch {
   readonly search: AnalysisJob;

@@ -159,8 +159,8 @@ async function writeMatchingTraces(
 }
 
 /**
- * Returns a note about the election log lines that belong to no episode and are therefore not
- * covered by any trace. Returns null if there are none.
+ * Returns a note about the election lines that no trace covers because they lie outside all
+ * episodes. Returns null if there are no such lines.
  */
 function describeSkippedLines(history: LogHistory, episodes: readonly LogEpisode[]): string | null {
   const skipped = listLinesOutsideEpisodes(history, episodes);

@@ -53,7 +53,7 @@ export interface EtcdServerSettings {
 export const electionTickOf = ({ electionMs, heartbeatMs }: EtcdServerSettings): number =>
   Math.floor(electionMs / heartbeatMs);
 
-/** A Raft log line of a running server. */
+/** A line that the Raft library of a running server has logged. */
 export interface ObservedRaftLine {
   /** The timestamp printed in the line, in Unix milliseconds. The line may be received later. */
   readonly atMs: number;
@@ -70,7 +70,7 @@ interface ObservedServerEvent extends Omit<ObservedRaftLine, "line"> {
 export interface DrillCluster {
   readonly logFiles: readonly string[];
   readonly network: DrillNetwork;
-  /** The Raft log lines that all members have logged so far, in the order of their arrival. */
+  /** The lines that the members' Raft libraries have logged so far, in order of arrival. */
   readonly raftLines: readonly ObservedRaftLine[];
   readonly serverEvents: readonly ObservedServerEvent[];
   readonly start: (member: DrillMemberName) => void;

@@ -29,7 +29,7 @@ interface FoundViolation<LocalState, Shared> {
 }
 
 /**
- * The reduced batch size, which is used if the previous batch had many misses in the kernel's
+ * The reduced batch size, which is used if the previous batch had many misses in the kernel's query
  * cache. Each miss is a slow call into JavaScript, so a full batch could take about a second and
  * delay the response to an interrupt.
  */

@@ -1,11 +1,11 @@
 /**
  * The idle-member abstraction, which merges states that differ only in the timers of waiting
  * members or in the order of deliveries. It is used in safety searches (`reductions.abstraction`).
- * Any counterexample is confirmed by a second search without it.
+ * Any counterexample is confirmed by a second search without the abstraction.
  *
  *  1. An ample delivery (one that partial-order.ts allows to be explored alone) is taken
  *     immediately, as part of the step that enables it. It would be the only successor of the
- *     intermediate state, and no property can observe it.
+ *     intermediate state, and no property can observe that state.
  *  2. A randomized timeout may last `electionTick` ticks or any longer time, whereas etcd's
  *     timeouts are shorter than `2 * electionTick`. This over-approximation includes all of etcd's
  *     executions, and no safety property reads a timer. The second search uses etcd's timeouts, so
@@ -31,7 +31,7 @@
  * A progress search, which checks liveness and worst-case bounds, uses only item 1 and an exact
  * form of item 3 (`clearIrrelevantTimer`).
  *
- * The preconditions are those of stable-leader.ts: every fault budget is used up, no mutation
+ * The preconditions are those of stable-leader.ts: every fault budget is zero, no mutation
  * (injected bug) is active, and there are no link faults.
  */
 

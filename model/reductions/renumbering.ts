@@ -419,14 +419,15 @@ const withNext = (index: number): readonly number[] => [index, index + 1];
  *     such members, even if it is not below every live term. No later campaign can win in the term
  *     of an existing entry: a quorum elected the leader that created the latest entry, and grants
  *     no vote at or below that term.
- *  2. A follower reads its commit index when an append that starts below it arrives. If every
- *     append that is in flight or is sent next starts at or above all commit indexes, this never
- *     happens. A leader also compares its commit index with the quorum's match index, but commits
- *     only entries of its own term. The first such entry is above all commit indexes, and from then
- *     on the leader's commit index is kept (`committedEntryInCurrentTerm`). The only remaining
- *     difference is the index in a repeated MsgAppResp, which has no effect after the first. This
- *     argument requires FIFO channels, no loss, and a leader that ignores its followers' commit
- *     indexes, which excludes etcd 3.6 (`createProgressCanonicalizer` in canonical.ts).
+ *  2. A follower reads its commit index when it receives an append that starts below that index. If
+ *     every append that is in flight or is sent next starts at or above all commit indexes, this
+ *     never happens. A leader also compares its commit index with the quorum's match index, but
+ *     commits only entries of its own term. The first such entry is above all commit indexes, and
+ *     from then on the leader's commit index is kept (`committedEntryInCurrentTerm`). The only
+ *     remaining difference is the index in a repeated MsgAppResp, which has no effect after the
+ *     first. This argument requires FIFO channels, no loss, and a leader that ignores its
+ *     followers' commit indexes, which excludes etcd 3.6 (`createProgressCanonicalizer` in
+ *     canonical.ts).
  */
 type AbstractedLogDetail = "nothing" | "terms" | "termsAndCommits";
 

@@ -206,7 +206,7 @@ const odds = strictObject({
   tickMs: amount,
   meanMs: amountOrNull,
   p99Ms: amountOrNull,
-  /** The worst case over all executions, or null if it is unbounded. */
+  /** The worst case over all executions, or null if it is unbounded or unknown. */
   maxMs: amountOrNull,
   expectedCampaigns: amountOrNull,
   expectedStepDowns: amountOrNull,
@@ -261,7 +261,7 @@ const episode = strictObject({
     timestamp: textOrNull,
   }),
   campaigns: list(campaign),
-  /** The pre-vote rounds, which do not raise the term. */
+  /** The pre-vote campaigns, which do not raise the term. */
   preCampaigns: list(campaign),
   elections: list(strictObject(memberEventFields)),
   stepDowns: list(
@@ -364,7 +364,8 @@ export const explanationSchema = createDocumentSchema(
       }),
     ),
     /**
-     * The first few lines of each input file that look like Raft log lines but could not be parsed.
+     * The first few lines of each input file that look like output of the Raft library but could
+     * not be parsed.
      */
     unparsed: list(strictObject({ ...locationFields, text, message: text })),
     /**

@@ -47,8 +47,9 @@ export interface InitialStateOptions {
  */
 export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets> {
   /**
-   * The network model. With "sync", every message arrives before the next tick. With "async",
-   * messages can be delayed indefinitely. Default: "sync", or "async" in the "reads" scenario.
+   * The network model. With "sync", every message arrives before any member's next tick. With
+   * "async", messages can be delayed indefinitely. Default: "sync", or "async" in the "reads"
+   * scenario.
    */
   readonly network?: "sync" | "async";
   /**

@@ -13,7 +13,10 @@ export interface ExecutionTimeline {
   readonly electionTick: number | null;
   /** The length of a tick in milliseconds, or null if the timeline was built from logs. */
   readonly tickMs: number | null;
-  /** True if followers ignore vote requests during the leader's lease (CheckQuorum). */
+  /**
+   * True if followers ignore vote requests during the leader's lease (CheckQuorum). It is always
+   * false in a timeline that was built from logs.
+   */
   readonly hasLeases: boolean;
   readonly initial: MemberStatesByName;
   readonly steps: readonly TimelineStep[];
@@ -21,7 +24,7 @@ export interface ExecutionTimeline {
   /**
    * The members that are known to have been elected, as strings of a term and a member name, such
    * as "152 node1". The set is used to detect a follower that treats a member as its leader
-   * although that member was not elected.
+   * although that member was not elected. It is empty in a timeline that was built from logs.
    */
   readonly knownLeaders: ReadonlySet<string>;
   /**

@@ -108,8 +108,8 @@ test("reproduces an election when one member's log is missing", async () => {
 test("validate reports the longest matching prefix and the first unmatched line, and exits with 3", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
-  // In this recording, the kernel delivered a vote request from the killed process after the member
-  // had restarted. The search cannot reproduce that, so it matches only a prefix.
+  // In this recording, the operating system delivered a vote request from the killed process after
+  // the member had restarted. The search cannot reproduce that, so it matches only a prefix.
   const { code, out } = await runQuorate(
     "validate",
     recording("killed-without-reboot"),

@@ -217,7 +217,8 @@ function checkLine(
  * etcd logs "became candidate at term 3" when it takes the step, and persists the term afterwards
  * but before it sends messages (etcdserver/raft.go, `start`). A process that is killed in between
  * restarts at term 2. A term change counts as unpersisted only if it was the last step of a process
- * that did not shut down cleanly, and no peer received a message with that term.
+ * that did not shut down cleanly, and no peer received a message from the member with a term higher
+ * than any that the member logged after the restart.
  */
 function findUnpersistedLines(
   member: MemberHistory,

@@ -55,8 +55,9 @@ export function groupLogRecordsByMember(
       else if (owners.length > 0) unattributed.push(record);
     }
   }
-  // Attribute the streams that never identify their writer. Streams without an origin are handled
-  // last. If their file contains only one member, they are assigned to that member.
+  // Attribute the streams (the records of one origin) that never identify their writer. Streams
+  // without an origin are handled last. If their file contains only one member, they are assigned
+  // to that member.
   const unowned = streams.filter(({ stream }) => inferWriters(stream).length === 0);
   for (const { stream, isEtcdLog } of unowned.toSorted(
     (a, b) => originRankOf(a.stream) - originRankOf(b.stream),

@@ -191,7 +191,8 @@ const unheardLeader = defineCauseDetector({
     const runs: (typeof ignored)[] = [];
     for (const events of groupToMap(ignored, ({ candidate }) => candidate).values()) {
       for (const [i, event] of events.entries()) {
-        // A candidate retries within two timeouts, so a longer gap separates two incidents.
+        // A candidate retries within two timeouts, so a gap of more than five timeouts separates
+        // two incidents.
         const previous = events[i - 1];
         if (previous === undefined || event.timeMs - previous.timeMs > 5 * electionMs)
           runs.push([]);
