@@ -1,7 +1,8 @@
 /**
  * Groups properties into searches and selects the state-space reductions for each search. A
- * reduction is sound only if no property of the search distinguishes the states that it merges. All
- * decisions about which reductions to enable are made in this file.
+ * reduction is sound only if no property of the search distinguishes the states that it merges.
+ * This file decides which reductions the properties allow. model/reductions/registry.ts then omits
+ * those that do not apply to the model.
  */
 
 import {

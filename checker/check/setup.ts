@@ -71,7 +71,7 @@ export interface ModelSetup {
 
 /**
  * The model options, with the fault budgets and the search configuration in nested objects. Omitted
- * values come from the scenario.
+ * values come from the scenario or from `defaultSearchConfig`.
  */
 export interface ModelSetupOptions
   extends
@@ -196,7 +196,10 @@ function toVariant(given: string | VariantFile | RaftVariant): RaftVariant {
 const toScenario = (given: string | ScenarioFile): Scenario =>
   typeof given === "string" ? findScenario(given) : parseScenarioDocument(given, "scenario");
 
-/** Resolves a variant or mutant name, an etcd version such as 3.5.9, or a variant file. */
+/**
+ * Resolves a variant or mutant name, an etcd version such as 3.5.9, a variant file or a variant
+ * module.
+ */
 export function resolveVariant(name: string): RaftVariant {
   if (name.endsWith(leaseReadsSuffix))
     return withLeaseReads(resolveVariant(name.slice(0, -leaseReadsSuffix.length)));

@@ -65,9 +65,10 @@ export interface KnownBugResult {
 const maxSeconds = 120;
 
 /**
- * Runs `quorate bugs` and returns the exit code. It is 0 if every bug is reproduced and every fix
- * is verified or, with `--variant`, if the variant has none of the bugs. It is 1 for an unexpected
- * verdict, and 3 if a search was incomplete.
+ * Runs `quorate bugs` and returns the exit code. The code is 0 if every bug is reproduced and every
+ * fix is verified. With `--variant`, it is 0 if the variant has none of the bugs that have a known
+ * fix. It is 1 for an unexpected verdict, and 3 if a verdict is unknown or vacuous or a bug was not
+ * checked.
  */
 export async function runBugsCommand(
   name: string | undefined,

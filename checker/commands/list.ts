@@ -12,7 +12,7 @@ import { wrapText } from "../../traces/util/format.ts";
 import { UsageError } from "../usage-error.ts";
 import { traceExporters } from "./exporters.ts";
 
-/** Variants that differ from an etcd release only in its options, such as etcd-3.1.4+prevote. */
+/** Variants that modify an etcd release with an option or a patch, such as etcd-3.1.4+prevote. */
 const combinations = etcdVariants.filter(({ name }) => name.includes("+"));
 const reductionFlags = ["termNormalization", "por", "symmetry", "abstraction"];
 

@@ -196,7 +196,10 @@ const formatSeconds = (ticks: number, tickMs: number): string =>
 const formatRounded = (value: number): string =>
   Number.isInteger(value) || value >= 1000 ? String(Math.round(value)) : value.toPrecision(3);
 
-/** Formats a percentage with three significant digits, in scientific notation if it is tiny. */
+/**
+ * Formats a probability as a percentage. Smaller values get more decimal places, and values below
+ * one in a million use scientific notation.
+ */
 function formatPercent(probability: number): string {
   if (probability === 0) return "0 %";
   if (probability < 1e-6) return `${(100 * probability).toExponential(1)} %`;

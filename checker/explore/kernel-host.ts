@@ -80,7 +80,7 @@ export class WasmKernelHost<T extends SystemTypes> {
   );
   readonly #relabellings: Interner<StateRelabelling<T["localState"], T["shared"]>>;
   readonly #tuples = new TupleTable();
-  /** Corrections to the counters, for batches that were counted but then discarded. */
+  /** Corrections to the counters, for batches of states that were counted but then discarded. */
   readonly #corrections: SearchCounters = { actions: {}, boundHits: {} };
   readonly #transitionLists: TransitionListNames[] = [];
   #arenaEnd = layout.transitionArenaAddress;
@@ -319,7 +319,8 @@ export class WasmKernelHost<T extends SystemTypes> {
   #findRelabelling(signatures: readonly string[]): number {
     const relabelling = this.#system.canonical?.relabelling(signatures) ?? null;
     if (relabelling === null) return 0;
-    // The record of a relabeling refers to its alternative, which therefore needs its ID first.
+    // The record of a relabeling contains the ID of its alternative, so intern the alternative
+    // first.
     if (relabelling.alternative !== undefined) this.#relabellings.idOf(relabelling.alternative);
     return this.#relabellings.idOf(relabelling);
   }

@@ -29,7 +29,10 @@ export interface Message {
   readonly type: MessageType;
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The sender's term. It is 0 for MsgProp, MsgReadIndex and a local MsgTransferLeader. */
+  /**
+   * The sender's term, except that pre-vote messages may carry the term of the proposed election.
+   * It is 0 for MsgProp, MsgReadIndex, MsgSnapStatus and a local MsgTransferLeader.
+   */
   readonly term: Term;
   readonly logTerm: Term;
   readonly index: LogIndex;

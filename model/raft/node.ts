@@ -148,8 +148,9 @@ export interface CompactionPoint {
 }
 
 /**
- * A Raft log. It is run-length encoded by term, so its size does not depend on the number of
- * entries. `base` is the position just before the first entry (etcd's compaction point).
+ * A Raft log. It is run-length encoded by term, so its size depends on the number of terms and
+ * membership changes, not on the number of entries. `base` is the position just before the first
+ * entry (etcd's compaction point).
  */
 export interface RaftLog {
   readonly base: CompactionPoint;

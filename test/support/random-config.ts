@@ -219,8 +219,8 @@ export const withSearchOverrides = (
 
 /**
  * Generates a resolved configuration with few campaigns, for tests of the explorer and the
- * reductions. It also covers the async network, the step-down counter, and mutations of arbitrary
- * rules.
+ * reductions. It also covers the async network, the step-down counter, and deliberate bugs injected
+ * into any variant.
  */
 export const arbitraryModelSetup: fc.Arbitrary<ModelSetup> = fc
   .tuple(

@@ -3,8 +3,8 @@
 import leven from "leven";
 
 /**
- * Returns up to three known names that are closest to `name` by edit distance. A name that differs
- * in more than half of its characters is never suggested.
+ * Returns up to three known names that are closest to `name` by edit distance. A known name is
+ * never suggested if the distance exceeds half its length.
  */
 export function suggestSimilarNames(name: string, known: readonly string[]): readonly string[] {
   const similar = known

@@ -23,8 +23,8 @@ import { isSlowSuite, slowTest } from "../../support/suite.ts";
 import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 
 /**
- * The abstract states, keyed by a description of the members' logs. For each member, an abstract
- * state holds the descriptions of the node states that the member may be in.
+ * The abstract states, keyed by a description of the members' Raft logs. For each member, an
+ * abstract state holds the descriptions of the node states that the member may be in.
  */
 type Coverage = Map<string, Set<string>[][]>;
 

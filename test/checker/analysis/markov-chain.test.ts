@@ -447,7 +447,7 @@ test("computes stabilization times for a healthy cluster, a truncated search and
 });
 
 test("without leases, an isolated leader is replaced at the first timeout", () => {
-  // A follower times out after 3, 4 or 5 ticks. In the last tick round, none, one or both of them
+  // A follower times out after 3, 4 or 5 ticks. In the last tick round, zero, one or both followers
   // ticked after the leader, each with probability 1/3, which gives means of 32/9, 26/9 and 23/9
   // ticks.
   const members = [

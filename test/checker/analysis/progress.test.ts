@@ -253,7 +253,7 @@ test("a lasso minimizes the total length of stem and cycle, and ties go to the s
   for (const edge of edgesWithoutEffect) assert.deepEqual(findCycle(edge), [0, 1, 2, 3, 0]);
 });
 
-test("rejects a graph with unreachable states, and a count that overflows", () => {
+test("rejects a graph with unreachable states, and a worst case that overflows a 32-bit integer", () => {
   const graph = buildGraphFromEdges(2, [[1, 1, time]]);
   const good = Uint8Array.of(1, 0);
   const withWeight = (weight: number) => ({ weights: () => weight, until: null, endsWith: 0 });

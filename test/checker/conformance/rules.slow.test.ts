@@ -1,7 +1,7 @@
 /**
- * Checks that the recorded executions of etcd's Raft library cover every setting in {@link
- * RaftRules}. Changing the value of a rule must make some recording fail to replay, unless the new
- * value is listed in `exceptions`.
+ * Checks that the recorded executions of etcd's Raft library exercise every protocol rule (see
+ * {@link RaftRules}). Changing the value of a rule must make some recording fail to replay, unless
+ * the new value is listed in `exceptions`.
  */
 
 import assert from "node:assert/strict";

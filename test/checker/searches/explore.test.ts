@@ -71,11 +71,11 @@ test("finds (m+1)^n states and depth n*m for n counters that count up to m", asy
   }
 });
 
-test("counts stay exact when state IDs overflow their bit width", async () => {
+test("counts stay exact when the IDs of local or shared states overflow their bit width", async () => {
   for (const keepsGraph of [false, true]) {
-    // A state that is packed into one word has 13 bits per process if there are four processes, and
-    // the token ring overflows them. With three processes it has 10 bits for the shared state, and
-    // the shared counter overflows those.
+    // A state that is packed into one word has 13 bits per local state ID if there are four
+    // processes, which is too few for the token ring. With three processes it has 10 bits for the
+    // shared state ID, which is too few for the shared counter.
     const ring = await exploreWithTestDefaults(createTokenRingSystem(4, 3000), { keepsGraph });
     assert.deepEqual(pickSearchCounts(ring), { states: 12_004, transitions: 24_004, depth: 3003 });
     const sharedCounter = await exploreWithTestDefaults(createSharedCounterSystem(3, 2000), {

@@ -28,7 +28,7 @@ const detectors = [
   ...unexplainedCauseDetectors,
 ];
 
-/** An outage with an unknown cause ranks below every known fault if it is shorter than this. */
+/** A past outage with an unknown cause ranks below every known fault if it is shorter than this. */
 const minOutageMs = 1000;
 
 /**
@@ -93,8 +93,8 @@ function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] 
 }
 
 /**
- * Returns the finding's ongoing outage, or else its longest outage. Returns null if it caused no
- * outage.
+ * Returns the cluster's last outage if both that outage and the finding are ongoing. Otherwise,
+ * returns the longest outage that the finding caused, or null if it caused none.
  */
 export function findWorstOutage(
   finding: CauseFinding,

@@ -222,8 +222,8 @@ export function estimateOutageDurationFromLogs(
 }
 
 /**
- * Returns a phrase such as "No leader for 3.1 s (10:00:00 to 10:00:03)", or null if the time is too
- * short to measure.
+ * Returns a phrase such as "No leader for 3.1 s (10:00:00 to 10:00:03)", or null if the outage is
+ * too short to measure or no member's log covers it.
  */
 function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): string | null {
   const { durationMs, minMs, maxMs, ongoing } = estimateOutageDurationFromLogs(

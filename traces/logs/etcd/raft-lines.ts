@@ -21,7 +21,7 @@ export type LogWordingVersion = "3.1" | "3.4" | "3.5";
 interface FormattedRaftLine {
   readonly level: LogLevel;
   readonly text: string;
-  /** The origin of the line: "node" for node.go, and "raft" for the rest of the library. */
+  /** The origin of the line: "node" if it begins with "raft.node:", and "raft" otherwise. */
   readonly source: "raft" | "node";
 }
 
@@ -392,8 +392,8 @@ export function matchRaftLineTemplates(
 }
 
 /**
- * Parses a Raft message of etcd 2.0 to 3.6, without the logger's prefix. Returns null for other
- * text.
+ * Parses a Raft log line of etcd 2.0 to 3.6, from which the logger's prefix has been removed.
+ * Returns null for other text.
  */
 export function parseRaftLine(text: string): ParsedRaftLine | null {
   if (!raftLinePrefilter.test(text)) return null;
@@ -405,7 +405,10 @@ export function parseRaftLine(text: string): ParsedRaftLine | null {
   return parsed === undefined ? null : { ...parsed, wordings: [] };
 }
 
-/** This prefilter rejects most other text quickly, and accepts every Raft line. */
+/**
+ * Quickly rejects most text that the Raft library did not log. It accepts the lines of all
+ * templates except `heldBackSnapshot`, a debug line.
+ */
 const raftLinePrefilter = new RegExp(
   String.raw`^(?:[0-9a-f]{1,16} |raft\.node: |newRaft |found c|replace t|truncate t|tocommit|` +
     "initiating a|propose c|A tick |log \\[c)",
@@ -427,7 +430,7 @@ const legacyRewrites: readonly (readonly [RegExp, string])[] = [
   [/^([0-9a-f]+ \[[^\]]*\]) (rejected|ignored) vote from /, "$1 $2 MsgVote from "],
 ];
 
-/** Tests whether a candidate's log is less up to date than the voter's (Raft §5.4.1). */
+/** Tests whether a candidate's Raft log is less up to date than the voter's (Raft §5.4.1). */
 export const isCandidateLogStale = (
   vote: Readonly<Record<"logTerm" | "index" | "messageLogTerm" | "messageIndex", number>>,
 ): boolean =>

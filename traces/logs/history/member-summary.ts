@@ -1,6 +1,5 @@
 /**
- * Extracts election events, leaderless periods and peer contacts from one member's log, without
- * comparing it with the other logs.
+ * Extracts election events, leaderless periods and peer contacts from one member's server log.
  */
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
@@ -44,8 +43,8 @@ export interface LeaderlessInterval extends TimeInterval {
   lostLeader: string | null;
   next: LoggedLeaderClaim | null;
   /**
-   * True if the member stopped campaigning, which implies that it found a leader without logging
-   * it.
+   * True if the member stopped campaigning, which implies that it found a leader but wrote no line
+   * about that.
    */
   endedSilently: boolean;
 }
@@ -69,9 +68,15 @@ export interface UnreachablePeerReport {
   readonly event: ServerHistoryEvent;
   readonly timeMs: number;
   readonly error: LoggedNetworkError | null;
-  /** The time at which the reporter last heard from the peer, or -Infinity if it never had. */
+  /**
+   * The time at which the reporter last heard from the peer before this line, or -Infinity if there
+   * was no earlier contact.
+   */
   lastContactMs: number;
-  /** The time at which the reporter next heard from the peer, or Infinity if it never did. */
+  /**
+   * The time at which the reporter next heard from the peer, or Infinity if there was no later
+   * contact.
+   */
   recoveredMs: number;
 }
 

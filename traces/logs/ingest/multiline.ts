@@ -24,7 +24,7 @@ const maxJoinedLength = 1 << 16;
 interface MultilineJoiner {
   readonly writeLine: (line: string, number: number) => void;
   readonly end: () => void;
-  /** Returns the number of joined lines. */
+  /** Returns the number of logical lines that were joined from several physical lines. */
   readonly joinedCount: () => number;
 }
 
@@ -92,9 +92,9 @@ export function createMultilineJoiner(emit: LineHandler): MultilineJoiner {
 }
 
 /**
- * Joins lines and parses the result. Returns null if it contains no known message. The lines are
- * joined both with and without a space, because an email client drops the space at which it wraps
- * and a terminal does not.
+ * Joins lines and parses the result. Returns null if the joined text contains no known message. The
+ * lines are joined both with and without a space, because an email client drops the space at which
+ * it wraps and a terminal does not.
  */
 function joinFragments(fragments: readonly PhysicalLine[]): {
   readonly text: string;
