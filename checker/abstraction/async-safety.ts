@@ -40,7 +40,10 @@ export interface AsyncSafetyRequest {
 }
 
 export interface AsyncSafetyOutcome {
-  /** Whether the search finished without a suspected violation or a broken assumption. */
+  /**
+   * Whether the search finished without a suspected violation or a broken assumption. It is always
+   * false for a user-supplied variant module.
+   */
   readonly isVerified: boolean;
   readonly counterexamples: ReadonlyMap<ClusterInvariant, Trace>;
   /** The invariants that are violated in the abstraction, with or without a counterexample. */

@@ -169,8 +169,8 @@ class Tarjan {
   }
 
   /**
-   * Completes the component of `root`. Its other members are the states on Tarjan's stack whose low
-   * link is not below the root's.
+   * Completes the component of `root`. The component also contains the states on Tarjan's stack
+   * whose low link is not below the root's.
    */
   #closeComponent(root: number): void {
     const lowLink = this.#lowLink;

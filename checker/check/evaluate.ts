@@ -226,14 +226,17 @@ interface Counterexample extends FinishedSearch {
   readonly isShortest: boolean;
 }
 
-/** The state limit of the unreduced search, as a multiple of the reduced search's state count. */
+/**
+ * The state limit of the search without partial-order reduction, as a multiple of the number of
+ * states in the original search.
+ */
 const unreducedStateFactor = 8;
 const minUnreducedStates = 50_000;
 
 /**
  * Returns the shortest known violation of each property, or null for a property that is not
- * violated. Partial-order reduction can add unnecessary steps, so if it was enabled, a second
- * search with a state limit looks for shorter violations without it.
+ * violated. Partial-order reduction can add unnecessary steps. If it was enabled, a second search
+ * looks for shorter violations, with that reduction disabled and with a state limit.
  */
 async function findShortestViolations(
   search: FinishedSearch,

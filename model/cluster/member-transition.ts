@@ -216,7 +216,7 @@ export const createBudgetSpendingEffect = (
   inFlight: -removedMessages,
 });
 
-/** Returns the member after a crash. Only its hard state and log remain. */
+/** Returns the member after a crash. The crash clears its inbox and its volatile Raft state. */
 export function crashMember(member: Member): Member {
   const { reads, own, maxTimeout, ...node } = member.node;
   return {

@@ -207,7 +207,9 @@ export interface Member {
 export interface ServerReadState {
   /** The number of ReadIndex requests sent, used to generate their IDs. */
   readonly count: number;
-  /** The request IDs that can complete the pending read. It is empty if no read is pending. */
+  /**
+   * The request IDs that can complete the pending read. The list is empty if no read is pending.
+   */
   readonly waiting: readonly string[];
 }
 
@@ -360,7 +362,8 @@ export function canTickWithinDelayBound(member: Member, { network }: SearchConfi
 
 /**
  * Returns the inbox positions that can be delivered next: the head of each channel if channels are
- * FIFO, and otherwise each distinct message.
+ * FIFO, and otherwise each distinct message. On the lockstep network, a message is deliverable only
+ * after the receiver has ticked.
  */
 export function findDeliverableInboxPositions(
   { inbox }: Member,

@@ -60,7 +60,9 @@ export interface Scenario extends LinkAndPauseFaultConfig {
   /** The built-in initial state, which applies unless `cluster` is given. */
   readonly start: ScenarioName;
   readonly description: string;
-  /** The cluster size: 3 or 5, or from 2 to 7 in a member replacement. */
+  /**
+   * The cluster size. `initialStatesByScenario` lists the sizes that each built-in state allows.
+   */
   readonly members: number;
   /** The initial term of the cluster. A rejoining member is one term ahead. */
   readonly term: number;
@@ -236,8 +238,8 @@ export const defaultMemberIdentities = (members: number): readonly MemberIdentit
   incidentMembers.slice(0, members);
 
 /**
- * Returns the identities of a scenario's members. If the scenario was derived from logs, they have
- * the names and IDs in those logs.
+ * Returns the identities of a scenario's members. If the scenario was derived from server logs, the
+ * members have the names and IDs in those logs.
  */
 export const listScenarioMembers = ({ members, cluster }: Scenario): readonly MemberIdentity[] =>
   defaultMemberIdentities(members).map((defaultIdentity, i) => {
@@ -464,7 +466,10 @@ const resetLeaderProgress = (member: Member): Member => {
   return { ...member, node: { ...member.node, progress: progress.map(toProbing) } };
 };
 
-/** Assigns roles to the last three members: the one to replace, the leader, and the new member. */
+/**
+ * Selects the member to replace, the leader and the new member, which are the last three members in
+ * that order. If there are only two members, the leader is the member to replace.
+ */
 function assignReplacementRoles({
   members,
 }: ClusterSettings): Readonly<Record<"old" | "leader" | "fresh", NodeId>> {
@@ -509,18 +514,18 @@ export interface InitialMemberSpec {
   }[];
   /** The index up to which the log is compacted. */
   readonly compacted?: number;
-  /** The member's hexadecimal ID. It is set only in scenarios derived from logs. */
+  /** The member's hexadecimal ID. It is set only in scenarios derived from server logs. */
   readonly id?: string;
   /**
    * The number of ticks since the election timer was reset. It is set only in scenarios derived
-   * from logs.
+   * from server logs.
    */
   readonly electionElapsed?: number;
 }
 
 /**
- * Creates the members. A leader replicates to running members whose log equals its own, and probes
- * the others.
+ * Creates the members. A leader replicates to each peer whose condition is "up" and whose log
+ * equals the leader's. It probes the other peers.
  */
 function createMembers(
   specs: readonly MemberSpec[],
@@ -649,8 +654,8 @@ const createProbingProgress = (peer: NodeId, match: LogIndex): PeerProgress => (
 });
 
 /**
- * Returns a leader's progress for itself. In etcd 3.1 this entry stays in the probe state, which is
- * harmless because a leader sends nothing to itself.
+ * Returns a leader's progress for itself. In etcd 3.1 this progress stays in the probe state, which
+ * is harmless because a leader sends nothing to itself.
  */
 const ownProgress = (id: NodeId, match: LogIndex, rules: RaftRules): PeerProgress => ({
   ...createReplicatingProgress(id, match, false),

@@ -7,11 +7,11 @@
  *   always be ignored.
  * - The response to a read that the server is no longer waiting for.
  * - A response with the receiver's current term that has no effect now. Only a leader or candidate
- *   reads it, and a member that is neither cannot become one in this term. For a leader, the
- *   response reports the peer's log, which only grows, and confirms a read. It can therefore have a
- *   later effect only if the log is extended or a read ID is reused. An ID is reused when a message
- *   is duplicated or a member retries a read with the same ID. If the configuration allows any of
- *   this, such responses are kept.
+ *   handles responses, and a member that is neither cannot become one in this term. At a leader, a
+ *   response may advance the peer's match index, which never decreases, and may confirm a read. The
+ *   response can therefore have a later effect only if the leader appends an entry or a read ID is
+ *   reused. An ID is reused when a message is duplicated or a member retries a read with the same
+ *   ID. If the configuration allows any of this, such responses are kept.
  */
 
 import type { SearchConfig } from "../cluster/config.ts";

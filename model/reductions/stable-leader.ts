@@ -9,18 +9,19 @@
  * - One member leads term T, and every other member follows it in T or has a message from it in
  *   flight.
  * - No restarted member has a pending tick advance, and no message can raise a term above T.
- * - Each follower hears from the leader before its timeout expires. It ticks at most `silence`
- *   times between two heartbeats, because clocks differ by at most `skew` in either direction and a
- *   message takes at most `delay` ticks. Each possible loss adds one heartbeat interval.
+ * - Each follower hears from the leader before its timeout expires. A follower ticks at most
+ *   `silence` times between two heartbeats, because clocks differ by at most `skew` in either
+ *   direction and a message takes at most `delay` ticks. Each possible loss adds one heartbeat
+ *   interval.
  * - The leader hears from a quorum before each quorum check. It ticks at most `roundTrip` times
- *   between two responses of a member.
+ *   between two responses from the same follower.
  *
  * Then no timeout expires, no member campaigns, and no term increases. A message with a lower term
  * is ignored or answered in T. A pre-vote changes no term, and matters only if a pre-candidate can
  * still be granted one. The argument assumes that no term has two leaders (ElectionSafety).
  *
- * The reduction is disabled if any fault budget remains. applicability.ts lists the rules and
- * faults that the argument covers.
+ * The reduction is disabled if messages can be duplicated or any of the scenario's budgets is
+ * nonzero. applicability.ts lists the rules and faults that the argument covers.
  */
 
 import { getMaxMessageDelayTicks } from "../cluster/config.ts";
@@ -175,15 +176,18 @@ const keepsQuorum = ({ node }: Member, { roundTrip }: TimingBounds, rules: RaftR
   node.progress.filter((peer) => peer.id === node.id || peer.recentActive).length >=
     quorumSize(rules.members.length);
 
-/** Tests whether a follower's timeout exceeds the longest gap between heartbeats. */
+/**
+ * Tests whether the member is a follower whose election timer cannot expire during the longest gap
+ * between heartbeats.
+ */
 const followsInTime = ({ node }: Member, { silence }: TimingBounds): boolean =>
   node.role === "follower" &&
   node.lead !== node.id &&
   node.electionElapsed + silence < node.timeout;
 
 /**
- * Tests whether the leader's message arrives before the member times out or wins the election of an
- * earlier term.
+ * Tests whether the leader's message arrives before the member times out, wins a pre-vote, or wins
+ * the election of an earlier term.
  */
 function receivesLeaderMessageInTime(
   { node, inbox }: Member,

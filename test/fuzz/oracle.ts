@@ -66,7 +66,10 @@ const invalidXmlCharacter = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ff
 
 const excerpt = (text: string): string => JSON.stringify(text.slice(0, 400));
 
-/** Detects control characters, injected markup and invalid JSON. */
+/**
+ * Describes a control character or injected markup in `text`, or returns null if there is neither.
+ * Throws if the format is "json" and `text` is not valid JSON.
+ */
 function checkText(text: string, format: OutputFormat): string | null {
   const control = (format === "xml" ? invalidXmlCharacter : controlCharacter).exec(text);
   if (control !== null) {

@@ -18,7 +18,7 @@ import { roundUpToNiceNumber, formatStepTime } from "./time-scale.ts";
 import type { TimeAxisLabel } from "./time-scale.ts";
 
 /**
- * The content of the report. The caller computes all verdicts, and this module only renders them.
+ * The content of the report. The caller computes all verdicts, and this file only renders them.
  */
 export interface IncidentReport {
   readonly title: string;

@@ -67,7 +67,10 @@ export const representativeTimerByRegion = {
   belowElectionTick: { elapsed: 3, timeout: 13, isOpen: true },
   /** The next tick reaches `electionTick`, but not the randomized timeout. */
   reachingElectionTick: { elapsed: 7, timeout: 13, isOpen: true },
-  /** The timer is past `electionTick`, and the next tick does not reach the randomized timeout. */
+  /**
+   * The timer has already reached `electionTick`, and the next tick does not reach the randomized
+   * timeout.
+   */
   pastElectionTick: { elapsed: 9, timeout: 13, isOpen: true },
   /** The next tick reaches the randomized timeout, so the member campaigns. */
   expiring: { elapsed: 10, timeout: 11, isOpen: false },

@@ -306,7 +306,7 @@ test("a scenario file that copies the built-in rejoin scenario gives the same st
   assert.equal(replay(parseTrace(JSON.stringify(trace))).ok, true);
 });
 
-test("rejects an impossible scenario and names the member", async () => {
+test("rejects an invalid scenario file and identifies the problem", async () => {
   const [first, second, third] = rejoinCopy.cluster ?? [];
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
   const withThird = (change: object): object => ({

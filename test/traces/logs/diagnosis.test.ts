@@ -258,7 +258,7 @@ const cases: readonly Case[] = [
     action: "removeAndAddMember",
   },
   {
-    title: "reports a lost log when a member restarts with its old ID and no data",
+    title: "reports a lost Raft log when a member restarts with its old ID and no data",
     logs: {
       "a.log": zap(
         [0, "starting an etcd server", { "etcd-version": "3.5.21", name: "ann" }],

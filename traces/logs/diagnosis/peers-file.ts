@@ -18,7 +18,7 @@ export type PeersFileOrRefusal =
        * The file's content. Its JSON strings contain no spaces, so line wrapping cannot split them.
        */
       readonly json: string;
-      /** The log index of the configuration that the list is taken from. */
+      /** The Raft index of the configuration from which the list of servers is taken. */
       readonly index: number;
       /**
        * The listed servers that have a placeholder address, because no log shows the real address.

@@ -119,8 +119,9 @@ export function listRemedies(
 }
 
 /**
- * Predicts the effect of enabling PreVote. Returns null if PreVote is not recommended or the model
- * cannot compute the recovery time.
+ * Predicts the effect of enabling PreVote. Returns null if the cause is not a member that rejoined
+ * with a higher term, if the cluster size is unknown, if PreVote is not recommended, or if the
+ * model cannot compute the recovery time.
  */
 export function predictPreVoteEffect(
   { cause, actions }: Diagnosis,

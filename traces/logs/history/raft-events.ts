@@ -185,7 +185,7 @@ function extractElectionEvent(
   const next = lines[lineIndex + 1];
   switch (line.kind) {
     case "startingElection":
-      // An excerpt may omit the line that names the new term.
+      // The next line normally reports the campaign. Report it here only if that line is missing.
       if (next?.kind === "becameCandidate" || next?.kind === "becamePreCandidate") return null;
       return { kind: "campaign", member, term: line.fields.term + 1, by: "timeout" };
     case "becamePreCandidate":
@@ -251,7 +251,10 @@ type FieldsOf<Kind extends ParsedRaftLine["kind"]> = Extract<
   { readonly kind: Kind }
 >["fields"];
 
-/** Returns the message with a higher term that made the member a follower. */
+/**
+ * Returns the message with a higher term that made the member a follower, or null if the previous
+ * line reports no such message.
+ */
 function findHigherTermMessage(
   lines: readonly ParsedRaftLine[],
   lineIndex: number,

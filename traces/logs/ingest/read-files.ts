@@ -61,7 +61,7 @@ export function listFilesRecursively(path: string): readonly string[] {
   const filesByRealPath = new Map<string, string>();
   for (const entry of readdirSync(path, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile() && !entry.isSymbolicLink()) continue;
-    // Fall back to `path`, because `parentPath` was only added in Node 20.12.
+    // Fall back to `entry.path`, because `parentPath` was only added in Node 20.12.
     const file = join(entry.parentPath ?? entry.path, entry.name);
     const real = entry.isFile() ? resolve(file) : resolveFileLink(file);
     if (real !== null && !filesByRealPath.has(real)) filesByRealPath.set(real, file);

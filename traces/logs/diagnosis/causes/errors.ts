@@ -45,7 +45,7 @@ function lookUpError(
 /**
  * Returns one detection for each time that a member failed with an error of this kind. All errors
  * logged before the member recovers count as one failure, and the first of them is reported as the
- * reason. Members that were removed afterwards are omitted, because their errors no longer matter.
+ * reason. Members that were removed afterward are omitted, because their errors no longer matter.
  */
 export function detectLoggedErrors(
   kind: FatalErrorKind,
@@ -152,7 +152,7 @@ const fatalError = defineCauseDetector({
 
 /**
  * Reports an unclassified error. Healthy servers log errors too, so the error is reported only if
- * the logs show neither an election nor an unreachable peer.
+ * the logs show no election and no unreachable or paused member.
  */
 const otherError = defineCauseDetector({
   kind: "unknown",
