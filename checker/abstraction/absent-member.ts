@@ -16,9 +16,10 @@
  * 2. Erasing logs, commit indexes and flow control from the other members' transitions gives a
  *    small nondeterministic *timing automaton*.
  * 3. **With time**, the explorer runs that automaton with the clocks and channels of the exact
- *    (unabstracted) model. Only heartbeats and their responses use the channels; any other edge may
- *    be taken at any time. Removing messages and a member's clock only lifts restrictions, so every
- *    real execution, up to and including its first suspicious transition, is a path in this search.
+ *    (unabstracted) model. Only heartbeats and their responses use the channels; any other edge of
+ *    the automaton may be taken at any time. Removing messages and the absent member's clock only
+ *    lifts restrictions, so every real execution, up to and including its first suspicious
+ *    transition, is a path in this search.
  *
  * If the search takes no suspicious transition, then no real execution contains one. The other
  * members, a connected majority, then keep their leader forever: there is no election and no
@@ -118,8 +119,8 @@ export async function verifyAbsentMemberCannotDisrupt(
         return null;
     }
   } catch (error) {
-    // The module may have failed on an input that only the over-approximation produces. If the
-    // input can really occur, the search of the exact model reports the error.
+    // A variant module may have failed on an input that only the over-approximation produces. If
+    // the input can really occur, the search of the exact model reports the error.
     if (error instanceof VariantModuleContractError) return null;
     throw error;
   }

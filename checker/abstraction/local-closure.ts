@@ -1,8 +1,8 @@
 /**
  * Computes the closure of a single member, which is the set of states that it can reach within one
  * term given a set of incoming messages. `term-search.ts` combines the closures of all members.
- * Nodes, messages and sets of them are interned, so each transition is computed and checked only
- * once.
+ * Nodes (the Raft states of a member), messages and sets of them are interned, so each transition
+ * is computed and checked only once.
  */
 
 import { listFreeTimerExpiryChoices } from "../../model/cluster/free-timers.ts";
@@ -131,8 +131,8 @@ export class MemberReachableStatesCache {
   transitions = 0;
   brokenAssumption: TermByTermAssumptionName | null = null;
   /**
-   * Whether some transition makes the single-leader search unsound, so that the search must be
-   * repeated with every member allowed to lead.
+   * Whether some transition makes the single-leader search, in which only one fixed member may
+   * lead, unsound. If so, the search must be repeated with every member allowed to lead.
    */
   needsAllLeaders = false;
   /** The invariants that some state exercises. The others are vacuous. */
@@ -257,8 +257,9 @@ export class MemberReachableStatesCache {
   });
 
   /**
-   * Interns the part of a node that the state invariants read. They ignore IDs and votes, and treat
-   * all non-leaders alike, so these fields are normalized to reduce the number of pairs to check.
+   * Interns the part of a node that the state invariants read. These invariants ignore IDs and
+   * votes, and treat all non-leaders alike, so these fields are normalized to reduce the number of
+   * pairs to check.
    */
   readonly #observe = memoizeByIds((id) => {
     const node = this.#nodes[id]!;

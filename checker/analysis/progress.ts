@@ -184,7 +184,10 @@ export function canStabilizeWithoutElection(
   return path !== null || (isGraphFullyExplored(graph) ? false : null);
 }
 
-/** The label bits of edges that end stability. A failed campaign does not change the leader. */
+/**
+ * The label bits of edges that end stability. Campaigns are not included, because a failed campaign
+ * does not change the leader.
+ */
 const destabilizing = edgeLabelBits.election | edgeLabelBits.stepDown;
 
 /**
@@ -248,12 +251,13 @@ function findWorstCaseForMetric(
 
 /**
  * Returns 1 if a step happens in the middle of a tick round, that is, when only some of the members
- * have ticked. Otherwise returns 0.
+ * have ticked, and the step does not complete that round. Otherwise returns 0.
  *
  * Elapsed time advances only when the last member ticks, so an election can happen up to a tick
- * later than the count shows. A recovery that begins in the initial state must add this tick. A
- * recovery that begins with a fault must not add it. In the worst case of such a recovery, the
- * fault happens just before a tick is counted, so the count already includes one extra tick.
+ * later than the elapsed time indicates. A recovery that begins in the initial state must add this
+ * tick. A recovery that begins with a fault must not add it. In the worst case of such a recovery,
+ * the fault happens just before the time advances, so the elapsed time already includes one extra
+ * tick.
  *
  * @param environment - The shared state before the step.
  */

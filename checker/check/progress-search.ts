@@ -40,7 +40,7 @@ const livelockSearchStates = 1_000_000;
 
 /**
  * The fraction of the time limit given to the search under the requested network model. The rest
- * is reserved for a second search on a network with fewer faults (see {@link
+ * is reserved for a second search on a stricter network (see {@link
  * exploreAndAnalyzeProgress}).
  */
 const requestedNetworkShare = 0.8;

@@ -180,7 +180,7 @@ export function shrinkCounterexample(
   violation: StepViolationCheck,
 ): readonly ClusterStepWithOutputs[] {
   let best = path;
-  /** Tests whether omitting some actions leaves a shorter counterexample. */
+  /** Replaces `best` and returns true if omitting some actions leaves a shorter counterexample. */
   const tryOmitting = (isOmitted: (position: number) => boolean): boolean => {
     const actions = best.flatMap(({ action }, i) => (isOmitted(i) ? [] : [action]));
     const found = replayActions(machine, actions, violation);

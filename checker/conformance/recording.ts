@@ -206,7 +206,7 @@ const nodeActionSchemas = {
   proposeChange: nodeActionSchema("proposeChange", { change }),
   /** Compacts the log up to this index. */
   compact: nodeActionSchema("compact", { index: positive }),
-  /** Reports the outcome of a snapshot transfer to the leader. */
+  /** Reports to the leader whether a snapshot transfer succeeded. */
   reportSnapshot: nodeActionSchema("reportSnapshot", {
     of: positive,
     reject: Type.Optional(boolean),

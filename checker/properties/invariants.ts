@@ -392,7 +392,10 @@ export function isDisruptiveServer(members: readonly Member[], sender: number): 
   return suspect !== undefined && isStale(suspect) && connected.length >= quorum;
 }
 
-/** Tests whether some leader has two-way links to a majority of voters that are in its term. */
+/**
+ * Tests whether, for some leader, a majority of the voters are in its term and have two-way links
+ * to it. The leader counts toward this majority if it is a voter.
+ */
 export const hasLeaderWithQuorum = (members: readonly Member[]): boolean =>
   findLeaderWithQuorum(members) !== undefined;
 

@@ -1,7 +1,7 @@
 /**
  * Lists the steps of the model that could have printed a given etcd log line. Each such step
- * consists of an input and the constraints that the log places on the member's preceding state. The
- * caller runs the model to check whether the step actually prints the line.
+ * consists of an input and the constraints that the log lines place on the member's preceding
+ * state. The caller runs the model to check whether the step actually prints the line.
  */
 
 import { noNode } from "../../model/raft/ids.ts";
@@ -551,8 +551,8 @@ function listBecomeFollowerSteps(
 }
 
 /**
- * Lists the steps that can change the member's leader. It is used when no preceding line shows the
- * cause of the change.
+ * Lists the steps that can change the member's leader. These steps are needed when no preceding
+ * line shows the cause of the change.
  */
 function listLeaderChangeSteps(
   line: ExpectedLogLine,

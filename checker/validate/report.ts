@@ -128,7 +128,7 @@ export function formatEpisodeReproduction(
   return output.join("\n");
 }
 
-/** Lists the steps of a trace that the logs do not show but that the match depends on. */
+/** Describes the faults and client writes that a trace assumes in order to match the logs. */
 function describeInferredFaults({ steps }: Trace): string {
   const assumptions: string[] = [];
   for (const { action, member } of steps) {

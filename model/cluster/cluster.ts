@@ -142,8 +142,8 @@ const isUnlimited = (budget: BudgetKind, { unlimitedFaults }: Scenario): boolean
 
 /**
  * Adds a message to the receiver's inbox, or drops it if the receiver is down or the link is cut.
- * Messages to a paused member are queued but not counted as in flight, so that a synchronous
- * network does not wait for them.
+ * If the channel is full, the step is blocked by the `capacity` bound. Messages to a paused member
+ * are queued but not counted as in flight, so that a synchronous network does not wait for them.
  */
 function receive(
   member: Member,

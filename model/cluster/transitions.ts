@@ -44,11 +44,11 @@ export interface TransitionContext {
   readonly searchConfig: SearchConfig;
   readonly steps: StepCache;
   readonly selectAmple: AmpleTransitionSelector;
-  /** Tests whether the member may crash, restart or be isolated. */
+  /** Tests whether the member may crash, restart, or be isolated or paused. */
   readonly isTarget: (processIndex: number) => boolean;
   /**
-   * Tests whether an initial budget is nonzero. Transitions whose budget starts at zero are never
-   * generated, so they are not reported as blocked by a bound.
+   * Tests whether an initial budget is nonzero or unlimited. Transitions whose budget starts at
+   * zero are never generated, so they are not reported as blocked by a bound.
    */
   readonly hasBudget: (budget: BudgetKind) => boolean;
   readonly limitsSoloCampaigns: boolean;
@@ -271,7 +271,7 @@ function listLosses(
  * Lists the proposals, leader transfers, membership changes and reads that a member can receive.
  * With the built-in rules, proposals are enabled only at a member that has a known leader, and
  * transfers only at the leader. A variant module may handle requests that the built-in rules drop
- * or forward, so with a module they are enabled at every member.
+ * or forward, so with a variant module, proposals and transfers are enabled at every member.
  */
 function listClientRequests(
   processIndex: number,
@@ -347,9 +347,9 @@ function listReadRequests(
 const afterNetworkDrains = { ...noEnvironmentEffects, clock: "waits" } as const;
 
 /**
- * Returns the first of the operator's changes that this leader has not applied, or null if the
- * leader would not accept it now. As in etcd, a learner is promoted only once it has caught up
- * (`isLearnerReady`).
+ * Returns the first of the operator's changes that this leader has not applied, or null if the node
+ * is not the leader or would not accept that change now. As in etcd, a learner is promoted only
+ * once it has caught up (`isLearnerReady`).
  */
 function nextChange(
   node: NodeState,

@@ -4,7 +4,7 @@
  * The causal order of a history (see causal-order.ts) contains only the edges that can be derived
  * from term numbers. It has no edges for pre-votes. It also links a MsgAppResp to the line at which
  * the sender entered the term, which can be long before the response was sent. A sequence diagram
- * must show the step that actually sent each message, so this module uses timestamps to find that
+ * must show the step that actually sent each message, so this file uses timestamps to find that
  * step.
  */
 

@@ -103,7 +103,7 @@ function groupEvents(steps: readonly TimelineStep[], maxGapMs: number): readonly
   return groups;
 }
 
-/** The kinds of event that always start a new group. */
+/** The kinds of event that start a new group, except as described in `startsNewGroup`. */
 const triggerKinds: ReadonlySet<TimelineEventKind> = new Set<TimelineEventKind>([
   "campaign",
   "preCampaign",
@@ -122,7 +122,10 @@ const triggerKinds: ReadonlySet<TimelineEventKind> = new Set<TimelineEventKind>(
   "read",
 ]);
 
-/** Returns true if a step's events start a new group instead of continuing the current one. */
+/**
+ * Returns true if a step's events start a new group instead of continuing the current one. A
+ * successful pre-vote or election continues the group in which the member began to campaign.
+ */
 function startsNewGroup(
   [cause]: readonly TimelineEvent[],
   current: readonly TimelineEvent[],

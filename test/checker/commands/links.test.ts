@@ -99,7 +99,7 @@ test("one-way link failures toward and away from the leader have different outco
   assert.deepEqual(outboundBroken, { Elections: 0 });
 });
 
-test("a leader is replaced if its pause outlasts an election timeout", async () => {
+test("with an election timeout of 5 ticks, a pause of 3 ticks can depose the leader but a pause of 2 cannot", async () => {
   const paused = (pauseTicks: number): Partial<ScenarioFile> => ({
     electionTick: 5,
     pauseTicks,

@@ -332,7 +332,7 @@ const buildNeverLeadsProperty = (processIndex: number): ClusterInvariant => ({
     localStates[processIndex]?.role === "leader" ? "the member is the leader" : null,
 });
 
-test("rejects symmetry reduction for a property that names a member, because it would hide violations", async () => {
+test("symmetry reduction can hide violations, so it is rejected for user-defined and progress properties", async () => {
   const properties = [0, 1, 2].map(buildNeverLeadsProperty);
   const [unreduced, symmetric] = [
     createTransitionSystemForSetup(bootstrap("etcd-3.4")),

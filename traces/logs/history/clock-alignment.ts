@@ -4,7 +4,8 @@
  *
  * A single pair of such lines can be misleading, because a paused or restarted member learns of
  * events late. An offset is therefore accepted only if several separate events support it, and far
- * fewer events suggest that the clocks are in sync.
+ * fewer events suggest that the clocks are in sync. An event that can happen only once counts as
+ * several.
  */
 
 import { maxBy, median } from "es-toolkit";
@@ -128,7 +129,10 @@ function measureSupport(samples: readonly OffsetSample[]): number {
   return support;
 }
 
-/** The maximum number of samples that are tried as the offset. The latest samples are preferred. */
+/**
+ * The maximum number of samples that are tried as the offset. Samples of unique events are
+ * preferred, followed by the latest samples.
+ */
 const maxCandidateOffsets = 200;
 
 /**

@@ -178,7 +178,8 @@ function boundOffsets(reference: string, delays: readonly Delay[]): ReadonlyMap<
     if (delay.ms < (shortest.get(pair)?.ms ?? Infinity)) shortest.set(pair, delay);
   }
   const bounds = new Map([[reference, 0]]);
-  // Bellman-Ford. The rounds are limited because contradictory timestamps form a negative cycle.
+  // Run Bellman-Ford with a limited number of passes, because contradictory timestamps form a
+  // negative cycle.
   for (let rounds = new Set(delays.map(({ from }) => from)).size; rounds > 0; rounds -= 1) {
     for (const { from, to, ms } of shortest.values()) {
       const bound = (bounds.get(to) ?? Infinity) + ms;
@@ -188,7 +189,11 @@ function boundOffsets(reference: string, delays: readonly Delay[]): ReadonlyMap<
   return bounds;
 }
 
-/** Chooses an offset within exclusive bounds: 0 if that is possible, and otherwise the midpoint. */
+/**
+ * Chooses an offset from its exclusive bounds. The offset is 0 if the bounds allow that and both
+ * members use the same timestamp format. Otherwise it is the midpoint of the finite bounds, or null
+ * if there are none.
+ */
 function chooseOffset(
   minMs: number,
   maxMs: number,

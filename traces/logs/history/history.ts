@@ -125,7 +125,10 @@ export interface LogTimestamp {
   readonly basis: TimestampCompleteness;
 }
 
-/** How complete a timestamp is. It may lack the zone, the year or the date. */
+/**
+ * How complete a timestamp is. It may lack the zone, the year or the date, or be the time since the
+ * host booted ("uptime").
+ */
 export type TimestampCompleteness =
   "instant" | "local" | "localWithoutYear" | "timeOfDay" | "uptime";
 
@@ -203,7 +206,7 @@ export type ServerLogEvent =
   /** The configuration and the local address with which hashicorp/raft started. */
   | {
       readonly kind: "configured";
-      /** The log index of the configuration entry. */
+      /** The index of the configuration entry in the Raft log. */
       readonly index: number;
       /** `raftId` is the ID as logged; `id` is the member that it was resolved to. */
       readonly servers: readonly (RaftConfigurationServer & { readonly raftId: string })[];

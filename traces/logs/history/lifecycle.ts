@@ -157,8 +157,8 @@ export function findProcessExitPeriods(
 }
 
 /**
- * Returns the first report by a peer that the member was unreachable. A report is ignored if the
- * peer heard from the member again before the member restarted.
+ * Returns a peer's first report that a connection to the member failed. A report is
+ * ignored if the peer heard from the member again before the member restarted.
  */
 function findFirstReport(
   member: string,

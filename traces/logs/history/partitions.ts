@@ -223,7 +223,8 @@ function findLeaderWitness(
   // timeouts.
   for (const { event, leader, kind } of other.claims) {
     const span = { startMs: event.timeMs, endMs: event.timeMs + 1.5 * electionMs };
-    // A follower of hashicorp/raft names its leader at arbitrary times, not when it is elected.
+    // A hashicorp/raft follower logs its leader at arbitrary times, not at the time of the
+    // election.
     const isElection = kind === "elected" || (kind === "followed" && profile.library === "etcd");
     // The member was not partitioned if the new leader replicated to it.
     const wasReached =

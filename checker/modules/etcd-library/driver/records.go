@@ -121,7 +121,8 @@ func isRead(kind pb.MessageType) bool {
 	return kind == pb.MsgReadIndex || kind == pb.MsgReadIndexResp
 }
 
-// decode converts a recorded message to the library's type. Each entry gets a one-byte payload.
+// decode converts a recorded message to the library's type. Each normal entry gets a one-byte
+// payload.
 func (m message) decode() (pb.Message, error) {
 	number, isKnown := pb.MessageType_value[m.Type]
 	if !isKnown {

@@ -250,8 +250,8 @@ const staleCandidate = defineCauseDetector({
             outage?.faults.some(({ certainty }) => certainty !== "unknown")
           )
             return [];
-          // Do not blame a candidate that had a leader until the outage began: its stale log is a
-          // result of the outage, not the cause.
+          // Do not blame a candidate that had a leader until the outage began: its stale Raft log
+          // is a result of the outage, not the cause.
           const hadLeader =
             candidate === outage?.previous?.leader ||
             summaries
