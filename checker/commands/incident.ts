@@ -39,8 +39,8 @@ const incidentLogPath = fileURLToPath(
 /**
  * Prints the analysis of the incident, and writes its HTML report and traces.
  *
- * @returns The exit code: 0 if the log was reproduced and the fix verified, 1 if a property is
- *   violated with the fix, and 3 if a search was incomplete.
+ * @returns The exit code: 0 if the log was reproduced and the fix verified, 1 if the fix violates a
+ *   property or does not prevent the disruption, and 3 if a search was incomplete.
  */
 export async function runIncidentCaseStudyCommand(
   options: IncidentCaseStudyCommandOptions,

@@ -114,7 +114,10 @@ export class LogGuidedSearch {
    * The index of the member whose failure most likely began the episode, or null if none failed.
    */
   private readonly suspectedMember: number | null;
-  /** The highest index that a line mentions for each term. Client writes are tried up to it. */
+  /**
+   * The highest Raft index that a line mentions for each term. Client writes are tried up to that
+   * index.
+   */
   private readonly lastIndexByTerm = new Map<number, number>();
   /** Stacks of pending nodes, by number of deviations and then by number of matched lines. */
   private readonly queue: PendingNode[][][] = [];
@@ -346,8 +349,9 @@ export class LogGuidedSearch {
    */
   private expectsContact({ cursors }: GuidedSearchNode, i: number): boolean {
     const { members } = this.episode;
-    // The partition of the suspected member does not heal before the first line is matched. In
-    // addition, a partition does not heal until the isolated member has started its last campaign.
+    // The partition of the suspected member does not heal before the first line is matched. A
+    // partition also lasts until the member has logged the campaigns that it started in isolation,
+    // so lines after its second remaining campaign are ignored.
     const pending = members[i]!.lines?.slice(cursors[i]) ?? [];
     if (i === this.suspectedMember && cursors.every((cursor) => cursor === 0)) return false;
     const lastPosition =
@@ -379,7 +383,7 @@ export class LogGuidedSearch {
     const requests = events.filter(({ kind }) => kind === "sentVoteRequest");
     for (const [count, event] of events.entries()) {
       const line = lines[node.cursors[i]! + count];
-      // A log may end in the middle of a step.
+      // A server log may end in the middle of a step.
       if (line === undefined) return count > 0 && followedBy !== "lines" ? count : null;
       const candidates = event.kind === "sentVoteRequest" ? requests : [event];
       const matchIndex = candidates.findIndex((candidate) =>
@@ -426,9 +430,9 @@ export class LogGuidedSearch {
 
 /**
  * Returns the index of the member whose failure most likely began the episode, or null if the
- * episode can be explained without a failure. If no peer responds to the first campaign before the
- * candidate campaigns again, the candidate is assumed to be partitioned. Otherwise the leader is
- * assumed to have failed.
+ * episode can be explained without a failure. If the leader's server log is available and no peer
+ * responds to the first campaign before the candidate campaigns again, the candidate is assumed to
+ * be partitioned. Otherwise the leader is assumed to have failed.
  */
 function findSuspectedMember(episode: LogEpisode, { cluster = [] }: Scenario): number | null {
   const leader = cluster.findIndex(({ role }) => role === "leader");

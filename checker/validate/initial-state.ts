@@ -1,8 +1,9 @@
 /**
  * Derives the cluster's state at the start of an episode, which is the period from a restart or
- * disruption until the members agree on a leader again (see episodes.ts). Fields that the logs do
- * not show default to those of a healthy cluster, in which every member follows the leader and has
- * the leader's log. A wrong default can make the search fail, but cannot cause a false match.
+ * disruption until the members agree on a leader again (see episodes.ts). Fields that the server
+ * logs do not show default to those of a healthy cluster, in which every member follows the leader
+ * and has the leader's Raft log. A wrong default can make the search fail, but cannot cause a false
+ * match.
  */
 
 import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
@@ -74,7 +75,7 @@ export function deriveEpisodeInitialState(episode: LogEpisode): InitialMemberSpe
 /**
  * Rewinds the cluster to before the leader's latest client writes, so that the search can replay
  * them and have them in flight during the episode. The leader and its running followers get the
- * same log. Returns `cluster` unchanged if that is impossible.
+ * same Raft log. Returns `cluster` unchanged if that is impossible.
  */
 export function rewindBeforeLatestClientWrites(
   cluster: readonly InitialMemberSpec[],
@@ -124,7 +125,8 @@ export function listLoggedLastEntries(
 }
 
 /**
- * Builds a log that ends at `end` and shares as much as possible with the older logs in `sorted`.
+ * Builds a Raft log that ends at `end` and shares as many entries as possible with the older Raft
+ * logs whose ends are listed in `sorted`.
  */
 function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
   const runs = [{ term: end.term, last: end.last }];
@@ -140,8 +142,9 @@ function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
 }
 
 /**
- * Infers the state of a member whose log is missing. If the episode begins with a MsgAppResp with a
- * higher term from that member, the member is assumed to have already campaigned in that term.
+ * Infers the state of a member whose server log is missing. If the episode begins with a MsgAppResp
+ * with a higher term from that member, the member is assumed to have already campaigned in that
+ * term.
  */
 function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode): LoggedMemberState {
   const [first] = listEpisodeLines(episode);

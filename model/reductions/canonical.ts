@@ -205,8 +205,8 @@ function parseSignature(signature: string, internText: (text: string) => number)
 }
 
 /**
- * Creates a canonicalizer that also sorts interchangeable members. Many members have the same terms
- * and indexes but different sort keys, so these parts of a signature are parsed and interned
+ * Creates a canonicalizer that also sorts interchangeable members. Many member states have the same
+ * terms and indexes but different sort keys, so these parts of a signature are parsed and interned
  * separately.
  */
 function createSymmetricCanonicalizer(

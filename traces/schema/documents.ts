@@ -210,7 +210,10 @@ const searchStatisticsSchema = strictObject({
   endedEarly: optional(Type.Boolean()),
   /** The limit that was reached, if `stopReason` is "memory". */
   memoryLimit: optional(stringEnum("machine", "heap", "kernel")),
-  /** The reason why the search stopped early, or null if it was complete. */
+  /**
+   * The limit or interrupt that stopped the search. It is null if the search was complete or
+   * `endedEarly` is true.
+   */
   stopReason: nullableTextSchema,
 });
 export type SearchStatistics = InferReadonly<typeof searchStatisticsSchema>;
@@ -243,8 +246,8 @@ const checkSummarySchema = strictObject({
    */
   method: methodSchema,
   /**
-   * The maximum number of entries in a member's log. If `method` is "term-by-term", this is the
-   * only bound on the search.
+   * The maximum number of entries in a member's Raft log. If `method` is "term-by-term", this is
+   * the only bound on the search.
    */
   maxEntries: optional(countSchema),
   /** Explanations of anything that was skipped or could not be verified. */
@@ -261,7 +264,7 @@ export const checkReportSchema = createDocumentSchema(
   "The results of quorate check.",
   {
     /**
-     * One entry for each combination of variant, scenario and network that the results refer to.
+     * One summary for each combination of variant, scenario and network that the results refer to.
      */
     checks: optional(Type.Array(checkSummarySchema)),
     /** The directory that contains the files named by the results. */
@@ -318,7 +321,7 @@ const comparisonRowSchema = strictObject({
   /** The membership changes that replace a member, separated by commas. */
   steps: optional(singleLineTextSchema),
   /**
-   * The worst-case number of times that a member with a stale log deposes a leader that has a
+   * The worst-case number of times that a member with a stale Raft log deposes a leader that has a
    * quorum.
    */
   disruptions: worstCaseSchema,
@@ -353,7 +356,7 @@ const comparisonRowSchema = strictObject({
   stableStates: countSchema,
   transitions: countSchema,
   depth: countSchema,
-  /** The reason why the search stopped early, or null if it was complete. */
+  /** The limit or interrupt that stopped one of the row's searches, or null if none did. */
   stopReason: nullableTextSchema,
   /** The name of the trace file for each finding. */
   traces: Type.Record(Type.String(), nameSchema),
@@ -455,8 +458,9 @@ export const recoveryTimeOddsSchema = createDocumentSchema(
       }),
     ),
     /**
-     * The mean recovery time. This field and the quantiles below are null if `truncatedProbability`
-     * is too high to determine them.
+     * The mean recovery time. This field and the quantiles below are null if they are infinite
+     * because some executions never stabilize, or if `truncatedProbability` is too high to
+     * determine them.
      */
     meanTicks: nullableNumberSchema,
     medianTicks: nullableNumberSchema,
@@ -566,7 +570,10 @@ export const logValidationReportSchema = createDocumentSchema(
       missing: countSchema,
       ignored: countSchema,
     }),
-    /** The conforming prefix of each member's log. `lastLine` is the number of its last line. */
+    /**
+     * The conforming prefix of each member's server log. `lastLine` is the line number at which the
+     * prefix ends.
+     */
     longestPrefix: Type.Array(
       strictObject({
         member: nameSchema,
@@ -581,8 +588,8 @@ export const logValidationReportSchema = createDocumentSchema(
       strictObject({ action: singleLineTextSchema, guard: singleLineTextSchema }),
     ),
     /**
-     * The log that contradicts `firstImpossibleLine`: "ownLog" for the log of the same member, or
-     * "otherLog" for the log of another member. It is null if there is no such line.
+     * The server log that contradicts `firstImpossibleLine`: "ownLog" for that of the same member,
+     * or "otherLog" for that of another member. It is null if `firstImpossibleLine` is null.
      */
     refutedBy: Type.Unsafe<"ownLog" | "otherLog" | null>({ enum: ["ownLog", "otherLog", null] }),
     /** The other variants to which the logs conform. */
@@ -659,7 +666,7 @@ export const scenarioFileSchema = createDocumentSchema(
      * The rules and settings in which individual members differ from the variant, by member name.
      */
     memberOverrides: optional(Type.Record(Type.String(), memberOverridesSchema)),
-    /** The names of the voters before the first log entry. The other members are learners. */
+    /** The names of the voters before the first Raft log entry. The other members are learners. */
     voters: optional(Type.Array(nameSchema, { minItems: 1, maxItems: 5 })),
     /**
      * The sequence of membership changes that replaces a member. The member to be removed is the

@@ -387,8 +387,8 @@ function computeMaxWalkWeight(weightedEdges: readonly WeightedEdge[], maxLength:
 function computeWorstByBruteForce(graph: StateGraph, options: WorstCaseOptions): number | null {
   const weightedEdges = listWeightedEdges(graph, options);
   // Without a positive cycle, a walk takes at most one weighted edge from each state, so its weight
-  // is at most `maxBounded`. With one, a walk of `maxLength` edges can repeat it until it exceeds
-  // that weight.
+  // is at most `maxBounded`. If there is a positive cycle, a walk of `maxLength` edges can repeat
+  // the cycle until the walk's weight exceeds `maxBounded`.
   const maxBounded = (graph.states + 1) * Math.max(0, ...weightedEdges.map(({ weight }) => weight));
   const maxLength = (maxBounded + 2) * (graph.states + 1);
   const withAnyEnd = weightedEdges.map((edge) => ({ ...edge, isEnd: true }));

@@ -1,6 +1,6 @@
 /**
- * Tests the safety properties on hand-built states. The helpers that they use to compare logs are
- * tested against a brute-force implementation.
+ * Tests the safety properties on hand-built states. The helpers with which the properties compare
+ * Raft logs are tested against a brute-force implementation.
  */
 
 import assert from "node:assert/strict";

@@ -23,7 +23,10 @@ import {
 } from "../../support/builders.ts";
 import type { MemberFixtureOverrides } from "../../support/builders.ts";
 
-/** The length of a far gap. Renumbering moves indexes that are not adjacent this far apart. */
+/**
+ * The length of a far gap. After renumbering, this is the distance between two successive indexes
+ * that were not adjacent.
+ */
 const far = 2 ** 20;
 const serialize = (fields: Partial<TermIndexSignature>, termsMayDiverge = false) =>
   serializeTermIndexSignature(

@@ -18,8 +18,8 @@ const dataCauses: ReadonlySet<CauseKind> = new Set([
 ]);
 
 /**
- * Describes whether entries may have been lost. Returns null if the logs contain too little
- * information.
+ * Describes whether Raft entries may have been lost. Returns null if the server logs contain too
+ * little information.
  *
  * @param kinds - The kinds of all findings, in ranking order.
  */
@@ -83,7 +83,7 @@ export function findClusterIdsInMismatchErrors({
     }
   }
   // If a member never logs its ID, a peer's error may refer to that same member by ID. Drop the
-  // entry that came from the peer, so that the member is not counted twice.
+  // member ID that the peer reported, so that the member is not counted twice.
   for (const { id } of members.filter((member) => !isHexMemberId(member.id))) {
     const alias = [...clusterIds.keys()].find(
       (other) =>

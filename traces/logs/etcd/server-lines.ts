@@ -449,7 +449,8 @@ for (const [event, ...matchers] of eventTable) {
 }
 
 /**
- * A prefilter that rejects most lines quickly. It must accept every line that `eventTable` matches.
+ * A prefilter that rejects most lines quickly. It must accept every line that a regular expression
+ * in `eventTable` matches.
  */
 const serverLinePrefilter = new RegExp(
   "became|is unavailable|addrConn|CrashLoop|read index|removed member|^Starting |added member|initial cluster|TCP streaming|health check|clock difference|ignored|heartbeat|overloaded|sync duration|is unhealthy|Killed process|process exited|ExecStart=|roundtripping|operation timed out|failed because|\\.service (?:entered )?failed|\\.service: Failed|is un(?:healthy|reachable)|cluster is |database snapshot|^-- (?:Re)?[Bb]oot|error posting|could not (?:get|resolve) |removed peer|stopped peer|is stopped|" +

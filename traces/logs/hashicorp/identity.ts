@@ -14,7 +14,7 @@ type ServerLogLines = readonly HashicorpLine[];
 interface ServerIdentities {
   /** Returns the ID of the server that wrote a log, or null if it is unknown. */
   readonly findWriter: (stream: ServerLogLines) => string | null;
-  /** Returns the server whose ID or gossip name matches a host name or file name, or null. */
+  /** Returns the server whose ID or Serf name matches a host name or file name, or null. */
   readonly findByName: (name: string | null) => string | null;
   /** Resolves an ID, address or name in the given line of a log to the server's canonical ID. */
   readonly resolveId: (stream: ServerLogLines, lineIndex: number, text: string) => string;
@@ -52,8 +52,8 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
       if (name !== undefined) aliasSets.join([id, name]);
     }
   }
-  // If a log has no "adding server" lines, match each Serf name to the Raft address that has the
-  // same host.
+  // If a log has no "adding server" lines, match the Serf name of each failed member to the Raft
+  // address that has the same host.
   for (const stream of streams) {
     if (stream.some(({ kind }) => kind === "serverAdded")) continue;
     for (const {
@@ -123,8 +123,8 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
 }
 
 /**
- * Tests whether two logs are certainly from different servers: both logs identify their writer, and
- * they have no ID, name or address in common.
+ * Tests whether two logs are certainly from different servers: both logs give their writer's name,
+ * and the writers have no ID, name or address in common.
  */
 export function areDifferentServers(a: ServerLogLines, b: ServerLogLines): boolean {
   const [first, second] = [findWriterAliases(a), findWriterAliases(b)];
@@ -232,8 +232,9 @@ function findServerNames(stream: ServerLogLines): ReadonlySet<string> {
 }
 
 /**
- * Lists the servers at their current addresses. A configuration that lacks the writer's own address
- * is outdated, and is ignored.
+ * Lists the servers at their current addresses. If any logged configuration lacks the writer's own
+ * address, the logged addresses may be outdated. In that case, only the lines about configuration
+ * changes, pipelining and the current leader are used.
  */
 function findCurrentServers(
   stream: ServerLogLines,

@@ -95,7 +95,7 @@ export function findSelfReportedStalls(
 /**
  * Infers pauses of leaders that logged nothing while they were being replaced, and stepped down
  * only much later. A leader that was running but partitioned would have noticed the loss of its
- * quorum by the time a successor was elected.
+ * quorum within two election timeouts of its successor's election.
  */
 export function findPausesFromLateStepDowns(
   { member, leaderless, events }: MemberLogSummary,
