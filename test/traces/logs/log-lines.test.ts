@@ -109,6 +109,7 @@ test("every formatted line matches exactly one template and parses back to its e
     assert.equal(matches.length, 1, line.text);
     const [match] = matches;
     assert.equal(match?.kind, event.kind);
+    assert.deepEqual(parseRaftLine(line.text), match, line.text);
     assert.ok(match?.wordings.includes(wording));
     assert.equal(match?.level, line.level);
     assert.equal(match?.source, line.source);

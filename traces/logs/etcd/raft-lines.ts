@@ -407,11 +407,11 @@ export function parseRaftLine(text: string): ParsedRaftLine | null {
 
 /**
  * Quickly rejects most text that the Raft library did not log. It accepts the lines of all
- * templates except `heldBackSnapshot`, a debug line.
+ * templates.
  */
 const raftLinePrefilter = new RegExp(
   String.raw`^(?:[0-9a-f]{1,16} |raft\.node: |newRaft |found c|replace t|truncate t|tocommit|` +
-    "initiating a|propose c|A tick |log \\[c)",
+    "initiating a|ignore s|propose c|A tick |log \\[c)",
 );
 
 /**
