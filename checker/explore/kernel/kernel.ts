@@ -15,7 +15,7 @@ declare function queryHost(queryCode: i32, a: i32, b: i32): i32;
 declare function onViolation(properties: i32, source: i32, to: usize): void;
 
 let processCount: i32 = 0;
-/** These fields describe how a state is packed; see `StateBitLayout` in packing.ts. */
+/** These variables describe how a state is packed; see `StateBitLayout` in packing.ts. */
 let localStateBits: i32 = 18;
 let localStateMask: i32 = 0;
 let sharedShift: i32 = 54;
@@ -514,7 +514,7 @@ function addToBatch(state: usize, source: i32, label: i32, violated: i32): void 
 
 /**
  * Inserts the batch into the visited set. All home slots are prefetched before any is compared, so
- * that the cache misses overlap.
+ * that the CPU cache misses overlap.
  */
 export function flushSuccessorBatch(): void {
   if (!ensureVisitedCapacity()) isOutOfMemory = true;

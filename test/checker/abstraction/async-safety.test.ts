@@ -117,7 +117,7 @@ slowTest("never reports holds for a variant module", async () => {
     { variant, network: "async", maxEntries: 1 },
     { maxStates: 50 },
   );
-  assert.match(checks[0]?.notes?.[0] ?? "", /a proof only for built-in rules/);
+  assert.match(checks[0]?.notes?.[0] ?? "", /sound only for built-in rules/);
   assert.ok(results.every(({ verdict }) => verdict === "unknown"));
 });
 

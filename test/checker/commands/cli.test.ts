@@ -233,7 +233,7 @@ slowTest("reports worst cases and saves lassos as traces", async (context) => {
   for (const name of lassos) {
     const replayed = await runQuorate("replay", join(out, name));
     assert.equal(replayed.code, 0, replayed.out);
-    assert.match(replayed.out, /twice/);
+    assert.match(replayed.out, /two iterations of the cycle/);
   }
 });
 

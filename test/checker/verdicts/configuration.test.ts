@@ -84,7 +84,7 @@ test("an option that contradicts another, or cannot take effect, exits with code
     "--scenario bootstrap --term 5": /is fixed/,
     "--election-tick 4 --election-timeout 9s": /conflicts/,
     "--network sync --delay 1": /conflicts/,
-    "--skew async --property TimeToStableLeader:0": /time is not counted/,
+    "--skew async --property TimeToStableLeader:0": /no notion of elapsed time/,
     "--scenario rejoin --property LinearizableReads": /no client reads/,
     "--scenario bootstrap --broken 1--2,1--3,2--3 --proposals 1": /--proposals has no effect/,
     "--scenario bootstrap --broken 1->2,1->3,2->3 --transfers 1": /--transfers has no effect/,
