@@ -35,10 +35,10 @@ export type AlwaysEventuallyResult =
  * Checks that every execution from every reachable state reaches a good state (AG AF good). It
  * assumes that faults eventually stop and that time keeps passing whenever it can.
  *
- * The result is `violated` if a reachable, fault-free cycle on which time passes avoids the good
- * states. Such a cycle exists if and only if a time edge lies within a strongly connected component
- * of the graph without good states and faults. Any execution that avoids the good states forever
- * repeats a time edge after its last fault, so it contains such a cycle.
+ * The result is `violated` if there is a reachable cycle that advances time and contains neither a
+ * fault nor a good state. Such a cycle exists if and only if a time edge lies within a strongly
+ * connected component of the graph without good states and faults. Any execution that avoids the
+ * good states forever repeats a time edge after its last fault, so it contains such a cycle.
  *
  * The result is `stuck` if there is no such cycle, but from some state no fault-free path reaches a
  * good state or a time edge. Such a state is a deadlock or starts a Zeno execution (infinitely many

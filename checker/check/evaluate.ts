@@ -347,7 +347,7 @@ function describeLimitingBound(
   hits: number,
   { bounds: { maxCampaigns: campaigns, capacity } }: SearchConfig,
 ): string {
-  const times = `${hits.toLocaleString("en")} times`;
+  const times = hits === 1 ? "once" : `${hits.toLocaleString("en")} times`;
   switch (bound) {
     case "campaigns":
       return (

@@ -95,7 +95,7 @@ export function planCheck(
   });
   if (maxEntries !== undefined && checks.every(({ asyncSafety }) => asyncSafety === undefined)) {
     throw new UsageError(
-      "--max-entries has no effect: it applies to the any-network safety check, which requires a safety " +
+      "--max-entries has no effect: it is only used to check safety on an asynchronous network. That check requires a safety " +
         "property and is disabled by --scenario, --no-abstraction, --no-symmetry and --no-term-normalization.",
     );
   }
@@ -133,8 +133,10 @@ export async function runCheck(
     const isViolated = section.counterexamples.length > 0;
     if (isViolated && !asyncSafety.replacesExact) {
       const { name } = setup.scenario;
-      const subject = asyncSafety.stopsOnViolation ? "the scenario" : "safety in the scenario";
-      const notes = [`Not checked after this violation: ${subject} ${name} (--scenario ${name}).`];
+      const subject = asyncSafety.stopsOnViolation ? "scenario" : "the safety checks of scenario";
+      const notes = [
+        `Skipped ${subject} ${name} because a violation was found. To run it, add --scenario ${name}.`,
+      ];
       sections.push({ ...section, summary: { ...section.summary, notes } });
     } else {
       sections.push(section);

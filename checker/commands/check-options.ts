@@ -29,7 +29,7 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
     )
     .option(
       "--max-entries <n>",
-      "maximum log length for the any-network safety check; default: 2",
+      "maximum log length when checking safety on an asynchronous network; default: 2",
       createIntegerParser(1),
     )
     .addOption(createExpectOption())

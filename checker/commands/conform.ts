@@ -16,6 +16,7 @@ import type {
 import { createRecordingReplayer } from "../conformance/replay.ts";
 import type { RecordingMismatch, RecordingReplayer } from "../conformance/replay.ts";
 import { UsageError } from "../usage-error.ts";
+import { formatCountWithNoun } from "../../traces/util/format.ts";
 
 interface Counts {
   readonly traces: number;
@@ -35,7 +36,13 @@ export async function runConformCommand(
   for (const file of findRecordingFiles(paths))
     total = addCounts(total, await conformFile(file, out));
   const { traces, actions, differences } = total;
-  out(`${traces} traces, ${actions} actions, ${differences} differences`);
+  out(
+    [
+      formatCountWithNoun(traces, "trace"),
+      formatCountWithNoun(actions, "action"),
+      formatCountWithNoun(differences, "difference"),
+    ].join(", "),
+  );
   return differences === 0 ? 0 : 1;
 }
 

@@ -22,9 +22,10 @@ export interface ClusterInvariant extends InvariantProperty<
 > {
   readonly kind: InvariantCategory;
   /**
-   * Whether the any-network safety check is sound for this invariant. That requires `checkState` to
-   * relate at most two members, and to read a member's role only if the other member's term is not
-   * higher (see abstraction/term-search.ts). Other invariants are checked in the scenario only.
+   * Whether the term-by-term search, which checks safety on an asynchronous network, is sound for
+   * this invariant. That requires `checkState` to relate at most two members, and to read a
+   * member's role only if the other member's term is not higher (see abstraction/term-search.ts).
+   * Other invariants are checked in the scenario only.
    */
   readonly supportsTermByTermSearch?: true;
   /**

@@ -125,7 +125,7 @@ export const builtInScenarios: readonly Scenario[] = [
     name: "rejoin",
     start: "rejoin",
     description:
-      "mn-1 has just rebooted and rejoins with a stale log and a higher term, as in the etcd 3.1.4 incident.",
+      "A follower (mn-1) has just rebooted and rejoins with a stale log and a higher term (etcd#9464).",
     budgets: zeroFaultBudgets,
     targets: everyMember,
   },
@@ -179,7 +179,7 @@ export const builtInScenarios: readonly Scenario[] = [
     name: "figure-8",
     start: "figure-8",
     description:
-      "Raft's Figure 8 (c): a new leader has an uncommitted entry of an older term, and another member has a newer one.",
+      "Raft's Figure 8 (c): a new leader has an uncommitted entry of an older term, and another member has a conflicting entry with a higher term.",
     term: 4,
     ...coarseTiming,
     budgets: { ...zeroFaultBudgets, proposals: 1 },
@@ -597,8 +597,8 @@ function findCommonPrefixEnd(a: RaftLog, b: RaftLog): LogIndex {
 }
 
 /**
- * Creates a member that has just restarted. Its election timer is fast-forwarded, now or later, as
- * `rules.restartTicks` specifies.
+ * Creates a member that has just restarted. Depending on `rules.restartTicks`, its election timer
+ * is advanced immediately, once peers connect, or not at all.
  */
 function createRestartedMember(id: NodeId, disk: PersistentState, rules: RaftRules): Member {
   const { restartTicks, electionTick } = rules;

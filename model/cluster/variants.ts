@@ -112,7 +112,7 @@ const variant = (name: string, description: string, rules: VersionRules): RaftVa
 export const etcdVariants: readonly RaftVariant[] = [
   variant(
     "etcd-3.1.4",
-    "The default options: CheckQuorum without PreVote. The incident in the README occurred on this release.",
+    "The default options: CheckQuorum without PreVote. This is the release reported in etcd#9464.",
     etcd314Rules,
   ),
   variant(

@@ -58,7 +58,9 @@ export interface NodeState {
    * the bound that etcd uses.
    */
   readonly maxTimeout?: number;
-  /** The volatile state of a variant module. It is absent while it has its initial value. */
+  /**
+   * The volatile state of a variant module. It is omitted when equal to the module's initial state.
+   */
   readonly own?: VariantModuleState;
   /** The responses to the current campaign, sorted by member. */
   readonly votes: readonly ReceivedVote[];

@@ -40,7 +40,7 @@ const oneLeaderPerTerm: InvariantProperty<
   source: "Raft §5.2, Figure 3",
   checkState: ({ localStates }) => {
     const terms = localStates.flatMap(({ role, term }) => (role === "leader" ? [term] : []));
-    return new Set(terms).size < terms.length ? "two leaders of one term" : null;
+    return new Set(terms).size < terms.length ? "two leaders in the same term" : null;
   },
   checkTransition: null,
   relevant: ({ localStates }) => localStates.some(({ role }) => role === "leader"),

@@ -210,10 +210,11 @@ function findStatesThatMayStabilize(graph: TickRoundGraph["graph"]): Uint8Array 
  * - Only if: a member needs responses from a majority both to be elected and to remain leader.
  * - If: let h have the most up-to-date log among those members. No other log is more up to date,
  *   because the last entry of any log was appended by a member that was elected. Without PreVote,
- *   every state has a positive probability that all other timers expire in one tick round, those of
- *   h's neighbors last, and that h's timer then expires first. At that point no lease is active and
- *   h knows the highest term among its neighbors, so they elect it. With PreVote, no member
- *   disrupts h. The evidence for this case is that `quorate links` computes finite worst cases.
+ *   the following sequence has a positive probability in every state. First, all members except h
+ *   time out in the same tick round, with h's neighbors timing out last. Then h times out before
+ *   any of them times out again. At that point no lease is active and h knows the highest term
+ *   among its neighbors, so they elect it. With PreVote, no member disrupts h. The evidence for
+ *   this case is that `quorate links` computes finite worst cases.
  */
 
 /** Returns the members that have two-way links to a majority, counting themselves. */

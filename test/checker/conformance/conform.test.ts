@@ -210,7 +210,7 @@ for (const [description, line, from, to, expected] of edits) {
     assert.equal(out.length, 2, out.join("\n"));
     assert.match(out[0] ?? "", new RegExp(`3\\.1\\.4.* step ${line - 1} `));
     assert.ok(out[0]?.includes(`: ${expected}`), out[0]);
-    assert.equal(out[1], "2 traces, 26 actions, 1 differences");
+    assert.equal(out[1], "2 traces, 26 actions, 1 difference");
   });
 }
 
@@ -219,7 +219,7 @@ test("reports a missing line as a difference", async (context) => {
   const { exit, out } = await conform(writeTempFile(context, "short.jsonl", shortened));
   assert.equal(exit, 1);
   assert.match(out[0] ?? "", /step 3 tick at 1: step recorded 3, computed 2$/);
-  assert.equal(out[1], "2 traces, 25 actions, 1 differences");
+  assert.equal(out[1], "2 traces, 25 actions, 1 difference");
 });
 
 const withoutHeader = sample.split("\n").slice(1).join("\n");

@@ -152,7 +152,7 @@ test("reports unknown instead of holds for hashicorp/raft, whose model omits som
   );
 });
 
-test("the any-network safety check reports unknown if the rules break one of its assumptions", async () => {
+test("the term-by-term search reports unknown if the rules break one of its assumptions", async () => {
   const variant = "mutant:pre-vote-changes-term";
   const { checks, results } = await check(
     { variant, maxEntries: 1, electionTick: 2 },

@@ -179,7 +179,9 @@ export const createOddsOracle =
       if (difference <= computeMaxSamplingError(size, 200)) return 1;
       if (patience > 1 && difference > computeMaxSamplingError(size, 1e9)) break;
     }
-    assert.fail("the odds differ significantly from the simulation");
+    assert.fail(
+      "the computed recovery time distribution differs significantly from the simulated one",
+    );
   };
 
 /**

@@ -134,7 +134,7 @@ test("keeps the boundary between two runs of entries only if their terms stay di
   assert.deepEqual([7, 8].map(numbering.indexOf), [far + 1, far + 2]);
 });
 
-test("reports a far gap that a step has shortened", () => {
+test("sets isWithinFarGap if an index falls just inside an abstracted gap", () => {
   assertFieldsEqual(renumber({ positions: [far] }), { isWithinFarGap: true, mayBeNear: true });
   for (const positions of [[far - 1], [far - 1023], [far, 2 * far - 1]])
     assertFieldsEqual(renumber({ positions }), { isWithinFarGap: true, mayBeNear: false });

@@ -256,7 +256,7 @@ function listMissingInformation(
   if (missing.length > 0 && history.absent.length > 0)
     missing.push(`No log was provided for ${formatNames(history.absent.map(({ id }) => id))}.`);
   for (const { file, isPartial, unknownCount } of history.sources) {
-    if (isPartial) missing.push(`${file}: only a part of the file was analyzed.`);
+    if (isPartial) missing.push(`${file}: only part of the file was analyzed.`);
     if (unknownCount > 0)
       missing.push(
         `${file}: ${formatCountWithNoun(unknownCount, "Raft line")} in an unknown format.`,

@@ -163,8 +163,8 @@ function wasPausedBeforeCampaign(
 ): boolean {
   const { electionMs, reports, profile } = observations;
   const earlier = findLastUpToTime(listEventsLoggedBy(observations, member), startMs - electionMs);
-  // If the log begins here, only a line that names the lost leader shows that this is the first
-  // campaign.
+  // If there are no earlier log lines and the previous leader is unknown, the member may have been
+  // campaigning before its log begins, so a pause cannot be inferred.
   if (earlier === undefined && lostLeader === null) return false;
   const silentSinceMs = earlier?.timeMs ?? -Infinity;
   const missed = sliceByTime(reports, silentSinceMs, startMs).filter(
